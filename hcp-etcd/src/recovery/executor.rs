@@ -19,7 +19,9 @@ use tracing::{Instrument, info, info_span, warn};
 
 use crate::clock::{Clock, SystemClock};
 use crate::diagnosis::{Diagnosis, DiagnosisPolicy, History, diagnose};
-use crate::health::{AlarmKind, HashKv, Observation, ProcessObservation, ProcessState};
+use crate::health::{
+    AlarmKind, HashKv, MemberObservation, Observation, ProcessObservation, ProcessState,
+};
 use crate::snapshot::Comparison;
 use crate::time::{after, reading_takes};
 use crate::topology::{ClusterId, MemberId, MemberName, Topology};
@@ -121,8 +123,11 @@ struct Hashes {
     at: Option<Timestamp>,
     /// `true` if the CORRUPT alarm was raised at that time, and at each observation since.
     is_alarmed: bool,
-    by_member: BTreeMap<MemberId, HashKv>,
+    by_member: BTreeMap<MemberName, (Incarnation, HashKv)>,
 }
+
+/// The id and the process with which a member answers.
+type Incarnation = (MemberId, Option<String>);
 
 /// The events of a run, for its report. Decisions do not use them.
 #[derive(Debug, Default)]
@@ -855,22 +860,33 @@ impl Hashes {
     fn complete(&mut self, observation: &mut Observation, now: Timestamp) {
         let mut alarms = observation.members.iter().flat_map(|m| m.alarms.iter().flatten());
         let is_alarmed = alarms.any(|alarm| alarm.kind == AlarmKind::Corrupt);
-        let first = self.by_member.values().next();
-        if is_alarmed && !self.is_alarmed && self.by_member.values().all(|h| Some(h) == first) {
-            // The members agreed then, but etcd has found a difference since.
-            *self = Self::default();
+        let mut known = self.by_member.values().map(|(_, hash)| hash);
+        let first = known.next();
+        if known.all(|hash| Some(hash) == first) {
+            if is_alarmed && !self.is_alarmed {
+                // The members agreed then, but etcd has found a difference since.
+                *self = Self::default();
+            }
+            // After a crash, or a time without its leader, a member may have other contents. But if members differ, this
+            // counts until the next comparison, so that a bad member is replaced although it restarts.
+            let runs_on = |name: &MemberName, ran: &Incarnation| {
+                observation.member(name).and_then(incarnation).as_ref() == Some(ran)
+            };
+            self.by_member.retain(|name, (ran, _)| runs_on(name, ran));
         }
         self.is_alarmed &= is_alarmed;
         if observation.members.iter().any(|member| member.hash.is_some()) {
             let hashed = observation.members.iter().filter_map(|member| {
                 let hash = member.hash.as_ref()?.as_ref().ok()?;
-                Some((member.status.as_ref().ok()?.member_id, *hash))
+                Some((member.name.clone(), (incarnation(member)?, *hash)))
             });
             *self = Self { at: Some(now), is_alarmed, by_member: hashed.collect() };
         } else if self.at.is_some_and(|at| at <= now && now < after(at, COMPARISON_MAX_AGE)) {
             for member in &mut observation.members {
                 let id = member.status.as_ref().ok().map(|status| status.member_id);
-                member.hash = id.and_then(|id| self.by_member.get(&id)).copied().map(Ok);
+                let hashed = self.by_member.get(&member.name);
+                let hashed = hashed.filter(|((was, _), _)| Some(*was) == id);
+                member.hash = hashed.map(|(_, hash)| Ok(*hash));
             }
         }
     }
@@ -885,6 +901,12 @@ impl Run {
         self.current = Some((member.clone(), step.clone(), Instant::now()));
         true
     }
+}
+
+/// Returns the id and the process of a member, or `None` if it does not answer.
+fn incarnation(member: &MemberObservation) -> Option<Incarnation> {
+    let process = member.process.as_ref().map(|process| process.process_id.clone());
+    Some((member.status.as_ref().ok()?.member_id, process))
 }
 
 /// Returns the names and peer URLs of all members, which a joining member needs.
@@ -946,6 +968,7 @@ mod tests {
     use futures_util::future::BoxFuture;
 
     use super::*;
+    use crate::health::{DataState, ProbeError, ProbeErrorKind};
     use crate::monitor::NoControl;
     use crate::recovery::MaintenancePolicy;
     use crate::recovery::maintenance::tests::look;
@@ -1070,6 +1093,38 @@ mod tests {
             hashes.complete(&mut later, now);
             let counts = later.members.iter().all(|member| member.hash.is_some());
             assert_eq!(counts, expected, "{alarm_then:?} {alarm_since:?} {hashes_then:?}");
+        }
+    }
+
+    #[test]
+    fn a_member_that_was_away_is_compared_again() {
+        let seen = |process: &str| {
+            let mut seen = look(&[(9, 9); 3], None);
+            let runs = ProcessState::Running { since: seen.at };
+            let process = ProcessObservation::new(runs, DataState::Present, process, "data");
+            seen.members[2].process = Some(process);
+            seen
+        };
+        for (hashes_then, is_silent, process, expected) in [
+            ([7, 7, 7], false, "1", true),
+            ([7, 7, 7], true, "1", false),
+            ([7, 7, 7], false, "2", false),
+            ([7, 7, 8], false, "2", true),
+        ] {
+            let (mut compared, mut between, mut later) = (seen("1"), seen("1"), seen(process));
+            for (member, hash) in compared.members.iter_mut().zip(hashes_then) {
+                member.hash = Some(Ok(HashKv::new(hash, 80, -1)));
+            }
+            if is_silent {
+                between.members[2].status = Err(ProbeError::new(ProbeErrorKind::Timeout, ""));
+            }
+            let mut hashes = Hashes::default();
+            for seen in [&mut compared, &mut between, &mut later] {
+                hashes.complete(seen, Timestamp::UNIX_EPOCH);
+            }
+            assert!(later.members[0].hash.is_some());
+            let counts = later.members[2].hash.is_some();
+            assert_eq!(counts, expected, "{hashes_then:?} {is_silent} {process}");
         }
     }
 
