@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{Instrument, info, info_span, warn};
 
 use crate::clock::{Clock, SystemClock};
-use crate::diagnosis::{Diagnosis, DiagnosisPolicy, History, diagnose};
+use crate::diagnosis::{Diagnosis, DiagnosisPolicy, History, MemberDiagnosis, diagnose};
 use crate::health::{
     AlarmKind, HashKv, MemberObservation, Observation, ProcessObservation, ProcessState,
 };
@@ -265,6 +265,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             }
             depth = if turn.is_unproved_health() { Depth::Everyone } else { Depth::Status };
             refusals = if turn.plan.is_refusal() { refusals + 1 } else { 0 };
+            failures = if turn.is_hindered() { failures + 1 } else { 0 };
             let is_late = begun.elapsed() >= self.deadline;
             let is_healthy =
                 turn.plan.action == Action::Nothing && turn.diagnosis.all_stores_agree();
@@ -272,15 +273,12 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
                 return Ok(Outcome::Healthy(Box::new(self.proof(turn.diagnosis, begun))));
             }
             if let Some(error) = turn.problem {
-                failures += 1;
                 let gives_up = !error.is_retryable() && failures >= CONFIRMATIONS;
-                if gives_up || is_late {
+                if gives_up || is_late && failures > 0 {
                     return Err(error);
                 }
                 progress(&Progress::Retries { error: &error });
                 pause = RETRY;
-            } else {
-                failures = 0;
             }
             if refusals >= CONFIRMATIONS {
                 return Ok(Outcome::Refused(turn.plan));
@@ -849,6 +847,20 @@ impl Turn {
         !waits && !is_known
     }
 
+    /// Returns `true` if the repair cannot go on because of the problem. It can if a supervisor only does not report about a
+    /// healthy member, or about another one than the one that is repaired.
+    fn is_hindered(&self) -> bool {
+        match &self.problem {
+            Some(RecoveryError::Control(ControlError { action, member, .. })) => {
+                let silent = self.diagnosis.member(member);
+                let is_other = self.plan.member().is_some_and(|repaired| repaired != member);
+                let is_harmless = is_other || silent.is_some_and(MemberDiagnosis::is_healthy_voter);
+                *action != ControlAction::Inspect || !is_harmless
+            }
+            problem => problem.is_some(),
+        }
+    }
+
     /// Returns `true` if all members are healthy, but their contents are not proved to agree.
     fn is_unproved_health(&self) -> bool {
         self.plan.action == Action::Nothing && !self.diagnosis.all_stores_agree()
@@ -974,16 +986,34 @@ mod tests {
     use crate::recovery::maintenance::tests::look;
     use crate::topology::{MemberId, TopologyMember};
 
-    /// A cluster without free space that carries out only every second call.
-    struct Full(Observation, Mutex<Vec<String>>);
+    /// A cluster that carries out only every second call.
+    struct Played {
+        seen: Observation,
+        /// The number of observations in which the first member does not answer.
+        silent: Mutex<u32>,
+        calls: Mutex<Vec<String>>,
+    }
 
-    impl ClusterApi for Full {
+    impl Played {
+        fn new(seen: Observation) -> Self {
+            Self { seen, silent: Mutex::default(), calls: Mutex::default() }
+        }
+    }
+
+    impl ClusterApi for Played {
         fn topology(&self) -> &Topology {
-            &self.0.topology
+            &self.seen.topology
         }
 
         async fn observe(&self, _: Depth) -> Observation {
-            self.0.clone()
+            let (mut seen, mut silent) = (self.seen.clone(), self.silent.lock().unwrap());
+            if *silent > 0 {
+                *silent -= 1;
+                let error = ProbeError::new(ProbeErrorKind::Timeout, "");
+                let name = seen.members[0].name.clone();
+                seen.members[0] = MemberObservation::unanswered(name, &error);
+            }
+            seen
         }
 
         async fn maintain(
@@ -992,7 +1022,7 @@ mod tests {
             _: ClusterId,
             call: &Maintenance,
         ) -> Result<(), ApiError> {
-            let mut calls = self.1.lock().unwrap();
+            let mut calls = self.calls.lock().unwrap();
             calls.push(format!("{via} {}", call.name()));
             if calls.len().is_multiple_of(2) { Ok(()) } else { Err(refused(via)) }
         }
@@ -1057,7 +1087,7 @@ mod tests {
     #[tokio::test]
     async fn a_call_that_frees_space_is_repeated_if_it_was_interrupted() {
         let directory = tempfile::tempdir().unwrap();
-        let api = Full(look(&[(999, 950); 3], Some(AlarmKind::NoSpace)), Mutex::default());
+        let api = Played::new(look(&[(999, 950); 3], Some(AlarmKind::NoSpace)));
         let maintenance = Some(MaintenancePolicy::default());
         let policy = RecoveryPolicy { maintenance, ..RecoveryPolicy::default() };
         let clock = Arc::new(Hurried(Mutex::new(Timestamp::UNIX_EPOCH)));
@@ -1067,11 +1097,24 @@ mod tests {
         for _ in 0..30 {
             executor.turn(Depth::Status, |_: &Progress<'_>| {}).await;
         }
-        let calls = executor.api.1.lock().unwrap();
+        let calls = executor.api.calls.lock().unwrap();
         let expected =
             ["etcd-2 compact", "etcd-1 defragment", "etcd-2 defragment", "etcd-0 defragment"];
         let twice: Vec<_> = expected.iter().flat_map(|call| [*call, *call]).collect();
         assert_eq!(*calls, twice);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_run_goes_on_although_nobody_reports_about_the_healthy_members() {
+        let mut seen = look(&[(9, 9); 3], None);
+        for member in &mut seen.members {
+            member.hash = Some(Ok(HashKv::new(7, 80, -1)));
+        }
+        let api = Played::new(seen);
+        *api.silent.lock().unwrap() = 10;
+        let mut executor = Executor::watching(api, NoControl);
+        let outcome = executor.run(&CancellationToken::new(), |_: &Progress<'_>| {}).await;
+        assert!(outcome.as_ref().is_ok_and(Outcome::is_healthy), "{outcome:?}");
     }
 
     #[test]
@@ -1145,7 +1188,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_cluster_is_watched_although_the_logbook_hangs() {
         let directory = tempfile::tempdir().unwrap();
-        let api = Full(look(&[(999, 950); 3], Some(AlarmKind::NoSpace)), Mutex::default());
+        let api = Played::new(look(&[(999, 950); 3], Some(AlarmKind::NoSpace)));
         let mut executor =
             Executor::new(api, NoControl, directory.path()).with_logbook(Arc::new(Hangs));
         let turn = executor.turn(Depth::Status, |_: &Progress<'_>| {});
