@@ -57,6 +57,9 @@ const COMPARISON_MAX_AGE: Duration = Duration::from_secs(10 * 60);
 /// The time for which a replica has the right to act after each of its steps. The others measure it from the moment at
 /// which they learn of the step, because clocks may differ.
 const HOLD: Duration = Duration::from_secs(60);
+/// The longest time for which the reports of the supervisors count while the cluster is healthy. Each report can be several
+/// calls of an API that hundreds of clusters share.
+const REPORTS_MAX_AGE: Duration = Duration::from_secs(10 * 60);
 /// The time between two reads of the logbook, which show the changes by others.
 const REREAD: Duration = Duration::from_secs(30);
 /// The longest time between two writes of the logbook. It is shorter than [`DiagnosisPolicy::max_gap`], so that waiting
@@ -97,6 +100,9 @@ pub struct Executor<A, C> {
     written: Option<(Timestamp, History)>,
     shelf: Shelf,
     hashes: Hashes,
+    /// The reports of the supervisors about all members, and the time until which they count. `None` if something was wrong
+    /// since.
+    reports: Option<(Timestamp, Vec<ProcessObservation>)>,
     run: Run,
 }
 
@@ -104,7 +110,7 @@ pub struct Executor<A, C> {
 #[non_exhaustive]
 #[derive(Debug)]
 pub struct Turn {
-    /// The observation.
+    /// The observation. While the cluster is healthy, the reports of the supervisors can be ten minutes old.
     pub observation: Observation,
     /// The diagnosis.
     pub diagnosis: Diagnosis,
@@ -166,6 +172,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             written: None,
             shelf: Shelf::new(PathBuf::new()),
             hashes: Hashes::default(),
+            reports: None,
             run: Run::default(),
         }
     }
@@ -245,6 +252,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         mut progress: impl FnMut(&Progress<'_>) + Send,
     ) -> Result<Outcome, RecoveryError> {
         self.run = Run::default();
+        self.reports = None;
         // The caller of a run expects a new attempt now, and not after the pause that follows a failure.
         let _ = self.read_logbook().await;
         self.logbook.history.forgive_restarts(self.clock.now(), self.policy.restart_after);
@@ -303,9 +311,9 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
     ) -> Turn {
         let span = info_span!("etcd", hosted_cluster = self.api.topology().name());
         let turn = async {
-            let mut turn = self.look_within_span(depth).await;
+            let mut turn = self.look_sparingly(depth).await;
             if turn.needs_comparison() {
-                turn = self.look_within_span(Depth::Everyone).await;
+                turn = self.look_within_span(Depth::Everyone, None).await;
             }
             if let Err(error) = self.write_history(turn.diagnosis.made_at).await {
                 turn.problem.get_or_insert_with(|| error.into());
@@ -338,7 +346,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
     /// Observes the cluster, and makes a plan. Changes nothing, not even the logbook.
     pub async fn look(&mut self, depth: Depth) -> Turn {
         let span = info_span!("etcd", hosted_cluster = self.api.topology().name());
-        self.look_within_span(depth).instrument(span).await
+        self.look_within_span(depth, None).instrument(span).await
     }
 
     /// Accepts the cluster that answers now as the right one, even if another one answered before. Use this after a
@@ -415,7 +423,33 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         Ok(())
     }
 
-    async fn look_within_span(&mut self, depth: Depth) -> Turn {
+    /// Observes the cluster. Asks the supervisors only if something is wrong, or if their last reports are too old.
+    async fn look_sparingly(&mut self, depth: Depth) -> Turn {
+        let now = self.clock.now();
+        let counts = |until: Timestamp| now < until && until <= after(now, REPORTS_MAX_AGE);
+        let Some((until, reports)) = self.reports.take().filter(|(until, _)| counts(*until)) else {
+            let turn = self.look_within_span(depth, None).await;
+            // A program must not ask about all its clusters at the same time.
+            let percent = u32::try_from(RandomState::new().hash_one(0) % 50).unwrap_or(0) + 50;
+            let until = after(now, REPORTS_MAX_AGE * percent / 100);
+            self.reports = turn.reports().map(|reports| (until, reports));
+            return turn;
+        };
+        let turn = self.look_within_span(depth, Some(reports)).await;
+        self.reports = turn.reports().map(|reports| (until, reports));
+        if self.reports.is_some() {
+            return turn;
+        }
+        // No decision may depend on an old report. The contents were compared already, if they had to be.
+        self.look_within_span(Depth::Status, None).await
+    }
+
+    /// Observes the cluster, and asks the supervisors if their `reports` are missing.
+    async fn look_within_span(
+        &mut self,
+        depth: Depth,
+        reports: Option<Vec<ProcessObservation>>,
+    ) -> Turn {
         let logbook = self.read_logbook().await;
         if self.logbook.hands_off.is_some() {
             // Failures during maintenance do not count.
@@ -423,7 +457,10 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         }
         // Ask the supervisor first. Later reads must then contain everything that a stopped member has.
         let names: Vec<_> = self.api.topology().members().iter().map(|m| m.name.clone()).collect();
-        let processes = join_all(names.iter().map(|name| self.inspect(name))).await;
+        let processes: Vec<_> = match reports {
+            Some(reports) => reports.into_iter().map(Ok).collect(),
+            None => join_all(names.iter().map(|name| self.inspect(name))).await,
+        };
         let (began_at, begun) = (self.clock.now(), Instant::now());
         let mut observation = self.api.observe(depth).await;
         // A long comparison of the stores must not count as waiting time.
@@ -801,11 +838,9 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
     pub(crate) fn pause(&self, turn: &Turn) -> Duration {
         match turn.plan.action {
             Action::WaitUntil(until) => until_then(self.clock.now(), until).clamp(POLL, RETRY),
-            Action::NeedsHuman | Action::NeedsRestore => RETRY,
-            // Comparing stores keeps the members busy.
-            _ if turn.problem.is_some() || turn.is_unproved_health() => RETRY,
-            _ if turn.acted => Duration::ZERO,
-            _ => POLL,
+            _ if turn.acted && turn.problem.is_none() => Duration::ZERO,
+            // Each observation keeps the members and the supervisors busy.
+            _ => RETRY,
         }
     }
 
@@ -845,6 +880,15 @@ impl Turn {
         let is_known =
             self.diagnosis.all_stores_agree() || self.diagnosis.stores.minority_is_known();
         !waits && !is_known
+    }
+
+    /// Returns the reports of the supervisors about all members. `None` if something is wrong, or was a short while ago.
+    fn reports(&self) -> Option<Vec<ProcessObservation>> {
+        let members = &self.diagnosis.members;
+        let all_work = members.iter().all(|member| member.history.failing_since.is_none());
+        let reports = members.iter().map(|member| member.process.clone());
+        let reports: Option<Vec<_>> = reports.collect();
+        reports.filter(|_| all_work && self.plan.action == Action::Nothing)
     }
 
     /// Returns `true` if the repair cannot go on because of the problem. It can if a supervisor only does not report about a
@@ -976,6 +1020,7 @@ impl<A: fmt::Debug, C: fmt::Debug> fmt::Debug for Executor<A, C> {
 #[cfg(test)]
 mod tests {
     use std::sync::Mutex;
+    use std::sync::atomic::{AtomicU32, Ordering};
 
     use futures_util::future::BoxFuture;
 
@@ -1115,6 +1160,61 @@ mod tests {
         let mut executor = Executor::watching(api, NoControl);
         let outcome = executor.run(&CancellationToken::new(), |_: &Progress<'_>| {}).await;
         assert!(outcome.as_ref().is_ok_and(Outcome::is_healthy), "{outcome:?}");
+    }
+
+    /// A supervisor that counts the questions, and only reports.
+    #[derive(Default)]
+    struct Reports(AtomicU32);
+
+    impl MemberControl for Reports {
+        async fn inspect(&self, _: &MemberName) -> Result<ProcessObservation, ControlError> {
+            self.0.fetch_add(1, Ordering::Relaxed);
+            let runs = ProcessState::Running { since: Timestamp::UNIX_EPOCH };
+            Ok(ProcessObservation::new(runs, DataState::Present, "1", "data"))
+        }
+
+        async fn restart(
+            &self,
+            member: &MemberName,
+            seen: &ProcessObservation,
+        ) -> Result<(), ControlError> {
+            NoControl.restart(member, seen).await
+        }
+
+        async fn start_fresh(
+            &self,
+            proof: &Replaceable,
+            cluster: &[(MemberName, String)],
+        ) -> Result<(), ControlError> {
+            NoControl.start_fresh(proof, cluster).await
+        }
+    }
+
+    #[tokio::test]
+    async fn the_supervisors_of_a_healthy_cluster_are_rarely_asked() {
+        let api = Played::new(look(&[(9, 9); 3], None));
+        let mut executor = Executor::watching(api, Reports::default());
+        let mut asked = Vec::new();
+        for turn in 0..6 {
+            match turn {
+                // The supervisors are asked in the turn in which a member does not answer, and then until it has settled.
+                2 => *executor.api.silent.lock().unwrap() = 1,
+                // Forget the failure, instead of waiting.
+                4 => executor.logbook.history = History::default(),
+                _ => {}
+            }
+            executor.turn(Depth::Status, |_: &Progress<'_>| {}).await;
+            asked.push(executor.control.0.swap(0, Ordering::Relaxed));
+        }
+        assert_eq!(asked, [3, 0, 3, 3, 3, 0]);
+        executor.reports.as_mut().unwrap().0 = Timestamp::UNIX_EPOCH;
+        let mut turn = executor.turn(Depth::Status, |_: &Progress<'_>| {}).await;
+        assert_eq!(executor.control.0.load(Ordering::Relaxed), 3);
+
+        let name = turn.diagnosis.members[0].name.clone();
+        let joins = Replacement::new(name, vec![Step::CatchUp]);
+        turn.plan = Plan::new(Action::Replace(joins), Vec::new());
+        assert_eq!(executor.pause(&turn), RETRY);
     }
 
     #[test]
