@@ -50,6 +50,7 @@ use kube::runtime::{WatchStreamExt as _, reflector, watcher};
 use kube::{Client, ResourceExt as _};
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -65,10 +66,15 @@ const ANSWER: Duration = Duration::from_secs(60);
 /// The time for tasks to end when the process must.
 const GOODBYE: Duration = Duration::from_secs(20);
 
+/// The number of clusters that replace etcd members at the same time. If more need it, they probably have a common cause, such as a
+/// storage outage, and new volumes would not help.
+const REPLACEMENTS: usize = 10;
+
 /// Looks after all hosted clusters of a management cluster.
 pub struct Runtime {
     client: Client,
     repairs: Option<PathBuf>,
+    replacements: Arc<Semaphore>,
     backups: Option<(BackupStore, Schedule)>,
     node_pools: bool,
     tasks: Vec<(String, Work)>,
@@ -93,6 +99,7 @@ impl Runtime {
         Self {
             client,
             repairs: None,
+            replacements: Arc::new(Semaphore::new(REPLACEMENTS)),
             backups: None,
             node_pools: false,
             tasks: Vec::new(),
@@ -100,7 +107,8 @@ impl Runtime {
         }
     }
 
-    /// Repairs the etcd of each cluster, as [`Monitor`] does. Snapshots go to a directory below `directory`.
+    /// Repairs the etcd of each cluster, as [`Monitor`] does. Snapshots go to a directory below `directory`. At most ten clusters
+    /// replace members at the same time.
     #[must_use]
     pub fn with_etcd_repairs(mut self, directory: impl Into<PathBuf>) -> Self {
         self.repairs = Some(directory.into());
@@ -249,13 +257,14 @@ impl Runtime {
         if let Some(directory) = &self.repairs {
             let parts = (client.clone(), cluster.clone(), directory.clone());
             let (board, metrics) = (Arc::clone(board), metrics.clone());
+            let permits = Arc::clone(&self.replacements);
             let work: Work = Arc::new(move |stop| {
                 let ((client, cluster, directory), board) = (parts.clone(), Arc::clone(&board));
-                let metrics = metrics.clone();
+                let (metrics, permits) = (metrics.clone(), Arc::clone(&permits));
                 Box::pin(async move {
                     let etcd = HostedEtcd::of_namespace(&client, &cluster.namespace).await?;
-                    let monitor =
-                        Monitor::recovering(etcd.executor(directory)?).with_metrics(&metrics);
+                    let executor = etcd.executor(directory)?.with_permits(permits);
+                    let monitor = Monitor::recovering(executor).with_metrics(&metrics);
                     board.watch_etcd(&cluster.id, monitor.subscribe());
                     monitor.run(stop).await;
                     Ok(())

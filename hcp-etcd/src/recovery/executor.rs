@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jiff::{SignedDuration, Timestamp};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{Instrument, info, info_span, warn};
@@ -103,6 +104,9 @@ pub struct Executor<A, C> {
     /// The reports of the supervisors about all members, and the time until which they count. `None` if something was wrong
     /// since.
     reports: Option<(Timestamp, Vec<ProcessObservation>)>,
+    /// The permits for replacements that several clusters share, and the one that this cluster has.
+    permits: Option<Arc<Semaphore>>,
+    permit: Option<OwnedSemaphorePermit>,
     run: Run,
 }
 
@@ -173,6 +177,8 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             shelf: Shelf::new(PathBuf::new()),
             hashes: Hashes::default(),
             reports: None,
+            permits: None,
+            permit: None,
             run: Run::default(),
         }
     }
@@ -210,6 +216,16 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
     #[must_use]
     pub fn with_logbook(mut self, store: Arc<dyn LogbookStore>) -> Self {
         self.store = Some(store);
+        self
+    }
+
+    /// Limits the number of clusters that replace members at the same time. The executors of all clusters must share
+    /// `replacements`, and each of them needs a permit before it begins to replace a member.
+    ///
+    /// A cluster returns its permit when its members serve again, or when only a person can help.
+    #[must_use]
+    pub fn with_permits(mut self, replacements: Arc<Semaphore>) -> Self {
+        self.permits = Some(replacements);
         self
     }
 
@@ -319,6 +335,9 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
                 turn.problem.get_or_insert_with(|| error.into());
             }
             let Turn { observation, diagnosis, plan, .. } = &turn;
+            if plan.is_refusal() || !turn.is_replacing() {
+                self.permit = None;
+            }
             progress(&Progress::Decided { observation, diagnosis, plan });
             self.follow(&turn.plan, &mut progress);
             if let Some(problem) = self.hands_off().filter(|_| turn.plan.member().is_some()) {
@@ -589,6 +608,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
     ) -> Result<bool, RecoveryError> {
         let member = &replacement.member;
         let [step, rest @ ..] = replacement.steps.as_slice() else { return Ok(false) };
+        self.take_permit(member, step, turn)?;
         // Verifying is not a separate step, but the observation after the last step.
         let remaining = 1 + rest.iter().filter(|step| **step != Step::Verify).count();
         let (number, total) = (self.run.steps_done + 1, self.run.steps_done + remaining);
@@ -610,6 +630,23 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         }
         info!(%member, step = step.name(), "step made");
         Ok(true)
+    }
+
+    /// Takes a permit if the replacement of this member has not begun yet.
+    fn take_permit(
+        &mut self,
+        member: &MemberName,
+        step: &Step,
+        turn: &Turn,
+    ) -> Result<(), RecoveryError> {
+        let has_begun = matches!(step, Step::CatchUp | Step::Promote | Step::Verify)
+            || turn.diagnosis.member(member).is_some_and(|m| m.history.condemned.is_some());
+        if let Some(permits) = self.permits.as_ref().filter(|_| !has_begun && self.permit.is_none())
+        {
+            let permit = Arc::clone(permits).try_acquire_owned();
+            self.permit = Some(permit.map_err(|_| RecoveryError::TooManyReplacements)?);
+        }
+        Ok(())
     }
 
     async fn change_membership(
@@ -880,6 +917,13 @@ impl Turn {
         let is_known =
             self.diagnosis.all_stores_agree() || self.diagnosis.stores.minority_is_known();
         !waits && !is_known
+    }
+
+    /// Returns `true` if a member is replaced, or the next action begins to replace one.
+    fn is_replacing(&self) -> bool {
+        let mut members = self.diagnosis.members.iter();
+        matches!(self.plan.action, Action::Replace(_))
+            || members.any(|member| member.history.condemned.is_some())
     }
 
     /// Returns the reports of the supervisors about all members. `None` if something is wrong, or was a short while ago.
@@ -1215,6 +1259,29 @@ mod tests {
         let joins = Replacement::new(name, vec![Step::CatchUp]);
         turn.plan = Plan::new(Action::Replace(joins), Vec::new());
         assert_eq!(executor.pause(&turn), RETRY);
+    }
+
+    #[tokio::test]
+    async fn clusters_that_share_permits_replace_members_one_after_another() {
+        let directory = tempfile::tempdir().unwrap();
+        let text = include_str!("../../tests/data/one-member-lost.json");
+        let policy = RecoveryPolicy { replace_after: Duration::ZERO, ..RecoveryPolicy::default() };
+        let permits = Arc::new(Semaphore::new(1));
+        let [mut first, mut second] = ["first", "second"].map(|name| {
+            let api = Played::new(serde_json::from_str(text).unwrap());
+            let executor = Executor::new(api, NoControl, directory.path().join(name));
+            executor.with_policy(policy.clone()).with_permits(Arc::clone(&permits))
+        });
+        // The cluster is asked for a snapshot, which it refuses.
+        let problem = first.turn(Depth::Status, |_: &Progress<'_>| {}).await.problem;
+        assert!(matches!(problem, Some(RecoveryError::Api { .. })), "{problem:?}");
+        let problem = second.turn(Depth::Status, |_: &Progress<'_>| {}).await.problem;
+        assert!(matches!(problem, Some(RecoveryError::TooManyReplacements)), "{problem:?}");
+        // Another cluster answers, so a person must help.
+        first.api.seen = look(&[(9, 9); 3], None);
+        assert!(first.turn(Depth::Status, |_: &Progress<'_>| {}).await.plan.is_refusal());
+        let problem = second.turn(Depth::Status, |_: &Progress<'_>| {}).await.problem;
+        assert!(matches!(problem, Some(RecoveryError::Api { .. })), "{problem:?}");
     }
 
     #[test]

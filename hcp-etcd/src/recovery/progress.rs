@@ -147,6 +147,11 @@ pub enum RecoveryError {
         /// The reason given.
         why: String,
     },
+    /// Too many other clusters replace members now ([`Executor::with_permits`](super::Executor::with_permits)).
+    #[error(
+        "waits, because many other clusters replace members now: look for a common cause, such as their storage"
+    )]
+    TooManyReplacements,
     /// Another replica acts on this cluster.
     #[error("replica {replica} acts until {until}")]
     AnotherActs {
@@ -165,7 +170,7 @@ impl RecoveryError {
             Self::Api { source, .. } => !matches!(source.kind, ApiErrorKind::Fatal),
             Self::Control(error) => error.is_stale(),
             Self::Logbook(error) => matches!(error, LogbookError::Conflict),
-            Self::Unproved { .. } | Self::AnotherActs { .. } => true,
+            Self::Unproved { .. } | Self::TooManyReplacements | Self::AnotherActs { .. } => true,
             Self::SnapshotDirectory { .. } | Self::HandsOff { .. } => false,
         }
     }
