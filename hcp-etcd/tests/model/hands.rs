@@ -467,7 +467,7 @@ impl MemberControl for Hands {
             }
             world.check_member(node, "restarts");
             world.tell(|| format!("r{}: restart m{node}", self.replica));
-            world.exit(node, Some(hcp_etcd::health::ExitCause::Stopped));
+            world.end_for_us(node, "a restart");
             Ok(())
         })?;
         self.pause(20).await;
@@ -493,7 +493,7 @@ impl MemberControl for Hands {
             }
             world.check_member(node, "starts afresh");
             world.tell(|| format!("r{}: start m{node} afresh", self.replica));
-            world.exit(node, Some(hcp_etcd::health::ExitCause::Stopped));
+            world.end_for_us(node, "a fresh start");
             Ok(())
         })?;
         self.pause(20).await;

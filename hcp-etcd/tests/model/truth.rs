@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use hcp_etcd::health::ExitCause;
 use hcp_etcd::quorum_size;
 
 use super::case::REPLACE_AFTER;
@@ -107,6 +108,25 @@ impl World {
     /// Checks that a cluster that served before can still do so.
     pub(crate) fn check_quorum(&mut self, before: Vec<usize>, what: &str) {
         if !before.is_empty() && self.serving().is_empty() && !self.can_elect() {
+            self.wrong(format!("{what} costs the quorum"));
+        }
+    }
+
+    /// Ends a process for the executor, and checks that the other members still have a quorum if there was one.
+    pub(crate) fn end_for_us(&mut self, node: usize, what: &str) {
+        let has_majority = |world: &Self| {
+            world.serving().into_iter().any(|leader| world.is_majority(leader, |_| true))
+        };
+        let (served, data) = (has_majority(self), self.nodes[node].data.as_ref());
+        // Nobody can tell whether the only voter hangs, except for a kubelet.
+        let is_alone = data.is_some_and(|data| data.voters().count() == 1)
+            && self.supervisor != Supervisor::Kubelet;
+        // To a replica whose clock is ahead, a new process looks older than it is.
+        let is_new = matches!(self.nodes[node].run, Run::Up(since) if self.now - since < 30_000);
+        self.exit(node, Some(ExitCause::Stopped));
+        // The executor needs a moment to notice the last fault.
+        let knows = self.now - self.troubled >= 3_000 && !self.decided;
+        if served && knows && !is_alone && !is_new && !has_majority(self) && !self.can_elect() {
             self.wrong(format!("{what} costs the quorum"));
         }
     }

@@ -462,7 +462,7 @@ impl World {
     }
 
     /// Returns `true` if the candidate and the voters that agree are a majority.
-    fn is_majority(&self, candidate: usize, agrees: impl Fn(usize) -> bool) -> bool {
+    pub(crate) fn is_majority(&self, candidate: usize, agrees: impl Fn(usize) -> bool) -> bool {
         let data = self.data(candidate);
         let with = |place: &&Place| match place.node {
             Some(node) if node == candidate => place.id == data.member,
