@@ -33,13 +33,13 @@ async fn main() -> Result<(), Box<dyn Error>> {
     if let Some(address) = std::env::args().nth(1) {
         let (client, listener) =
             (kube::Client::try_default().await?, TcpListener::bind(address).await?);
-        return guard(client, listener, RecoveryPolicy::default(), &stop).await;
+        return guard(client, listener, None, &stop).await;
     }
 
     let environment = KubeEnv::builder().with_controller_manager().start().await?;
     let etcd = hcp_testkit::HostedEtcd::start(&environment, "prod", 3).await?;
     let listener = TcpListener::bind("127.0.0.1:0").await?;
-    // A real cluster gets five minutes to recover by itself. The example does not wait that long.
+    // A member of a real cluster gets half an hour to recover by itself. The example does not wait that long.
     let mut policy = RecoveryPolicy::default();
     policy.replace_after = Duration::from_secs(10);
     let story = async {
@@ -50,30 +50,32 @@ async fn main() -> Result<(), Box<dyn Error>> {
         stop.cancel();
         Ok(())
     };
-    tokio::try_join!(guard(environment.client(), listener, policy, &stop), story).map(drop)
+    tokio::try_join!(guard(environment.client(), listener, Some(policy), &stop), story).map(drop)
 }
 
 /// Runs a monitor for each hosted cluster, including those that are created later.
 async fn guard(
     client: kube::Client,
     listener: TcpListener,
-    policy: RecoveryPolicy,
+    policy: Option<RecoveryPolicy>,
     stop: &CancellationToken,
 ) -> Result<(), Box<dyn Error>> {
     let mut registry = Registry::default();
     let metrics = EtcdMetrics::register(registry.sub_registry_with_prefix("hcp_etcd"));
     let registry = Arc::new(registry);
     let (mut monitors, mut known) = (JoinSet::new(), BTreeMap::new());
-    let mut search = tokio::time::interval(Duration::from_secs(30));
+    let mut search = tokio::time::interval(Duration::from_secs(300));
     loop {
         tokio::select! {
             () = stop.cancelled() => break,
             _ = search.tick() => {
-                let (found, failed) = HostedEtcd::all(&client).await?;
+                let found = HostedEtcd::all(&client).await;
+                let (found, failed) = found.unwrap_or_else(|error| (Vec::new(), vec![error]));
                 for error in failed { println!("not guarded: {error}") }
                 for etcd in found {
                     if known.contains_key(etcd.namespace()) { continue }
-                    let executor = etcd.executor("/var/tmp/etcd-guard")?.with_policy(policy.clone());
+                    let mut executor = etcd.executor("/var/tmp/etcd-guard")?;
+                    if let Some(policy) = &policy { executor = executor.with_policy(policy.clone()) }
                     let monitor = Monitor::recovering(executor).with_metrics(&metrics);
                     known.insert(etcd.namespace().to_owned(), monitors.spawn(monitor.run(stop.clone())));
                 }
@@ -85,8 +87,10 @@ async fn guard(
                     let _ = encode(&mut text, &registry);
                     std::future::ready(Ok::<_, Infallible>(Response::new(text)))
                 });
-                // One scraper at a time is enough here. A broken connection only affects the scraper.
-                let _ = http1::Builder::new().serve_connection(TokioIo::new(accepted?.0), answer).await;
+                // One scraper at a time is enough here. The search waits for it, so it must not keep the connection.
+                let (stream, mut server) = (TokioIo::new(accepted?.0), http1::Builder::new());
+                let serving = server.keep_alive(false).serve_connection(stream, answer);
+                let _ = tokio::time::timeout(Duration::from_secs(10), serving).await;
             }
         }
     }
