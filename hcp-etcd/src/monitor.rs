@@ -187,7 +187,7 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
                 && members.iter().any(|member| member.history.copied);
             // During a recovery the executor sets the pace.
             let may_act = self.recovers && self.executor.hands_off().is_none();
-            let recovers = may_act && turn.plan.member().is_some();
+            let recovers = may_act && turn.goes_on();
             let took = began.elapsed();
             let pause = if recovers {
                 self.executor.pause(&turn)

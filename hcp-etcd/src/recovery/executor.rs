@@ -919,6 +919,14 @@ impl Turn {
         !waits && !is_known
     }
 
+    /// Returns `true` if the next step of a repair is due at once, and not only after another replica or cluster has finished
+    /// its own.
+    pub(crate) fn goes_on(&self) -> bool {
+        use RecoveryError::{AnotherActs, TooManyReplacements};
+        let waits = matches!(self.problem, Some(AnotherActs { .. } | TooManyReplacements));
+        self.plan.member().is_some() && !waits
+    }
+
     /// Returns `true` if a member is replaced, or the next action begins to replace one.
     fn is_replacing(&self) -> bool {
         let mut members = self.diagnosis.members.iter();
@@ -1273,15 +1281,17 @@ mod tests {
             executor.with_policy(policy.clone()).with_permits(Arc::clone(&permits))
         });
         // The cluster is asked for a snapshot, which it refuses.
-        let problem = first.turn(Depth::Status, |_: &Progress<'_>| {}).await.problem;
-        assert!(matches!(problem, Some(RecoveryError::Api { .. })), "{problem:?}");
-        let problem = second.turn(Depth::Status, |_: &Progress<'_>| {}).await.problem;
-        assert!(matches!(problem, Some(RecoveryError::TooManyReplacements)), "{problem:?}");
+        let turn = first.turn(Depth::Status, |_: &Progress<'_>| {}).await;
+        assert!(matches!(turn.problem, Some(RecoveryError::Api { .. })), "{turn:?}");
+        assert!(turn.goes_on());
+        let turn = second.turn(Depth::Status, |_: &Progress<'_>| {}).await;
+        assert!(matches!(turn.problem, Some(RecoveryError::TooManyReplacements)), "{turn:?}");
+        assert!(!turn.goes_on());
         // Another cluster answers, so a person must help.
         first.api.seen = look(&[(9, 9); 3], None);
         assert!(first.turn(Depth::Status, |_: &Progress<'_>| {}).await.plan.is_refusal());
-        let problem = second.turn(Depth::Status, |_: &Progress<'_>| {}).await.problem;
-        assert!(matches!(problem, Some(RecoveryError::Api { .. })), "{problem:?}");
+        let turn = second.turn(Depth::Status, |_: &Progress<'_>| {}).await;
+        assert!(matches!(turn.problem, Some(RecoveryError::Api { .. })), "{turn:?}");
     }
 
     #[test]
