@@ -179,6 +179,65 @@ fn objects() -> Vec<(&'static str, Value, &'static str)> {
             "HOOK",
         ),
         (
+            "passwords in quotes after their flags",
+            map(
+                "run.sh",
+                format!("mysql --password '{PLANTED}'\ncurl -u \"me:{PLANTED}\" https://db"),
+            ),
+            "https://db",
+        ),
+        (
+            "a user with a password after its flag",
+            json!({ "command": ["curl", "-u", format!("me:{PLANTED}"), "https://db"] }),
+            "https://db",
+        ),
+        (
+            "a password in XML",
+            map("settings.xml", format!("<user>me</user><password>{PLANTED}</password>")),
+            "<user>me</user>",
+        ),
+        (
+            "a password after an arrow",
+            map("pipeline.conf", format!("user => \"me\"\npassword => \"{PLANTED}\"")),
+            r#"user => \"me\""#,
+        ),
+        (
+            "a password in SQL",
+            map("init.sql", format!("CREATE USER me WITH PASSWORD '{PLANTED}';")),
+            "CREATE USER me",
+        ),
+        (
+            "a password with the shortest name",
+            map("config.json", json!({ "user": "me", "pass": PLANTED }).to_string()),
+            r#"\"user\":\"me\""#,
+        ),
+        (
+            "a password on its own line in a template of YAML",
+            map(
+                "a.yaml",
+                format!("{{{{ if .x }}}}\nuser: me\npassword: |\n  {PLANTED}\n{{{{ end }}}}\n"),
+            ),
+            "user: me",
+        ),
+        (
+            "a short text in base64",
+            map(
+                "config",
+                format!("source: data:;base64,{}", base64(&format!("password={PLANTED}"))),
+            ),
+            "source: data:",
+        ),
+        (
+            "the value of a parameter",
+            json!({ "adminPassword": { "value": PLANTED }, "region": { "value": "eu-west-1" } }),
+            "eu-west-1",
+        ),
+        (
+            "a list of keys and values",
+            json!({ "parameters": [{ "key": "password", "value": PLANTED }] }),
+            "parameters",
+        ),
+        (
             "a message of an event",
             json!({ "kind": "Event", "message": format!("GET /token failed: Authorization: Bearer {PLANTED}") }),
             "GET /token failed",
@@ -231,6 +290,18 @@ fn logs_lose_their_secrets() {
         format!("user=me sha256~{PLANTED}AbCdEf0123456789"),
         format!("user=me login failed, password: {PLANTED}"),
         format!("user=me jwt {}", jwt()),
+        format!("user=me {}", json!({ "env": [{ "name": "DB_PASSWORD", "value": PLANTED }] })),
+        format!("user=me Env:[{{Name:DB_PASSWORD Value:{PLANTED} ValueFrom:nil}}]"),
+        format!(r#"user=me exec ["mysql" "--password" "{PLANTED}"]"#),
+        format!(r#"user=me "token": string("{PLANTED}"),"#),
+        format!("user=me Authorization: token {PLANTED}"),
+        format!(
+            r#"user=me Request Body: {{"kind":"Secret","metadata":{{}},"data":{{"a":"{}"}}}}"#,
+            base64(PLANTED)
+        ),
+        format!(
+            r#"user=me parse "postgres://me:a/{PLANTED}@db/prod": invalid port ":a" after host"#
+        ),
     ] {
         let clean = redact_log(&format!("2026-02-01T10:00:00.123456789Z {line}"));
         assert!(!clean.contains(PLANTED) && !clean.contains(&base64(PLANTED)[..12]), "{clean}");
@@ -252,13 +323,28 @@ fn a_private_key_on_many_lines_of_a_log_is_removed() {
     let clean = redact_log(&rest);
     assert!(!clean.contains("Pl4nted") && clean.ends_with("Z after\n"), "{clean}");
 
+    // The key is encrypted.
+    let head = "KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-256-CBC,0123\n\n";
+    let encrypted: String =
+        private_key().replacen("KEY-----\n", head, 1).lines().map(stamp).collect();
+    let clean = redact_log(&format!("{}{encrypted}{}", stamp("before"), stamp("after")));
+    assert!(!clean.contains("Pl4nted") && clean.ends_with("Z after\n"), "{clean}");
+
     // The key has no end.
     let cut = redact_log(&format!(
         "{}{}",
         stamp("-----BEGIN PRIVATE KEY-----"),
         stamp("after").repeat(5)
     ));
-    assert_eq!(cut.matches("Z after\n").count(), 2, "{cut}");
+    assert_eq!(cut.matches("Z after\n").count(), 1, "{cut}");
+
+    // The command `base64` has written the key.
+    let code = base64(&private_key());
+    let lines: Vec<_> = code.as_bytes().chunks(76).map(String::from_utf8_lossy).collect();
+    let log: String = lines.iter().map(|line| stamp(line)).collect();
+    let clean = redact_log(&format!("{}{log}{}", stamp("before"), stamp("after").repeat(5)));
+    assert!(lines.iter().all(|line| !clean.contains(&**line)), "{clean}");
+    assert!(clean.contains("Z before\n") && clean.ends_with("Z after\n"), "{clean}");
 }
 
 #[test]

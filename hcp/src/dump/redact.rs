@@ -24,51 +24,90 @@ const REDACTED: &str = "<redacted>";
 const REDACTED_BASE64: &str = "PHJlZGFjdGVkPg==";
 /// The annotation in which `kubectl apply` repeats the whole object.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-/// The number of lines without base64 after which a private key has ended, even if its last line is missing.
-const PATIENCE: u8 = 3;
+/// The number of lines without base64 after which a private key has ended, even if its last line is missing. An encrypted key has three
+/// such lines at its beginning.
+const PATIENCE: u8 = 4;
 
 /// An expression, and the function that replaces its matches.
 type Rule = (Regex, fn(&Captures<'_>) -> String);
 
+/// The end of a name that stands for a secret.
+const KEY: &str = r#"(?:
+    passw(?:or)?ds?(?:[-_.]?hash)? | passphrase | pwd | [-_.]pass | secret | additionalsecrets | token | credentials?
+    | signature | sig | cookie | (?:["':]|%22)_?auth | ["']pass\\*["'] | user-?data(?:base64)?
+    | (?:access|account|api|client|encryption|master|private|secret|shared|signing)
+      [-_.]?keys?(?:[-_.]?(?:data|id|base))? )"#;
+
+/// A value: a text in quotes, which can be converted as in `string("…")`, a block of YAML, or a word.
+const VALUE: &str = r#"(?:
+    (?: [bru] | [\w.*\[\]]+\( )? (?: \\+" .*? (?: \\+" | $ ) | " (?: \\. | [^"\\] )* "? | ' (?: [^'] | '' )* '? )
+    | [|>][-+0-9]* [\ \t]* (?: \n[\ \t]+[^\n]* )+
+    | [^\s"'\\]+ )"#;
+
 /// A name that ends like the name of a secret, a separator, and a value. Logs contain JSON in JSON, and URLs in URLs: quotes can have
 /// backslashes, and `=` can be `%3D`.
 static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
+    regex(&format!(
+        r#"(?isx) (?<key> {KEY} )
+        (?<sep> (?: \\*["'] | %22 | &quot; )? [\ \t]* (?: [:=]{{1,2}}>? | %3[AD] ) [\ \t]* | > )
+        (?<value> {VALUE} )"#
+    ))
+});
+
+/// A flag of a command, or a word of a language without separators, and the secret after it.
+static FLAG: LazyLock<Regex> = LazyLock::new(|| {
     regex(
-        r#"(?isx)
-        (?<key> passw(?:or)?ds?(?:[-_.]?hash)? | passphrase | pwd | [-_.]pass | secret | additionalsecrets | token | credentials?
-          | signature | sig | (?:["']|%22)_?auth | user-?data(?:base64)?
-          | (?:access|account|api|client|encryption|master|private|secret|shared|signing)
-            [-_.]?key(?:[-_.]?(?:data|id|base))? )
-        (?<sep> (?: \\*["'] | %22 )? [\ \t]* (?: [:=] | %3[AD] ) [\ \t]* )
-        (?<value> \\+" .*? (?: \\+" | $ ) | " (?: \\. | [^"\\] )* "? | ' (?: [^'] | '' )* '? | [^\s"'\\]+ )"#,
+        r#"(?ix)
+        ( (?: ^ | [\s"'] ) (?:
+            --?[\w.-]*(?:passw(?:or)?d|[-_.]pass|secret|token|(?:api|access|secret)-?key)
+              (?: [\ \t]+ | \\*["'] [\ \t,]+ )
+            | (?:-u|--user) (?: [\ \t]+ | = | \\*["'] [\ \t,]+ ) \\*["']? [^\s:"'+\\][^\s:"'\\]*:
+            | (?:passw(?:or)?d|identified[\ \t]+by) [\ \t]+ \\*["']
+            | (?:requirepass|login\s+\S+\s+password) \s+ ) )
+        ( \\*["'] [^"'\\]+ \\*["']? | [^\s"'\\:=-][^\s"'\\]* )"#,
     )
 });
 
-/// A flag with a secret after it.
-const FLAG: &str = r#"(?ix)
-    ( (?:^|[\s"']) (?: --?[\w.-]*(?:passw(?:or)?d|[-_.]pass|secret|token|(?:api|access|secret)-?key) [\ \t]+
-      | (?:-u|--user)(?:[\ \t]+|=)[^\s:"']+: ) )
-    [^\s"'\\-][^\s"'\\]*"#;
+/// The type of a `Secret` in JSON, and its data. Clients write whole requests into the log if somebody has asked for more details.
+static SECRET: LazyLock<[Regex; 2]> = LazyLock::new(|| {
+    [
+        regex(r#""kind\\*"\s*:\s*\\*"Secret(?:List)?\\*""#),
+        regex(r#"("(?:data|stringData)\\*"\s*:\s*\{)[^{}]*"#),
+    ]
+});
 
 /// The forms of secrets in a text, in the order in which they are looked for.
-static RULES: LazyLock<[Rule; 8]> = LazyLock::new(|| {
+static RULES: LazyLock<[Rule; 9]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
-    let known_tokens = r"(?x)
+    let known_tokens = r#"(?x)
         \beyJ[\w-]{8,}\.[\w.-]+ | \bA[KS]IA[0-9A-Z]{16}\b | sha256~[\w-]{20,}
         | \bgh[a-z]_\w{20,} | \bgithub_pat_\w{20,} | \bglpat-[\w-]{16,} | \bxox[a-z]-[\w-]{10,}
-        | \bAIza[\w-]{30,} | \bhooks\.slack\.com/services/[\w/]+ | \$2[aby]\$\d\d\$[\w./]{53}";
+        | \bAIza[\w-]{30,} | \bhooks\.slack\.com/services/[\w/]+ | \bdiscord\.com/api/webhooks/[\w/-]+
+        | \$(?:2[aby]|[156y]|apr1)\$[^\s"':]{20,}"#;
+    // Go refuses a URL with a slash in the password, and repeats the URL in the error. A port has only digits before a slash.
+    let user =
+        r#"(?x) :// (?: [^\s/"'<>\\]+ | [^\s/:"'<>\\]+ : \d* [^\s/"'<>\\\d] [^\s"'<>\\]* ) @"#;
+    let header = r#"(?ix)
+        \b( bearer | basic | authorization \\*["']? \s* [:=] \s* \[? \\*["']? [\w-]+ )
+        ( (?:\s|%20)+ ) ( [\w.~+/=-]{8,} )"#;
+    // An environment variable, in JSON, in YAML, or as Go prints it.
+    let pair = format!(
+        r#"(?isx)
+        ( \b(?:name|key) \\*["']? [\ \t]*:[\ \t]* \\*["']? [\w.-]* {KEY}
+          \\*["']? [,\s]+ \\*["']? value \\*["']? [\ \t]*:[\ \t]* ) ( {VALUE} )"#
+    );
     [
         (regex(&private_key), |_| REDACTED.to_owned()),
         (regex(known_tokens), |_| REDACTED.to_owned()),
-        (regex(r#"://[^\s/"'<>\\]+@"#), |_| format!("://{REDACTED}@")),
+        (regex(user), |_| format!("://{REDACTED}@")),
         // The address of a database as MySQL's drivers write it.
         (regex(r#":[^\s:"']+@(tcp|unix)\("#), |found| format!(":{REDACTED}@{}(", &found[1])),
-        // Flags of commands: `--password hunter2`, and `-u me:hunter2`.
-        (regex(FLAG), |found| format!("{}{REDACTED}", &found[1])),
-        (regex(r"(?i)\b(bearer|basic)((?:\s|%20)+)([\w.~+/=-]{8,})"), header),
+        (FLAG.clone(), second),
+        (regex(header), self::header),
+        (regex(&pair), second),
         (ASSIGNMENT.clone(), assignment),
-        (regex(r"[A-Za-z0-9+/]{40,}(?:\s*\n\s*[A-Za-z0-9+/]{40,})*={0,2}"), encoded),
+        (regex(r"[A-Za-z0-9+/]{16,}(?:\s*\n\s*[A-Za-z0-9+/]+)*={0,2}"), encoded),
     ]
 });
 
@@ -80,7 +119,11 @@ pub fn object(object: &mut Value) {
             // A flag and its value can be separate arguments.
             for place in 1..items.len() {
                 let [flag, value] = [place - 1, place].map(|at| items[at].as_str().unwrap_or("-"));
-                if flag.starts_with('-') && is_secret_name(flag) && !value.starts_with('-') {
+                if !flag.starts_with('-') || value.starts_with('-') {
+                    continue;
+                }
+                let both = format!("{flag} {value}");
+                if is_secret_name(flag) || FLAG.find(&both).is_some_and(|it| it.start() == 0) {
                     hide(&mut items[place]);
                 }
             }
@@ -105,7 +148,8 @@ fn redact_fields(fields: &mut Map<String, Value>) {
     };
     // Environment variables, and other lists of names and values.
     let text = |key| fields.get(key).and_then(Value::as_str).unwrap_or_default();
-    let is_secret_pair = is_secret_name(text("name")) || is_random(text("value"));
+    let is_secret_pair = ["name", "key"].into_iter().any(|key| is_secret_name(text(key)))
+        || is_random(text("value"));
     for (key, value) in fields {
         if opaque.contains(&key.as_str()) {
             match value {
@@ -123,10 +167,11 @@ fn redact_fields(fields: &mut Map<String, Value>) {
     }
 }
 
-/// Replaces a value, or the values of a list. Objects stay, because they refer to a secret.
+/// Replaces a value, or the values of a list. Of an object, only the field `value` is replaced. All others refer to a secret.
 fn hide(value: &mut Value) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(hide),
+        Value::Object(fields) => fields.get_mut("value").into_iter().for_each(hide),
         Value::String(text) if text.is_empty() => {}
         Value::String(_) | Value::Number(_) => *value = REDACTED.into(),
         _ => {}
@@ -157,7 +202,10 @@ fn document(value: &str) -> Option<String> {
 /// Removes the secrets of a text, such as a message.
 #[must_use]
 pub fn text(text: &str) -> Cow<'_, str> {
-    RULES.iter().fold(Cow::Borrowed(text), |text, (regex, replace)| match text {
+    let [kind, data] = &*SECRET;
+    let is_secret = kind.is_match(text);
+    let text = if is_secret { data.replace_all(text, "$1") } else { Cow::Borrowed(text) };
+    RULES.iter().fold(text, |text, (regex, replace)| match text {
         Cow::Borrowed(text) => regex.replace_all(text, replace),
         Cow::Owned(text) => Cow::Owned(regex.replace_all(&text, replace).into_owned()),
     })
@@ -180,11 +228,11 @@ impl LogRedactor {
         let begins = line.rfind("-----BEGIN").is_some_and(|begin| {
             line[begin..].contains("PRIVATE KEY") && end.is_none_or(|end| end < begin)
         });
-        // The first line has a timestamp, and then nothing but the key.
+        // The first line has a timestamp, and then nothing but the key. `base64` writes a secret on many lines, too.
         let word = line.rsplit(' ').next().unwrap_or_default().trim_end_matches('=');
-        let can_be_first = !self.started
-            && word.bytes().all(|it| b"+/".contains(&it) || it.is_ascii_alphanumeric());
-        let is_body = (self.inside > 0 || can_be_first) && BODY.is_match(line);
+        let is_base64 = |it: u8| b"+/".contains(&it) || it.is_ascii_alphanumeric();
+        let can_be_first = || word.bytes().all(is_base64) && (!self.started || text(word) != word);
+        let is_body = BODY.is_match(line) && (self.inside > 0 || can_be_first());
         let is_inside = self.inside > 0 || is_body;
         self.started = true;
         self.inside = match self.inside {
@@ -242,8 +290,18 @@ fn assignment(found: &Captures<'_>) -> String {
     {
         return found[0].to_owned();
     }
+    format!("{key}{sep}{}", redacted(value))
+}
+
+/// Replaces the second group.
+fn second(found: &Captures<'_>) -> String {
+    format!("{}{}", &found[1], redacted(&found[2]))
+}
+
+/// Returns the text in place of a value, in the same quotes.
+fn redacted(value: &str) -> String {
     let quote = &value[..value.len() - value.trim_start_matches(['\\', '"', '\'']).len()];
-    format!("{key}{sep}{quote}{REDACTED}{quote}")
+    format!("{quote}{REDACTED}{quote}")
 }
 
 /// Replaces base64 that contains a secret, or something compressed that cannot be checked.
