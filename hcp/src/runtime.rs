@@ -339,12 +339,19 @@ async fn hosted_client(client: &Client, cluster: &HostedCluster) -> Result<Clien
         Api::<Secret>::namespaced(client.clone(), &cluster.namespace().unwrap_or_default());
     let data = secrets.get(&secret).await?.data.unwrap_or_default();
     let kubeconfig = data.get("kubeconfig").ok_or("the Secret of its kubeconfig is empty")?;
-    let kubeconfig = Kubeconfig::from_yaml(std::str::from_utf8(&kubeconfig.0)?)?;
+    let kubeconfig = read_kubeconfig(std::str::from_utf8(&kubeconfig.0)?)?;
+    let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
+    Ok(Client::try_from(config)?)
+}
+
+fn read_kubeconfig(text: &str) -> Result<Kubeconfig, Error> {
+    // The parser's own error repeats the lines around the mistake, with their secrets.
+    let kubeconfig = Kubeconfig::from_yaml(text)
+        .map_err(|_| "its kubeconfig is not valid; correct the Secret, or restore it")?;
     if names_files(&kubeconfig) {
         return Err("its kubeconfig names programs or files; it may only contain data".into());
     }
-    let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
-    Ok(Client::try_from(config)?)
+    Ok(kubeconfig)
 }
 
 /// Returns `true` if a client with this kubeconfig would run programs, or read files of this process such as its own token. Whoever can
@@ -379,6 +386,13 @@ impl fmt::Debug for Runtime {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_error_does_not_repeat_the_kubeconfig() {
+        let damaged = "users:\n- name: admin\n  user:\n    token: hunter2\n    username: [";
+        let error = read_kubeconfig(damaged).unwrap_err().to_string();
+        assert!(error.contains("not valid") && !error.contains("hunter2"), "{error}");
+    }
 
     #[test]
     fn a_kubeconfig_cannot_use_what_belongs_to_the_process() {
