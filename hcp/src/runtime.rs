@@ -26,6 +26,7 @@
 mod admin;
 mod board;
 mod page;
+mod pools;
 mod proxy;
 mod task;
 
@@ -43,7 +44,6 @@ use hcp_core::{control_plane_namespace, kube};
 use hcp_etcd::backup::{BackupStore, Backups, Schedule};
 use hcp_etcd::kube::HostedEtcd;
 use hcp_etcd::{EtcdMetrics, Monitor};
-use hcp_nodepool::kube::{ClusterApi, Controller};
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::Api;
 use kube::config::{Config, KubeConfigOptions, Kubeconfig};
@@ -123,7 +123,7 @@ impl Runtime {
         self
     }
 
-    /// Rolls out the node pools of each cluster, as [`Controller`] does.
+    /// Rolls out the node pools of each cluster, as [`Controller`](hcp_nodepool::kube::Controller) does.
     #[must_use]
     pub const fn with_node_pools(mut self) -> Self {
         self.node_pools = true;
@@ -297,20 +297,8 @@ impl Runtime {
             let work: Work = Arc::new(move |stop| {
                 let (client, cluster, board) = parts.clone();
                 Box::pin(async move {
-                    let (namespace, name) = (cluster.object.namespace(), cluster.object.name_any());
-                    let namespace = namespace.unwrap_or_default();
-                    // It may have been installed since it was found.
-                    let object = Api::namespaced(client.clone(), &namespace).get(&name).await?;
-                    let hosted = hosted_client(&client, &object).await?;
-                    let machines =
-                        ClusterApi::new(client.clone(), hosted.clone(), cluster.namespace);
-                    let controller = Controller::new(client, hosted, namespace, name, machines);
-                    let (pools, changes) = board.watch_pools(&cluster.id);
-                    tokio::select! {
-                        () = stop.cancelled() => {}
-                        () = controller.run_with(pools, changes) => {}
-                    }
-                    Ok(())
+                    let working = Box::pin(pools::roll_out(client, cluster, board));
+                    stop.run_until_cancelled(working).await.unwrap_or(Ok(()))
                 })
             });
             all.push(("node pools", work));
@@ -332,13 +320,9 @@ async fn ask_forever(client: Client, stop: CancellationToken) -> Result<(), Erro
 }
 
 /// Returns a client of the hosted cluster, with the kubeconfig of its administrator.
-async fn hosted_client(client: &Client, cluster: &HostedCluster) -> Result<Client, Error> {
-    let secret = cluster.status.as_ref().and_then(|status| status.kubeconfig.as_ref());
-    let secret = secret.and_then(|secret| secret.name.clone()).ok_or("it has no kubeconfig yet")?;
-    let secrets =
-        Api::<Secret>::namespaced(client.clone(), &cluster.namespace().unwrap_or_default());
-    let data = secrets.get(&secret).await?.data.unwrap_or_default();
-    let kubeconfig = data.get("kubeconfig").ok_or("the Secret of its kubeconfig is empty")?;
+async fn hosted_client(secret: &Secret) -> Result<Client, Error> {
+    let kubeconfig = secret.data.as_ref().and_then(|data| data.get("kubeconfig"));
+    let kubeconfig = kubeconfig.ok_or("the Secret of its kubeconfig is empty")?;
     let kubeconfig = read_kubeconfig(std::str::from_utf8(&kubeconfig.0)?)?;
     let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
     Ok(Client::try_from(config)?)
