@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use hcp_core::api::{HostedCluster, NodePool};
+use hcp_core::conditions::{ConditionStatus, find};
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_core::kube::ResourceExt as _;
 use hcp_core::upgrade::rollout::{
@@ -11,6 +12,7 @@ use hcp_core::upgrade::rollout::{
 };
 use hcp_etcd::backup::{Backup, Schedule};
 use hcp_etcd::{ClusterState, Report};
+use hcp_nodepool::kube::STALLED;
 
 use super::id;
 use crate::html::{HEAD, Html, write_table};
@@ -58,6 +60,12 @@ impl Row {
             state
         });
         let finished = states.filter(RolloutState::is_finished).count();
+        let stalled = pools.iter().filter_map(|pool| {
+            let condition = find(pool.conditions(), STALLED)?;
+            (condition.status != ConditionStatus::False)
+                .then(|| format!("node pool {}: {}", pool.name_any(), condition.message()))
+        });
+        attention.extend(stalled);
         Self {
             cluster: id(cluster),
             version: version
@@ -183,19 +191,29 @@ mod tests {
 
     const SAMPLE: &str = include_str!("../../../examples/data/preflight.yaml");
 
+    fn row(text: &str) -> Row {
+        let fleet = Fleet::from_yaml(text).unwrap();
+        let prod = fleet.clusters().next().unwrap();
+        let pools: Vec<_> = prod.node_pools.into_iter().cloned().map(Arc::new).collect();
+        let now = "2026-03-01T12:00:00Z".parse().unwrap();
+        Row::new(prod.hosted_cluster.unwrap(), &pools, now)
+    }
+
+    #[test]
+    fn a_rollout_that_waits_for_a_person_needs_attention() {
+        let first = "- {type: AutoscalingEnabled,";
+        let stalled = "- {type: RolloutStalled, status: \"True\", reason: a, message: a budget blocks a drain}";
+        let text = SAMPLE.replacen(first, &format!("{stalled}\n    {first}"), 1);
+        let attention = row(&text).attention.join("\n");
+        assert!(attention.contains("prod-workers: a budget blocks a drain"), "{attention}");
+    }
+
     #[test]
     fn a_cluster_needs_no_attention_because_its_nodes_were_stopped() {
         let text = SAMPLE.replace(
             r#"ClusterVersionSucceeding, status: "True""#,
             r#"ClusterVersionSucceeding, status: "False""#,
         );
-        let row = |text: &str| {
-            let fleet = Fleet::from_yaml(text).unwrap();
-            let prod = fleet.clusters().next().unwrap();
-            let pools: Vec<_> = prod.node_pools.into_iter().cloned().map(Arc::new).collect();
-            let now = "2026-03-01T12:00:00Z".parse().unwrap();
-            Row::new(prod.hosted_cluster.unwrap(), &pools, now)
-        };
         let stopped = row(&text.replace("replicas: 3", "replicas: 0"));
         assert_eq!((&*stopped.rollout, stopped.attention.len()), ("waits for nodes", 0));
         let broken = row(&text);
