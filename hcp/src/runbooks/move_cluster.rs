@@ -9,17 +9,18 @@ use std::fmt;
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, try_join_all};
 use hcp_core::pause::Target;
+use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
 use hcp_etcd::backup::{Backup, BackupStore};
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
 };
-use k8s_openapi::api::core::v1::Namespace;
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::storage::v1::StorageClass;
 use kube::api::{Api, ApiResource, ListParams, PostParams};
 use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
-use self::obstacle::{obstacle, unsettled, was_paused};
+use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
 use self::steps::remove_namespace;
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
@@ -105,7 +106,8 @@ const STEPS_BACK: [(Step, &str); 9] = [
 ///
 /// All endpoints in `spec.services` need a host name that does not depend on the management cluster. Its DNS records must follow
 /// the routes and load balancers of the new control plane, as `HyperShift`'s external DNS does. The store must be in S3, because the
-/// members download the data themselves. Your program must reach the pods of etcd on both sides.
+/// members download the data themselves. Your program must reach the pods of etcd on both sides. The `HyperShift` operator of the
+/// destination must support the version of the cluster, and must not be older than that of the source.
 ///
 /// If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
 /// cluster there again.
@@ -293,7 +295,8 @@ impl MoveCluster {
         let Self { source, destination, namespace, target, .. } = self;
         let cluster = self.clusters(source).get(&target.name).await?;
         let cluster = cluster.ok_or_else(|| refused(format!("the source has no {target}")))?;
-        if let Some(obstacle) = obstacle(&cluster) {
+        let (old, new) = (operator(source).await.ok(), operator(destination).await?);
+        if let Some(obstacle) = obstacle(&cluster).or_else(|| unsupported(&cluster, old, new)) {
             return Err(refused(format!("{target} cannot move: {obstacle}")));
         }
         let roots = self.roots(source).await?;
@@ -407,6 +410,23 @@ async fn identity(client: &Client, side: &str) -> Result<String, RunbookError> {
     let failed = RunbookError::api(format!("read namespace kube-system on the {side}"));
     let system = system.map_err(failed)?;
     Ok(system.uid().unwrap_or_default())
+}
+
+/// Reads what the `HyperShift` operator of a management cluster supports.
+async fn operator(client: &Client) -> Result<Operator, RunbookError> {
+    let map = format!("ConfigMap {OPERATOR_NAMESPACE}/{SUPPORTED_VERSIONS}");
+    let maps = Api::<ConfigMap>::namespaced(client.clone(), OPERATOR_NAMESPACE);
+    let found = maps.get_opt(SUPPORTED_VERSIONS).await;
+    let found = found.map_err(RunbookError::api(format!("read {map}")))?;
+    let found = found.ok_or_else(|| {
+        refused(format!(
+            "the destination has no {map}, which says what its HyperShift operator supports; install the operator, or copy the ConfigMap there if the operator runs in another namespace"
+        ))
+    })?;
+    let operator = Operator::from_config_map(&found.data.unwrap_or_default());
+    operator.map_err(|error| {
+        refused(format!("{map} on the destination: {error}; restart the operator, which writes it"))
+    })
 }
 
 impl fmt::Display for MoveCluster {

@@ -9,7 +9,7 @@ use hcp::etcd::backup::BackupStore;
 use hcp::runbooks::{MoveCluster, RunbookError};
 use hcp_core::jiff::Timestamp;
 use hcp_testkit::{HostedEtcd, KubeEnv, PlayedNodes, S3Server, eventually};
-use k8s_openapi::api::core::v1::{Namespace, Pod, Secret};
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod, Secret};
 use kube::api::{
     Api, ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, Patch,
     PatchParams, PostParams,
@@ -77,6 +77,15 @@ impl Side {
         let all: Vec<_> = definitions().into_iter().chain(machines).chain(others).collect();
         env.install_crds(&all).await.unwrap();
         env.create_namespace("clusters").await.unwrap();
+        env.create_namespace("hypershift").await.unwrap();
+        let supported = json!({ "versions": ["4.18", "4.17", "4.16", "4.15", "4.14"] });
+        let supported = json!({
+            "metadata": { "name": "supported-versions" },
+            "data": { "supported-versions": supported.to_string() },
+        });
+        let supported = serde_json::from_value(supported).unwrap();
+        let maps = Api::<ConfigMap>::namespaced(env.client(), "hypershift");
+        maps.create(&PostParams::default(), &supported).await.unwrap();
         let now = "2026-01-01T00:00:00Z".parse::<Timestamp>().unwrap();
         let operator = PlayedOperator::new(env.client(), "clusters", "prod", now);
         Some(Self { env, operator, cloud: cloud.clone() })

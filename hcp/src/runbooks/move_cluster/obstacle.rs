@@ -1,6 +1,9 @@
 //! Decides whether a hosted cluster can move at all.
 
+use hcp_core::Operator;
 use hcp_core::pause::{MARKER_ANNOTATION, Marker};
+use hcp_core::platform::PlatformType;
+use hcp_core::version::ReleaseVersion;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::Value;
@@ -44,6 +47,30 @@ pub(super) fn obstacle(cluster: &DynamicObject) -> Option<String> {
     let name = bound["service"].as_str().unwrap_or_default();
     Some(format!(
         "{name} in spec.services has no host name of its own; after the move, nodes and users would still look for {name} on the source"
+    ))
+}
+
+/// Returns the reason why the operator of the destination cannot look after the cluster.
+pub(super) fn unsupported(
+    cluster: &DynamicObject,
+    source: Option<Operator>,
+    destination: Operator,
+) -> Option<String> {
+    let text = |pointer| cluster.data.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
+    let version = match text("/status/version/history/0/version").parse::<ReleaseVersion>() {
+        Ok(version) => version,
+        Err(error) => return Some(error.to_string()),
+    };
+    let platform = PlatformType::from(text("/spec/platform/type"));
+    let (oldest, newest) = (destination.oldest(&platform), destination.newest());
+    if !(oldest..=newest).contains(&version.minor()) {
+        return Some(format!(
+            "it has version {version}, and the operator of the destination only supports {oldest} to {newest}; update one of them first"
+        ));
+    }
+    let source = source?.newest();
+    (source > newest).then(|| format!(
+        "the operator of the destination ({newest}) is older than that of the source ({source}), and may drop fields that it does not know; update it first"
     ))
 }
 
@@ -101,6 +128,33 @@ mod tests {
                 "status": { "version": { "history": [{ "state": state }] } },
             });
             let found = obstacle(&serde_json::from_value(cluster).unwrap());
+            let is_expected = match (&found, expected) {
+                (Some(found), Some(expected)) => found.contains(expected),
+                (found, expected) => found.is_none() && expected.is_none(),
+            };
+            assert!(is_expected, "{found:?} {expected:?}");
+        }
+    }
+
+    #[test]
+    fn the_destination_must_support_the_cluster() {
+        let cluster = |version: &str| {
+            let cluster = json!({
+                "metadata": { "name": "prod" }, "spec": { "platform": { "type": "AWS" } },
+                "status": { "version": { "history": [{ "state": "Completed", "version": version }] } },
+            });
+            serde_json::from_value(cluster).unwrap()
+        };
+        let operator = |text: &str| Operator::new(text.parse().unwrap()).unwrap();
+        for (version, source, destination, expected) in [
+            ("4.16.20", Some("4.17"), "4.17", None),
+            ("4.16.20", None, "4.18", None),
+            ("4.16.20", Some("4.17"), "4.15", Some("only supports 4.13 to 4.15")),
+            ("4.13.9", Some("4.16"), "4.17", Some("only supports 4.14 to 4.17")),
+            ("4.16.20", Some("4.18"), "4.17", Some("older than that of the source (4.18)")),
+            ("", Some("4.17"), "4.17", Some("write a version")),
+        ] {
+            let found = unsupported(&cluster(version), source.map(operator), operator(destination));
             let is_expected = match (&found, expected) {
                 (Some(found), Some(expected)) => found.contains(expected),
                 (found, expected) => found.is_none() && expected.is_none(),
