@@ -23,6 +23,8 @@ use super::{POLL, RunbookError, refused};
 /// The name of the Lease.
 pub(super) const NAME: &str = "hcp-runbook";
 const RECORD: &str = "hcp/runbook";
+/// The format of a record. Increase it when the steps of a runbook or their order change, because a record only has their number.
+const FORMAT: u32 = 1;
 /// The time after which a process that has stopped writing the Lease counts as dead.
 const DURATION: Duration = Duration::from_secs(30);
 /// The time after which a process writes the Lease again.
@@ -33,6 +35,8 @@ const OUTAGE: Duration = Duration::from_secs(5 * 60);
 /// The values that a later process needs and cannot read from the cluster.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Record<W> {
+    /// The format that the process knew which has begun the run.
+    pub(super) format: u32,
     /// A name for everything that the run makes.
     pub(super) run: String,
     /// The UID of the `HostedCluster`.
@@ -51,7 +55,7 @@ impl<W> Record<W> {
     /// Begins the record of a run on this `HostedCluster`.
     pub(super) fn new(uid: String, replicas: BTreeMap<String, i32>, work: W) -> Self {
         let run = format!("{:08x}", RandomState::new().hash_one(&uid) >> 32);
-        Self { run, uid, undo: false, done: 0, replicas, work }
+        Self { format: FORMAT, run, uid, undo: false, done: 0, replicas, work }
     }
 
     /// Returns the name under which the run pauses the cluster.
@@ -279,13 +283,17 @@ fn holder(lease: &Lease) -> Option<String> {
 
 fn record<W: DeserializeOwned>(lease: &Lease) -> Result<Option<Record<W>>, RunbookError> {
     let Some(text) = lease.annotations().get(RECORD) else { return Ok(None) };
-    let damaged = |error| {
+    let found = serde_json::from_str(text).map_err(|error| error.to_string());
+    let found = found.and_then(|found: Record<W>| match found.format {
+        FORMAT => Ok(found),
+        other => Err(format!("format {other} instead of {FORMAT}")),
+    });
+    found.map(Some).map_err(|problem| {
         let namespace = lease.namespace().unwrap_or_default();
-        RunbookError::Refused(format!(
-            "another runbook has begun in {namespace}, or one of a newer version of this crate; finish it, or undo it ({error})"
+        refused(format!(
+            "Lease {namespace}/{NAME} has an unfinished run of another runbook or of another version of this crate ({problem}); finish or undo the run with the program that began it, or delete the Lease to give it up"
         ))
-    };
-    serde_json::from_str(text).map(Some).map_err(damaged)
+    })
 }
 
 #[cfg(test)]
@@ -296,6 +304,26 @@ mod tests {
     use tokio::sync::Notify;
 
     use super::*;
+
+    #[test]
+    fn a_record_of_another_version_is_refused_with_the_remedy() {
+        let own = serde_json::to_value(Record::new("uid".to_owned(), BTreeMap::new(), ())).unwrap();
+        let (mut older, mut newer) = (own.clone(), own.clone());
+        older.as_object_mut().unwrap().remove("format");
+        newer["format"] = (FORMAT + 1).into();
+        let read = |text: String| {
+            let annotations = Some([(RECORD.to_owned(), text)].into());
+            let metadata = ObjectMeta { annotations, ..ObjectMeta::default() };
+            record::<()>(&Lease { metadata, spec: None })
+        };
+        assert!(read(own.to_string()).unwrap().is_some());
+        for text in [older.to_string(), newer.to_string(), "{".to_owned()] {
+            let refused = read(text).unwrap_err();
+            assert!(
+                refused.is_final() && refused.to_string().contains("the program that began it")
+            );
+        }
+    }
 
     #[tokio::test]
     async fn a_process_that_was_suspended_looks_at_the_lease_before_it_works() {
