@@ -11,6 +11,8 @@ use futures_util::future::{BoxFuture, try_join_all};
 use hcp_core::pause::Target;
 use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
 use hcp_etcd::backup::{Backup, BackupStore};
+use hcp_etcd::kube::LeaseLogbook;
+use hcp_etcd::recovery::LogbookStore as _;
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
 };
@@ -133,6 +135,8 @@ pub(super) struct Move {
     backup: Option<Backup>,
     /// The generation of the source's `kube-apiserver` at the time of the backup. It changes when somebody starts the API server.
     generation: Option<i64>,
+    /// The reason for which somebody had forbidden automatic repairs of etcd before the run. It stays, wherever the cluster is.
+    hands_off: Option<String>,
     /// `true` if the destination may have had a `HostedCluster` when the way back began.
     has_begun: bool,
     /// `true` if the API may have served from the destination before the way back began.
@@ -170,6 +174,7 @@ impl MoveCluster {
             destination: to,
             backup: None,
             generation: None,
+            hands_off: None,
             has_begun: false,
             has_served: false,
         };
@@ -357,7 +362,9 @@ impl MoveCluster {
         let others = others.into_iter().map(|(workload, replicas)| (workload.name, replicas));
         let replicas = others.chain([(ETCD.to_owned(), members)]).collect();
         let uid = cluster.uid().unwrap_or_default();
-        Ok(Record::new(uid, replicas, self.record.work.clone()))
+        let logbook = LeaseLogbook::new(source.clone(), namespace).load().await;
+        let hands_off = logbook.map_err(RunbookError::etcd)?.hands_off;
+        Ok(Record::new(uid, replicas, Move { hands_off, ..self.record.work.clone() }))
     }
 
     /// Refuses if the client of the destination must not create what the move creates there.

@@ -3,6 +3,8 @@
 use std::process::Command;
 use std::sync::Arc;
 
+use hcp::etcd::kube::LeaseLogbook;
+use hcp::etcd::recovery::{LogbookStore as _, hands_off};
 use hcp_testkit::{Harm, KubeFault, eventually, faulty_client, killed_after_write};
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Namespace, Secret};
@@ -165,6 +167,8 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
         let refused = world.plan(&source, &destination).await.unwrap_err().to_string();
         assert!(refused.contains("another Secret clusters/ssh-key"), "{refused}");
         secrets.delete("ssh-key", &DeleteParams::default()).await.unwrap();
+        let repairs = LeaseLogbook::new(source.clone(), NAMESPACE);
+        hands_off(&repairs, Some("a person looks at etcd")).await.unwrap();
 
         world.killed_at("pause the cluster", true).await;
         // Somebody else creates a cluster of the same name on the destination.
@@ -231,6 +235,8 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
             .unwrap();
         undo().await;
         world.is_ready().await;
+        let found = repairs.load().await.unwrap().hands_off;
+        assert_eq!(found.as_deref(), Some("a person looks at etcd"));
     };
     let ((), written) = world.with_operators(test).await;
     let keys = keys(&world.old).await;

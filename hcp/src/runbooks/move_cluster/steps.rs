@@ -129,7 +129,7 @@ impl MoveCluster {
                     return Ok(missing);
                 }
                 new.accept().await?;
-                new.forbid_repairs(None).await?;
+                new.forbid_repairs(record.work.hands_off.as_deref()).await?;
             }
             Step::CopyMachines => {
                 let machines = objects::machines(source, namespace).await?;
