@@ -68,6 +68,23 @@ impl World {
         reader
     }
 
+    /// Adds a part of the control plane that never works. The way back must not wait for it.
+    async fn add_broken_deployment(&self) {
+        let labels = json!({ "app": "broken" });
+        let broken = json!({
+            "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": "broken" },
+            "spec": {
+                "selector": { "matchLabels": labels },
+                "template": {
+                    "metadata": { "labels": labels },
+                    "spec": { "containers": [{ "name": "broken", "image": "broken" }] },
+                },
+            },
+        });
+        let deployments = self.source.objects("apps/v1", "Deployment");
+        deployments.create(&PostParams::default(), &from_value(broken).unwrap()).await.unwrap();
+    }
+
     /// Checks that the cluster is on one side only, with the machines that it had, and that the neighbours are untouched.
     async fn is_on(&self, side: &Side, other: &Side) {
         let cloud = self.cloud.lock().unwrap().log.join(", ");
@@ -152,6 +169,7 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
     };
     let test = async {
         world.is_ready().await;
+        world.add_broken_deployment().await;
         let (destination_without_agents, _) = faulty_client(&destination, |call| {
             let is_unknown = call.path.contains("/agentmachines");
             is_unknown.then_some(KubeFault::Before(Harm::Status(404)))

@@ -215,7 +215,9 @@ impl MoveCluster {
                 let all = Workload::all(source, namespace).await?;
                 let started = all.iter().map(|(it, _)| {
                     let replicas = record.replicas_of(&it.name);
-                    it.start(replicas, replicas)
+                    // Others may have been broken before the move.
+                    let ready = if it.name == API_SERVER { replicas } else { 0 };
+                    it.start(replicas, ready)
                 });
                 return Ok(try_join_all(started).await?.into_iter().flatten().next());
             }
