@@ -236,11 +236,11 @@ impl MoveCluster {
             return Err(refused("this move is being undone; finish that with `undo`"));
         }
         super::run(&self, &STEPS, journal, progress).await?;
+        let Some(old) = old else { return Ok(()) };
+        // The last process may have ended here, long ago.
+        self.refuse_others(&self.source, |_| false).await?;
         // The Lease of the run goes with the namespace.
-        match old {
-            Some(old) => remove_namespace(&self.source, &old).await,
-            None => Ok(()),
-        }
+        remove_namespace(&self.source, &old).await
     }
 
     /// Brings the cluster back to the source, with everything that was written on the destination. Possible until the last step

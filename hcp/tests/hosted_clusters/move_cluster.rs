@@ -11,7 +11,7 @@ use k8s_openapi::api::core::v1::{Namespace, Secret};
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding};
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Client, ResourceExt};
-use serde_json::{from_value, json};
+use serde_json::{Value, from_value, json};
 
 use crate::played_operator::{Specs, paused_until};
 use crate::two_sides::{NAMESPACE, PATIENCE, Side, World};
@@ -21,6 +21,13 @@ use crate::{forget_the_dead, keys};
 async fn checks_machines(side: &Side) -> bool {
     let checks = side.objects("cluster.x-k8s.io/v1beta1", "MachineHealthCheck");
     !checks.get("prod").await.unwrap().annotations().contains_key("cluster.x-k8s.io/paused")
+}
+
+/// Returns a cluster with the name of the one that moves. Its operators do nothing.
+fn stranger() -> Value {
+    let mut spec = Specs::full().hosted_cluster;
+    spec["pausedUntil"] = "true".into();
+    json!({ "metadata": { "name": "prod" }, "spec": spec })
 }
 
 impl World {
@@ -83,6 +90,21 @@ impl World {
         });
         let deployments = self.source.objects("apps/v1", "Deployment");
         deployments.create(&PostParams::default(), &from_value(broken).unwrap()).await.unwrap();
+    }
+
+    /// Moves the cluster with a process that dies before it has removed the old namespace.
+    async fn ends_late(&self) {
+        // Before the process continues, somebody creates a cluster of the same name on the source.
+        self.killed_at("remove the cluster from the source", true).await;
+        let (source, destination) = (self.source.env.client(), self.destination.env.client());
+        self.source.operator.create("HostedCluster", stranger()).await.unwrap();
+        let plan = self.plan(&source, &destination).await.unwrap();
+        let refused = plan.run(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("another clusters/prod"), "{refused}");
+        let clusters = self.source.operator.api("HostedCluster");
+        clusters.delete("prod", &DeleteParams::default()).await.unwrap();
+        forget_the_dead(&self.source.env).await;
+        self.plan(&source, &destination).await.unwrap().run(|_| {}).await.unwrap();
     }
 
     /// Checks that the cluster is on one side only, with the machines that it had, and that the neighbours are untouched.
@@ -190,10 +212,7 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
 
         world.killed_at("pause the cluster", true).await;
         // Somebody else creates a cluster of the same name on the destination.
-        let mut spec = Specs::full().hosted_cluster;
-        spec["pausedUntil"] = "true".into();
-        let stranger = json!({ "metadata": { "name": "prod" }, "spec": spec });
-        world.destination.operator.create("HostedCluster", stranger).await.unwrap();
+        world.destination.operator.create("HostedCluster", stranger()).await.unwrap();
         undo().await;
         let clusters = world.destination.operator.api("HostedCluster");
         clusters.delete("prod", &DeleteParams::default()).await.unwrap();
@@ -218,6 +237,12 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
         eventually("the API", PATIENCE, async || world.source.serves().await.then_some(()))
             .await
             .unwrap();
+        // Before the destination is back, somebody creates a cluster of the same name there.
+        world.destination.operator.create("HostedCluster", stranger()).await.unwrap();
+        let plan = world.plan(&source, &destination).await.unwrap();
+        let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("another clusters/prod"), "{refused}");
+        clusters.delete("prod", &DeleteParams::default()).await.unwrap();
         undo().await;
 
         world.killed_at("copy the machines, paused", true).await;
@@ -260,6 +285,8 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
     let keys = keys(&world.old).await;
     assert!(written.iter().all(|key| keys.contains(key)), "{written:?}\n{keys:?}");
     world.is_on(&world.source, &world.destination).await;
+    world.with_operators(world.ends_late()).await;
+    world.is_on(&world.destination, &world.source).await;
 }
 
 /// The script of chapter 8.4.4 of the product documentation. The part about AWS machines is left out.

@@ -82,6 +82,11 @@ impl MoveCluster {
         if is_far && identity(destination, "destination").await? != record.work.destination {
             return Err(refused("the destination is another management cluster than before"));
         }
+        if step == Step::RemoveSource {
+            self.refuse_others(source, |it| it.uid().as_ref() == Some(&record.uid)).await?;
+        } else if record.undo && is_far && self.created_namespace(record).await?.is_some() {
+            self.refuse_others(destination, |it| objects::is_of(it, &record.run)).await?;
+        }
         if !record.undo
             && (Step::AddData..=Step::StartCluster).contains(&step)
             && self.has_returned(record).await?
@@ -150,12 +155,6 @@ impl MoveCluster {
             }
             Step::StartPools => return self.start_pools().await,
             Step::RemoveSource => {
-                let found = self.clusters(source).get(&target.name).await?;
-                if found.is_some_and(|cluster| cluster.uid().as_ref() != Some(&record.uid)) {
-                    return Err(refused(format!(
-                        "somebody has created another {target} on the source"
-                    )));
-                }
                 if let Some(missing) = self.is_available().await? {
                     return Ok(Some(missing));
                 }
@@ -393,6 +392,23 @@ impl MoveCluster {
         }
         objects::pause_machines(&checks, false).await?;
         Ok(None)
+    }
+
+    /// Refuses if somebody has created another cluster of this name on one side since. It uses the control-plane namespace that the move
+    /// would remove.
+    pub(super) async fn refuse_others(
+        &self,
+        side: &Client,
+        is_ours: impl Fn(&DynamicObject) -> bool,
+    ) -> Result<(), RunbookError> {
+        let found = self.clusters(side).get(&self.target.name).await?;
+        let Some(other) = found.filter(|cluster| !is_ours(cluster)) else { return Ok(()) };
+        let Self { target, namespace, .. } = self;
+        let uid = other.uid().unwrap_or_default();
+        Err(refused(format!(
+            "somebody has created another {target} (UID {uid}) in namespace {namespace}, which this run would remove; delete that cluster to continue, or delete Lease {namespace}/{} on the source to end the run",
+            journal::NAME
+        )))
     }
 
     /// Removes the cluster from one side. Machines, DNS names and everything else outside of that side stay.
