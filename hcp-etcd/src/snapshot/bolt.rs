@@ -221,6 +221,10 @@ impl<'a, R: ReadAt + ?Sized> Database<'a, R> {
             }
         }
         page.end = last.saturating_add(1).saturating_mul(self.page_size);
+        if let Some(length) = page.short_length() {
+            // Read the page at once.
+            page.body.slice(self.source, start, length, page.end)?;
+        }
         Ok(page)
     }
 
@@ -305,6 +309,18 @@ impl Page {
         self.flags == BRANCH
     }
 
+    /// Returns the length of a page that is read in one window. In a longer page, the table has its own window.
+    fn short_length(&self) -> Option<usize> {
+        usize::try_from(self.end - self.start).ok().filter(|length| *length <= WINDOW)
+    }
+
+    /// Copies a short page, so that it can be kept while others are read.
+    pub(super) fn detach(&mut self) {
+        if let Some(length) = self.short_length() {
+            self.body.detach(self.start, length);
+        }
+    }
+
     /// Returns the key of the last element.
     pub(super) fn key(&self) -> &[u8] {
         &self.key
@@ -369,9 +385,8 @@ impl Page {
         at: u64,
     ) -> Result<(Element, u32), Fault> {
         let branch = self.is_branch();
-        // A short page is read in one window. In a longer page, the table has its own window.
-        let short = self.end - self.start <= WINDOW as u64;
-        let window = if short { &mut self.body } else { &mut self.table };
+        let is_short = self.short_length().is_some();
+        let window = if is_short { &mut self.body } else { &mut self.table };
         let raw = window.slice(source, at, 16, self.end)?;
         let (flags, child, position, key_size, value_size) = if branch {
             (0, u64_at(raw, 8), u32_at(raw, 0), u32_at(raw, 4), 0)
@@ -400,7 +415,10 @@ impl Page {
             Some(Rule::KeyOutsideParent)
         } else if self.next > 0 && *key <= *self.key {
             Some(Rule::KeyOrder)
-        } else if self.upper.as_ref().is_some_and(|upper| *key >= **upper) {
+        } else if self.next + 1 == self.count
+            && self.upper.as_ref().is_some_and(|upper| *key >= **upper)
+        {
+            // The last key is the greatest.
             Some(Rule::KeyOutsideParent)
         } else {
             None
@@ -431,6 +449,10 @@ impl Page {
         range: Range<u64>,
         limit: usize,
     ) -> Result<&[u8], Fault> {
+        // An empty value has no place, so do not look for it.
+        if range.is_empty() {
+            return Ok(&[]);
+        }
         let length = usize::try_from(range.end.saturating_sub(range.start)).unwrap_or(limit);
         self.peek(source, range.start, length.min(limit))
     }

@@ -1,5 +1,6 @@
 //! [`SnapshotContents`]: reads all buckets of a database, and checks their structure.
 
+use std::ops::Range;
 use std::panic::resume_unwind;
 use std::thread;
 
@@ -184,6 +185,7 @@ impl Walk {
         mut leaf: Page,
         bucket: Bucket,
     ) -> Result<(), Fault> {
+        let mut run = 0..0;
         while let Some(element) = leaf.next_element(source)? {
             if element.flags != 0 {
                 return Err(
@@ -201,13 +203,28 @@ impl Walk {
                 }
                 Bucket::Cluster | Bucket::Other => {}
             }
-            let (hash, length) = &mut self.bucket;
-            leaf.stream(source, element.key_start, element.value_end, |piece| {
-                *hash = crc32c::crc32c_append(*hash, piece);
-                *length += piece.len();
-            })?;
+            // bbolt leaves no gaps, so the page is hashed at once.
+            if element.key_start != run.end {
+                self.hash(source, &mut leaf, run)?;
+                run = element.key_start..element.key_start;
+            }
+            run.end = element.value_end;
         }
-        Ok(())
+        self.hash(source, &mut leaf, run)
+    }
+
+    /// Adds a range of the page to the hash of the bucket.
+    fn hash<R: ReadAt + ?Sized>(
+        &mut self,
+        source: &R,
+        leaf: &mut Page,
+        range: Range<u64>,
+    ) -> Result<(), Fault> {
+        let (hash, length) = &mut self.bucket;
+        leaf.stream(source, range.start, range.end, |piece| {
+            *hash = crc32c::crc32c_append(*hash, piece);
+            *length += piece.len();
+        })
     }
 
     fn read_revision<R: ReadAt + ?Sized>(

@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -38,8 +39,10 @@ impl ReadAt for [u8] {
 pub(super) const WINDOW: usize = 64 * 1024;
 /// The greatest number of bytes that one read fetches when it reads ahead.
 const AHEAD: usize = 128 * 1024;
-/// The number of bytes that a read also fetches before the requested ones.
-const BEHIND: u64 = 8 * 1024;
+
+/// A buffer begins at a multiple of this many bytes, as the pages of the source do. Otherwise some processors need
+/// several times as long to copy a page into it.
+const ALIGNMENT: usize = 4096;
 
 /// A piece of the source. Copies share the bytes.
 #[derive(Debug, Clone, Default)]
@@ -47,6 +50,8 @@ pub(super) struct Piece {
     start: u64,
     length: usize,
     bytes: Arc<Vec<u8>>,
+    /// The number of bytes before the piece.
+    skipped: usize,
 }
 
 impl Piece {
@@ -62,17 +67,21 @@ impl Piece {
             self.bytes = Arc::default();
         }
         let bytes = Arc::get_mut(&mut self.bytes).ok_or(io::ErrorKind::Other)?;
-        if bytes.len() < length {
-            bytes.resize(length, 0);
+        if bytes.len() < length + ALIGNMENT {
+            bytes.resize(length + ALIGNMENT, 0);
         }
-        source.read_exact_at(bytes.get_mut(..length).unwrap_or_default(), start)?;
+        self.skipped = bytes.as_ptr().align_offset(ALIGNMENT).min(ALIGNMENT);
+        let buffer = bytes.get_mut(self.skipped..self.skipped + length).unwrap_or_default();
+        source.read_exact_at(buffer, start)?;
         (self.start, self.length) = (start, length);
         Ok(())
     }
 
-    fn get(&self, offset: u64, length: usize) -> Option<&[u8]> {
+    /// Returns the place of some bytes in the buffer, or `None` if the piece does not have them.
+    fn place_of(&self, offset: u64, length: usize) -> Option<Range<usize>> {
         let from = usize::try_from(offset.checked_sub(self.start)?).ok()?;
-        self.bytes.get(..self.length)?.get(from..from.checked_add(length)?)
+        let to = from.checked_add(length)?;
+        (to <= self.length).then(|| self.skipped + from..self.skipped + to)
     }
 }
 
@@ -124,13 +133,10 @@ impl<R: ReadAt + ?Sized> ReadAt for ReadAhead<'_, R> {
         }
         let is_near = places[0].is_near(offset);
         let Place { piece, ahead } = &mut places[0];
-        if piece.get(offset, length).is_none() {
+        if piece.place_of(offset, length).is_none() {
             *ahead = if is_near { (*ahead * 2).clamp(AHEAD / 8, AHEAD) } else { AHEAD / 8 };
-            // Start earlier, because the table at the beginning of a page is read again for each key.
-            let start = offset.saturating_sub(BEHIND);
-            let wanted = at_most(*ahead, start, self.length);
-            let least = length + usize::try_from(offset - start).unwrap_or(0);
-            piece.refill(self.source, start, wanted.max(least))?;
+            let wanted = at_most(*ahead, offset, self.length);
+            piece.refill(self.source, offset, wanted.max(length))?;
         }
         Ok(piece.clone())
     }
@@ -143,7 +149,7 @@ fn at_most(most: usize, start: u64, end: u64) -> usize {
 /// The piece of the source in which a page is read. A page of ordinary size fits into one piece, but overflow pages
 /// need several.
 #[derive(Debug, Default)]
-pub(super) struct Window(Piece);
+pub(super) struct Window(Option<Piece>);
 
 impl Window {
     /// Returns the `length` bytes at `offset`. The caller makes sure that they end at or before `end`.
@@ -154,12 +160,23 @@ impl Window {
         length: usize,
         end: u64,
     ) -> io::Result<&[u8]> {
-        if self.0.get(offset, length).is_none() {
+        let mut place = self.0.as_ref().and_then(|piece| piece.place_of(offset, length));
+        if place.is_none() {
             // Release the old piece first, so that its buffer can be used again.
-            self.0 = Piece::default();
-            self.0 = source.piece(offset, length, end)?;
+            self.0 = None;
+            place = self.0.insert(source.piece(offset, length, end)?).place_of(offset, length);
         }
-        self.0.get(offset, length).ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
+        let piece = self.0.as_ref().zip(place).and_then(|(piece, place)| piece.bytes.get(place));
+        piece.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
+    }
+
+    /// Copies the bytes, so that the window no longer needs the buffer of its source.
+    pub(super) fn detach(&mut self, offset: u64, length: usize) {
+        let Some(piece) = &mut self.0 else { return };
+        let own = piece.place_of(offset, length).and_then(|place| piece.bytes.get(place));
+        if let Some(own) = own.map(<[u8]>::to_vec) {
+            *piece = Piece { start: offset, length, bytes: Arc::new(own), skipped: 0 };
+        }
     }
 }
 

@@ -9,6 +9,8 @@ use super::source::ReadAt;
 /// The greatest depth of a tree. A page of 4 KiB has dozens of children, and bbolt merges nodes with fewer than two. So
 /// even a tree that fills a file system has fewer levels.
 const DEPTH: usize = 64;
+/// The number of subtrees that can be divided into two halves of about the same size.
+const SUBTREES: usize = 16;
 
 /// The state of a walk through a tree: the remaining subtrees, and the branch pages above the last leaf.
 #[derive(Debug)]
@@ -37,18 +39,28 @@ impl Tree {
         root: u64,
         database: &mut Database<'_, R>,
     ) -> Result<[Self; 2], Fault> {
-        let mut walk = Self::new(root);
-        let mut children = VecDeque::new();
-        if database.is_branch(root)? {
-            let page = database.tree_page(root, Vec::new(), None)?;
-            walk = Self { subtrees: VecDeque::new(), path: vec![Branch::new(page, database)?] };
-            while let Some(child) = walk.next_child(database)? {
-                children.push_back(child);
+        let mut subtrees = Self::new(root).subtrees;
+        // The root may have only two children, and one of them much more data than the other. So also read their
+        // children.
+        for _ in 0..2 {
+            if subtrees.len() >= SUBTREES {
+                break;
             }
-            walk.subtrees = children;
-            children = walk.subtrees.split_off(walk.subtrees.len() / 2);
+            for child in std::mem::take(&mut subtrees) {
+                if !database.is_branch(child.0)? {
+                    subtrees.push_back(child);
+                    continue;
+                }
+                let (id, lower, upper) = child;
+                let branch = Branch::new(database.tree_page(id, lower, upper)?, database)?;
+                let mut walk = Self { subtrees: VecDeque::new(), path: vec![branch] };
+                while let Some(child) = walk.next_child(database)? {
+                    subtrees.push_back(child);
+                }
+            }
         }
-        Ok([walk, Self { subtrees: children, path: Vec::new() }])
+        let later = subtrees.split_off(subtrees.len().div_ceil(2));
+        Ok([subtrees, later].map(|subtrees| Self { subtrees, path: Vec::new() }))
     }
 
     /// Returns the next leaf page. Checks every page on the way to it.
@@ -85,7 +97,8 @@ impl Tree {
 }
 
 impl Branch {
-    fn new<R: ReadAt + ?Sized>(page: Page, database: &Database<'_, R>) -> Result<Self, Fault> {
+    fn new<R: ReadAt + ?Sized>(mut page: Page, database: &Database<'_, R>) -> Result<Self, Fault> {
+        page.detach();
         let mut branch = Self { page, ahead: None };
         branch.advance(database)?;
         Ok(branch)
@@ -99,5 +112,30 @@ impl Branch {
         let element = self.page.next_element(database.source)?;
         let next = element.map(|element| (element.child, self.page.key().to_vec()));
         Ok(std::mem::replace(&mut self.ahead, next))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::forge::{self, branch, key_value, leaf, revision};
+    use super::*;
+
+    #[test]
+    fn halves_have_the_same_size_though_a_child_of_the_root_is_larger() {
+        let keys: Vec<_> = (1..=4).map(revision).collect();
+        let value = key_value(1);
+        let mut pages = vec![
+            branch(2, &[(&keys[0], 3), (&keys[1], 4)]),
+            branch(3, &[(&keys[0], 5)]),
+            branch(4, &[(&keys[1], 6), (&keys[2], 7), (&keys[3], 8)]),
+        ];
+        pages.extend((5..).zip(&keys).map(|(id, key)| leaf(id, &[(key, &value)])));
+        let content = forge::database(&pages);
+        let mut database = Database::open(&*content, content.len() as u64).unwrap();
+        let sizes = Tree::halves(2, &mut database).unwrap().map(|mut half| {
+            let next = || half.next_leaf(&mut database).unwrap();
+            std::iter::from_fn(next).count()
+        });
+        assert_eq!(sizes, [2, 2]);
     }
 }

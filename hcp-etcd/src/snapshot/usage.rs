@@ -1,7 +1,7 @@
 //! Counts the live keys and their bytes by prefix, and finds the encryption keys that the values need.
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher, RandomState};
+use std::hash::{BuildHasher, BuildHasherDefault, Hasher, RandomState};
 
 use serde::{Deserialize, Serialize};
 
@@ -58,9 +58,31 @@ pub(super) struct Usage {
     hasher: RandomState,
     /// The newest revision of each key, by the key's hash: the numbers of its prefix and its encryption key. `None` if
     /// this revision deletes the key.
-    newest: HashMap<u64, Option<(u16, u16)>>,
+    newest: HashMap<u64, Option<(u16, u16)>, BuildHasherDefault<Hashed>>,
+    /// The same numbers for the keys that exist, and have no revision in `newest`.
+    unchanged: Vec<(u16, u16)>,
     prefixes: Names<u64>,
     encryption_keys: Names<()>,
+    /// The number that values without an encryption key share.
+    plain: Option<u16>,
+}
+
+/// Uses numbers that are hashes already.
+#[derive(Debug, Default)]
+struct Hashed(u64);
+
+impl Hasher for Hashed {
+    fn finish(&self) -> u64 {
+        self.0
+    }
+
+    fn write_u64(&mut self, hash: u64) {
+        self.0 = hash;
+    }
+
+    fn write(&mut self, bytes: &[u8]) {
+        self.0 = bytes.iter().fold(self.0, |hash, byte| hash.rotate_left(8) ^ u64::from(*byte));
+    }
 }
 
 /// A number for each name, and a value that belongs to it.
@@ -92,8 +114,8 @@ impl Usage {
         Self { hasher: self.hasher.clone(), ..Self::default() }
     }
 
-    /// Adds the counters that [`later`](Self::later) has created.
-    pub(super) fn add(&mut self, later: Self) {
+    /// Adds the counters that [`later`](Self::later) has created. No revisions may follow.
+    pub(super) fn add(&mut self, mut later: Self) {
         let add_prefix = |(name, bytes): (Vec<u8>, u64)| self.prefix(&name, bytes);
         let prefixes: Vec<_> = later.prefixes.kept.into_iter().map(add_prefix).collect();
         let marks = later.encryption_keys.kept.into_iter();
@@ -102,17 +124,23 @@ impl Usage {
             .collect();
         let number =
             |numbers: &[u16], old| numbers.get(usize::from(old)).copied().unwrap_or_default();
-        self.newest.extend(later.newest.into_iter().map(|(key, newest)| {
-            let newest =
-                newest.map(|(prefix, mark)| (number(&prefixes, prefix), number(&marks, mark)));
-            (key, newest)
-        }));
+        for (prefix, mark) in later.newest.values_mut().flatten() {
+            (*prefix, *mark) = (number(&prefixes, *prefix), number(&marks, *mark));
+        }
+        // One map for all keys would have to grow first, which takes longer.
+        let earlier = std::mem::replace(&mut self.newest, later.newest).into_iter();
+        let unchanged = earlier.filter(|(key, _)| !self.newest.contains_key(key));
+        self.unchanged.extend(unchanged.filter_map(|(_, newest)| newest));
     }
 
     /// Returns the number of the encryption key that is named at the beginning of a value. Values without one share a
     /// number.
     pub(super) fn encryption(&mut self, value: &[u8]) -> u16 {
-        self.encryption_keys.number(mark(value).unwrap_or_default(), MAX_ENCRYPTION_KEYS)
+        let mut number = |mark| self.encryption_keys.number(mark, MAX_ENCRYPTION_KEYS);
+        match mark(value) {
+            Some(mark) => number(mark),
+            None => *self.plain.get_or_insert_with(|| number(b"")),
+        }
     }
 
     /// Counts a revision of `key` with its size. `encryption` is the number of its encryption key, or `None` if the
@@ -135,7 +163,7 @@ impl Usage {
     pub(super) fn finish(self) -> (Vec<PrefixUsage>, Vec<EncryptionKey>) {
         let mut keys = vec![0; self.prefixes.kept.len()];
         let mut needed = vec![false; self.encryption_keys.kept.len()];
-        for (prefix, encryption_key) in self.newest.values().flatten() {
+        for (prefix, encryption_key) in self.newest.values().flatten().chain(&self.unchanged) {
             keys.get_mut(usize::from(*prefix)).into_iter().for_each(|count| *count += 1);
             needed.get_mut(usize::from(*encryption_key)).into_iter().for_each(|it| *it = true);
         }
@@ -221,6 +249,26 @@ mod tests {
         assert_eq!(keys, [("aescbc", "new"), ("kms", "vault")]);
         assert_eq!(EncryptionKey::of(writes[0].1).unwrap().name, "old");
         assert_eq!(EncryptionKey::of(writes[4].1), None);
+    }
+
+    #[test]
+    fn a_key_counts_once_in_both_halves_of_a_walk() {
+        let mut usage = Usage::default();
+        let mut later = usage.later();
+        let old = usage.encryption(b"k8s:enc:aescbc:v1:old:\x01");
+        for key in ["/r/a/1", "/r/a/2", "/r/b/3"] {
+            usage.count(key.as_bytes(), Some(old), 1);
+        }
+        let new = later.encryption(b"k8s:enc:aescbc:v1:new:\x01");
+        later.count(b"/r/b/3", Some(new), 1);
+        later.count(b"/r/a/2", None, 1);
+        later.count(b"/r/c/4", Some(new), 1);
+        usage.add(later);
+        let (prefixes, keys) = usage.finish();
+        let prefixes: Vec<_> = prefixes.iter().map(|p| (&*p.prefix, p.keys, p.bytes)).collect();
+        assert_eq!(prefixes, [("/r/a", 1, 3), ("/r/b", 1, 2), ("/r/c", 1, 1)]);
+        let keys: Vec<_> = keys.iter().map(|key| &*key.name).collect();
+        assert_eq!(keys, ["new", "old"]);
     }
 
     #[test]
