@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use hcp_etcd::recovery::{ApiErrorKind, Depth};
 use hcp_etcd::snapshot::{RestoreMember, RestoreOptions, Restored, read, restore_with, verify};
-use hcp_etcd::{Client, DiagnosisPolicy, History, diagnose};
+use hcp_etcd::{Client, Clock as _, DiagnosisPolicy, History, SystemClock, diagnose};
 use hcp_testkit::{EtcdCluster, Ledger};
 use tokio::io::AsyncReadExt;
 
@@ -55,7 +55,7 @@ async fn restore(cluster: &EtcdCluster, file: &Path, one_by_one: bool) -> Restor
     let mut options = RestoreOptions::default();
     options.etcdutl.clone_from(&cluster.assets().etcdutl);
     if one_by_one {
-        options.run = "restore-1".into();
+        options.began = Some(SystemClock.now());
         for member in &members[1..] {
             options.only = Some(member.name.clone());
             restore_with(file, &members, &options).unwrap();

@@ -54,11 +54,11 @@ pub struct RestoreOptions {
     /// The program `etcdutl`, by default the one in `PATH`.
     pub etcdutl: PathBuf,
     /// Restores only this member. Use this if no process can write the data directories of all members. Run one process
-    /// for each member, with the same snapshot, members and [`run`](Self::run).
+    /// for each member, with the same snapshot, members and [`began`](Self::began).
     pub only: Option<MemberName>,
-    /// A name for the restore that was never used before. Only members with the same name can form a cluster. If it is
-    /// empty, a random name is used, which is enough without [`only`](Self::only).
-    pub run: String,
+    /// A time after all members were stopped. Only members with the same time can form a cluster, and it decides their
+    /// revision. `None` means now, which is enough without [`only`](Self::only).
+    pub began: Option<Timestamp>,
 }
 
 /// A restored cluster, which can be started now.
@@ -83,9 +83,9 @@ pub enum RestoreError {
     /// The members cannot form a cluster.
     #[error(transparent)]
     Members(#[from] TopologyError),
-    /// Only one member should be restored, but it is not in the list of members, or the run has no name.
+    /// Only one member should be restored, but it is not in the list of members, or the time is missing.
     #[error(
-        "{only} cannot be restored alone; give all members, and `run` the same new name on every host"
+        "{only} cannot be restored alone; give all members, and `began` the same time on every host"
     )]
     Alone {
         /// The member.
@@ -230,7 +230,7 @@ pub fn restore_with(
         |member: &&RestoreMember| options.only.as_ref().is_none_or(|only| member.name == *only);
     let here: Vec<_> = members.iter().filter(here).collect();
     if let Some(only) = &options.only
-        && (here.is_empty() || options.run.is_empty())
+        && (here.is_empty() || options.began.is_none())
     {
         return Err(RestoreError::Alone { only: only.clone() });
     }
@@ -238,24 +238,21 @@ pub fn restore_with(
     let etcdutl = Etcdutl::find(&options.etcdutl)?;
     etcdutl.check_reads(&snapshot)?;
     let random = random_name()?;
-    let run = if options.run.is_empty() { &random } else { &options.run };
+    let run = options.began.map_or_else(|| random.clone(), |began| began.to_string());
     // Members that were restored from different files must not form a cluster.
     let token = format!("{run}-{}", snapshot.sha256);
 
     let places = here.iter().map(|member| Place::open(member, &random));
     let places = places.collect::<Result<Vec<_>, _>>()?;
     places.iter().try_for_each(|place| place.check_writer(members))?;
-    let revision = if options.only.is_some() {
-        // A process for one member cannot see the data of the others, and begins at another time. So it uses only the
-        // snapshot, to choose the same revision as the other processes.
-        snapshot.revision.saturating_add(BUMP)
-    } else {
-        let mut latest = snapshot.revision;
+    let mut latest = snapshot.revision;
+    // A process for one member cannot see the data of the others, but must choose the same revision as their processes.
+    if options.only.is_none() {
         for place in &places {
             latest = latest.max(place.latest_revision()?);
         }
-        raised_revision(latest, SystemClock.now())
-    };
+    }
+    let revision = raised_revision(latest, options.began.unwrap_or_else(|| SystemClock.now()));
     let goal = Goal { snapshot, members, revision };
     for place in &places {
         etcdutl.restore(
@@ -421,8 +418,8 @@ impl<'a> Place<'a> {
         }
         if goal.revision < self.latest_revision()? {
             return Err(unproved(
-                "have a lower revision than its old data, so clients would miss changes; restore all members with one \
-                 process, or move the old data away and restart all clients",
+                "have a lower revision than its old data, so clients would miss changes; give `began` the present time, or \
+                 move the old data away and restart all clients",
             ));
         }
         let is_member = |member: &RestoreMember| {
@@ -543,7 +540,7 @@ impl RestoreMember {
 
 impl Default for RestoreOptions {
     fn default() -> Self {
-        Self { etcdutl: "etcdutl".into(), only: None, run: String::new() }
+        Self { etcdutl: "etcdutl".into(), only: None, began: None }
     }
 }
 

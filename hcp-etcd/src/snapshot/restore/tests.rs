@@ -91,9 +91,13 @@ fn all_members_get_the_data_and_the_old_ones_are_kept() {
     assert_eq!(again.old_data.len(), 5);
     assert!(again.revision > restored.revision);
     assert_eq!(names(&members[0].data_dir), ["member", "member.old-1", "member.old-2"]);
+
+    // The process for one member cannot see the revisions of the others, so it goes by the time.
     let only = Some(members[0].name.clone());
-    let alone = RestoreOptions { only, run: "restore-3".into(), ..options() };
+    let mut alone = RestoreOptions { only, began: Some(Timestamp::UNIX_EPOCH), ..options() };
     assert!(refusal(&snapshot(), &members, &alone).contains("lower revision than its old data"));
+    alone.began = Some(SystemClock.now());
+    assert!(restore_with(&snapshot(), &members, &alone).unwrap().revision > again.revision);
 }
 
 #[test]
