@@ -11,11 +11,13 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use crate::clock::{Clock, SystemClock};
+use crate::quorum::quorum_size;
 use crate::topology::{EtcdUrl, MemberName, TopologyError, check_urls, refuse_duplicate_names};
 
 use super::compare::{compaction, latest_revision};
 use super::error::{Fault, SnapshotError};
 use super::etcdutl::Etcdutl;
+use super::member::SnapshotMember;
 use super::wal::writer_of;
 use super::{SnapshotContents, VerifiedSnapshot, verify};
 
@@ -90,6 +92,16 @@ pub enum RestoreError {
     Alone {
         /// The member.
         only: MemberName,
+    },
+    /// Only a minority of the cluster should be restored. The others would still have the quorum, with other data.
+    #[error(
+        "{} would go on without the restored data; restore all members together, or, if those are gone for good, give \
+         the restored ones new names",
+        .others.join(" and ")
+    )]
+    Minority {
+        /// The names of the other members.
+        others: Vec<String>,
     },
     /// The snapshot cannot be used.
     #[error(transparent)]
@@ -235,6 +247,10 @@ pub fn restore_with(
         return Err(RestoreError::Alone { only: only.clone() });
     }
     let snapshot = verify(snapshot)?;
+    let others = left_out(&snapshot.members, members);
+    if !others.is_empty() {
+        return Err(RestoreError::Minority { others });
+    }
     let etcdutl = Etcdutl::find(&options.etcdutl)?;
     etcdutl.check_reads(&snapshot)?;
     let random = random_name()?;
@@ -283,6 +299,22 @@ pub fn restore_with(
     }
     let members = here.iter().map(|member| member.name.clone()).collect();
     Ok(Restored { members, revision: goal.revision, snapshot: goal.snapshot, old_data })
+}
+
+/// Returns the voters of the old cluster that are not restored, if only a minority is restored in its old place. A member
+/// with another name or URL is a copy.
+fn left_out(old: &[SnapshotMember], members: &[RestoreMember]) -> Vec<String> {
+    let is_restored = |old: &SnapshotMember| {
+        let mut same = members.iter().filter(|member| old.name == member.name.as_str());
+        same.any(|member| old.peer_urls.iter().any(|url| member.peer_url.is_same_as(url)))
+    };
+    let voters: Vec<_> = old.iter().filter(|old| !old.is_learner).collect();
+    let mut others: Vec<_> = voters.iter().filter(|old| !is_restored(old)).collect();
+    others.sort_by_key(|other| &other.name);
+    if others.len() == voters.len() || members.len() >= quorum_size(voters.len()) {
+        return Vec::new();
+    }
+    others.into_iter().map(|other| other.name.clone()).collect()
 }
 
 /// Returns `true` if a process accepts connections at the URL.

@@ -101,6 +101,24 @@ fn all_members_get_the_data_and_the_old_ones_are_kept() {
 }
 
 #[test]
+fn a_minority_is_not_restored_while_the_others_could_go_on() {
+    let members = members(Path::new("/volumes"));
+    let old = members.iter().map(|member| SnapshotMember {
+        id: 0,
+        name: member.name.to_string(),
+        peer_urls: vec![member.peer_url.to_string()],
+        client_urls: Vec::new(),
+        is_learner: false,
+    });
+    let old: Vec<_> = old.collect();
+    assert_eq!(left_out(&old, &members[..1]), ["etcd-1", "etcd-2"]);
+    let copy = RestoreMember::new("etcd-0", "http://localhost:1", "/copy").unwrap();
+    for members in [&members[..], &members[1..], &[copy]] {
+        assert_eq!(left_out(&old, members), Vec::<String>::new(), "{members:?}");
+    }
+}
+
+#[test]
 fn a_restore_starts_above_all_earlier_ones_though_their_data_are_lost() {
     let at = |second: i64| Timestamp::from_second(1_800_000_000 + second).unwrap();
     let first = raised_revision(79, at(0));
