@@ -31,6 +31,10 @@ pub struct Backup {
     /// yet, or if etcd belongs to something else.
     #[serde(default)]
     pub openshift_id: Option<String>,
+    /// The value of [`Position::born`](crate::health::Position::born). If a later backup has another one, etcd has lost its
+    /// data, and has started again.
+    #[serde(default)]
+    pub born: Option<u64>,
     /// The revision of the store.
     pub revision: u64,
     /// The number of keys.

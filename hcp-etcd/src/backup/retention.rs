@@ -18,9 +18,9 @@ const DAY: i64 = 24 * HOUR;
 /// without a backup do not count.
 ///
 /// The newest backup of each etcd cluster is always kept, and so is the newest complete one. A backup is also kept if
-/// the next one has a lower revision. So if etcd loses its data and starts again, the backups of the empty cluster do
-/// not replace the last one of the old cluster. A backup from the future is kept, but does not count, because a clock
-/// was wrong.
+/// the next one has a lower revision or another history. So if etcd loses its data and starts again, the backups of the
+/// empty cluster do not replace the last one of the old cluster. A backup from the future is kept, but does not count,
+/// because a clock was wrong.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -53,12 +53,14 @@ impl Retention {
         let mut spared = BTreeSet::new();
         let mut periods = [self.hourly, self.daily, self.weekly, self.monthly]
             .map(|wanted| (wanted, BTreeSet::new()));
-        // If etcd starts again without data, it may get the id of the old cluster.
-        let mut newer_revision = u64::MAX;
+        // If etcd starts again without data, it may get the id of the old cluster. Its revision is then lower, unless nobody
+        // takes a backup for a while. Its history is unknown for some minutes.
+        let (mut newer_revision, mut born) = (u64::MAX, None);
         let is_kept = |(index, backup): (usize, &&Backup)| {
             let mut kept = index < self.last;
             kept |= backup.revision > std::mem::replace(&mut newer_revision, backup.revision);
-            kept |= spared.insert((backup.cluster_id, backup.unsaved_keys.is_empty()));
+            born = backup.born.or(born);
+            kept |= spared.insert((backup.cluster_id, born, backup.unsaved_keys.is_empty()));
             for ((wanted, seen), period) in periods.iter_mut().zip(periods_of(backup)) {
                 kept |= seen.len() < *wanted && seen.insert(period);
             }
@@ -99,6 +101,7 @@ pub(super) mod tests {
             time: now - SignedDuration::from_hours(hours_ago),
             cluster_id: ClusterId::new(cluster_id),
             openshift_id: None,
+            born: None,
             revision: 1,
             keys: 1,
             size: 1,
@@ -150,6 +153,16 @@ pub(super) mod tests {
         let mut backups: Vec<_> = (0..50).map(|hours| backup(hours, 1, true)).collect();
         backups.extend((50..99).map(grown));
         assert_eq!(self::kept(&none(), &backups), [backup(0, 1, true), grown(50)]);
+        // The new cluster was not backed up until it had more revisions.
+        let of = |hours: i64, born| Backup {
+            born,
+            revision: 9_000 - hours.unsigned_abs(),
+            ..backup(hours, 1, true)
+        };
+        let mut backups: Vec<_> = (0..49).map(|hours| of(hours, Some(300))).collect();
+        backups.push(of(49, None));
+        backups.extend((50..99).map(|hours| of(hours, Some(200))));
+        assert_eq!(self::kept(&none(), &backups), [of(0, Some(300)), of(50, Some(200))]);
     }
 
     #[test]

@@ -215,6 +215,7 @@ impl BackupStore {
             time: observation.at,
             cluster_id,
             openshift_id,
+            born: diagnosis.position.and_then(|read| read.position.born),
             revision: snapshot.revision,
             keys: snapshot.keys,
             size: snapshot.size,
