@@ -109,7 +109,9 @@ impl RestoreInPlace {
                     None => newest_of(store.list(cluster).await?, id.as_deref())?,
                 };
                 let Some(backup) = chosen else {
-                    return Err(refused(format!("the store has no backup of {cluster}")));
+                    return Err(refused(format!(
+                        "the store has no backup of {cluster} with its OpenShift id; if another one is of this cluster, name it"
+                    )));
                 };
                 if backup.cluster != cluster || !backup.may_be_of(id.as_deref()) {
                     return Err(refused(format!(
@@ -336,15 +338,29 @@ impl Record<Restore> {
 /// Returns the first backup of the cluster with that id, which is the newest. Refuses if etcd may have lost its data before it was
 /// taken.
 fn newest_of(mut backups: Vec<Backup>, id: Option<&str>) -> Result<Option<Backup>, RunbookError> {
-    // Another management cluster may have a cluster of the same name in the store.
-    backups.retain(|backup| backup.may_be_of(id));
+    // Another management cluster may have a cluster of the same name in the store. While a cluster is being installed, and after
+    // etcd has lost its data, backups have no id.
+    backups.retain(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
     let Some(newest) = backups.first() else { return Ok(None) };
-    if let Some(fuller) = backups.iter().find(|backup| backup.revision > newest.revision) {
+    let fuller = backups.iter().enumerate().find(|(index, backup)| {
+        backup.revision > newest.revision && !was_undone(backup, &backups[index + 1..], newest)
+    });
+    if let Some((_, fuller)) = fuller {
         return Err(refused(format!(
-            "etcd has lost data since {fuller}, or that was taken during a restore that was undone; the newest backup is {newest}; name the right one"
+            "etcd has lost data since {fuller}; the newest backup is {newest}; name the right one"
         )));
     }
     Ok(backups.into_iter().next())
+}
+
+/// Returns `true` if the backup was taken during a restore that was undone. The cluster of the newest backup then had the same
+/// data before that restore, which the `older` backups show.
+fn was_undone(backup: &Backup, older: &[Backup], newest: &Backup) -> bool {
+    let is_same = |older: &Backup| {
+        (older.cluster_id, older.born) == (newest.cluster_id, newest.born)
+            && older.revision <= newest.revision
+    };
+    backup.cluster_id != newest.cluster_id && newest.born.is_some() && older.iter().any(is_same)
 }
 
 /// Returns an encryption key that the backup needs and the API server does not have.
@@ -421,6 +437,7 @@ impl fmt::Debug for RestoreInPlace {
 
 #[cfg(test)]
 mod tests {
+    use hcp_etcd::ClusterId;
     use serde_json::json;
 
     use super::*;
@@ -445,6 +462,25 @@ mod tests {
     }
 
     #[test]
+    fn a_backup_from_a_restore_that_was_undone_does_not_count() {
+        let of = |cluster_id: u64, born, revision| {
+            let mut backup = backup(revision);
+            (backup.cluster_id, backup.born) = (ClusterId::new(cluster_id), born);
+            backup
+        };
+        let newest = |newest: &Backup| {
+            newest_of(vec![newest.clone(), of(2, Some(3), 1_000), of(1, Some(3), 8)], None).ok()
+        };
+        let undone = of(1, Some(3), 9);
+        assert_eq!(newest(&undone), Some(Some(undone.clone())));
+        // etcd has lost its data since the restore, and has started again under its first id.
+        assert_eq!(newest(&of(1, Some(4), 9)), None);
+        assert_eq!(newest(&of(1, None, 9)), None);
+        // The data are those of a third cluster.
+        assert_eq!(newest(&of(4, Some(3), 9)), None);
+    }
+
+    #[test]
     fn the_backup_of_another_cluster_of_that_name_is_not_restored_by_default() {
         let of = |id: &str, revision| {
             let mut backup = backup(revision);
@@ -454,5 +490,7 @@ mod tests {
         let both = vec![of("theirs", 9), of("ours", 5), of("theirs", 8)];
         assert_eq!(newest_of(both, Some("ours")).unwrap(), Some(of("ours", 5)));
         assert_eq!(newest_of(vec![of("theirs", 9)], Some("ours")).unwrap(), None);
+        let installing = vec![backup(6), of("ours", 5)];
+        assert_eq!(newest_of(installing, Some("ours")).unwrap(), Some(of("ours", 5)));
     }
 }

@@ -22,7 +22,7 @@ async fn forget_the_dead(env: &KubeEnv) {
     }
 }
 
-/// Returns the keys that all members have, after a check that they have the same.
+/// Returns the keys that all members have, without those of OpenShift, after a check that they have the same.
 async fn keys(etcd: &HostedEtcd) -> Vec<String> {
     let mut all = Vec::new();
     for pod in ["etcd-0", "etcd-1", "etcd-2"] {
@@ -30,6 +30,7 @@ async fn keys(etcd: &HostedEtcd) -> Vec<String> {
         let mut client = etcd.client(pod).await.unwrap();
         let found = client.get("", Some(options)).await.unwrap();
         let keys = found.kvs().iter().map(|pair| pair.key_str().unwrap().to_owned());
+        let keys = keys.filter(|key| !key.starts_with("/kubernetes.io/"));
         all.push(keys.collect::<Vec<_>>());
     }
     assert!(all.iter().all(|keys| *keys == all[0]), "{all:?}");
