@@ -9,10 +9,10 @@ use hcp_core::api::HostedCluster;
 use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{Target, observe, unpause};
 use hcp_etcd::backup::{Backup, BackupStore};
-use hcp_etcd::kube::LeaseLogbook;
-use hcp_etcd::recovery::LogbookStore as _;
+use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
+use hcp_etcd::recovery::{Depth, LogbookStore as _};
 use hcp_etcd::{Clock as _, SystemClock};
-use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
 use kube::{Api, Client};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -23,6 +23,8 @@ use super::workload::{Workload, ready_of, replicas_of};
 use super::{ANSWER, Progress, Runbook, RunbookError, locate, refused, write_steps};
 use crate::client::impatient;
 
+/// The size of the write-ahead log with which a restored member starts, in bytes.
+const LOG: u64 = 64_000_000;
 /// Everything that writes to etcd.
 const SERVERS: [&str; 3] = ["kube-apiserver", "openshift-apiserver", "openshift-oauth-apiserver"];
 
@@ -122,6 +124,10 @@ impl RestoreInPlace {
                     )));
                 }
                 // These fail now rather than when the cluster is down.
+                if let Some(problem) = small_volume(client, &namespace, needed_space(&backup)).await
+                {
+                    return Err(refused(problem));
+                }
                 store.verify(&backup).await?;
                 store.presigned_url(&backup, URL_LIFE).await?;
                 if let Some(key) = lost_key(client, &namespace, &backup).await? {
@@ -363,6 +369,51 @@ fn was_undone(backup: &Backup, older: &[Backup], newest: &Backup) -> bool {
     backup.cluster_id != newest.cluster_id && newest.born.is_some() && older.iter().any(is_same)
 }
 
+/// Returns the free space that the restore needs on each volume, in bytes: for the download, and for the data that are made of it.
+const fn needed_space(backup: &Backup) -> u64 {
+    backup.size.saturating_mul(2).saturating_add(LOG)
+}
+
+/// Returns the problem of the first volume that is certainly too small. Data of earlier restores may also take space there, but
+/// cannot be seen from here.
+async fn small_volume(client: &Client, namespace: &str, needed: u64) -> Option<String> {
+    let etcd = HostedEtcd::of_namespace(client, namespace).await.ok()?.client().ok()?;
+    let claims = Api::<PersistentVolumeClaim>::namespaced(client.clone(), namespace);
+    for member in etcd.observe(Depth::Status).await.members {
+        let name = format!("data-{}", member.name);
+        let claim = claims.get_opt(&name).await.ok().flatten();
+        let capacity = claim.and_then(|claim| claim.status?.capacity?.remove("storage"));
+        let used = member.status.map_or(0, |status| status.db_size);
+        if let Some(capacity) = capacity.and_then(|capacity| bytes(&capacity.0))
+            && capacity < used.saturating_add(needed)
+        {
+            let [capacity, used, needed] = [capacity, used, needed].map(|bytes| bytes / 1_000_000);
+            return Some(format!(
+                "claim {namespace}/{name} has {capacity} MB, of which etcd uses {used} MB, and the restore needs {needed} MB more; enlarge it"
+            ));
+        }
+    }
+    None
+}
+
+/// Returns the number of bytes in a quantity such as `8Gi`, or `None` if it is written in an unusual way.
+fn bytes(quantity: &str) -> Option<u64> {
+    let number = quantity.trim_end_matches(|c: char| c.is_ascii_alphabetic());
+    let unit = match quantity.strip_prefix(number)? {
+        "" => 1,
+        "Ki" => 1 << 10,
+        "Mi" => 1 << 20,
+        "Gi" => 1 << 30,
+        "Ti" => 1 << 40,
+        "k" => 1_000,
+        "M" => 1_000_000,
+        "G" => 1_000_000_000,
+        "T" => 1_000_000_000_000,
+        _ => return None,
+    };
+    number.parse::<u64>().ok()?.checked_mul(unit)
+}
+
 /// Returns an encryption key that the backup needs and the API server does not have.
 async fn lost_key(
     client: &Client,
@@ -421,11 +472,14 @@ impl fmt::Display for RestoreInPlace {
         let Record { work: Restore { backup, .. }, done, undo, .. } = &self.record;
         writeln!(f, "restore {} from {backup}", self.target)?;
         write_steps(f, &STEPS, *done)?;
-        f.write_str(if *undo {
-            "This restore is being undone."
-        } else {
-            "The API is down from step 3 to step 9. Until step 10 is done, `undo` gives the members their old data back."
-        })
+        if *undo {
+            return f.write_str("This restore is being undone.");
+        }
+        let space = needed_space(backup).div_ceil(1_000_000);
+        writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;
+        f.write_str(
+            "The API is down from step 3 to step 9. Until step 10 is done, `undo` gives the members their old data back.",
+        )
     }
 }
 
@@ -459,6 +513,20 @@ mod tests {
         let refused =
             newest_of(vec![backup(4), backup(3), backup(9)], None).unwrap_err().to_string();
         assert!(refused.contains("etcd has lost data"), "{refused}");
+    }
+
+    #[test]
+    fn sizes_of_volumes_are_read_as_kubernetes_writes_them() {
+        for (quantity, expected) in [
+            ("8Gi", Some(8 << 30)),
+            ("8589934592", Some(8 << 30)),
+            ("10G", Some(10_000_000_000)),
+            ("1.5Gi", None),
+            ("8e9", None),
+            ("99999999999Gi", None),
+        ] {
+            assert_eq!(bytes(quantity), expected, "{quantity}");
+        }
     }
 
     #[test]
