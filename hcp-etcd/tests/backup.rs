@@ -641,12 +641,13 @@ async fn a_backup_that_fails_is_counted() {
 async fn fails(backups: Backups) {
     let mut registry = Registry::default();
     let metrics = EtcdMetrics::register(&mut registry);
-    let stop = CancellationToken::new();
+    let (problem, stop) = (backups.problem(), CancellationToken::new());
     let backups = backups.with_metrics(&metrics).run(stop.clone());
     let story = async {
         let is_counted =
             async || value(&registry, "backup_failures_total").filter(|count| *count > 0.0);
         eventually("a failure", PATIENCE, is_counted).await.unwrap();
+        assert!(problem.borrow().is_some());
         stop.cancel();
     };
     tokio::join!(backups, story);

@@ -285,7 +285,7 @@ impl Runtime {
                     let backups = Backups::new(store, cluster.id.clone(), etcd.client()?)
                         .with_schedule(schedule)
                         .with_metrics(&metrics);
-                    board.watch_backups(&cluster.id, backups.subscribe());
+                    board.watch_backups(&cluster.id, &backups);
                     backups.run(stop).await;
                     Ok(())
                 })

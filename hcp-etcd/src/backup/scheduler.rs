@@ -4,6 +4,7 @@ use std::collections::hash_map::RandomState;
 use std::error::Error;
 use std::fmt;
 use std::hash::BuildHasher;
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -55,6 +56,7 @@ pub struct Backups {
     replica: String,
     claim: Option<Path>,
     newest: watch::Sender<Option<Backup>>,
+    problem: watch::Sender<Option<Arc<BackupError>>>,
     #[cfg(feature = "metrics")]
     metrics: Option<OfCluster>,
 }
@@ -72,6 +74,7 @@ impl Backups {
             replica: format!("{:016x}", RandomState::new().hash_one(0)),
             claim: None,
             newest: watch::Sender::new(None),
+            problem: watch::Sender::new(None),
             #[cfg(feature = "metrics")]
             metrics: None,
         }
@@ -105,6 +108,12 @@ impl Backups {
         self.newest.subscribe()
     }
 
+    /// Returns a channel with the error of the last attempt, or `None` if nothing has failed since the last success.
+    #[must_use]
+    pub fn problem(&self) -> watch::Receiver<Option<Arc<BackupError>>> {
+        self.problem.subscribe()
+    }
+
     /// Takes backups until `stop` is cancelled. This abandons a backup that is under way, and another replica takes it.
     pub async fn run(mut self, stop: CancellationToken) {
         let working = async {
@@ -126,13 +135,19 @@ impl Backups {
         self.release().await;
         match turn {
             Ok(Some(next)) => {
+                let _ = self.problem.send_replace(None);
                 let pause = Duration::try_from(next.duration_since(SystemClock.now()));
                 pause.unwrap_or_default().min(LOOK)
             }
             Ok(None) => RETRY,
             Err(error) => {
-                let (hosted_cluster, error) = (self.client.topology().name(), &error as &dyn Error);
-                warn!(hosted_cluster, error, "a backup or its cleaning failed; trying again");
+                let (hosted_cluster, cause) = (self.client.topology().name(), &error as &dyn Error);
+                warn!(
+                    hosted_cluster,
+                    error = cause,
+                    "a backup or its cleaning failed; trying again"
+                );
+                let _ = self.problem.send_replace(Some(Arc::new(error)));
                 #[cfg(feature = "metrics")]
                 self.metrics.iter().for_each(OfCluster::failed);
                 RETRY

@@ -10,12 +10,13 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::kube::runtime::reflector::{ObjectRef, Store};
 use hcp_core::kube::runtime::watcher::Event;
 use hcp_etcd::Report;
-use hcp_etcd::backup::{Backup, Schedule};
+use hcp_etcd::backup::{Backup, BackupError, Backups, Schedule};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
 use super::id;
 use super::page::{Page, Row};
+use crate::causes::causes;
 
 /// The state of all hosted clusters.
 pub(super) struct Board {
@@ -30,6 +31,7 @@ pub(super) struct Board {
 struct Notes {
     etcd: Option<Receiver<Option<Arc<Report>>>>,
     backup: Option<Receiver<Option<Backup>>>,
+    backup_problem: Option<Receiver<Option<Arc<BackupError>>>>,
     /// Gets each node pool of the cluster that changes.
     pools: Option<UnboundedSender<ObjectRef<NodePool>>>,
     /// The problem of each task that does not work.
@@ -63,8 +65,11 @@ impl Board {
         self.notes().entry(cluster.to_owned()).or_default().etcd = Some(reports);
     }
 
-    pub(super) fn watch_backups(&self, cluster: &str, newest: Receiver<Option<Backup>>) {
-        self.notes().entry(cluster.to_owned()).or_default().backup = Some(newest);
+    pub(super) fn watch_backups(&self, cluster: &str, backups: &Backups) {
+        let mut notes = self.notes();
+        let notes = notes.entry(cluster.to_owned()).or_default();
+        notes.backup = Some(backups.subscribe());
+        notes.backup_problem = Some(backups.problem());
     }
 
     /// Returns all node pools, and the names of this cluster's: first of those that exist, and then of each that changes.
@@ -129,6 +134,8 @@ impl Board {
             if let (Some(schedule), Some(newest)) = (&self.schedule, &notes.backup) {
                 row.set_backup(newest.borrow().as_ref(), schedule, now);
             }
+            let problem = notes.backup_problem.as_ref().and_then(|it| it.borrow().clone());
+            row.attention.extend(problem.map(|error| format!("backup: {}", causes(&*error))));
             let problems =
                 notes.problems.iter().map(|(task, problem)| format!("{task}: {problem}"));
             row.attention.extend(problems);

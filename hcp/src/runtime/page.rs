@@ -17,6 +17,9 @@ use hcp_nodepool::kube::STALLED;
 use super::id;
 use crate::html::{HEAD, Html, write_table};
 
+/// The time after which a backup is missing, unless the next one is due before. If a replica is killed, the others wait for an hour.
+const LATE: SignedDuration = SignedDuration::from_hours(2);
+
 /// The page. Its text form is HTML.
 pub(super) struct Page {
     rows: Vec<Row>,
@@ -99,13 +102,17 @@ impl Row {
     ) {
         let due = schedule.last(now);
         let before = schedule.last(due - SignedDuration::from_secs(1));
+        let needed = before.max(schedule.last(now - LATE));
         self.backup = newest.map_or_else(|| "none".to_owned(), |newest| age(newest.time, now));
-        if newest.is_none_or(|newest| newest.time < before) {
+        if newest.is_none_or(|newest| newest.time < needed) {
             self.attention.push(format!(
                 "backup: the newest is {}, and one was due {}",
                 self.backup,
                 age(due, now)
             ));
+        }
+        if newest.is_some_and(|newest| !newest.unsaved_keys.is_empty()) {
+            self.backup.push_str(", but its encryption key is not saved");
         }
     }
 }
@@ -185,7 +192,9 @@ impl fmt::Display for Page {
 
 #[cfg(test)]
 mod tests {
+    use hcp_core::jiff::civil::time;
     use hcp_core::upgrade::Fleet;
+    use serde_json::json;
 
     use super::*;
 
@@ -218,5 +227,30 @@ mod tests {
         assert_eq!((&*stopped.rollout, stopped.attention.len()), ("waits for nodes", 0));
         let broken = row(&text);
         assert_eq!((&*broken.rollout, broken.attention.len()), ("stuck", 1));
+    }
+
+    #[test]
+    fn a_daily_backup_is_missed_on_the_same_day() {
+        let key = json!([{ "provider": "aescbc", "name": "key-1" }]);
+        let backup = json!({
+            "format": 1, "cluster": "clusters/prod", "time": "2026-03-01T03:00:00Z", "cluster_id": "c494b4b56931f010",
+            "revision": 9, "keys": 1, "size": 1, "sha256": "ab".repeat(32), "member": "etcd-0", "etcd_version": "3.5.33",
+            "encryption_keys": key, "unsaved_keys": key, "file": "a.db",
+        });
+        let backup: Backup = serde_json::from_value(backup).unwrap();
+        let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+        let prod = fleet.clusters().next().unwrap().hosted_cluster.unwrap();
+        let row = |now: &str| {
+            let now = now.parse().unwrap();
+            let mut row = Row::new(prod, &[], now);
+            row.attention.clear();
+            row.set_backup(Some(&backup), &Schedule::daily(time(3, 0, 0, 0)), now);
+            row
+        };
+        let waiting = row("2026-03-02T04:59:00Z");
+        assert_eq!(waiting.backup, "25 h ago, but its encryption key is not saved");
+        assert_eq!(waiting.attention, Vec::<String>::new());
+        let late = ["backup: the newest is 26 h ago, and one was due 2 h ago"];
+        assert_eq!(row("2026-03-02T05:01:00Z").attention, late);
     }
 }
