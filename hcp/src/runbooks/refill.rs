@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::{Backup, BackupStore};
+use hcp_etcd::health::AlarmKind;
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
-use hcp_etcd::recovery::{Depth, hands_off};
+use hcp_etcd::recovery::{ClusterApi as _, Depth, Maintenance, hands_off};
 use hcp_etcd::snapshot::raised_revision;
-use hcp_etcd::{Clock as _, DiagnosisPolicy, History, SystemClock, diagnose};
+use hcp_etcd::{Clock as _, Diagnosis, DiagnosisPolicy, History, SystemClock, diagnose};
 use k8s_openapi::api::core::v1::Secret;
 use kube::Client;
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams};
@@ -116,10 +117,17 @@ impl Refill<'_> {
         let (history, policy) = (History::default(), DiagnosisPolicy::default());
         let diagnosis = diagnose(&seen, &history, &policy, SystemClock.now());
         let revision = diagnosis.position.map_or(0, |read| read.position.revision);
-        if diagnosis.all_stores_agree() && revision >= data.revision() {
+        if !diagnosis.all_stores_agree() || revision < data.revision() {
+            return Ok(Some(format!(
+                "the members do not hold the same restored data\n{diagnosis}"
+            )));
+        }
+        // When the pods start once more, etcd has removed the history.
+        if diagnosis.alarms.is_empty() || has_restore(&self.set().await?) {
             return Ok(None);
         }
-        Ok(Some(format!("the members do not hold the same restored data\n{diagnosis}")))
+        disarm(&client, &diagnosis).await?;
+        Ok(Some("an alarm was raised when the backup was taken, and must end".to_owned()))
     }
 
     /// Starts the pods once more, without the script.
@@ -161,6 +169,24 @@ impl Refill<'_> {
             || RunbookError::Refused(format!("StatefulSet {}/{ETCD} is gone", self.namespace));
         self.etcd().get().await?.ok_or_else(gone)
     }
+}
+
+/// Ends all alarms. Until then, etcd refuses writes.
+async fn disarm(client: &hcp_etcd::Client, diagnosis: &Diagnosis) -> Result<(), RunbookError> {
+    let members = || diagnosis.members.iter().map(|member| &member.name);
+    for alarm in &diagnosis.alarms {
+        let (Some(cluster), Some(via)) = (diagnosis.cluster_id, members().next()) else { break };
+        if alarm.kind == AlarmKind::NoSpace {
+            // A file keeps its size when the history is removed, and a full one raises the alarm again.
+            for member in members() {
+                // etcd can serve without this.
+                let _ = client.maintain(member, cluster, &Maintenance::Defragment).await;
+            }
+        }
+        let disarming = client.maintain(via, cluster, &Maintenance::Disarm(*alarm));
+        disarming.await.map_err(RunbookError::etcd)?;
+    }
+    Ok(())
 }
 
 fn list(set: &DynamicObject, name: &str) -> Vec<Value> {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
@@ -20,7 +21,7 @@ use serde_json::Value;
 use super::journal::{Journal, Record, unfinished};
 use super::refill::{Data, ETCD, Refill, URL_LIFE};
 use super::workload::{Workload, ready_of, replicas_of};
-use super::{ANSWER, Progress, Runbook, RunbookError, locate, refused, write_steps};
+use super::{ANSWER, LONGEST, Progress, Runbook, RunbookError, TURN, locate, refused, write_steps};
 use crate::client::impatient;
 
 /// The size of the write-ahead log with which a restored member starts, in bytes.
@@ -301,6 +302,11 @@ impl Runbook for RestoreInPlace {
         step: Step,
     ) -> BoxFuture<'a, Result<Option<String>, RunbookError>> {
         self.advance(record, step).boxed()
+    }
+
+    fn turn(&self, step: Step) -> Duration {
+        // This may defragment etcd.
+        if step == Step::RemoveRestore { LONGEST } else { TURN }
     }
 
     fn downloads(&self, step: Step) -> bool {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use etcd_client::{AlarmAction, AlarmType};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, select_biased};
 use hcp::etcd::backup::{Backup, BackupStore};
@@ -79,6 +80,12 @@ impl World {
 
     async fn put(&self, key: &str) {
         self.etcd.client("etcd-0").await.unwrap().put(key, "value", None).await.unwrap();
+    }
+
+    /// Raises or ends the alarm with which etcd refuses writes.
+    async fn alarm(&self, action: AlarmAction) {
+        let mut etcd = self.etcd.client("etcd-0").await.unwrap();
+        etcd.alarm(action, AlarmType::Nospace, None).await.unwrap();
     }
 
     async fn back_up(&self) -> Backup {
@@ -307,7 +314,9 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
     assert!(killed_after_write(&client, 1, run).await.is_none());
     forget_the_dead(&world.env).await;
     world.put("before").await;
+    world.alarm(AlarmAction::Activate).await;
     let newest = world.back_up().await;
+    world.alarm(AlarmAction::Deactivate).await;
     world.put("after").await;
 
     let plan = world.plan(&client).await.unwrap();

@@ -45,10 +45,11 @@ impl Runbook for MoveCluster {
 
     fn turn(&self, step: Step) -> Duration {
         match step {
-            // These read or write everything at once.
+            // These read or write everything at once, or may defragment etcd.
             Step::TryStore
             | Step::CopyConfiguration
             | Step::BackUp
+            | Step::RemoveRestore
             | Step::CopyMachines
             | Step::RemoveSource
             | Step::BackUpDestination
