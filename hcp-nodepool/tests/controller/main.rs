@@ -658,7 +658,7 @@ async fn a_pool_says_at_once_what_is_wrong(client: &Client) -> Result {
     }
     let tells = async {
         told(&pool, PROGRESSING, 60, |text| text.contains("finished")).await?;
-        // Without an event, the next pass is half a minute away.
+        // Without an event, the next pass is minutes away.
         sleep(Duration::from_secs(5)).await;
         let node = pool.all_nodes().await?[0].name_any();
         Api::<Node>::all(client.clone()).delete(&node, &DeleteParams::default()).await?;
@@ -718,7 +718,7 @@ async fn one_replica_acts_and_another_takes_over(client: &Client) -> Result {
     let time_passes = async {
         loop {
             pool.nodes.tick().await?;
-            sleep(Duration::from_secs(1)).await;
+            sleep(Duration::from_secs(5)).await;
         }
     };
     let rolls = async {
@@ -766,7 +766,14 @@ async fn condition(pool: &Pool, kind: &str) -> Result<Condition> {
 
 /// Waits until a condition of a pool has such a message.
 async fn told(pool: &Pool, kind: &str, seconds: u64, is_meant: impl Fn(&str) -> bool) -> Result {
-    let ask = async || is_meant(condition(pool, kind).await.ok()?.message()).then_some(());
+    let ask = async || {
+        if is_meant(condition(pool, kind).await.ok()?.message()) {
+            return Some(());
+        }
+        // The clock is paused. A question in every moment that nobody waits for would keep the API server busy.
+        sleep(Duration::from_secs(1)).await;
+        None
+    };
     Ok(eventually(kind, Duration::from_secs(seconds), ask).await?)
 }
 
@@ -812,7 +819,7 @@ async fn rare_states_neither_hold_a_rollout_up_nor_speed_it_up() -> Result {
     let pool = Pool::create(&client, "quick", 2, None).await?;
     let in_place = json!({ "update": { "inPlace": { "maxUnavailable": 1 } }, "soak": "1h" });
     pool.start(&in_place, "4.16.2").await?;
-    let after = |minutes| start + SignedDuration::from_mins(120 + minutes);
+    let after = |minutes: i64| start + SignedDuration::from_mins(120 + minutes);
     let update = |plan: &Plan| match plan.actions.as_slice() {
         [Action::Update { node }] => Some(node.clone()),
         _ => None,

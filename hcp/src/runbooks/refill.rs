@@ -183,8 +183,8 @@ async fn disarm(client: &hcp_etcd::Client, diagnosis: &Diagnosis) -> Result<(), 
                 let _ = client.maintain(member, cluster, &Maintenance::Defragment).await;
             }
         }
-        let disarming = client.maintain(via, cluster, &Maintenance::Disarm(*alarm));
-        disarming.await.map_err(RunbookError::etcd)?;
+        let disarming = Maintenance::Disarm(*alarm);
+        client.maintain(via, cluster, &disarming).await.map_err(RunbookError::etcd)?;
     }
     Ok(())
 }
