@@ -121,8 +121,8 @@ impl Choices {
             .with_honor_labels(self.has(5));
         let mut limits = Limits::default();
         if self.has(7) {
-            limits = limits.with_decompressed_bytes(1 << 10).with_kept_bytes(256);
-            limits = limits.with_samples(16).with_line_bytes(64);
+            (limits.decompressed_bytes, limits.kept_bytes) = (1 << 10, 256);
+            (limits.samples, limits.line_bytes) = (16, 64);
         }
         let config = ProxyConfig::default().with_endpoint("c", endpoint).with_limits(limits);
         config.with_dialer(in_memory(replies))

@@ -13,8 +13,8 @@ const LONG: Duration = Duration::from_secs(600);
 /// Starts a proxy for a target that repeats `piece` for ever, and always has data to read.
 async fn endless(encoding: &'static str, piece: Vec<u8>, timeout: Duration) -> Proxy {
     let head = Reply::new(TEXT, Vec::new()).encoded(encoding).head("connection: close\r\n");
-    let limits =
-        Limits::default().with_timeout(timeout).with_decompressed_bytes(u64::MAX).with_samples(9);
+    let mut limits = Limits::default();
+    (limits.timeout, limits.decompressed_bytes, limits.samples) = (timeout, u64::MAX, 9);
     let target = Target::new("http://endless/metrics").expect("a URL");
     let config = endpoint(target, dropping("dropped")).with_limits(limits);
     Proxy::start(config.with_dialer(Endless::dialer(head, piece))).await
@@ -77,7 +77,8 @@ async fn names_without_samples_count_as_memory() {
     let targets = ["1", "2"].map(|pod| fake.target().with_name(pod).with_label("pod", pod));
     let config = ProxyConfig::default().with_endpoint("c", Endpoint::new(targets, no_rules()));
     for (allowed, failures) in [(3 * bytes, vec!["limit_kept_bytes"]), (64 * bytes, vec![])] {
-        let limits = Limits::default().with_timeout(LONG).with_kept_bytes(allowed);
+        let mut limits = Limits::default();
+        (limits.timeout, limits.kept_bytes) = (LONG, allowed);
         let proxy = Proxy::start(config.clone().with_limits(limits)).await;
         let answer = scrape(&proxy, &[]).await;
         assert_eq!(proxy.failures(), failures, "{}", answer.status);

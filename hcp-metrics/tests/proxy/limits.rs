@@ -12,6 +12,13 @@ fn limited(fake: &Fake, limits: Limits) -> ProxyConfig {
     endpoint(fake.target(), dropping("dropped.*")).with_limits(limits)
 }
 
+/// Returns the default limits after a change.
+fn with(change: impl FnOnce(&mut Limits)) -> Limits {
+    let mut limits = Limits::default();
+    change(&mut limits);
+    limits
+}
+
 #[tokio::test]
 async fn decompressed_bytes_are_counted_not_those_on_the_wire() {
     // The answer is 64 MiB of text that the rules drop, compressed to 64 KiB.
@@ -20,7 +27,7 @@ async fn decompressed_bytes_are_counted_not_those_on_the_wire() {
     let target = Fake::start(move |_| Reply::new(TEXT, bomb.clone()).encoded("gzip").whole()).await;
     let allowed = 1 << 20;
     assert!(wire < allowed);
-    let limits = Limits::default().with_decompressed_bytes(allowed as u64);
+    let limits = with(|it| it.decompressed_bytes = allowed as u64);
     let proxy = Proxy::start(limited(&target, limits)).await;
     let answer = scrape(&proxy, &[]).await;
     answer.bad();
@@ -35,12 +42,12 @@ async fn decompressed_bytes_are_counted_not_those_on_the_wire() {
 async fn a_limit_allows_what_is_just_below_it() {
     let target = Fake::with_text("a 1\nb 2\ndropped 3\n").await;
     for (limits, refused) in [
-        (Limits::default().with_decompressed_bytes(18), None),
-        (Limits::default().with_decompressed_bytes(17), Some("decompressed_bytes")),
-        (Limits::default().with_samples(2), None),
-        (Limits::default().with_samples(1), Some("samples")),
-        (Limits::default().with_line_bytes(9), None),
-        (Limits::default().with_line_bytes(8), Some("line_bytes")),
+        (with(|it| it.decompressed_bytes = 18), None),
+        (with(|it| it.decompressed_bytes = 17), Some("decompressed_bytes")),
+        (with(|it| it.samples = 2), None),
+        (with(|it| it.samples = 1), Some("samples")),
+        (with(|it| it.line_bytes = 9), None),
+        (with(|it| it.line_bytes = 8), Some("line_bytes")),
     ] {
         let proxy = Proxy::start(limited(&target, limits)).await;
         let answer = scrape(&proxy, &[]).await;
@@ -61,10 +68,10 @@ async fn several_targets_share_one_limit_of_samples_and_of_memory() {
     let endpoint = Endpoint::new(targets, no_rules());
     let filtered = "a{pod=\"1\"} 1\n".len() * 4;
     for (limits, refused) in [
-        (Limits::default().with_samples(4), None),
-        (Limits::default().with_samples(3), Some("samples")),
-        (Limits::default().with_kept_bytes(filtered), None),
-        (Limits::default().with_kept_bytes(filtered - 1), Some("kept_bytes")),
+        (with(|it| it.samples = 4), None),
+        (with(|it| it.samples = 3), Some("samples")),
+        (with(|it| it.kept_bytes = filtered), None),
+        (with(|it| it.kept_bytes = filtered - 1), Some("kept_bytes")),
     ] {
         let config = ProxyConfig::default().with_endpoint("c", endpoint.clone());
         let proxy = Proxy::start(config.with_limits(limits)).await;
@@ -90,7 +97,7 @@ async fn one_scrape_too_many_is_refused_until_another_ends() {
         steps
     });
     let target = target.await;
-    let limits = Limits::default().with_concurrent_scrapes(1);
+    let limits = with(|it| it.concurrent_scrapes = 1);
     let proxy = Proxy::start(limited(&target, limits)).await;
 
     let mut going = Scraper::send(proxy.address, ask("/metrics/c", &[])).await;
@@ -112,7 +119,7 @@ async fn one_scrape_too_many_is_refused_until_another_ends() {
 #[tokio::test]
 async fn the_scrapers_own_timeout_shortens_the_scrape_and_is_passed_on() {
     let target = Fake::start(|_| vec![Step::Hang]).await;
-    let limits = Limits::default().with_timeout(Duration::from_secs(600));
+    let limits = with(|it| it.timeout = Duration::from_secs(600));
     let proxy = Proxy::start(limited(&target, limits)).await;
     let header = "x-prometheus-scrape-timeout-seconds";
     let answer = scrape(&proxy, &[(header, "0.1")]).await;

@@ -107,7 +107,8 @@ async fn a_slow_target_costs_its_own_timeout_and_not_the_scrape() {
     let short = Duration::from_millis(50);
     let targets =
         [slow.target().with_timeout(short), stuck.target().with_timeout(short), good.target()];
-    let limits = Limits::default().with_timeout(Duration::from_secs(600));
+    let mut limits = Limits::default();
+    limits.timeout = Duration::from_secs(600);
     let proxy = Proxy::start(quiet(endpoint_of(targets)).with_limits(limits)).await;
     assert_eq!(scrape(&proxy, &[]).await.good(), "a{pod=\"t3\"} 3\n");
     for target in ["t1", "t2"] {

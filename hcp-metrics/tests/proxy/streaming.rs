@@ -37,8 +37,9 @@ async fn the_answer_for_a_real_payload_equals_the_output_of_the_filter() {
             Endpoint::new([hcp_metrics::proxy::Target::new(&url).unwrap()], rules.clone());
         let endpoint = endpoint.with_compat(LabelCompat::Raw);
         let config = ProxyConfig::default().with_endpoint("c", endpoint);
+        let mut limits = Limits::default();
         // A busy machine can need longer than the default.
-        let limits = Limits::default().with_timeout(Duration::from_secs(600));
+        limits.timeout = Duration::from_secs(600);
         let proxy = Proxy::start(config.with_limits(limits)).await;
 
         let answer = scrape(&proxy, &[]).await;
