@@ -17,8 +17,8 @@ use std::process::ExitCode;
 
 use hcp_core::FindingRow;
 use hcp_core::oauth::{
-    KubeadminEffect, OAuthDocument, OAuthDocuments, Policy, RedirectBase, kubeadmin_effect,
-    redirect_url, valid_idp_configuration, validate,
+    KubeadminEffect, OAuthDocument, Policy, RedirectBase, kubeadmin_effect, redirect_url,
+    valid_idp_configuration, validate,
 };
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/data/oauth.yaml");
@@ -45,16 +45,15 @@ fn main() -> ExitCode {
 }
 
 fn check(file: &str, template: &str) -> Result<bool, Box<dyn Error>> {
-    let all = OAuthDocuments::from_yaml(&std::fs::read_to_string(file)?)?;
     let mut refused = false;
-    for document in &all.documents {
+    for document in &OAuthDocument::list_from_yaml(&std::fs::read_to_string(file)?)? {
         println!("{} {}", document.kind, document.name);
         let Some(spec) = &document.spec else {
             println!("  no OAuth configuration: kubeadmin is the only user\n");
             continue;
         };
         let policy = Policy::default().with_at(document.at.clone());
-        let report = validate(spec, &policy, all.references.as_ref());
+        let report = validate(spec, &policy, document.references.as_ref());
         report.findings.iter().for_each(|finding| show(&finding.row(), document));
         refused |= !report.is_allowed();
         println!("  findings: {}", report.findings.len());

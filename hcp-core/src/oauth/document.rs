@@ -18,15 +18,7 @@ pub struct OAuthDocument {
     pub at: JsonPath,
     /// The configuration. Without one, only `kubeadmin` can log in.
     pub spec: Option<OAuthSpec>,
-}
-
-/// Objects with an OAuth configuration, and the keys of Secrets and ConfigMaps.
-#[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
-pub struct OAuthDocuments {
-    /// The objects with an OAuth configuration, in order.
-    pub documents: Vec<OAuthDocument>,
-    /// The names and keys of the Secrets and ConfigMaps, if there are any.
+    /// The Secrets and ConfigMaps in the namespace of the object. `None` if the input has no Secret and no ConfigMap at all.
     pub references: Option<References>,
 }
 
@@ -54,12 +46,41 @@ pub enum OAuthDocumentError {
 }
 
 impl OAuthDocument {
-    /// Reads an object.
+    /// Reads objects, and the items of lists. Keeps only the names and keys of Secrets and ConfigMaps. Ignores objects of other kinds.
     ///
     /// # Errors
     ///
-    /// Returns an error if the kind is not supported, or if a field has the wrong type.
-    pub fn from_json(value: &Value) -> Result<Self, OAuthDocumentError> {
+    /// Returns an error if all objects are of other kinds, or if a field has the wrong type.
+    pub fn list_from_json(values: &[Value]) -> Result<Vec<Self>, OAuthDocumentError> {
+        let objects: Vec<_> = values.iter().flat_map(items).collect();
+        let (mut documents, mut other) = (Vec::new(), None);
+        for value in &objects {
+            match Self::from_json(value) {
+                Err(OAuthDocumentError::Kind(kind)) if is_reference(&kind) => {}
+                Err(error @ OAuthDocumentError::Kind(_)) => other = Some(error),
+                document => {
+                    let references = references(&objects, home(value));
+                    documents.push(Self { references, ..document? });
+                }
+            }
+        }
+        other.filter(|_| documents.is_empty()).map_or(Ok(documents), Err)
+    }
+
+    /// Reads the documents of a YAML text.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the text is not valid YAML, or if [`Self::list_from_json`] returns one.
+    #[cfg(feature = "yaml")]
+    pub fn list_from_yaml(text: &str) -> Result<Vec<Self>, OAuthDocumentError> {
+        let values: Vec<Value> = serde_saphyr::from_multiple(text)
+            .map_err(|error| OAuthDocumentError::Yaml(Box::new(error)))?;
+        Self::list_from_json(&values)
+    }
+
+    /// Reads an object, without its references.
+    fn from_json(value: &Value) -> Result<Self, OAuthDocumentError> {
         let text = |pointer: &str| {
             value.pointer(pointer).and_then(Value::as_str).unwrap_or_default().to_owned()
         };
@@ -77,74 +98,40 @@ impl OAuthDocument {
             Some(value) => Some(read(value, &at)?),
             None => None,
         };
-        Ok(Self { kind, name: text("/metadata/name"), at, spec })
+        Ok(Self { kind, name: text("/metadata/name"), at, spec, references: None })
     }
 }
 
-impl OAuthDocuments {
-    /// Reads objects, and the items of lists. Keeps only the names and keys of Secrets and ConfigMaps. Ignores objects of other kinds.
-    ///
-    /// Secrets and ConfigMaps of other namespaces count as missing, because the OAuth server cannot use them.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if all objects are of other kinds, or if a field has the wrong type.
-    pub fn from_json(values: &[Value]) -> Result<Self, OAuthDocumentError> {
-        let objects: Vec<_> = values.iter().flat_map(items).collect();
-        // `None` if one of the namespaces is not known.
-        let namespaces: Option<Vec<_>> =
-            objects.iter().copied().filter(|value| has_oauth(value)).map(home).collect();
-        let is_elsewhere = |value: &Value| {
-            let known = namespaces.as_ref().filter(|known| !known.is_empty()).zip(home(value));
-            known.is_some_and(|(known, own)| !known.contains(&own))
-        };
-        let (mut all, mut other) = (Self::default(), None);
-        for value in objects {
-            let kind = value.get("kind").and_then(Value::as_str).unwrap_or_default();
-            let name = value.pointer("/metadata/name").and_then(Value::as_str).unwrap_or_default();
-            let keys = ["data", "stringData", "binaryData"]
-                .into_iter()
-                .filter_map(|field| value.get(field)?.as_object())
-                .flat_map(Map::keys);
-            let references = || all.references.clone().unwrap_or_default();
-            match kind {
-                "Secret" | "ConfigMap" if is_elsewhere(value) => {
-                    all.references = Some(references());
-                }
-                "Secret" => all.references = Some(references().with_secret(name, keys)),
-                "ConfigMap" => all.references = Some(references().with_config_map(name, keys)),
-                _ => match OAuthDocument::from_json(value) {
-                    Err(error @ OAuthDocumentError::Kind(_)) => other = Some(error),
-                    document => all.documents.push(document?),
-                },
-            }
+fn kind(value: &Value) -> &str {
+    value["kind"].as_str().unwrap_or_default()
+}
+
+fn is_reference(kind: &str) -> bool {
+    matches!(kind, "Secret" | "ConfigMap")
+}
+
+/// Returns the Secrets and ConfigMaps of a namespace. The OAuth server cannot use those of others.
+///
+/// An object without a namespace counts everywhere. Without a namespace, all objects count.
+fn references(objects: &[&Value], namespace: Option<&str>) -> Option<References> {
+    let mut all = objects.iter().filter(|value| is_reference(kind(value))).peekable();
+    all.peek()?;
+    let is_here = |value: &&&Value| home(value).zip(namespace).is_none_or(|(own, it)| own == it);
+    Some(all.filter(is_here).fold(References::default(), |found, value| {
+        let name = value["metadata"]["name"].as_str().unwrap_or_default();
+        let fields = ["data", "stringData", "binaryData"].into_iter();
+        let keys = fields.filter_map(|field| value[field].as_object()).flat_map(Map::keys);
+        match kind(value) {
+            "Secret" => found.with_secret(name, keys),
+            _ => found.with_config_map(name, keys),
         }
-        other.filter(|_| all.documents.is_empty()).map_or(Ok(all), Err)
-    }
-
-    /// Reads the documents of a YAML text.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the text is not valid YAML, or if [`Self::from_json`] returns one.
-    #[cfg(feature = "yaml")]
-    pub fn from_yaml(text: &str) -> Result<Self, OAuthDocumentError> {
-        let values: Vec<Value> = serde_saphyr::from_multiple(text)
-            .map_err(|error| OAuthDocumentError::Yaml(Box::new(error)))?;
-        Self::from_json(&values)
-    }
-}
-
-/// Returns `true` for the kinds that have an OAuth configuration.
-fn has_oauth(value: &Value) -> bool {
-    let kind = value.get("kind").and_then(Value::as_str);
-    matches!(kind, Some("HostedCluster" | "HostedControlPlane" | "OAuth"))
+    }))
 }
 
 /// Returns the namespace of an object. An `OAuth` has none, and uses the Secrets and ConfigMaps of `openshift-config`.
 fn home(value: &Value) -> Option<&str> {
-    match value.get("kind").and_then(Value::as_str) {
-        Some("OAuth") => Some("openshift-config"),
+    match kind(value) {
+        "OAuth" => Some("openshift-config"),
         _ => value.pointer("/metadata/namespace").and_then(Value::as_str),
     }
 }
@@ -216,36 +203,45 @@ mod tests {
     }
 
     #[test]
-    fn secrets_of_other_namespaces_are_missing() {
-        let is_found = |kind: &str, namespace: Option<&str>| {
-            let document =
-                json!({"kind": kind, "metadata": {"name": "a", "namespace": "clusters"}});
-            let secret = json!({"kind": "Secret", "metadata": {"name": "s", "namespace": namespace}, "data": {"a": ""}});
-            let documents = OAuthDocuments::from_json(&[secret, document]).unwrap();
-            documents.references.unwrap().secrets.contains_key("s")
-        };
-        assert!(is_found("HostedCluster", Some("clusters")));
-        assert!(is_found("HostedCluster", None));
-        assert!(!is_found("HostedCluster", Some("openshift-config")));
-        assert!(is_found("OAuth", Some("openshift-config")));
+    fn only_secrets_of_the_same_namespace_are_found() {
+        let object = |kind: &str, name: &str, namespace: Option<&str>| json!({"kind": kind, "metadata": {"name": name, "namespace": namespace}});
+        for (kind, home, namespace, is_found) in [
+            ("HostedCluster", Some("one"), Some("one"), true),
+            ("HostedCluster", Some("one"), None, true),
+            ("HostedCluster", None, Some("one"), true),
+            // The namespace of another cluster in the input.
+            ("HostedCluster", Some("one"), Some("two"), false),
+            ("HostedCluster", Some("one"), Some("openshift-config"), false),
+            ("OAuth", None, Some("openshift-config"), true),
+        ] {
+            let objects = [
+                object("Secret", "users", namespace),
+                object(kind, "a", home),
+                object("HostedCluster", "b", Some("two")),
+            ];
+            let documents = OAuthDocument::list_from_json(&objects).unwrap();
+            let references = documents[0].references.as_ref().unwrap();
+            let found = references.secrets.contains_key("users");
+            assert_eq!(found, is_found, "{kind} in {home:?}, Secret in {namespace:?}");
+        }
     }
 
     #[test]
     fn objects_are_told_by_their_kind_and_only_keys_of_secrets_are_kept() {
-        let documents = OAuthDocuments::from_json(&[
+        let documents = OAuthDocument::list_from_json(&[
             json!({"kind": "OAuth", "metadata": {"name": "cluster"}, "spec": {"tokenConfig": {}}}),
             json!({"kind": "List", "items": [{"kind": "NodePool"}, {"kind": "HostedCluster", "spec": {}}]}),
             json!({"kind": "Secret", "metadata": {"name": "s"}, "data": {"a": "aHVudGVyMg=="}, "stringData": {"b": "hunter2"}}),
             json!({"kind": "ConfigMap", "metadata": {"name": "c"}, "binaryData": {"d": ""}}),
         ])
         .unwrap();
-        assert_eq!(documents.documents[0].at, JsonPath::fields("spec"));
-        assert_eq!(documents.documents[1].spec, None);
+        assert_eq!(documents[0].at, JsonPath::fields("spec"));
+        assert_eq!(documents[1].spec, None);
         let references =
             References::default().with_secret("s", ["a", "b"]).with_config_map("c", ["d"]);
-        assert_eq!(documents.references, Some(references));
+        assert_eq!(documents[1].references, Some(references));
         assert!(!format!("{documents:?}").contains("hunter2"));
-        let error = OAuthDocuments::from_json(&[json!({"kind": "Pod"})]).unwrap_err();
+        let error = OAuthDocument::list_from_json(&[json!({"kind": "Pod"})]).unwrap_err();
         assert!(matches!(error, OAuthDocumentError::Kind(kind) if kind == "Pod"));
     }
 }

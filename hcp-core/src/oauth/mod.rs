@@ -20,7 +20,7 @@ mod types;
 
 pub use check::validate;
 pub use compat::{IdpCondition, valid_idp_configuration};
-pub use document::{OAuthDocument, OAuthDocumentError, OAuthDocuments};
+pub use document::{OAuthDocument, OAuthDocumentError};
 pub use kubeadmin::{AuthenticationType, KubeadminEffect, kubeadmin_effect};
 pub use ldap_url::{LdapScheme, LdapScope, LdapUrl, LdapUrlError};
 pub use policy::Policy;
