@@ -79,6 +79,8 @@ mod time;
 pub mod upgrade;
 pub mod version;
 
+#[cfg(feature = "kube")]
+pub use client::with_time_limit;
 pub use finding::{Finding, FindingRow, Report, Rule, Severity};
 pub use go_duration::{GoDuration, GoDurationError};
 pub use jiff;

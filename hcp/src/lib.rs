@@ -42,7 +42,5 @@ pub mod runtime;
 
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod causes;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-mod client;
 #[cfg(any(feature = "dump", feature = "runtime"))]
 mod html;

@@ -52,7 +52,7 @@ const PATIENCE: Duration = Duration::from_secs(15 * 60);
 const LONGEST: Duration = Duration::from_secs(60 * 60);
 /// The longest time for one look and its change.
 const TURN: Duration = Duration::from_secs(60);
-/// The time in which the Kubernetes API must begin to answer.
+/// The time in which the Kubernetes API must answer.
 const ANSWER: Duration = Duration::from_secs(20);
 
 /// The reason why a runbook did not begin, or stopped.

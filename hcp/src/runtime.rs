@@ -40,7 +40,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::select;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::{control_plane_namespace, kube};
+use hcp_core::{control_plane_namespace, kube, with_time_limit};
 use hcp_etcd::backup::{BackupStore, Backups, Schedule};
 use hcp_etcd::kube::HostedEtcd;
 use hcp_etcd::{EtcdMetrics, Monitor};
@@ -58,11 +58,10 @@ use tokio_util::sync::CancellationToken;
 
 use self::board::Board;
 use self::task::{Error, Work, supervise};
-use crate::client::impatient;
 
 /// The pause between two questions to the Kubernetes API, and the longest time for the answer.
 const HEARTBEAT: Duration = Duration::from_secs(15);
-/// The time in which the Kubernetes API must begin to answer. It gives up a request at this time itself.
+/// The time in which the Kubernetes API must answer. It gives up a request at this time itself.
 const ANSWER: Duration = Duration::from_secs(60);
 /// The time for tasks to end when the process must.
 const GOODBYE: Duration = Duration::from_secs(20);
@@ -161,7 +160,7 @@ impl Runtime {
 
     async fn work(mut self, admin: TcpListener, stop: CancellationToken) {
         // A task that waits for ever would look healthy.
-        self.client = impatient(&self.client, ANSWER);
+        self.client = with_time_limit(&self.client, ANSWER);
         let client = self.client.clone();
         self = self.with_task("Kubernetes API", move |stop| ask_forever(client.clone(), stop));
         let metrics = EtcdMetrics::register(self.registry.sub_registry_with_prefix("etcd"));

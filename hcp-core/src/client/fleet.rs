@@ -4,6 +4,7 @@ use ::kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, ListParams}
 use ::kube::{Client, Error};
 
 use super::retry::{Attempts, is_not_served, is_retryable};
+use super::{ANSWER, with_time_limit};
 use crate::api::read::{ApiObject, ReadError, from_value};
 use crate::operator::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
 use crate::upgrade::Fleet;
@@ -65,6 +66,7 @@ impl Fleet {
     }
 
     async fn read_from(client: &Client, namespace: Option<&str>) -> Result<Self, FleetError> {
+        let client = &with_time_limit(client, ANSWER);
         // Node pools come last, so that none is missing for a cluster that was just created.
         let mut objects = list(client, "HostedCluster", "hostedclusters", namespace).await?;
         objects.extend(list(client, "NodePool", "nodepools", namespace).await?);

@@ -25,7 +25,7 @@ use hcp_core::pause::{PausedKind, effective_state};
 use hcp_core::upgrade::rollout::{
     Check, Evidence, Outcome, RolloutPolicy, RolloutState, pool_rollout,
 };
-use hcp_core::{Finding, JsonPath, NODE_POOL, Severity};
+use hcp_core::{Finding, JsonPath, NODE_POOL, Severity, with_time_limit};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
 use serde_json::json;
@@ -81,7 +81,8 @@ impl Controller {
     /// Several replicas may run. One of them acts, and another takes over after at most a minute.
     #[must_use]
     pub fn run(self) -> BoxFuture<'static, ()> {
-        let pools = Api::<NodePool>::namespaced(self.management.clone(), &self.namespace);
+        let management = with_time_limit(&self.management, LONGEST);
+        let pools = Api::<NodePool>::namespaced(management, &self.namespace);
         let cluster = self.cluster.clone();
         // The pools of other hosted clusters may be thousands. They do not have to be in memory.
         let is_ours = move |event: &Event<NodePool>| match event {
@@ -115,7 +116,8 @@ impl Controller {
         store: Store<NodePool>,
         pools: BoxStream<'static, watcher::Result<ObjectRef<NodePool>>>,
     ) {
-        let nodes = Api::<KubeNode>::all(self.hosted.clone());
+        // A watcher waits for ever for the answer to its first request.
+        let nodes = Api::<KubeNode>::all(with_time_limit(&self.hosted, LONGEST));
         let nodes = watcher(nodes, watcher::Config::default()).default_backoff();
         let nodes = nodes.map_ok(|event| match event {
             Event::Delete(mut node) => {

@@ -656,7 +656,15 @@ async fn a_pool_says_at_once_what_is_wrong(client: &Client) -> Result {
         () = pool.controller(&forbidden).run() => {}
         told = told(&pool, STALLED, 60, |text| text.contains("cannot take lease")) => told?,
     }
+    // The first list of the pools is never answered.
+    let mut lists = 0..;
+    let (slow, _) = faulty_client(client, move |call| {
+        let is_list = call.path.ends_with("/nodepools") && !call.query.contains("watch=");
+        (is_list && lists.next() == Some(0)).then_some(KubeFault::Before(Harm::Hang))
+    });
     let tells = async {
+        // Tokio's clock is paused, so this takes no time.
+        sleep(Duration::from_secs(120)).await;
         told(&pool, PROGRESSING, 60, |text| text.contains("finished")).await?;
         // Without an event, the next pass is minutes away.
         sleep(Duration::from_secs(5)).await;
@@ -665,7 +673,7 @@ async fn a_pool_says_at_once_what_is_wrong(client: &Client) -> Result {
         told(&pool, PROGRESSING, 10, |text| !text.contains("finished")).await
     };
     tokio::select! {
-        () = pool.controller(client).run() => Ok(()),
+        () = pool.controller(&slow).run() => Ok(()),
         told = tells => told,
     }
 }

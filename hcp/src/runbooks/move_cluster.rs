@@ -9,7 +9,7 @@ use std::fmt;
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, try_join_all};
 use hcp_core::pause::Target;
-use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
+use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS, with_time_limit};
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::LeaseLogbook;
 use hcp_etcd::recovery::LogbookStore as _;
@@ -28,7 +28,6 @@ use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
 use super::workload::{Workload, replicas_of};
 use super::{ANSWER, Progress, RunbookError, locate, objects, refused, write_steps};
-use crate::client::impatient;
 
 const HYPERSHIFT: &str = "hypershift.openshift.io/v1beta1";
 
@@ -156,7 +155,8 @@ impl MoveCluster {
         store: &BackupStore,
     ) -> Result<Self, RunbookError> {
         let (target, namespace) = locate(cluster)?;
-        let (source, destination) = (impatient(source, ANSWER), impatient(destination, ANSWER));
+        let [source, destination] =
+            [source, destination].map(|client| with_time_limit(client, ANSWER));
         let begun = unfinished::<Move>(&source, &namespace).await?;
         let from = identity(&source, "source").await?;
         let to = match (identity(&destination, "destination").await, &begun) {

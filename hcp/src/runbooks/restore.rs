@@ -9,6 +9,7 @@ use futures_util::future::BoxFuture;
 use hcp_core::api::HostedCluster;
 use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{Target, observe, unpause};
+use hcp_core::with_time_limit;
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
 use hcp_etcd::recovery::{Depth, LogbookStore as _};
@@ -22,7 +23,6 @@ use super::journal::{Journal, Record, unfinished};
 use super::refill::{Data, ETCD, Refill, URL_LIFE};
 use super::workload::{Workload, ready_of, replicas_of};
 use super::{ANSWER, LONGEST, Progress, Runbook, RunbookError, TURN, locate, refused, write_steps};
-use crate::client::impatient;
 
 /// The size of the write-ahead log with which a restored member starts, in bytes.
 const LOG: u64 = 64_000_000;
@@ -89,7 +89,7 @@ impl RestoreInPlace {
         backup: Option<&Backup>,
     ) -> Result<Self, RunbookError> {
         let (target, namespace) = locate(cluster)?;
-        let client = &impatient(client, ANSWER);
+        let client = &with_time_limit(client, ANSWER);
         let observed = observe(client, &target).await.map_err(Box::new)?;
         let uid = observed.hosted_cluster.object.uid;
         let record = match unfinished::<Restore>(client, &namespace).await? {

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::Target;
 use super::error::PauseError;
 use crate::client::retry::{Attempts, is_not_served};
+use crate::client::{ANSWER, with_time_limit};
 use crate::control_plane_namespace;
 use crate::pause::{Pausable, PausedKind, ShapeError};
 
@@ -24,7 +25,7 @@ pub(super) struct Resources {
 impl Resources {
     pub(super) fn new(client: &Client, target: &Target) -> Result<Self, PauseError> {
         Ok(Self {
-            client: client.clone(),
+            client: with_time_limit(client, ANSWER),
             target: target.clone(),
             control_plane_namespace: control_plane_namespace(&target.namespace, &target.name)?,
         })
