@@ -45,6 +45,7 @@ pub(super) async fn failed_writes_are_made_again(env: &KubeEnv) {
         KubeFault::Before(Harm::Lost),
         KubeFault::After(Harm::Lost),
         KubeFault::Before(Harm::Status(409)),
+        KubeFault::After(Harm::Status(409)),
         KubeFault::Before(Harm::Status(500)),
         KubeFault::After(Harm::Status(504)),
     ] {

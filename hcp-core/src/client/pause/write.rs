@@ -53,7 +53,8 @@ impl<D: FnMut(&Pausable) -> Result<Option<Change>, PauseError>> Writer<D> {
 
     /// Changes an object until `decide` returns nothing. Returns `None` if the object does not exist any more.
     ///
-    /// After a conflict or a lost connection, the object is read again, because the change may have arrived.
+    /// After a conflict or a lost connection, the object is read again, because the change may have arrived. A `kube::Client` repeats some
+    /// requests by itself, and can then report a conflict with its own change.
     pub(super) async fn write(
         &mut self,
         api: &Api<DynamicObject>,
@@ -61,10 +62,9 @@ impl<D: FnMut(&Pausable) -> Result<Option<Change>, PauseError>> Writer<D> {
     ) -> Result<Option<Pausable>, PauseError> {
         let described = first.describe();
         let mut object = first.clone();
-        let mut unsure = false;
         for attempt in 0..ATTEMPTS {
             let Some(change) = (self.decide)(&object)? else {
-                if unsure {
+                if attempt > 0 {
                     self.written.push(described);
                 }
                 return Ok(Some(object));
@@ -77,7 +77,6 @@ impl<D: FnMut(&Pausable) -> Result<Option<Change>, PauseError>> Writer<D> {
                 }
                 Err(Error::Api(status)) if status.is_conflict() => {}
                 Err(error) if is_retryable(&error) && attempt + 1 < ATTEMPTS => {
-                    unsure = true;
                     back_off(attempt, &error).await;
                 }
                 Err(Error::Api(status)) if status.is_not_found() => return Ok(None),
