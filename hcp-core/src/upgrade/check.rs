@@ -139,8 +139,12 @@ fn plan(
             if state.is_present && !steps.is_empty() && !judge.is_at(&state, &state.release) {
                 steps.insert(0, Step::of_cluster(state.release.version(), &state.release));
             }
-            let findings = judge.preview(&state, &release);
-            let is_refused = findings.iter().any(|finding| finding.severity == Severity::Refusal);
+            // The first step to the target is judged already, and nothing else is refused then.
+            let is_judged = steps.is_empty() && release == *target;
+            let findings = if is_judged { Vec::new() } else { judge.preview(&state, &release) };
+            let judged = judge.findings.iter().filter(|_| is_judged);
+            let mut all = findings.iter().chain(judged);
+            let is_refused = all.any(|finding| finding.severity == Severity::Refusal);
             for finding in findings.into_iter().filter(|_| release != *target) {
                 if !judge.findings.contains(&finding) {
                     judge.findings.push(finding);

@@ -123,7 +123,8 @@ impl<'a> Judge<'a> {
     ///
     /// `HyperShift` changes the control plane before the cluster version operator reads the release. Operators before 4.20 do not report this.
     fn newest_begun(&self, rollout: &RolloutState, target: &Release) -> Option<ReleaseVersion> {
-        let wanted = self.release_of_spec(target).filter(|_| self.is_handed_over(rollout));
+        let is_handed_over = self.is_handed_over(rollout);
+        let wanted = is_handed_over.then(|| self.release_of_spec(target)).flatten();
         self.begun().chain(wanted.map(|release| release.version().clone())).max()
     }
 
@@ -191,9 +192,9 @@ impl<'a> Judge<'a> {
     fn running(&self, rollout: &RolloutState, target: &Release) -> Option<Release> {
         let entry = self.completed()?;
         let version = entry.version().parse().ok()?;
-        let of_spec = self.release_of_spec(target);
+        let in_spec = || self.release_of_spec(target);
         let is_of_spec = *rollout == RolloutState::Finished
-            || of_spec.is_some_and(|release| *release.version() == version);
+            || in_spec().is_some_and(|release| *release.version() == version);
         let image = if is_of_spec { &*self.object.spec.release.image } else { entry.image() };
         Some(Release::reported(version, image.to_owned()))
     }
@@ -342,10 +343,10 @@ impl<'a> Judge<'a> {
             return None;
         }
         // Somebody went back from a release that is partly rolled out. The target goes forward again, so it must not wait.
-        if let Some(wanted) = &wanted
+        if rollout.is_under_way()
+            && let Some(wanted) = &wanted
             && let Some(begun) = self.newest_begun(&rollout, target)
             && (wanted.version().minor() < begun.minor() && begun <= *target.version())
-            && rollout.is_under_way()
         {
             let wanted = wanted.version().clone();
             let cause = downgrade(begun.clone(), wanted.clone()).to_string();
@@ -576,9 +577,10 @@ impl<'a> Judge<'a> {
             self.add(Severity::Refusal, JsonPath::fields("status.version"), rule);
         }
         let updates = status.other.get("conditionalUpdates").and_then(Value::as_array);
-        let version = to.version().to_string();
-        let update =
-            updates.into_iter().flatten().find(|one| one["release"]["version"] == *version);
+        let update = updates.and_then(|updates| {
+            let version = to.version().to_string();
+            updates.iter().find(|one| one["release"]["version"] == *version)
+        });
         let conditions = update.and_then(|update| update["conditions"].as_array());
         let risk = conditions
             .into_iter()
@@ -604,9 +606,11 @@ impl<'a> Judge<'a> {
         let offered = available
             .filter_map(|release| release.version.as_deref())
             .chain(risky.filter_map(|update| update["release"]["version"].as_str()));
-        let offered = offered.filter_map(|text| text.parse::<ReleaseVersion>().ok());
-        let offered: Vec<_> =
-            offered.filter(|version| version.minor() == to.version().minor()).collect();
+        // Most updates are of another minor version, and parsing takes time.
+        let version = to.version().as_semver();
+        let minor = format!("{}.{}.", version.major, version.minor);
+        let offered = offered.filter(|text| text.starts_with(&minor));
+        let offered: Vec<ReleaseVersion> = offered.filter_map(|text| text.parse().ok()).collect();
         if let Some(newest) = offered.iter().max()
             && !offered.contains(to.version())
         {
@@ -785,10 +789,6 @@ fn downgrade(from: ReleaseVersion, to: ReleaseVersion) -> UpgradeRule {
 
 /// Returns `true` if both texts name the same image. Mirrors keep the digest.
 fn is_same(one: &str, other: &str) -> bool {
-    // A history has dozens of images. Most of them end differently.
-    if one.as_bytes().last() != other.as_bytes().last() {
-        return false;
-    }
-    let digests = one.split_once('@').zip(other.split_once('@'));
-    one == other || digests.is_some_and(|((_, one), (_, other))| one == other)
+    let has = |digest: &str| one.strip_suffix(digest).is_some_and(|name| name.ends_with('@'));
+    one == other || other.split_once('@').is_some_and(|(_, digest)| has(digest))
 }

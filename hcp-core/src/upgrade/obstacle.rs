@@ -16,6 +16,11 @@ use crate::conditions::names::reasons::SECRET_NOT_FOUND;
 /// Source: `HyperShift`, `support/conditions/conditions.go`, and the controllers that write the conditions.
 pub(super) fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
     Some(match (&*condition.kind, condition.status) {
+        ("EtcdRecoveryActive", True) => {
+            (Refusal, "wait until etcd is repaired, then take a backup")
+        }
+        // Most conditions are good, so this comes early.
+        (_, True) => return None,
         // The operators stop before they come to the release.
         ("PlatformCredentialsFound", False) => (Refusal, "restore the credentials"),
         (RECONCILIATION_ACTIVE, False) => (Refusal, "check that the operator runs"),
@@ -26,9 +31,6 @@ pub(super) fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)
         }
         // New API servers would not start.
         (ETCD_AVAILABLE, False | Unknown) => (Refusal, "repair etcd, then take a backup"),
-        ("EtcdRecoveryActive", True) => {
-            (Refusal, "wait until etcd is repaired, then take a backup")
-        }
         ("ValidAWSKMSConfig" | "ValidAzureKMSConfig", False) => {
             (Refusal, "restore the access to the encryption key")
         }
