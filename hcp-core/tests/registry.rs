@@ -1,6 +1,9 @@
 //! Reads release images from a real registry, Debian's `docker-registry`.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
+use std::net::TcpListener;
+use std::time::Duration;
+
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use hcp_core::api::ImageContentSource;
@@ -176,4 +179,16 @@ async fn mirrors_are_tried_in_order() {
     let ReadReleaseError::Unavailable { tried, .. } = &error else { panic!("{error:?}") };
     assert_eq!(tried.len(), 3);
     assert!(error.to_string().contains("Connection refused"), "{error}");
+}
+
+#[tokio::test]
+async fn a_registry_that_never_answers_costs_only_time() {
+    let Some(registry) = start().await else { return };
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let one = format!("{}/{REPOSITORY}:one", silent.local_addr().unwrap()).parse().unwrap();
+    tokio::time::pause();
+    let secret = PullSecret::default();
+    let answer = read(&registry, &one, &secret, &[]);
+    let answer = tokio::time::timeout(Duration::from_secs(3600), answer).await.expect("an end");
+    assert!(matches!(answer, Err(ReadReleaseError::Unavailable { .. })), "{answer:?}");
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::io::{self, Read};
 use std::path::{Component, Path};
+use std::time::Duration;
 
 use flate2::read::MultiGzDecoder;
 use futures_util::{Stream, TryStreamExt as _};
@@ -25,6 +26,8 @@ const IMAGE_REFERENCES: &str = "release-manifests/image-references";
 const LAYER_BYTES: usize = 128 << 20;
 /// The limit for an unpacked layer.
 const UNPACKED_BYTES: u64 = 1 << 30;
+/// The time limit for a connection, and for each part of an answer.
+const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The content of a release image.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,7 +83,8 @@ pub enum ImageError {
 /// Reads a release image from its mirrors or its registry.
 ///
 /// Use this to learn whether a release exists and the pull secret is valid, and which version and architectures the release has. The
-/// mirrors are tried first, for tags and digests alike, as the operator does it. `config` tells which certificates to trust.
+/// mirrors are tried first, for tags and digests alike, as the operator does it. `config` tells which certificates to trust. Its time limits
+/// are 30 seconds, unless you set others.
 ///
 /// ```no_run
 /// # async fn example(cluster: hcp_core::api::HostedCluster, secret: &[u8]) -> Result<(), Box<dyn std::error::Error>> {
@@ -98,7 +102,7 @@ pub enum ImageError {
 ///
 /// Returns an error if no registry returns the image, or if the image is not a release image.
 pub async fn read_release(
-    config: ClientConfig,
+    mut config: ClientConfig,
     image: &ImageRef,
     pull_secret: &PullSecret,
     mirrors: &[ImageContentSource],
@@ -107,6 +111,9 @@ pub async fn read_release(
     if rustls::crypto::CryptoProvider::get_default().is_none() {
         return Err(ReadReleaseError::NoCryptoProvider);
     }
+    // By default, a mirror that never answers would keep the next one from being tried.
+    config.connect_timeout.get_or_insert(PATIENCE);
+    config.read_timeout.get_or_insert(PATIENCE);
     let client = Client::try_from(config).map_err(ReadReleaseError::Config)?;
     let mut tried = Vec::new();
     for place in places(image, mirrors) {
