@@ -245,12 +245,6 @@ fn short(value: f64) -> String {
     format!("{value:.digits$}")
 }
 
-/// Escapes a text for XML.
-#[must_use]
-pub fn escaped(text: &str) -> impl fmt::Display {
-    Escaped(text)
-}
-
 /// A text that is escaped for XML when it is printed.
 struct Escaped<'a>(&'a str);
 

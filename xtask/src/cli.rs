@@ -20,8 +20,6 @@ pub(crate) enum Command {
     Bench(String),
     /// Compare with Prometheus. The first argument selects the oracle, and the others are for its program.
     Oracle(String, Vec<String>),
-    /// Draw the shipped dashboard.
-    Dashboard,
     /// Fuzz.
     Fuzz(Wish),
 }
@@ -54,7 +52,6 @@ Usage: cargo xtask COMMAND
                        (--cases N, --seed S: see `cargo xtask oracle NAME --usage`)
   fuzz [TARGET]        fuzz TARGET, or all of {}, with libFuzzer (needs nightly Rust)
                        (--seconds N: time for each target, default 60; --merge: rebuild fuzz/corpus with the inputs that were found)
-  dashboard            draw the shipped dashboard template in docs/dashboard.svg, with sample data
   help                 this text
 ",
         benches.join(", "),
@@ -71,7 +68,6 @@ pub(crate) fn parse(args: impl IntoIterator<Item = String>) -> Result<Command> {
         [] | ["help" | "--help" | "-h"] | [_, "--help" | "-h"] => Ok(Command::Help),
         ["assets"] => Ok(Command::Assets),
         ["demo"] => Ok(Command::Demo),
-        ["dashboard"] => Ok(Command::Dashboard),
         ["test", rest @ ..] => selection(rest).map(Command::Test),
         ["bench", name] => Ok(Command::Bench((*name).to_owned())),
         ["oracle", name, rest @ ..] => Ok(Command::Oracle(
@@ -84,9 +80,7 @@ pub(crate) fn parse(args: impl IntoIterator<Item = String>) -> Result<Command> {
         },
         ["bench"] => Err(unusable(&words, "`bench` needs a name")),
         ["oracle"] => Err(unusable(&words, "`oracle` needs a name")),
-        ["bench" | "assets" | "demo" | "dashboard", ..] => {
-            Err(unusable(&words, "too many arguments"))
-        }
+        ["bench" | "assets" | "demo", ..] => Err(unusable(&words, "too many arguments")),
         [unknown, ..] => Err(unusable(&words, &format!("there is no command `{unknown}`"))),
     }
 }
@@ -135,7 +129,6 @@ mod tests {
             ("bench --help", Command::Help),
             ("assets", Command::Assets),
             ("demo", Command::Demo),
-            ("dashboard", Command::Dashboard),
             ("test", Command::Test(Selection::All)),
             ("test --list", Command::Test(Selection::List)),
             ("test --only fmt", only(&["fmt"])),

@@ -9,7 +9,6 @@
 mod assets;
 mod bench;
 mod cli;
-mod dashboard;
 mod debian;
 mod demo;
 mod error;
@@ -50,7 +49,6 @@ fn main() -> ExitCode {
         }
         Command::Assets => setup::Tools::default().with_all_peers(),
         Command::Demo => demo::run(),
-        Command::Dashboard => dashboard::run(),
         Command::Test(selection) => test::run(&selection),
         Command::Bench(name) => bench::run(&name),
         Command::Fuzz(wish) => fuzz::run(&wish),
