@@ -27,6 +27,15 @@
 //!    [`recovery::MemberControl`].
 //! 3. Embed a [`Monitor`], which watches a cluster, or repairs it, for as long as your program runs.
 //!
+//! # Add the crate
+//!
+//! ```toml
+//! [dependencies]
+//! hcp-etcd = { path = "../hcp/hcp-etcd", features = ["kube"] }
+//! k8s-openapi = { version = "0.29", features = ["latest"] } # required: chooses the Kubernetes version
+//! kube = "5" # chooses the TLS library and its crypto provider
+//! ```
+//!
 //! # Features
 //!
 //! | feature | default | adds |
@@ -36,8 +45,8 @@
 //! | `backup` | no | `backup`: take, keep and test backups, in S3 or in a directory |
 //! | `kube` | no | `kube`: find and repair the etcd of every hosted cluster of a management cluster |
 //!
-//! Without features, this crate does not depend on tokio. To build it with `grpc`, you need `protoc`. Use [`jiff`]
-//! through this crate, as `hcp_etcd::jiff`.
+//! Without features, this crate does not depend on tokio. To build it with `grpc`, you need `protoc`. Use
+//! `hcp_etcd::jiff` and `hcp_etcd::prometheus_client`, so that their versions match.
 //!
 //! Your program owns the process. This crate installs no crypto provider, subscriber or signal handler, spawns no detached
 //! task, and reads the clock only through a [`Clock`].
@@ -62,6 +71,8 @@ mod time;
 mod topology;
 
 pub use jiff;
+#[cfg(feature = "metrics")]
+pub use prometheus_client;
 
 pub use clock::{Clock, SystemClock};
 pub use diagnosis::{

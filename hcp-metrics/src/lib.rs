@@ -30,6 +30,14 @@
 //! | create monitors and dashboards for a control plane | [`monitors`], [`dashboards`] |
 //! | filter between Prometheus and its targets | `proxy::ProxyService` in your own server, or `proxy::serve` |
 //!
+//! # Add the crate
+//!
+//! ```toml
+//! [dependencies]
+//! hcp-metrics = { path = "../hcp/hcp-metrics", features = ["proxy"] }
+//! rustls = "0.23" # chooses the crypto provider of the proxy
+//! ```
+//!
 //! # Features
 //!
 //! | feature | default | adds |
@@ -53,3 +61,5 @@ pub mod sets;
 
 pub use cluster::{ClusterError, HostedClusterRef};
 pub use label::{LabelCompat, Labels, LabelsView, NameScheme};
+#[cfg(feature = "proxy")]
+pub use prometheus_client;

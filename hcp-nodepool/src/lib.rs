@@ -37,6 +37,25 @@
 //! );
 //! # Ok::<(), hcp_nodepool::ConfigError>(())
 //! ```
+//!
+//! # Add the crate
+//!
+//! ```toml
+//! [dependencies]
+//! hcp-nodepool = { path = "../hcp/hcp-nodepool", features = ["kube"] }
+//! k8s-openapi = { version = "0.29", features = ["latest"] } # required: chooses the Kubernetes version
+//! kube = "5" # chooses the TLS library and its crypto provider
+//! ```
+//!
+//! # Tasks
+//!
+//! | task | use |
+//! | --- | --- |
+//! | see what a change does to the nodes | [`preview()`], [`check_tuning`] |
+//! | decide the next actions of a rollout or a drain | [`rollout`], [`drain`] |
+//! | compare strategies | [`simulate`] |
+//! | scale a pool to zero and back | [`scale`] |
+//! | roll out real pools | `kube::Controller`, with the feature `kube` |
 
 mod config;
 pub mod drain;

@@ -8,6 +8,15 @@
 //! # Ok(()) }
 //! ```
 //!
+//! # Add the crate
+//!
+//! ```toml
+//! [dependencies]
+//! hcp = { path = "../hcp/hcp", features = ["runbooks"] }
+//! k8s-openapi = { version = "0.29", features = ["latest"] } # required: chooses the Kubernetes version
+//! kube = "5" # chooses the TLS library and its crypto provider
+//! ```
+//!
 //! # Features
 //!
 //! No feature is on by default.
@@ -21,6 +30,7 @@
 //! | `runbooks` | `runbooks`: restores the etcd of a hosted cluster in place; moves clusters to another management cluster |
 //! | `runtime` | `runtime`: everything that looks after hosted clusters, in one process with a status page |
 //!
+//! The features `etcd`, `runbooks` and `runtime` need `protoc` to build.
 //! If you need other features of these crates, add the crates to your own dependencies as well.
 
 #[cfg(feature = "dump")]
