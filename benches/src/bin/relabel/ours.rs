@@ -1,5 +1,6 @@
 //! Our side of the benchmark: passes over all series of a workload.
 
+use std::borrow::Cow;
 use std::hint::black_box;
 
 use hcp_benches::Workload;
@@ -23,6 +24,9 @@ pub(crate) struct Tally {
 /// A pass over all series, which can be repeated.
 pub(crate) type Pass<'a> = Box<dyn FnMut() -> Result<Tally, Failure> + 'a>;
 
+/// The names and values of the labels of a series.
+type Pairs<'a> = Vec<(Cow<'a, str>, Cow<'a, str>)>;
+
 impl Tally {
     pub(crate) const fn series(self) -> u64 {
         self.kept + self.dropped
@@ -38,8 +42,11 @@ impl Tally {
 }
 
 /// Returns a pass that decides about existing label sets.
-pub(crate) fn decide<'a>(rules: &'a Rules, sets: &'a [Labels]) -> Pass<'a> {
-    let sets: Vec<Vec<_>> = sets.iter().map(|set| set.iter().collect()).collect();
+pub(crate) fn decide<'a>(rules: &'a Rules, sets: &'a [Pairs<'_>]) -> Pass<'a> {
+    let sets: Vec<Vec<_>> = sets
+        .iter()
+        .map(|set| set.iter().map(|(name, value)| (&**name, &**value)).collect())
+        .collect();
     let mut applier = rules.applier();
     Box::new(move || {
         let mut tally = Tally::default();
@@ -88,14 +95,14 @@ pub(crate) fn filter_with<'a>(
     })
 }
 
-/// Returns the label sets of an exposition, as written in the text.
-pub(crate) fn label_sets(workload: &Workload) -> Result<Vec<Labels>, Failure> {
+/// Returns the label sets of an exposition. They borrow from its text, as those of `VictoriaMetrics` do.
+pub(crate) fn label_sets(workload: &Workload) -> Result<Vec<Pairs<'_>>, Failure> {
     let text = std::str::from_utf8(&workload.payload)?;
-    let set = |sample: Result<_, _>| {
-        let sample: hcp_metrics::exposition::Sample<'_> = sample?;
-        let mut labels: Labels = sample.labels().collect();
-        labels.set("__name__", sample.name());
-        Ok(labels)
-    };
-    samples(text, Format::Text).map(set).collect()
+    let mut sets = Vec::new();
+    for sample in samples(text, Format::Text) {
+        let sample = sample?;
+        let name = Cow::Borrowed(&sample.line()[..sample.name().len()]);
+        sets.push([("__name__".into(), name)].into_iter().chain(sample.labels()).collect());
+    }
+    Ok(sets)
 }
