@@ -200,3 +200,14 @@ fn the_length_of_held_lines_is_limited() {
     let (out, counts) = filtered(&[], &skip, &format!("b 1\n{}\nc 1\n", "x".repeat(100)));
     assert_eq!((out.as_str(), counts.lines_skipped), ("b 1\nc 1\n", 1));
 }
+
+#[test]
+fn a_decision_about_a_histogram_does_not_count_for_a_summary() {
+    let rule = Rule::drop_names("2\\.0").with_source_labels(["le"]);
+    // A plan is remembered when its name comes again. The comment keeps the last line on the fast path.
+    let samples = "a{le=\"1\"} 1\na{le=\"2\"} 1\n# a comment of more than thirty-two bytes\n";
+    let histogram = format!("# TYPE a histogram\n{samples}").repeat(2);
+    let summary = format!("# TYPE a summary\n{samples}");
+    let kept = histogram.replace("a{le=\"2\"} 1\n", "") + &summary;
+    assert_eq!(text(&[rule], &(histogram + &summary)), kept);
+}

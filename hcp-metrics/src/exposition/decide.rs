@@ -53,13 +53,13 @@ pub(crate) struct Decider {
 struct Known {
     plan: PlanId,
     value: u64,
-    /// `true` if the rules saw a number in the form of Prometheus 3.
-    normalised: bool,
+    /// The type decides which label Prometheus 3 normalises.
+    kind: MetricKind,
     decision: Decision,
 }
 
 /// The number of decisions that are remembered; a power of two.
-const KNOWN: usize = 128;
+const KNOWN: usize = 256;
 
 /// The maximum number of labels of a series if rules change labels. The time for comparing their names grows with the square of this
 /// number.
@@ -73,7 +73,7 @@ impl Decider {
         let unknown = Known {
             plan: PlanId::default(),
             value: 0,
-            normalised: false,
+            kind: MetricKind::Unknown,
             decision: Decision::Keep,
         };
         Self {
@@ -111,13 +111,17 @@ impl Decider {
         quick: &Quick,
         kind: MetricKind,
     ) -> Option<Decision> {
-        if !line.same_name {
+        if line.is_likely {
+            // This is the first sample of its family.
+            self.plan = self.applier.plan_new(&text[line.name.clone()]);
+        } else if !line.same_name {
             self.plan = self.applier.plan(&text[line.name.clone()]);
         }
         if self.plan.is_keep() {
             return Some(Decision::Keep);
         }
-        self.decide_open(text, quick, kind)
+        let dropped = self.plan.drops(self.applier.rules().steps());
+        dropped.map(Decision::Drop).or_else(|| self.decide_open(text, quick, kind))
     }
 
     /// Returns the role of the last label in the decision about the current line.
@@ -125,24 +129,22 @@ impl Decider {
         self.applier.part(self.plan, quick.last_name(text))
     }
 
-    /// Does the same as [`Self::decide_quick`] if the decision depends only on `value`, the value of the last label.
+    /// Returns a decision that depends only on `value`, the value of the last label. Calls `decide` if it is not remembered.
     #[inline]
     pub(crate) fn decide_last(
         &mut self,
         value: u64,
-        text: &[u8],
-        quick: &Quick,
         kind: MetricKind,
+        decide: impl FnOnce(&mut Self) -> Option<Decision>,
     ) -> Option<Decision> {
-        let normalised = bound_label(self.compat, kind).is_some();
         let hash = (value ^ self.plan.hash()).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        let at = usize::try_from(hash >> 32).unwrap_or(0) % KNOWN;
+        let at = usize::try_from(hash >> (u64::BITS - KNOWN.ilog2())).unwrap_or(0);
         let known = self.known[at];
-        if (known.value, known.plan, known.normalised) == (value, self.plan, normalised) {
+        if (known.value, known.plan, known.kind) == (value, self.plan, kind) {
             return Some(known.decision);
         }
-        let decision = self.decide_open(text, quick, kind)?;
-        self.known[at] = Known { plan: self.plan, value, normalised, decision };
+        let decision = decide(self)?;
+        self.known[at] = Known { plan: self.plan, value, kind, decision };
         Some(decision)
     }
 
@@ -288,7 +290,7 @@ impl Decider {
 }
 
 /// Returns the name of the label whose value Prometheus 3 normalises for the rules, if there is one.
-const fn bound_label(compat: LabelCompat, kind: MetricKind) -> Option<&'static str> {
+pub(super) const fn bound_label(compat: LabelCompat, kind: MetricKind) -> Option<&'static str> {
     match (compat, kind) {
         (LabelCompat::Prometheus3, MetricKind::Histogram) => Some("le"),
         (LabelCompat::Prometheus3, MetricKind::Summary) => Some("quantile"),

@@ -1,5 +1,7 @@
 //! Filters buffers that begin at the start of a line.
 
+use std::ops::Range;
+
 use super::decide::{Decider, Decision};
 use super::family::{Childless, Family};
 use super::lexer::{self, Line, LineKind, SampleTokens, Span, Stop};
@@ -79,11 +81,13 @@ impl Engine {
     }
 
     /// Filters lines from `start` on, up to the first one that needs the exact lexer. Returns the start of that line.
+    #[inline(never)]
     fn quick_lines(&mut self, text: &[u8], start: usize, out: &mut Vec<u8>) -> usize {
         if self.eof {
             return start;
         }
-        let mut run = Run { kept: start, end: start, same_family: false };
+        let mut run =
+            Run { kept: start, end: start, metadata: 0, announced: 0..0, same_family: false };
         while let Some(first) = text.get(run.end) {
             let filtered = match first {
                 b'#' => self.quick_metadata(text, &mut run, out),
@@ -95,6 +99,7 @@ impl Engine {
             self.line += 1;
         }
         self.quick.reset();
+        self.hold_metadata(text, &mut run, out);
         run.write(text, run.end, out);
         self.counts.bytes_in += as_u64(run.end - start);
         run.end
@@ -102,30 +107,29 @@ impl Engine {
 
     /// Filters the sample at the end of the run, and the following ones if they are alike. Returns `None` if the sample needs the exact
     /// lexer or a full decision.
-    #[inline]
+    #[inline(never)]
     fn quick_sample(&mut self, text: &[u8], run: &mut Run, out: &mut Vec<u8>) -> Option<()> {
         let start = run.end;
-        let line = self.quick.lex(text, start)?;
+        let line = self.quick.lex(text, start, &text[std::mem::take(&mut run.announced)])?;
         if line.end - 1 - start > self.options.max_line_bytes {
             return None;
         }
         let decision = self.decider.decide_quick(text, &line, &self.quick, self.last_kind)?;
-        if !(line.same_name && run.same_family) {
+        if !(line.is_likely || line.same_name && run.same_family) {
             let name = &text[line.name.clone()];
             if !self.family.has(name) {
-                run.write(text, start, out);
-                self.close_family(out);
-                self.family.begin(name);
+                self.quick_family(name, text, run, out);
             }
         }
         self.counts.samples_in += 1;
         self.family.sample();
         run.same_family = true;
-        if decision == Decision::Keep && self.family.holds_any() {
+        if decision != Decision::Keep || self.family.holds_any() {
+            self.hold_metadata(text, run, out);
             run.write(text, start, out);
         }
+        run.metadata = 0;
         if let Decision::Drop(rule) = decision {
-            run.write(text, start, out);
             run.kept = line.end;
             self.counts.dropped_by_rule[rule] += 1;
         } else {
@@ -136,44 +140,68 @@ impl Engine {
             }
         }
         run.end = line.end;
-        self.quick_alike(text, decision, run, out);
+        // The end of the head is a cheap test that most other lines fail.
+        if let Some(head) = self.quick.head(text)
+            && text.get(..run.end + head.len()).and_then(<[u8]>::last_chunk::<4>)
+                == head.last_chunk()
+        {
+            self.quick_alike(head, text, decision, run, out);
+        }
         Some(())
     }
 
     /// Filters the next samples as long as each differs from the previous one only in its value and in the value of the last label.
     /// This covers most lines of a histogram.
-    #[inline]
-    fn quick_alike(&mut self, text: &[u8], first: Decision, run: &mut Run, out: &mut Vec<u8>) {
+    #[inline(never)]
+    fn quick_alike(
+        &mut self,
+        head: &[u8],
+        text: &[u8],
+        first: Decision,
+        run: &mut Run,
+        out: &mut Vec<u8>,
+    ) {
         let (kind, limit) = (self.last_kind, self.options.max_line_bytes);
         let (holds_any, adds_any) = (self.family.holds_any(), !self.decider.added().is_empty());
-        let (mut part, mut kept, mut dropped) = (None, 0, 0);
-        while let Some(line) = self.quick.lex_alike(text, run.end) {
-            let part = part.get_or_insert_with(|| self.decider.part_of_last(text, &self.quick));
+        let part = self.decider.part_of_last(text, &self.quick);
+        let (mut start, mut kept, mut dropped) = (run.end, 0, 0);
+        let alike =
+            |start| quick::alike(head, text, start).filter(|line| line.end - 1 - start <= limit);
+        let keeps_all = part == Part::None && first == Decision::Keep && !adds_any;
+        while let Some(line) = alike(start) {
+            if keeps_all {
+                (start, kept) = (line.end, kept + 1);
+                continue;
+            }
+            let quick = &mut self.quick;
+            let mut decide =
+                |decider: &mut Decider| decider.decide_open(text, quick.follow(start, line)?, kind);
             let decision = match part {
                 Part::None => Some(first),
-                Part::Sole => self.decider.decide_last(line.value, text, &self.quick, kind),
-                Part::Shared => self.decider.decide_open(text, &self.quick, kind),
+                Part::Sole => self.decider.decide_last(line.value, kind, decide),
+                Part::Shared => decide(&mut self.decider),
             };
-            let (start, end) = (run.end, line.end);
             match decision {
-                _ if end - 1 - start > limit => break,
                 Some(Decision::Drop(rule)) => {
                     run.write(text, start, out);
-                    run.kept = end;
+                    run.kept = line.end;
                     self.counts.dropped_by_rule[rule] += 1;
                     dropped += 1;
                 }
                 // If metadata is held back, a kept sample must first write it; `quick_sample` does that.
                 Some(_) if !holds_any => {
                     if adds_any {
-                        self.add_labels(text, line.series, run, out);
+                        run.write(text, line.series - 1, out);
+                        out.push(b',');
+                        out.extend_from_slice(self.decider.added());
                     }
                     kept += 1;
                 }
                 _ => break,
             }
-            run.end = end;
+            start = line.end;
         }
+        run.end = start;
         if kept > 0 {
             self.family.keep(out);
         }
@@ -194,17 +222,43 @@ impl Engine {
     /// Processes the metadata line at the end of the run. Returns `None` if the line needs the exact lexer.
     fn quick_metadata(&mut self, text: &[u8], run: &mut Run, out: &mut Vec<u8>) -> Option<()> {
         let start = run.end;
-        let line = quick::metadata(text, start)?;
+        let line = quick::metadata(text, start, &text[run.announced.clone()])?;
         // The limit also covers the lines that are already held back.
-        let length = self.family.held_bytes() + line.end - start;
+        let length = self.family.held_bytes() + run.metadata + line.end - start;
         if length > self.options.max_line_bytes {
             return None;
         }
-        run.write(text, start, out);
         self.last_kind = line.kind.unwrap_or(self.last_kind);
-        self.metadata(&text[line.name], line.kind, &text[start..line.end], out);
-        *run = Run { kept: line.end, end: line.end, same_family: false };
+        let name = &text[line.name.clone()];
+        if !line.is_likely && !self.family.is_about(name) {
+            self.quick_family(name, text, run, out);
+        }
+        if self.family.describe(line.kind) {
+            run.metadata += line.end - start;
+        }
+        (run.end, run.announced, run.same_family) = (line.end, line.name, false);
         Some(())
+    }
+
+    /// Begins a family at the end of the run.
+    #[inline]
+    fn quick_family(&mut self, name: &[u8], text: &[u8], run: &mut Run, out: &mut Vec<u8>) {
+        self.hold_metadata(text, run, out);
+        if self.family.holds_any() {
+            run.write(text, run.end, out);
+        }
+        self.close_family(out);
+        self.family.begin(name);
+    }
+
+    /// Moves the metadata lines at the end of the run to the family, which holds them back.
+    #[inline]
+    fn hold_metadata(&mut self, text: &[u8], run: &mut Run, out: &mut Vec<u8>) {
+        if run.metadata > 0 {
+            run.write(text, run.end - run.metadata, out);
+            self.family.hold(&text[run.kept..run.end], true);
+            (run.kept, run.metadata) = (run.end, 0);
+        }
     }
 
     /// Reads a line with the exact lexer, and checks its length and that nothing follows `# EOF`.
@@ -316,9 +370,14 @@ impl Engine {
             self.close_family(out);
             self.family.begin(name);
         }
-        self.family.metadata(kind, text, out);
+        if self.family.describe(kind) {
+            self.family.hold(text, true);
+        } else {
+            out.extend_from_slice(text);
+        }
     }
 
+    #[inline]
     fn close_family(&mut self, out: &mut Vec<u8>) {
         let childless = if self.family.is_childless() && self.drops_all_names() {
             Childless::Withhold
@@ -329,6 +388,7 @@ impl Engine {
     }
 
     /// Returns `true` if the rules drop every sample that the family can have, by the metric name alone.
+    #[cold]
     fn drops_all_names(&mut self) -> bool {
         let suffixes = self.family.kind().main_suffixes(self.options.format);
         suffixes.iter().all(|suffix| {
@@ -389,6 +449,10 @@ struct Run {
     /// The place up to which all lines have been written or dropped.
     kept: usize,
     end: usize,
+    /// The length of the metadata lines before `end` that wait for a kept sample. If one follows at once, they need no copy.
+    metadata: usize,
+    /// The name of the family if the last line was metadata, or else an empty range.
+    announced: Range<usize>,
     /// `true` if the last line was a sample.
     same_family: bool,
 }

@@ -86,15 +86,11 @@ impl Family {
         self.samples = Kept::Childless;
     }
 
-    /// Processes a metadata line of this family.
-    pub(crate) fn metadata(&mut self, kind: Option<MetricKind>, line: &[u8], out: &mut Vec<u8>) {
+    /// Records a metadata line of this family. Returns `true` if the line must wait for a kept sample.
+    pub(crate) fn describe(&mut self, kind: Option<MetricKind>) -> bool {
         self.has_metadata = true;
         self.kind = kind.unwrap_or(self.kind);
-        if self.samples == Kept::Samples {
-            out.extend_from_slice(line);
-        } else {
-            self.hold(line, true);
-        }
+        self.samples != Kept::Samples
     }
 
     /// Processes a comment or a blank line.
@@ -127,6 +123,7 @@ impl Family {
 
     /// Ends the family. Writes the comments that are still held back, and updates the counts. `childless` tells what happens to the
     /// metadata of a family without samples.
+    #[inline]
     pub(crate) fn close(&mut self, childless: Childless, counts: &mut Counts, out: &mut Vec<u8>) {
         if !self.open {
             return;
@@ -147,7 +144,8 @@ impl Family {
         counts.families_kept += u64::from(self.samples >= Kept::Renamed);
     }
 
-    fn hold(&mut self, line: &[u8], is_metadata: bool) {
+    /// Holds lines back.
+    pub(crate) fn hold(&mut self, line: &[u8], is_metadata: bool) {
         self.held.extend_from_slice(line);
         match self.lines.last_mut() {
             Some((end, same)) if *same == is_metadata => *end = self.held.len(),

@@ -22,6 +22,7 @@ mod options;
 mod quick;
 mod rewrite;
 mod samples;
+mod scan;
 mod stream;
 
 pub use counts::Counts;

@@ -13,21 +13,25 @@ use std::ops::Range;
 
 use super::MetricKind;
 use super::escape::unescape;
+use super::scan::{Block, common_prefix, is_equal, skip};
 use crate::label::METRIC_NAME;
 
 /// The places of the parts of a sample line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct QuickLine {
     pub(super) name: Range<usize>,
-    /// `true` if the previous line has the same metric name.
+    /// `true` if the previous line is known to have the same metric name.
     pub(super) same_name: bool,
+    /// `true` if the line has the name that the caller has expected.
+    pub(super) is_likely: bool,
     /// The end of the series: of the name, or of the labels with their braces.
     pub(super) series: usize,
     /// The place after the newline.
     pub(super) end: usize,
 }
 
-/// A line that differs from the previous one only in its value and in the value of the last label. Both have at most eight bytes.
+/// A line that differs from the previous one only in its value and in the value of the last label. That label's value has at most
+/// eight bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Alike {
     /// The value of the last label. Its first byte is the lowest one.
@@ -42,6 +46,8 @@ pub(super) struct Alike {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct QuickMetadata {
     pub(super) name: Range<usize>,
+    /// `true` if the line has the name that the caller has expected.
+    pub(super) is_likely: bool,
     /// The type in a `TYPE` line, or `None` for a `HELP` line.
     pub(super) kind: Option<MetricKind>,
     /// The place after the newline.
@@ -52,11 +58,11 @@ pub(super) struct QuickMetadata {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Label {
     /// The brace or comma before the name.
-    start: u32,
+    start: usize,
     /// The first byte of the value.
-    value: u32,
+    value: usize,
     /// The quote that closes the value.
-    end: u32,
+    end: usize,
     /// `true` if the name is in quotes.
     quoted: bool,
     escaped: bool,
@@ -67,16 +73,11 @@ struct Label {
 impl Label {
     const fn name(self) -> Range<usize> {
         let quote = self.quoted as usize;
-        self.start as usize + 1 + quote..self.value as usize - 2 - quote
+        self.start + 1 + quote..self.value - 2 - quote
     }
 
     const fn value(self) -> Range<usize> {
-        self.value as usize..self.end as usize
-    }
-
-    /// Returns the range from the brace or comma to the quote that opens the value.
-    const fn head(self) -> Range<usize> {
-        self.start as usize..self.value as usize
+        self.value..self.end
     }
 }
 
@@ -97,67 +98,6 @@ pub(super) struct Quick {
 /// If a series has this many labels, another one whose bit is taken is left to the exact lexer. A series therefore has at most twice
 /// as many labels here.
 const MOST_LABELS: usize = 64;
-
-/// Returns a word that consists of this byte.
-const fn every(byte: u8) -> u64 {
-    u64::from_ne_bytes([byte; 8])
-}
-
-const HIGH: u64 = every(0x80);
-
-/// Returns the next eight bytes, the first one lowest. Bytes after the end of the text are NUL, which ends every token.
-#[inline]
-fn word(text: &[u8], at: usize) -> u64 {
-    let rest = text.get(at..).unwrap_or_default();
-    rest.first_chunk().map_or_else(|| last_word(rest), |chunk| u64::from_le_bytes(*chunk))
-}
-
-#[cold]
-fn last_word(rest: &[u8]) -> u64 {
-    rest.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte))
-}
-
-/// Returns the first position from `at` on for which `ends` sets the high bit. Only the lowest bit that `ends` sets must be right.
-#[inline]
-fn skip(text: &[u8], mut at: usize, mut ends: impl FnMut(u64) -> u64) -> usize {
-    loop {
-        match ends(word(text, at)) {
-            0 => at += 8,
-            found => return at + found.trailing_zeros() as usize / 8,
-        }
-    }
-}
-
-/// Sets the high bits of the bytes from `first` to `last`. The word and both limits must be ASCII.
-#[inline]
-const fn within(ascii: u64, first: u8, last: u8) -> u64 {
-    ascii.wrapping_add(every(0x80 - first)) & !ascii.wrapping_add(every(0x7f - last))
-}
-
-/// Sets the high bits of the bytes that end a name. Only metric names can contain colons.
-#[inline]
-const fn name_ends(word: u64, colons: bool) -> u64 {
-    let ascii = word & !HIGH;
-    let letters = within(ascii | every(0x20), b'a', b'z');
-    // The colon follows the 9 in ASCII.
-    let digits = within(ascii, b'0', if colons { b':' } else { b'9' });
-    let others = digits | within(ascii, b'_', b'_');
-    (!(letters | others) | word) & HIGH
-}
-
-#[inline]
-const fn digits_end(word: u64) -> u64 {
-    (!within(word & !HIGH, b'0', b'9') | word) & HIGH
-}
-
-/// Sets the high bits of the bytes that end a run of plain bytes within quotes: a quote, a backslash, or a control character.
-#[inline]
-const fn plain_ends(word: u64) -> u64 {
-    // The XOR swaps the quote and the blank, so that the quote follows the control characters.
-    let controls = (word ^ every(b'"' ^ b' ')).wrapping_sub(every(b' ' + 1));
-    let backslashes = (word ^ every(b'\\')).wrapping_sub(every(1));
-    (controls | backslashes) & !word & HIGH
-}
 
 /// Returns a bit for a name. Names of one series rarely have the same bit.
 #[inline]
@@ -194,46 +134,43 @@ impl Quick {
         self.block > self.name.end
     }
 
-    /// Reads the line that begins at `start`. It must not begin before the previous line.
+    /// Reads the line that begins at `start`. It must not begin before the previous line. `likely` is a valid metric name, or empty.
     #[inline]
-    pub(super) fn lex(&mut self, text: &[u8], start: usize) -> Option<QuickLine> {
-        let line = self.read(text, start);
+    pub(super) fn lex(&mut self, text: &[u8], start: usize, likely: &[u8]) -> Option<QuickLine> {
+        let line = self.read(text, start, likely);
         if line.is_none() {
             self.reset();
         }
         line
     }
 
-    /// Reads the line that begins at `start` if it is [`Alike`].
+    /// Returns the line up to the value of its last label, for [`alike`].
     #[inline]
-    pub(super) fn lex_alike(&mut self, text: &[u8], start: usize) -> Option<Alike> {
+    pub(super) fn head<'t>(&self, text: &'t [u8]) -> Option<&'t [u8]> {
+        text.get(self.start..)?.get(..self.block + self.labels.last()?.value)
+    }
+
+    /// Moves on to an [`Alike`] line that begins at `start`, so that its labels can be read.
+    pub(super) fn follow(&mut self, start: usize, line: Alike) -> Option<&Self> {
         let last = self.labels.last_mut()?;
-        let head = self.block + last.value as usize;
-        let at = start + head;
-        if text.get(start..at)? != text.get(self.start..self.start + head)? {
-            return None;
-        }
-        // Both values, the `"} ` between them and the newline fit into 24 bytes, so the places below need no check.
-        let rest: &[u8; 24] = text.get(at..)?.first_chunk()?;
-        let value = word(rest, 0);
-        // A byte that is not ASCII ends the value here, so that `lex` reads the line instead.
-        let length = (plain_ends(value) | value & HIGH).trailing_zeros() as usize / 8;
-        let digits = digits_end(word(rest, length + 3)).trailing_zeros() as usize / 8;
-        let end = length + 3 + digits;
-        if rest[length..length + 3] != *b"\"} " || digits == 0 || rest[end] != b'\n' {
-            return None;
-        }
-        last.end = last.value + offset(length)?;
+        last.end = line.series - 2 - start - self.block;
         last.escaped = false;
         self.start = start;
-        let value = if length < 8 { value & ((1 << (8 * length)) - 1) } else { value };
-        Some(Alike { value, series: at + length + 2, end: at + end + 1 })
+        Some(self)
     }
 
     #[inline]
-    fn read(&mut self, text: &[u8], start: usize) -> Option<QuickLine> {
+    fn read(&mut self, text: &[u8], start: usize, likely: &[u8]) -> Option<QuickLine> {
         let before = self.start + self.block;
-        let (same_name, common) = self.compare(text, start)?;
+        let is_likely = !likely.is_empty()
+            && !self.is_quoted()
+            && matches!(text[start..].strip_prefix(likely), Some([b'{' | b' ', ..]));
+        let (same_name, common) = if is_likely {
+            (self.name, self.block) = (0..likely.len(), likely.len());
+            (false, 0)
+        } else {
+            self.compare(text, start)?
+        };
         self.start = start;
         let block = start + self.block;
         let series = match text.get(block)? {
@@ -246,14 +183,11 @@ impl Quick {
         if *text.get(series)? != b' ' {
             return None;
         }
-        let at = skip_number(text, series + 1)?;
-        let end = match text.get(at)? {
-            b'\n' => at + 1,
-            b' ' => skip_timestamp(text, at + 1)?,
-            _ => return None,
-        };
+        let digits = skip_digits(text, series + 1);
+        let is_whole = *text.get(digits)? == b'\n' && (1..DIGITS).contains(&(digits - series - 1));
+        let end = if is_whole { digits + 1 } else { skip_rest(text, series + 1)? };
         let name = start + self.name.start..start + self.name.end;
-        Some(QuickLine { name, same_name, series, end })
+        Some(QuickLine { name, same_name, is_likely, series, end })
     }
 
     /// Reads the metric name. Returns `true` if the previous line has the same name, and the number of equal bytes after the two names.
@@ -263,11 +197,12 @@ impl Quick {
         if quoted && *text.get(start + 1)? != b'"' {
             return None;
         }
-        let labels = self.labels.last().map_or(0, |label| label.end as usize + 1);
+        let labels = self.labels.last().map_or(0, |label| label.end + 1);
         // After a quoted name the brace is already open, so the same bytes have another meaning.
         let same_form = quoted == self.is_quoted();
         if !self.name.is_empty() && same_form {
-            let common = common_prefix(text, self.start, start, self.block + labels.max(1));
+            let common =
+                common_prefix(&text[self.start..], &text[start..], self.block + labels.max(1));
             if common > self.block {
                 return Some((true, common - self.block));
             }
@@ -281,13 +216,13 @@ impl Quick {
             self.labels.clear();
             return Some((false, 0));
         }
-        Some((false, common_prefix(text, before, start + self.block, labels)))
+        Some((false, common_prefix(&text[before..], &text[start + self.block..], labels)))
     }
 
     /// Returns the name of the last label.
-    pub(super) fn last_name<'t>(&self, text: &'t [u8]) -> &'t str {
+    pub(super) fn last_name<'t>(&self, text: &'t [u8]) -> &'t [u8] {
         let block = text.get(self.start + self.block..).unwrap_or_default();
-        self.labels.last().map_or("", |label| str_at(block, label.name()))
+        self.labels.last().and_then(|label| block.get(label.name())).unwrap_or_default()
     }
 
     /// Returns the unescaped value of the label `name`, or "" if the line has no such label.
@@ -313,61 +248,33 @@ impl Quick {
     /// line. The first `common` bytes of both are equal.
     #[inline]
     fn lex_labels(&mut self, block: &[u8], before: &[u8], common: usize) -> Option<usize> {
-        let opened = self.is_quoted();
-        let is_read = |label: &Label| (label.end as usize) < common;
+        let is_read = |label: &Label| label.end < common;
         let mut count = self.labels.iter().rposition(is_read).map_or(0, |last| last + 1);
-        // The first label that differs can have the same name and the same beginning of its value.
-        let is_begun = |label: &&Label| !label.escaped && label.value as usize <= common;
-        let mut begun = self.labels.get(count).filter(is_begun).copied();
-        let mut at = count.checked_sub(1).map_or(0, |last| self.labels[last].end as usize + 1);
-        loop {
-            let (mut label, from) = match begun.take() {
-                Some(label) => (label, common),
-                None => match block.get(at..at + 2)? {
-                    [b'}', _] if at > 0 || opened => {
-                        at += 1;
-                        break;
-                    }
-                    b",}" if at > 0 || opened => {
-                        at += 2;
-                        break;
-                    }
-                    _ => {
-                        let label = self.begin_label(block, before, at, count)?;
-                        (label, label.value as usize)
-                    }
-                },
-            };
-            let end = finish_value(block, &mut label, from)?;
-            at = end + 1;
-            match self.labels.get_mut(count) {
-                Some(old) => *old = label,
-                None => self.labels.push(label),
+        let mut at = count.checked_sub(1).map_or(0, |last| self.labels[last].end + 1);
+        // The other labels of the previous line probably follow, with other values.
+        for label in &mut self.labels[count..] {
+            let length = label.value - label.start;
+            if !is_equal((before, label.start), (block, at), length) {
+                break;
             }
-            count += 1;
+            (label.start, label.value) = (at, at + length);
+            (label.end, label.escaped) = skip_value(block, label.value)?;
+            (at, count) = (label.end + 1, count + 1);
         }
         self.labels.truncate(count);
-        Some(at)
+        loop {
+            let is_open = at > 0 || self.is_quoted();
+            at = match block.get(at..)? {
+                [b'}', ..] if is_open => return Some(at + 1),
+                [b',', b'}', ..] if is_open => return Some(at + 2),
+                _ => self.add_label(block, at)?,
+            };
+        }
     }
 
-    /// Reads a brace or comma, a name and `="` at `at`. The previous line probably has the same label at the index `count`.
-    #[inline]
-    fn begin_label(
-        &mut self,
-        block: &[u8],
-        before: &[u8],
-        at: usize,
-        count: usize,
-    ) -> Option<Label> {
-        if let Some(&old) = self.labels.get(count) {
-            let value = at + old.head().len();
-            if block.get(at..value) == before.get(old.head()) {
-                let (start, value) = (offset(at)?, offset(value)?);
-                return Some(Label { start, value, end: value, escaped: false, ..old });
-            }
-            // The remaining labels of the previous line must not count as labels of this one.
-            self.labels.truncate(count);
-        }
+    /// Reads a brace or comma and a label at `at`. Returns the place after the label.
+    #[inline(never)]
+    fn add_label(&mut self, block: &[u8], at: usize) -> Option<usize> {
         let separator = if at == 0 && !self.is_quoted() { b'{' } else { b',' };
         if *block.get(at)? != separator {
             return None;
@@ -387,9 +294,10 @@ impl Quick {
         if names & bit(name) != 0 && !self.is_new(block, name) {
             return None;
         }
-        let value = offset(equals + 2)?;
-        let names = names | bit(name);
-        Some(Label { start: offset(at)?, value, end: value, quoted, escaped: false, names })
+        let (value, names) = (equals + 2, names | bit(name));
+        let (end, escaped) = skip_value(block, value)?;
+        self.labels.push(Label { start: at, value, end, quoted, escaped, names });
+        Some(end + 1)
     }
 
     fn reserved_bits(&self) -> u64 {
@@ -404,111 +312,112 @@ impl Quick {
     }
 }
 
-fn offset(at: usize) -> Option<u32> {
-    u32::try_from(at).ok()
+/// Returns the place of the quote that closes a label value, and `true` if the value has escapes.
+#[inline]
+fn skip_value(text: &[u8], start: usize) -> Option<(usize, bool)> {
+    let end = skip(text, start, |block| block.plain(b'"'));
+    if *text.get(end)? == b'"' { Some((end, false)) } else { skip_unusual(text, end, b'"') }
 }
 
-/// Reads the rest of the value of `label`, beginning at `at`. Returns the place of the closing quote.
-#[inline]
-fn finish_value(block: &[u8], label: &mut Label, mut at: usize) -> Option<usize> {
-    // A character of several bytes can begin before `at`.
-    let mut seen = u64::from(block[at - 1]);
-    loop {
-        at = skip_plain(block, at, &mut seen);
-        match block.get(at..at + 2)? {
-            [b'"', _] => break,
-            [b'\\', next] if !matches!(next, b'\n' | 0) => {
-                seen |= u64::from(*next);
-                label.escaped = true;
-                at += 2;
-            }
-            _ => return None,
+/// Returns the place of `end` after a text with escapes or with characters that are not ASCII, and `true` if it has escapes.
+#[inline(never)]
+fn skip_unusual(text: &[u8], start: usize, end: u8) -> Option<(usize, bool)> {
+    let (mut at, mut escaped, mut bits) = (start, false, 0);
+    while *text.get(at)? != end {
+        if text[at] == b'\\' {
+            (at, escaped) = (at + 1, true);
         }
+        bits |= *text.get(at).filter(|byte| **byte >= b' ')?;
+        at += 1;
     }
-    label.end = offset(at)?;
-    if seen & HIGH != 0 {
-        std::str::from_utf8(&block[label.value()]).ok()?;
-    }
-    Some(at)
+    (bits.is_ascii() || std::str::from_utf8(&text[start..at]).is_ok()).then_some((at, escaped))
 }
 
-/// Reads a `HELP` or `TYPE` line.
-pub(super) fn metadata(text: &[u8], start: usize) -> Option<QuickMetadata> {
-    let is_type = match text.get(start..)?.first_chunk()? {
-        b"# HELP " => false,
-        b"# TYPE " => true,
-        _ => return None,
-    };
-    let name = start + 7..skip_name(text, start + 7, true)?;
-    if *text.get(name.end)? != b' ' {
-        return None;
-    }
-    // A backslash has different meanings in the two formats, and only the exact lexer can report a NUL.
-    let end = memchr::memchr3(b'\n', b'\\', 0, text.get(name.end + 1..)?)? + name.end + 1;
-    if text[end] != b'\n' {
-        return None;
-    }
-    let rest = &text[name.end + 1..end];
-    let kind = match rest {
-        _ if !is_type && (rest.is_ascii() || std::str::from_utf8(rest).is_ok()) => None,
-        b"counter" => Some(MetricKind::Counter),
-        b"gauge" => Some(MetricKind::Gauge),
-        b"histogram" => Some(MetricKind::Histogram),
-        b"summary" => Some(MetricKind::Summary),
-        _ => return None,
-    };
-    Some(QuickMetadata { name, kind, end: end + 1 })
-}
-
-/// Returns the end of a run of plain bytes within quotes. Sets high bits in `seen` if one of them is not ASCII.
+/// Reads the line that begins at `start` if it is [`Alike`]. `head` comes from [`Quick::head`].
 #[inline]
-fn skip_plain(text: &[u8], at: usize, seen: &mut u64) -> usize {
-    skip(text, at, |word| {
-        *seen |= word;
-        plain_ends(word)
-    })
+pub(super) fn alike(head: &[u8], text: &[u8], start: usize) -> Option<Alike> {
+    let (begin, rest) = text.get(start..)?.split_at_checked(head.len())?;
+    let rest: &[u8; 32] = rest.first_chunk()?;
+    if begin != head {
+        return None;
+    }
+    let (first, second) = (Block::at(rest, 0), Block::at(rest, 16));
+    // The end does not depend on the checks below, so the processor can already begin with the next line.
+    let end = (first.newlines() | second.newlines() << 16).trailing_zeros() as usize;
+    let length = first.plain(b'"').trailing_ones() as usize;
+    if length > 8 || rest[length..length + 3] != *b"\"} " {
+        return None;
+    }
+    let digits = Block::at(rest, length + 3).digits().trailing_ones() as usize;
+    if digits == 0 || length + 3 + digits < end {
+        return None;
+    }
+    let mask = (u64::MAX << (4 * length)) << (4 * length);
+    let (value, at) = (u64::from_le_bytes(*rest.first_chunk()?) & !mask, start + head.len());
+    Some(Alike { value, series: at + length + 2, end: at + end + 1 })
+}
+
+/// Reads a `HELP` or `TYPE` line. `likely` is a valid metric name, or empty.
+#[inline]
+pub(super) fn metadata(text: &[u8], start: usize, likely: &[u8]) -> Option<QuickMetadata> {
+    let (keyword, rest) = text.get(start..)?.split_first_chunk::<7>()?;
+    let is_likely =
+        !likely.is_empty() && rest.get(likely.len()) == Some(&b' ') && rest.starts_with(likely);
+    let name = if is_likely { likely.len() } else { skip_name(rest, 0, true)? };
+    let rest = rest[name..].strip_prefix(b" ")?;
+    let (kind, length) = if keyword == b"# HELP " {
+        let plain = skip(rest, 0, |block| block.plain(b'\n'));
+        // A backslash has different meanings in the two formats.
+        let unusual = || skip_unusual(rest, plain, b'\n').filter(|(_, escaped)| !escaped);
+        (None, if *rest.get(plain)? == b'\n' { plain } else { unusual()?.0 })
+    } else if keyword == b"# TYPE " {
+        let kind = match rest {
+            _ if rest.starts_with(b"counter\n") => MetricKind::Counter,
+            _ if rest.starts_with(b"gauge\n") => MetricKind::Gauge,
+            _ if rest.starts_with(b"histogram\n") => MetricKind::Histogram,
+            _ if rest.starts_with(b"summary\n") => MetricKind::Summary,
+            _ => return None,
+        };
+        (Some(kind), kind.name().len())
+    } else {
+        return None;
+    };
+    let name = start + 7..start + 7 + name;
+    Some(QuickMetadata { end: name.end + 1 + length + 1, name, is_likely, kind })
 }
 
 /// Returns the end of a quoted name. The name must not be empty, and must not contain escapes.
 #[inline]
 fn skip_quoted(text: &[u8], start: usize) -> Option<usize> {
-    let mut seen = 0;
-    let end = skip_plain(text, start, &mut seen);
-    let valid = seen & HIGH == 0 || std::str::from_utf8(&text[start..end]).is_ok();
-    (valid && *text.get(end)? == b'"' && end > start).then_some(end)
+    let (end, escaped) = skip_value(text, start)?;
+    (!escaped && end > start).then_some(end)
 }
 
 /// Returns the end of a name without quotes. Only metric names can contain colons.
 #[inline]
 fn skip_name(text: &[u8], start: usize, colons: bool) -> Option<usize> {
-    let end = skip(text, start, |word| name_ends(word, colons));
+    let end = skip(text, start, |block| block.name(colons));
     (end > start && !text[start].is_ascii_digit()).then_some(end)
 }
 
 #[inline]
 fn skip_digits(text: &[u8], at: usize) -> usize {
-    skip(text, at, digits_end)
-}
-
-/// Counts the equal bytes at `a` and at `b`, up to `limit`. `b` must not be before `a`, and the text at `a` must not contain NUL.
-#[inline]
-fn common_prefix(text: &[u8], a: usize, b: usize, limit: usize) -> usize {
-    const STEP: usize = 32;
-    let (left, right) = (text.get(a..).unwrap_or_default(), text.get(b..).unwrap_or_default());
-    let chunks = left.as_chunks::<STEP>().0.iter().zip(right.as_chunks::<STEP>().0);
-    let mut common = STEP * chunks.take(limit / STEP).take_while(|(x, y)| x == y).count();
-    while common < limit {
-        let different = word(text, a + common) ^ word(text, b + common);
-        common += different.trailing_zeros() as usize / 8;
-        if different != 0 {
-            break;
-        }
-    }
-    common.min(limit)
+    skip(text, at, Block::digits)
 }
 
 /// The maximum length of a number. Longer ones are left to the exact lexer, which checks whether they overflow.
 const DIGITS: usize = 200;
+
+/// Returns the place after a value, its timestamp if it has one, and the newline.
+#[inline(never)]
+fn skip_rest(text: &[u8], start: usize) -> Option<usize> {
+    let at = skip_number(text, start)?;
+    match text.get(at)? {
+        b'\n' => Some(at + 1),
+        b' ' => skip_timestamp(text, at + 1),
+        _ => None,
+    }
+}
 
 /// Returns the end of a number that is certainly a finite `float64`, or of `NaN`, `+Inf` or `-Inf`.
 #[inline]
@@ -563,7 +472,7 @@ mod tests {
         let mut start = 0;
         text.split_inclusive('\n')
             .map(|line| {
-                let found = quick.lex(text.as_bytes(), start);
+                let found = quick.lex(text.as_bytes(), start, b"");
                 start += line.len();
                 found.map(|line| (&text[line.name], line.end))
             })
@@ -645,7 +554,7 @@ mod tests {
         let mut start = 0;
         let mut seen = Vec::new();
         for line in text.split_inclusive('\n') {
-            let read = quick.lex(text.as_bytes(), start).is_some();
+            let read = quick.lex(text.as_bytes(), start, b"").is_some();
             let value = |name| quick.value(text.as_bytes(), name).into_owned();
             seen.push((read, value("b"), value("le")));
             start += line.len();
@@ -672,12 +581,12 @@ mod tests {
             ("a{pod=\"1\"} 1\n", false),
             ("a{pods=\"1\"} 1\n", true),
         ] {
-            assert_eq!(quick.lex(line.as_bytes(), 0).is_some(), read, "{line}");
+            assert_eq!(quick.lex(line.as_bytes(), 0, b"").is_some(), read, "{line}");
             quick.reset();
         }
         let many: Vec<_> = (0..=2 * super::MOST_LABELS).map(|i| format!("l{i}=\"\",")).collect();
         let many = many.concat();
-        assert_eq!(quick.lex(format!("a{{{many}}} 1\n").as_bytes(), 0), None);
+        assert_eq!(quick.lex(format!("a{{{many}}} 1\n").as_bytes(), 0, b""), None);
     }
 
     #[test]
@@ -685,7 +594,7 @@ mod tests {
         for before in 0..20 {
             for bad in [&b"\xff"[..], b"\\\xff", b"\xc3", b"\\\xc3x"] {
                 let line = [b"a{b=\"", &*b"x".repeat(before), bad, b"\"} 1\n"].concat();
-                assert_eq!(Quick::default().lex(&line, 0), None, "{}", line.escape_ascii());
+                assert_eq!(Quick::default().lex(&line, 0, b""), None, "{}", line.escape_ascii());
             }
         }
     }
@@ -703,7 +612,7 @@ mod tests {
         let mut start = 0;
         let mut seen = Vec::new();
         for line in text.split_inclusive('\n') {
-            let read = quick.lex(text.as_bytes(), start).unwrap();
+            let read = quick.lex(text.as_bytes(), start, b"").unwrap();
             assert_eq!(read.end, start + line.len());
             let value = |name| quick.value(text.as_bytes(), name);
             seen.push((&text[read.name], value("c.d"), value("f")));
@@ -778,7 +687,7 @@ mod tests {
         let mut start = 0;
         while start < text.len() {
             let exact = lexer::lex(format, text.as_bytes(), start, true, &mut tokens);
-            if let Some(line) = metadata(text.as_bytes(), start) {
+            if let Some(line) = metadata(text.as_bytes(), start, b"a") {
                 let Ok(Line { kind, end }) = exact else { panic!("{exact:?}") };
                 let (name, found) = match kind {
                     LineKind::About(name) => (name, None),
@@ -788,9 +697,11 @@ mod tests {
                 prop_assert_eq!((end, found), (line.end, line.kind));
                 prop_assert_eq!(&name.text(text.as_bytes()), &text[line.name]);
             }
-            let alike = quick.lex_alike(text.as_bytes(), start);
+            let head = quick.head(text.as_bytes());
+            let alike = head.and_then(|head| super::alike(head, text.as_bytes(), start));
+            prop_assert!(alike.is_none_or(|line| quick.follow(start, line).is_some()));
             let last = quick.labels.last().copied();
-            let found = quick.lex(text.as_bytes(), start);
+            let found = quick.lex(text.as_bytes(), start, if alike.is_some() { b"" } else { b"a" });
             if let Some(alike) = alike {
                 let found = found.as_ref().expect("a line that is alike is a line");
                 prop_assert!(found.same_name);
@@ -831,7 +742,7 @@ mod tests {
             let text = format!("{a}{b}");
             let rest = text.bytes().zip(b.bytes()).take(a.len());
             let expected = rest.take_while(|(x, y)| x == y).count();
-            prop_assert_eq!(common_prefix(text.as_bytes(), 0, a.len(), a.len()), expected);
+            prop_assert_eq!(common_prefix(text.as_bytes(), b.as_bytes(), a.len()), expected);
         }
 
         #[test]
@@ -863,7 +774,7 @@ mod tests {
             let together = lex(&text);
             let mut start = 0;
             for (line, found) in lines.iter().zip(together) {
-                let alone = Quick::default().lex(text.as_bytes(), start);
+                let alone = Quick::default().lex(text.as_bytes(), start, b"");
                 prop_assert_eq!(found.map(|(_, end)| end), alone.map(|found| found.end), "{}", line);
                 start += line.len();
             }

@@ -1,8 +1,9 @@
 //! Reads the samples of an exposition that arrives in chunks, without filtering it.
 
+use super::decide::bound_label;
 use super::lexer::{self, Line, LineKind, SampleTokens, Stop};
 use super::{ErrorKind, ExpositionError, Format, MetricKind, number};
-use crate::label::{Labels, METRIC_NAME};
+use crate::label::{LabelCompat, Labels, METRIC_NAME};
 
 /// The maximum length of an incomplete line in bytes.
 const MAX_LINE_BYTES: usize = 1 << 20;
@@ -159,7 +160,7 @@ impl SampleStream {
                 let name = self.labels.get(METRIC_NAME).unwrap_or("");
                 let is_in_family = self.kind.has_sample(self.family.as_bytes(), name.as_bytes());
                 // As in Prometheus, the last `TYPE` line counts here, whatever family it is about.
-                let bound = bound_label(self.kind);
+                let bound = bound_label(LabelCompat::Prometheus3, self.kind);
                 let value = bound.and_then(|label| self.labels.get(label));
                 let form = value.and_then(|value| {
                     number::normalise(value, &mut self.form).filter(|form| *form != value)
@@ -173,14 +174,6 @@ impl SampleStream {
             }
             LineKind::About(_) | LineKind::Comment | LineKind::Blank => {}
         }
-    }
-}
-
-const fn bound_label(kind: MetricKind) -> Option<&'static str> {
-    match kind {
-        MetricKind::Histogram => Some("le"),
-        MetricKind::Summary => Some("quantile"),
-        _ => None,
     }
 }
 

@@ -85,6 +85,7 @@ enum Source<'a> {
 
 impl<'a> LabelsView<'a> {
     /// Returns the metric name, or "" if there is none.
+    #[inline]
     pub(crate) fn metric_name(&self) -> &'a str {
         match self.0 {
             // This compares the eight bytes as one number, which is faster than a comparison of texts.
@@ -101,6 +102,7 @@ impl<'a> LabelsView<'a> {
 
     /// Returns the value of the first label called `name`, or "" if there is none.
     #[must_use]
+    #[inline]
     pub fn get(&self, name: &str) -> &'a str {
         match self.0 {
             Source::Pairs(pairs) => {

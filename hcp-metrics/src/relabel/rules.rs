@@ -159,6 +159,16 @@ impl Rules {
     }
 }
 
+impl Memory {
+    /// Returns the plan of the last name if that is `name`.
+    #[inline]
+    fn last_plan(&self, name: &[u8]) -> Option<PlanId> {
+        let (known, plan) = &self.latest[self.last];
+        // Empty texts are not compared; `Memo::get` explains why.
+        (!name.is_empty() && self.plans.have(*plan) && known == name).then_some(*plan)
+    }
+}
+
 impl Applier {
     /// Does the same as [`Rules::apply`].
     pub fn apply(&mut self, labels: &mut Labels) -> Verdict {
@@ -174,13 +184,15 @@ impl Applier {
 
     /// Does the same as [`Rules::keep`].
     #[must_use]
+    #[inline]
     pub fn keep(&mut self, labels: &LabelsView<'_>) -> bool {
         let name = labels.metric_name();
         let plan = self.plan(name.as_bytes());
         // A series with a name has at least one label, so `NoLabels` is impossible.
-        if plan.is_keep() && !name.is_empty() {
-            return true;
-        }
+        (plan.is_keep() && !name.is_empty()) || self.keep_by_labels(plan, labels)
+    }
+
+    fn keep_by_labels(&mut self, plan: PlanId, labels: &LabelsView<'_>) -> bool {
         match self.decide(plan, |name| labels.get(name)) {
             End::Drop(_) => false,
             End::Keep => !labels.is_empty(),
@@ -202,25 +214,31 @@ impl Applier {
     /// Returns the plan for a metric name. The id is valid until the next call.
     #[inline]
     pub(crate) fn plan(&mut self, name: &[u8]) -> PlanId {
-        let Memory { plans, latest, last, .. } = &mut self.memory;
-        let is_known = |(known, plan): &(Vec<u8>, PlanId)| {
-            // Empty texts are not compared; `Memo::get` explains why.
-            known.len() == name.len() && !name.is_empty() && plans.have(*plan) && known == name
-        };
-        if !is_known(&latest[*last]) {
-            *last = (*last + 1) % latest.len();
-            if !is_known(&latest[*last]) {
-                let Shared { planner, steps, .. } = &*self.rules.0;
-                let plan = plans.plan(planner, steps, name);
-                let (known, its_plan) = &mut latest[*last];
-                *its_plan = plan;
-                known.clear();
-                if name.len() <= LONGEST_NAME {
-                    known.extend_from_slice(name);
-                }
+        self.memory.last_plan(name).unwrap_or_else(|| self.plan_next(name))
+    }
+
+    /// Does the same as [`Self::plan`] with the next place in the ring of names.
+    #[inline(never)]
+    fn plan_next(&mut self, name: &[u8]) -> PlanId {
+        self.memory.last = (self.memory.last + 1) % self.memory.latest.len();
+        self.memory.last_plan(name).unwrap_or_else(|| {
+            let Shared { planner, steps, .. } = &*self.rules.0;
+            let plan = self.memory.plans.plan(planner, steps, name);
+            let (known, its_plan) = &mut self.memory.latest[self.memory.last];
+            *its_plan = plan;
+            known.clear();
+            if name.len() <= LONGEST_NAME {
+                known.extend_from_slice(name);
             }
-        }
-        latest[*last].1
+            plan
+        })
+    }
+
+    /// Does the same as [`Self::plan`] for a name that is probably new.
+    #[inline]
+    pub(crate) fn plan_new(&mut self, name: &[u8]) -> PlanId {
+        let Shared { planner, steps, .. } = &*self.rules.0;
+        self.memory.plans.plan_new(planner, steps, name)
     }
 
     /// Decides about a series with this plan. `value` returns the value of a label, or "" if the series does not have it.
@@ -231,7 +249,7 @@ impl Applier {
     }
 
     /// Returns the role of the label `name` in a plan.
-    pub(crate) fn part(&self, plan: PlanId, name: &str) -> Part {
+    pub(crate) fn part(&self, plan: PlanId, name: &[u8]) -> Part {
         let Shared { planner, steps, .. } = &*self.rules.0;
         self.memory.plans.part(planner, steps, plan, name)
     }

@@ -2,6 +2,7 @@
 
 use regex_automata::dfa::{Automaton as _, StartKind, dense};
 use regex_automata::nfa::thompson::{self, WhichCaptures};
+use regex_automata::util::alphabet::Unit;
 use regex_automata::util::primitives::StateID;
 use regex_automata::util::start;
 use regex_automata::{Anchored, MatchKind};
@@ -18,6 +19,8 @@ const DFA_LIMIT: usize = 2 << 20;
 pub(super) struct Automaton {
     dfa: dense::DFA<Vec<u32>>,
     start: State,
+    /// The answer of [`Self::first`] for each state, or `None` if no text leads to the state.
+    firsts: Vec<Option<usize>>,
 }
 
 /// The state of an automaton after the bytes that it has read.
@@ -27,7 +30,9 @@ pub(super) struct State(StateID);
 impl Automaton {
     /// Creates an automaton for `patterns`. Returns `None` if a pattern can match a part of the text, if it nests so deeply that the
     /// recursive compiler could exhaust a small stack, or if the automaton becomes too large.
-    pub(super) fn new(patterns: &[&Hir]) -> Option<Self> {
+    ///
+    /// [`Self::first`] looks for patterns that match if `matching` is `true`, and otherwise for patterns that do not.
+    pub(super) fn new(patterns: &[&Hir], matching: bool) -> Option<Self> {
         if !patterns.iter().all(|hir| spans_the_text(hir) && is_low(hir)) {
             return None;
         }
@@ -43,7 +48,36 @@ impl Automaton {
         let dfa = dense::Builder::new().configure(config).build_from_nfa(&nfa).ok()?;
         let config = start::Config::new().anchored(Anchored::Yes);
         let start = State(dfa.start_state(&config).ok()?);
-        Some(Self { dfa, start })
+        let mut this = Self { dfa, start, firsts: Vec::new() };
+        this.find_firsts(matching);
+        Some(this)
+    }
+
+    fn find_firsts(&mut self, matching: bool) {
+        let classes = self.dfa.byte_classes().representatives(..);
+        let bytes: Vec<_> = classes.filter_map(Unit::as_u8).collect();
+        let mut open = vec![self.start];
+        while let Some(state) = open.pop() {
+            let index = self.index(state);
+            self.firsts.resize(self.firsts.len().max(index + 1), None);
+            if self.firsts[index].is_none() {
+                let matches: Vec<_> = self.matches(state).collect();
+                let others =
+                    (0..self.dfa.pattern_len()).take_while(|at| matches.contains(at) != matching);
+                self.firsts[index] = Some(others.count());
+                open.extend(bytes.iter().map(|byte| self.feed(state, &[*byte])));
+            }
+        }
+    }
+
+    fn index(&self, state: State) -> usize {
+        state.0.as_usize() >> self.dfa.stride2()
+    }
+
+    /// Returns the index of the first wanted pattern if the text ends here. Without such a pattern, the index is out of range.
+    #[inline]
+    pub(super) fn first(&self, state: State) -> usize {
+        self.firsts[self.index(state)].unwrap_or(usize::MAX)
     }
 
     /// Returns the state before the first byte.
@@ -52,6 +86,7 @@ impl Automaton {
     }
 
     /// Returns the state after reading `bytes`.
+    #[inline]
     pub(super) fn feed(&self, State(mut state): State, bytes: &[u8]) -> State {
         for &byte in bytes {
             state = self.dfa.next_state(state, byte);
@@ -68,7 +103,7 @@ impl Automaton {
     }
 
     /// Returns the indices of the patterns that match if the text ends here.
-    pub(super) fn matches(&self, state: State) -> impl Iterator<Item = usize> {
+    fn matches(&self, state: State) -> impl Iterator<Item = usize> {
         let end = self.dfa.next_eoi_state(state.0);
         let count = if self.dfa.is_match_state(end) { self.dfa.match_len(end) } else { 0 };
         (0..count).map(move |index| self.dfa.match_pattern(end, index).as_usize())
@@ -90,7 +125,7 @@ mod tests {
 
     fn automaton(patterns: &[&str]) -> Option<Automaton> {
         let patterns: Vec<_> = patterns.iter().map(|p| Pattern::anchored(p).unwrap()).collect();
-        Automaton::new(&patterns.iter().map(Pattern::hir).collect::<Vec<_>>())
+        Automaton::new(&patterns.iter().map(Pattern::hir).collect::<Vec<_>>(), true)
     }
 
     #[test]

@@ -36,6 +36,8 @@ struct Group {
     automaton: Automaton,
     /// The number of leading sources that are the metric name.
     known: usize,
+    /// `true` if all sources are the metric name.
+    by_name: bool,
 }
 
 /// The result for a series.
@@ -100,6 +102,8 @@ pub(crate) struct Plans {
 
 /// The maximum number of patterns in one automaton. Building a larger one could take seconds.
 const MOST_PATTERNS: usize = 64;
+/// The maximum number of automata that read a name faster than the memo finds it.
+const FEW: usize = 3;
 
 impl Planner {
     /// Groups the filters and builds their automata.
@@ -129,14 +133,33 @@ impl Planner {
         planner
     }
 
+    /// Returns the number of the plan if a few automata decide by the name alone. They need less time than the memo.
+    fn settle(&self, name: &[u8]) -> Option<u32> {
+        if self.groups.len() > FEW || !self.singles.is_empty() || self.end != End::Keep {
+            return None;
+        }
+        let mut first = usize::MAX;
+        for group in &self.groups {
+            let automaton = (group.known == 1).then_some(&group.automaton)?;
+            let state = automaton.feed(automaton.start(), name);
+            if !group.by_name && !automaton.is_dead(state) {
+                return None;
+            }
+            first = first.min(group.drops(state).unwrap_or(usize::MAX));
+        }
+        u32::try_from(first.checked_add(1).unwrap_or(0)).ok()
+    }
+
     /// Builds one automaton if possible, or else one for each half of the group, and so on.
     fn add(&mut self, steps: &[Step], group: &[usize]) {
         let patterns: Vec<_> = group.iter().map(|step| steps[*step].pattern.hir()).collect();
-        match (Automaton::new(&patterns), group) {
+        let drops = group.iter().all(|step| steps[*step].action == Action::Drop);
+        match (Automaton::new(&patterns, drops), group) {
             (Some(automaton), [first, ..]) => {
                 let sources = steps[*first].sources.iter();
                 let known = sources.take_while(|name| &***name == METRIC_NAME).count();
-                self.groups.push(Group { steps: group.into(), automaton, known });
+                let by_name = known == steps[*first].sources.len();
+                self.groups.push(Group { steps: group.into(), automaton, known, by_name });
             }
             (_, [] | [_]) => self.singles.extend(group),
             _ => {
@@ -168,18 +191,22 @@ impl Group {
     }
 
     /// Returns the first step that drops a series whose values lead to `state`.
-    fn drops(&self, steps: &[Step], state: State) -> Option<usize> {
-        let first = if steps[self.steps[0]].action == Action::Drop {
-            self.automaton.matches(state).min()
-        } else {
-            let matches = |at| self.automaton.matches(state).any(|matched| matched == at);
-            (0..self.steps.len()).find(|at| !matches(*at))
-        };
-        first.map(|at| self.steps[at])
+    #[inline]
+    fn drops(&self, state: State) -> Option<usize> {
+        self.steps.get(self.automaton.first(state)).copied()
     }
 }
 
 impl Plans {
+    /// Does the same as [`Self::plan`] for a name that is probably new.
+    #[inline]
+    pub(crate) fn plan_new(&mut self, planner: &Planner, steps: &[Step], name: &[u8]) -> PlanId {
+        match planner.settle(name) {
+            Some(number) => PlanId { number, round: self.round },
+            None => self.plan(planner, steps, name),
+        }
+    }
+
     /// Returns the plan for series called `name`, and makes it if necessary.
     pub(crate) fn plan(&mut self, planner: &Planner, steps: &[Step], name: &[u8]) -> PlanId {
         let hash = self.memo.hash(name);
@@ -218,8 +245,8 @@ impl Plans {
             let (automaton, known) = (&group.automaton, 0..group.known);
             let add = |state, _: &str| automaton.feed(state, name);
             let state = group.feed(steps, automaton.start(), known, add);
-            if group.known == steps[group.steps[0]].sources.len() || automaton.is_dead(state) {
-                drops = first(drops, group.drops(steps, state));
+            if group.by_name || automaton.is_dead(state) {
+                drops = first(drops, group.drops(state));
             } else {
                 self.open.push(Open::Group(index, state));
             }
@@ -259,11 +286,7 @@ impl Plans {
         value: impl Fn(&str) -> V,
     ) -> End {
         let Some(plan) = self.open_plan(steps, id) else {
-            return match id.number as usize {
-                0 => End::Keep,
-                number if number <= steps.len() => End::Drop(number - 1),
-                _ => planner.end,
-            };
+            return id.drops(steps).map_or(planner.end, End::Drop);
         };
         let mut end = plan.drops.unwrap_or(usize::MAX);
         for open in &self.open[plan.open.0..plan.open.1] {
@@ -274,7 +297,7 @@ impl Plans {
                     let add = |state, name: &str| {
                         group.automaton.feed(state, value(name).as_ref().as_bytes())
                     };
-                    group.drops(steps, group.feed(steps, state, open, add))
+                    group.drops(group.feed(steps, state, open, add))
                 }
                 Open::Single(index) => {
                     steps[index].drops(&value, &mut self.joined).then_some(index)
@@ -292,7 +315,7 @@ impl Plans {
     }
 
     /// Returns the role of the label `name` in a plan.
-    pub(crate) fn part(&self, planner: &Planner, steps: &[Step], id: PlanId, name: &str) -> Part {
+    pub(crate) fn part(&self, planner: &Planner, steps: &[Step], id: PlanId, name: &[u8]) -> Part {
         let Some(plan) = self.open_plan(steps, id) else { return Part::None };
         let (mut reads_it, mut reads_others) = (false, false);
         for open in &self.open[plan.open.0..plan.open.1] {
@@ -302,8 +325,9 @@ impl Plans {
             };
             let target = step.action.compares_target().then_some(&step.target);
             for source in step.sources.iter().chain(target).filter(|name| ***name != *METRIC_NAME) {
-                reads_it |= **source == *name;
-                reads_others |= **source != *name;
+                let is_it = source.as_bytes() == name;
+                reads_it |= is_it;
+                reads_others |= !is_it;
             }
         }
         match (reads_it, reads_others) {
@@ -324,6 +348,11 @@ impl PlanId {
     /// Returns `true` if every series with this plan is kept unchanged, whatever its labels are.
     pub(crate) const fn is_keep(self) -> bool {
         self.number == 0
+    }
+
+    /// Returns the step that drops every series with this plan, whatever its labels are.
+    pub(crate) fn drops(self, steps: &[Step]) -> Option<usize> {
+        (self.number as usize).checked_sub(1).filter(|step| *step < steps.len())
     }
 
     /// Returns a number that differs between most plans. It does not use the low bytes, which hold short label values.
