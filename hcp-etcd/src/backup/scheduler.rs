@@ -213,10 +213,12 @@ impl Backups {
 
     /// Lets another replica take the backup at once. If this replica is killed instead, the others wait for an hour.
     async fn release(&mut self) {
-        if let Some(claim) = self.claim.take() {
+        if let Some(claim) = &self.claim {
             // The claim is cleaned up later if this fails.
-            let _ = tokio::time::timeout(GOODBYE, self.store.delete_object(&claim)).await;
+            let _ = tokio::time::timeout(GOODBYE, self.store.delete_object(claim)).await;
         }
+        // If the host stops us during the request, `run` repeats it.
+        self.claim = None;
     }
 }
 
