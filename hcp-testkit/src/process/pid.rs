@@ -93,7 +93,12 @@ impl ProcessId {
     /// # Errors
     /// If the kernel refuses, for example because the process belongs to another user.
     pub fn pause(self) -> io::Result<()> {
-        self.signal(Signal::STOP)
+        self.signal(Signal::STOP)?;
+        // The other threads go on until one of them has received the signal.
+        while self.is_alive()? && !self.is_paused()? {
+            std::thread::yield_now();
+        }
+        Ok(())
     }
 
     /// Sends `SIGCONT`. Succeeds if the process is already gone.

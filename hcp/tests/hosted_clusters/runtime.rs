@@ -56,7 +56,8 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
 
     let directory = tempfile::tempdir().unwrap();
     let store = BackupStore::directory(directory.path().join("backups")).unwrap();
-    let schedule = Schedule::every(Duration::from_secs(60 * 60));
+    // No second backup becomes due during the test.
+    let schedule = Schedule::every(Duration::from_secs(50 * 365 * 24 * 60 * 60));
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let stop = CancellationToken::new();
