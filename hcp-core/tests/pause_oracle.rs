@@ -97,7 +97,9 @@ fn ask_go(texts: &[String]) -> Option<Vec<Answer>> {
     assert!(module.is_dir(), "{} is missing", module.display());
     let program = directory.path().join("oracle");
     let build = Command::new("go")
-        .args(["build", "-o"])
+        // With the settings of `cargo xtask assets`, Go reuses the packages that it has compiled.
+        .env("CGO_ENABLED", "0")
+        .args(["build", "-trimpath", "-o"])
         .arg(&program)
         .arg(".")
         .current_dir(module)

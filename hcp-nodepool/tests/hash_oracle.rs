@@ -134,7 +134,9 @@ fn theirs(variants: &[Vec<String>]) -> Option<Vec<String>> {
     let directory = tempfile::tempdir().unwrap();
     let program = directory.path().join("hypershift");
     let build = Command::new("go")
-        .args(["build", "-o"])
+        // With the settings of `cargo xtask assets`, Go reuses the packages that it has compiled.
+        .env("CGO_ENABLED", "0")
+        .args(["build", "-trimpath", "-o"])
         .arg(&program)
         .arg(".")
         .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/hypershift"))

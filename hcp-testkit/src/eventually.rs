@@ -19,11 +19,14 @@ pub async fn eventually<T>(
     mut ask: impl AsyncFnMut() -> Option<T>,
 ) -> Result<T, TestkitError> {
     let asked = async {
+        let mut pause = POLL;
         loop {
             if let Some(answer) = ask().await {
                 return answer;
             }
-            sleep(POLL).await;
+            sleep(pause).await;
+            // Each question takes processor time from the servers that do the work.
+            pause = (pause * 5 / 4).min(6 * POLL);
         }
     };
     let answer = timeout(patience, asked).await;

@@ -90,6 +90,8 @@ pub(crate) fn build(suite: &Suite, go: &Path, pins: &Pins) -> Result<()> {
         let built = Run::new(go)
             .dir(&suite.module_file(""))
             .env("CGO_ENABLED", "0")
+            // The compiler collects its garbage less often.
+            .env("GOGC", "400")
             .args(["build"])
             .args(FLAGS)
             .args(suite.flags)

@@ -147,9 +147,18 @@ fn clippy(tools: &Tools) -> Result<Verdict> {
 
 fn doc(tools: &Tools) -> Result<Verdict> {
     tools.protoc()?;
-    Run::cargo(["doc", "--workspace", "--lib", "--no-deps", "--all-features"])
-        .env("RUSTDOCFLAGS", "-D warnings")
-        .show("fix what rustdoc names above")?;
+    // With an example, cargo reuses the dependencies that it has checked for clippy.
+    Run::cargo([
+        "doc",
+        "--workspace",
+        "--lib",
+        "--example",
+        "decide",
+        "--no-deps",
+        "--all-features",
+    ])
+    .env("RUSTDOCFLAGS", "-D warnings")
+    .show("fix what rustdoc names above")?;
     Ok(Verdict::Passed)
 }
 

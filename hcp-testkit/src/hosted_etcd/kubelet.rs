@@ -18,7 +18,7 @@ use crate::attach::ClientTls;
 use crate::{EtcdAssets, TestkitError};
 
 /// The pause between two rounds.
-const ROUND: Duration = Duration::from_millis(100);
+const ROUND: Duration = Duration::from_millis(300);
 
 /// The machine on which the pods of one namespace run.
 #[derive(Debug)]

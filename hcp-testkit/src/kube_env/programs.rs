@@ -60,6 +60,8 @@ impl Layout<'_> {
 
     fn serve(&self, command: &mut Command, port: u16) {
         command
+            // Tests have more memory than processor time.
+            .env("GOGC", "400")
             .arg("--bind-address=127.0.0.1")
             .arg(format!("--secure-port={port}"))
             .arg(file("cert-dir", self.dir))
