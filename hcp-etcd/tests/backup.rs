@@ -709,3 +709,14 @@ async fn a_file_from_the_future_does_not_age_a_backup_that_is_under_way() {
     store.prune(PROD, &Retention::default()).await.unwrap();
     assert!(under_way.exists());
 }
+
+#[tokio::test]
+async fn other_users_cannot_read_scheduled_backups_in_an_open_directory() {
+    let (cluster, client) = single().await;
+    let own = cluster.dir().join("backups").join(PROD);
+    fs::create_dir_all(&own).unwrap();
+    fs::set_permissions(&own, fs::Permissions::from_mode(0o755)).unwrap();
+    let store = BackupStore::directory(cluster.dir().join("backups")).unwrap();
+    scheduled(&store, &client, &Retention::default()).await;
+    assert_eq!(fs::metadata(own).unwrap().permissions().mode() & 0o777, 0o700);
+}

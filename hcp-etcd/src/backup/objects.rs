@@ -1,5 +1,7 @@
 //! The requests of a [`BackupStore`] for single objects.
 
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path as FilePath;
 use std::time::Duration;
 
@@ -36,18 +38,29 @@ impl BackupStore {
     /// Sends the snapshot, and reads it back.
     pub(super) async fn put(&self, backup: &Backup, content: File) -> Result<(), BackupError> {
         let path = backup.path();
-        if let Some(local) = &self.local {
-            // The store itself would create directories that everybody can read.
-            let file = local.path_to_filesystem(&path).map_err(|e| failed("write", &path, &e))?;
-            let directory = file.parent().unwrap_or(&file);
-            make_private(directory).map_err(unusable_file(directory))?;
-        }
+        self.hide(&backup.cluster)?;
         let sent = self.send(content, &path).await;
         match self.download(backup, None).await {
             // The backup is complete, even if the last answer was lost.
             Ok(()) => Ok(()),
             Err(error) => Err(sent.err().unwrap_or(error)),
         }
+    }
+
+    /// Closes the directory of a cluster to other users. The store itself creates files that everybody can read.
+    fn hide(&self, cluster: &str) -> Result<(), BackupError> {
+        let Some(local) = &self.local else { return Ok(()) };
+        let path = directory(cluster);
+        let path = local.path_to_filesystem(&path).map_err(|e| failed("write", &path, &e))?;
+        let hidden =
+            make_private(&path).and_then(|()| match fs::metadata(&path)?.permissions().mode() {
+                // The kubelet may have opened the directory to the group of the pod.
+                mode if mode & 0o007 != 0 => {
+                    fs::set_permissions(&path, Permissions::from_mode(0o700))
+                }
+                _ => Ok(()),
+            });
+        hidden.map_err(unusable_file(&path))
     }
 
     async fn send(&self, mut content: File, to: &Path) -> Result<(), BackupError> {
@@ -178,13 +191,13 @@ impl BackupStore {
     pub(super) fn remove_unfinished(&self, cluster: &str, age: Duration) {
         let Some(local) = &self.local else { return };
         let directory = local.path_to_filesystem(&directory(cluster));
-        let entries = directory.map(std::fs::read_dir).into_iter().flatten().flatten();
+        let entries = directory.map(fs::read_dir).into_iter().flatten().flatten();
         for entry in entries.flatten() {
             let modified = entry.metadata().and_then(|metadata| metadata.modified());
             let is_old = modified.is_ok_and(|at| at.elapsed().is_ok_and(|elapsed| elapsed > age));
             if is_old && entry.file_name().to_string_lossy().contains('#') {
                 // A file that stays only costs space.
-                let _ = std::fs::remove_file(entry.path());
+                let _ = fs::remove_file(entry.path());
             }
         }
     }
@@ -207,6 +220,7 @@ impl BackupStore {
         cluster: &str,
         replica: &str,
     ) -> Result<Option<Path>, BackupError> {
+        self.hide(cluster)?;
         let path = directory(cluster).join(format!("{}.claim", stem(slot)));
         let payload = replica.to_owned().into_bytes().into();
         let creating = self.objects.put_opts(&path, payload, PutMode::Create.into());

@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::collections::hash_map::RandomState;
-use std::fs::{self, DirBuilder};
+use std::fs::{self, DirBuilder, Permissions};
 use std::hash::BuildHasher;
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path as FilePath, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -464,7 +464,10 @@ impl BackupStore {
             .flatten()
             .flatten()
             .for_each(|e| remove_abandoned(&e));
-        let directory = tempfile::Builder::new().prefix(SCRATCH).tempdir_in(&self.scratch);
+        let directory = tempfile::Builder::new()
+            .prefix(SCRATCH)
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir_in(&self.scratch);
         let directory = directory.map_err(&failed)?;
         let lock = fs::File::open(directory.path()).map_err(failed)?;
         // If the file system has no locks, nobody removes the directories of others.
