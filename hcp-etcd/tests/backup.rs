@@ -720,3 +720,27 @@ async fn other_users_cannot_read_scheduled_backups_in_an_open_directory() {
     scheduled(&store, &client, &Retention::default()).await;
     assert_eq!(fs::metadata(own).unwrap().permissions().mode() & 0o777, 0o700);
 }
+
+#[tokio::test]
+async fn backups_of_lost_data_stay_if_their_newest_is_damaged() {
+    let ((cluster, lost), (_new, new)) = (single().await, single().await);
+    let store = BackupStore::directory(cluster.dir().join("backups")).unwrap();
+    let own = cluster.dir().join("backups").join(PROD);
+    let mut taken = Vec::new();
+    for client in [&lost, &lost, &new, &new] {
+        taken.push(store.take(PROD, client).await.unwrap());
+    }
+    let mut damaged = fs::read(own.join(&taken[1].file)).unwrap();
+    damaged[9000] ^= 1;
+    fs::write(own.join(&taken[1].file), damaged).unwrap();
+    let of_people =
+        ["ticket#4711.db", &taken[0].file.replace(".db", "-KEEP.db")].map(|it| own.join(it));
+    for file in &of_people {
+        fs::write(file, "a copy").unwrap();
+        make_old(file);
+    }
+    let none = r#"{"last": 0, "hourly": 0, "daily": 0, "weekly": 0, "monthly": 0}"#;
+    let deleted = store.prune(PROD, &serde_json::from_str(none).unwrap()).await.unwrap();
+    assert_eq!(deleted, taken[2..3]);
+    assert!(of_people.iter().all(|file| file.exists()));
+}

@@ -110,7 +110,7 @@ pub(super) fn stem_of(file: &Path) -> Option<&str> {
     };
     let is_known = match file.extension()? {
         ending @ ("json" | "claim") => rest.strip_prefix('.') == Some(ending),
-        "db" => rest.starts_with('-'),
+        "db" => u64::from_str_radix(rest.strip_prefix('-')?.strip_suffix(".db")?, 16).is_ok(),
         _ => false,
     };
     (is_known && stem.bytes().zip(pattern).all(fits)).then_some(stem)

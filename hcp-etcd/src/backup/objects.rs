@@ -17,7 +17,7 @@ use crate::clock::{Clock, SystemClock};
 use crate::snapshot::Sha256Digest;
 use crate::time::after;
 
-use super::manifest::{directory, stem};
+use super::manifest::{directory, stem, stem_of};
 use super::store::{make_private, unusable_file};
 use super::{Backup, BackupError, BackupStore};
 
@@ -195,7 +195,9 @@ impl BackupStore {
         for entry in entries.flatten() {
             let modified = entry.metadata().and_then(|metadata| metadata.modified());
             let is_old = modified.is_ok_and(|at| at.elapsed().is_ok_and(|elapsed| elapsed > age));
-            if is_old && entry.file_name().to_string_lossy().contains('#') {
+            let name = entry.file_name();
+            let name = name.to_str().and_then(|name| name.split_once('#'));
+            if is_old && name.is_some_and(|(name, _)| stem_of(&Path::from(name)).is_some()) {
                 // A file that stays only costs space.
                 let _ = fs::remove_file(entry.path());
             }

@@ -391,6 +391,8 @@ impl BackupStore {
     /// if it is damaged, an old one may be the last good one. If several OpenShift clusters have this name, the rules
     /// apply to each of them.
     ///
+    /// If etcd has lost its data, the last backup of those data is read too. If it is damaged, the ones before it stay.
+    ///
     /// Also deletes the files of killed processes, if they are a day older than the newest file.
     ///
     /// # Errors
@@ -420,12 +422,7 @@ impl BackupStore {
         let mut expired = Vec::new();
         clusters.retain(|id, _| good.is_none_or(|good| good.openshift_id == **id));
         for backups in clusters.values() {
-            let of_cluster = retention.expired(backups, SystemClock.now());
-            let newest = backups.first().filter(|newest| Some(*newest) != good);
-            if let (Some(newest), false) = (newest, of_cluster.is_empty()) {
-                self.verify(newest).await?;
-            }
-            expired.extend(of_cluster.into_iter().cloned());
+            expired.extend(self.replaced(backups, retention, good).await?);
         }
         for backup in &expired {
             // Delete the manifest first, so that it never exists without its snapshot.
@@ -448,6 +445,34 @@ impl BackupStore {
         }
         self.remove_unfinished(cluster, LEFT_OVER);
         Ok(expired)
+    }
+
+    /// Returns the expired backups of one cluster, if the newest backup of the same history is good.
+    async fn replaced(
+        &self,
+        backups: &[Backup],
+        retention: &Retention,
+        good: Option<&Backup>,
+    ) -> Result<Vec<Backup>, BackupError> {
+        let expired = retention.expired(backups, SystemClock.now());
+        let continues = |new: &Backup, old: &Backup| {
+            (new.cluster_id, new.born) == (old.cluster_id, old.born) && new.revision >= old.revision
+        };
+        let mut replaced = Vec::new();
+        for (age, history) in backups.chunk_by(continues).enumerate() {
+            let old: Vec<_> = history.iter().filter(|it| expired.contains(it)).cloned().collect();
+            let is_needed = !old.is_empty() || age == 0 && !expired.is_empty();
+            let verified = match history.first() {
+                Some(newest) if is_needed && Some(newest) != good => self.verify(newest).await,
+                _ => Ok(()),
+            };
+            match verified {
+                Ok(()) => replaced.extend(old),
+                Err(error) if age == 0 => return Err(error),
+                Err(error) => warn!(%error, "the backups before this one stay"),
+            }
+        }
+        Ok(replaced)
     }
 
     /// Returns the keys that are not known to be saved.
