@@ -744,3 +744,20 @@ async fn backups_of_lost_data_stay_if_their_newest_is_damaged() {
     assert_eq!(deleted, taken[2..3]);
     assert!(of_people.iter().all(|file| file.exists()));
 }
+
+#[tokio::test]
+async fn a_newline_in_a_setting_is_refused() {
+    let server = S3Server::start().await.unwrap();
+    for name in ["access_key_id", "bucket", "region", "endpoint"] {
+        let mut config = server.config().clone();
+        let setting = match name {
+            "bucket" => &mut config.bucket,
+            "region" => &mut config.region,
+            "endpoint" => config.endpoint.as_mut().unwrap(),
+            _ => &mut config.access_key.as_mut().unwrap().0,
+        };
+        setting.push('\n');
+        let refused = BackupStore::s3(&config).unwrap_err().to_string();
+        assert!(refused.contains(&format!("{name} is malformed")), "{refused}");
+    }
+}

@@ -11,7 +11,7 @@ use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
-use object_store::aws::{AmazonS3, AmazonS3Builder, Checksum};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key, Checksum};
 use object_store::client::{
     HttpClient, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse,
     HttpResponseBody, HttpService,
@@ -76,9 +76,9 @@ impl S3Config {
         if let Some(key) = &self.kms_key {
             builder = builder.with_sse_kms_encryption(key);
         }
+        builder = builder.with_bucket_name(&self.bucket).with_region(&self.region);
+        check(&builder)?;
         builder
-            .with_bucket_name(&self.bucket)
-            .with_region(&self.region)
             .with_virtual_hosted_style_request(!self.path_style)
             .with_checksum_algorithm(Checksum::SHA256)
             .with_http_connector(Http::new(self.tls.as_deref())?)
@@ -97,6 +97,27 @@ impl S3Config {
             format!("{scheme}://{}.{host}", self.bucket)
         })
     }
+}
+
+/// Refuses settings that cannot be part of a request. `object_store` would panic at the first one.
+fn check(builder: &AmazonS3Builder) -> Result<(), BackupError> {
+    for key in [Key::AccessKeyId, Key::Token, Key::Bucket, Key::Region, Key::Endpoint] {
+        let Some(value) = builder.get_config_value(&key) else { continue };
+        let is_valid = match key {
+            Key::Endpoint => value.parse::<hyper::Uri>().is_ok_and(|url| url.scheme().is_some()),
+            Key::Bucket | Key::Region => {
+                value.bytes().all(|it| it.is_ascii_alphanumeric() || b"-._:".contains(&it))
+            }
+            _ => value.bytes().all(|it| it.is_ascii_graphic()),
+        };
+        if !is_valid {
+            let name = key.as_ref();
+            return Err(BackupError::Config(format!(
+                "{name} is malformed; remove blanks, quotes and newlines from it"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Sends the requests of the store.
