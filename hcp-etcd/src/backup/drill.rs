@@ -4,6 +4,7 @@ use std::env;
 use std::fmt;
 use std::fs::File;
 use std::io;
+use std::os::unix::net::SocketAddr;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -52,6 +53,11 @@ impl BackupStore {
     pub async fn drill(&self, backup: &Backup) -> Result<Drill, BackupError> {
         let began = Instant::now();
         let scratch = self.scratch()?;
+        if SocketAddr::from_pathname(scratch.path().join("client")).is_err() {
+            let problem =
+                "the path of the scratch directory is too long for a socket; choose a shorter one";
+            return Err(BackupError::Config(problem.to_owned()));
+        }
         let member = RestoreMember::new("drill", PEER, scratch.path().join("data"));
         let member = member.map_err(RestoreError::from)?;
         self.restore(backup, &[member]).await?;

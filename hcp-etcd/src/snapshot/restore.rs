@@ -123,7 +123,7 @@ pub enum RestoreError {
     /// The member keeps its log in another directory.
     #[error(
         "etcd with the data in {} keeps its log elsewhere (--wal-dir), and would write that log over the restored data; \
-         move the log away, and start etcd without --wal-dir",
+         move the log away, and start etcd without --wal-dir; if the log is lost, rename the directory `member`",
         .data_dir.display()
     )]
     LogElsewhere {
@@ -347,7 +347,9 @@ impl<'a> Place<'a> {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
                 return Err(failed("create", dir)(error));
             }
-            _ => {}
+            Err(_) => {}
+            // If root restores the data, etcd probably runs as the owner of the volume. Others cannot give files away.
+            Ok(()) => drop(fs::metadata(dir.join("..")).and_then(|owner| secure(dir, &owner))),
         }
         let lock = File::open(dir).map_err(failed("open", dir))?;
         match lock.try_lock() {
