@@ -239,7 +239,7 @@ fn a_node_returns_to_service_if_the_window_closes_before_it_is_replaced() {
         // The window closes at 10:00.
         [now() - MINUTE, now()].map(|now| rollout::plan(&observed, &strategy, now))
     };
-    for update in [Update::rolling(0, 1), Update::rolling(1, 0), Update::in_place(1)] {
+    for update in [Update::rolling(0, 1), Update::rolling(1, 1), Update::in_place(1)] {
         for mut first in [draining("a", "old"), drained("a", "old")] {
             let [open, closed] = with(update, &first);
             assert!(!does(&open).contains(&"uncordon a".to_owned()), "{open}");
@@ -485,4 +485,30 @@ fn the_strategy_of_a_pool_comes_from_its_spec_and_its_annotation() {
         error.starts_with("NodePool workers: hcp-nodepool/strategy: unknown field `soack`"),
         "{error}"
     );
+}
+
+#[test]
+fn drained_nodes_return_if_too_few_others_are_left() {
+    let dead = |revision| {
+        let mut dead = node("green", revision, false);
+        dead.since = now() - MINUTE * 10;
+        dead
+    };
+    let mut blue_green = Strategy::new(Update::BlueGreen);
+    blue_green.repair_after = Some(MINUTE * 8);
+    for revision in ["new", "bad"] {
+        let done = does(&plan(&blue_green, 1, vec![drained("blue", "old"), dead(revision)]));
+        assert_eq!(done[0], "uncordon blue", "{revision}: {done:?}");
+    }
+    let nodes = vec![node("a", "old", true), drained("b", "old"), drained("c", "old")];
+    let done = does(&plan(&Strategy::new(Update::rolling(0, 1)), 3, nodes));
+    assert_eq!(done, ["uncordon b", "delete c"]);
+}
+
+#[test]
+fn a_node_that_serves_after_a_failed_update_is_drained_before_the_next_one() {
+    let mut failed = node("a", "old", true);
+    failed.updating = Some(Updating::new("bad", START));
+    let plan = plan(&Strategy::new(Update::in_place(1)), 1, vec![failed]);
+    assert_eq!(does(&plan), ["drain a (outdated: old)"]);
 }

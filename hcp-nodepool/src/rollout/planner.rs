@@ -70,6 +70,8 @@ struct Pass<'a> {
     busy: Vec<&'a Node>,
     /// The number of nodes in service.
     in_service: usize,
+    /// The number of ready nodes that no plan has taken out of service. They may soak, or be cordoned by a person.
+    up: usize,
     /// The number of nodes in service that run the revision.
     fresh_in_service: usize,
     /// `true` if a node has come up with the revision.
@@ -100,6 +102,7 @@ impl<'a> Pass<'a> {
             old,
             busy,
             in_service: 0,
+            up: 0,
             fresh_in_service: 0,
             proven: false,
             halted: false,
@@ -132,6 +135,7 @@ impl<'a> Pass<'a> {
         } else {
             self.old.push(node);
         }
+        self.up += usize::from(node.ready && node.drain.is_none() && node.updating.is_none());
         self.in_service += usize::from(serves);
         self.fresh_in_service += usize::from(serves && is_fresh);
     }
@@ -210,6 +214,7 @@ impl<'a> Pass<'a> {
             let returns = waits && node.ready && node.updating.is_none() && !is_kept;
             if returns || self.returns(node, self.in_service + returned) {
                 returned += 1;
+                self.up += 1;
                 self.plan.actions.push(Action::Uncordon { node: name() });
                 if self.is_fresh(node) { self.fresh.push(node) } else { self.old.push(node) }
             } else if waits {
@@ -269,7 +274,8 @@ impl<'a> Pass<'a> {
             return stay < self.wanted;
         }
         let is_missing = self.strategy.update == Update::OnDelete && self.alive() < self.wanted;
-        (self.halted || is_missing) && in_service < self.wanted
+        // Other nodes may have failed or gone since the drain began.
+        self.up < self.floor || (self.halted || is_missing) && in_service < self.wanted
     }
 
     /// Returns `true` if the window has closed since the rollout began to drain a node. Surplus nodes do not wait, and
@@ -288,14 +294,16 @@ impl<'a> Pass<'a> {
 
     /// Takes the next step of an update in place.
     fn update(&mut self, node: &Node, drained: bool) {
-        let due = match &node.updating {
-            Some(updating) => updating.to != self.observed.revision,
+        let is_empty = match &node.updating {
+            Some(updating) if updating.to == self.observed.revision => return,
+            // A person may have put the node back into service after a failed update.
+            Some(_) => drained || !node.ready,
             None if self.is_fresh(node) || self.halted => return,
             None => drained,
         };
-        if due {
+        if is_empty {
             self.plan.actions.push(Action::Update { node: node.name.clone() });
-        } else if node.updating.is_none() {
+        } else {
             self.go_on_draining(node);
         }
     }
@@ -441,15 +449,17 @@ impl<'a> Pass<'a> {
         let (mut drained, mut limited) = (HashSet::new(), false);
         for node in nodes {
             let serves = self.serves(node);
+            let would_return = node.ready && !self.is_fresh(node) && self.up <= self.floor;
             if drained.len() == most {
                 break;
-            } else if serves && self.in_service <= floor {
+            } else if serves && self.in_service <= floor || would_return {
                 continue;
             } else if !self.may_drain(&node.zone) {
                 limited = true;
                 continue;
             }
             *self.drains.entry(&node.zone).or_default() += 1;
+            self.up -= usize::from(node.ready);
             self.in_service -= usize::from(serves);
             self.fresh_in_service -= usize::from(serves && self.is_fresh(node));
             self.plan.actions.push(Action::Drain { node: node.name.clone(), why: why(node) });
@@ -498,7 +508,11 @@ impl<'a> Pass<'a> {
         }
         self.plan.finished = self.plan.actions.is_empty()
             && [self.fresh.len(), self.fresh_in_service, nodes.len()] == [self.wanted; 3];
-        if !self.plan.finished && self.plan.actions.is_empty() && self.plan.findings.is_empty() {
+        // A limit does not explain the wait if it is used up by a deletion that may never end.
+        let deletes = nodes.iter().any(|node| node.deleting.is_some());
+        let is_unexplained =
+            self.plan.findings.iter().all(|it| deletes && it.rule == RolloutRule::DrainLimit);
+        if !self.plan.finished && self.plan.actions.is_empty() && is_unexplained {
             self.explain_wait();
         }
         let mut unchanged = nodes.iter().filter(|node| node.old_machine);
