@@ -454,7 +454,7 @@ fn the_strategy_of_a_pool_comes_from_its_spec_and_its_annotation() {
         Strategy::of(&serde_json::from_value(pool).unwrap())
     };
     let mut expected = Strategy::new(Update::in_place(2));
-    expected.repair_after = Some(MINUTE * 8);
+    expected.repair_after = Some(MINUTE * 16);
     assert_eq!(strategy("{}").as_ref(), Ok(&expected));
     expected.soak = MINUTE * 10;
     assert_eq!(strategy("soak: 10m").as_ref(), Ok(&expected));

@@ -325,7 +325,9 @@ impl PlayedNodes {
         Api::all(self.client.clone())
     }
 
-    fn capi(&self, kind: &str) -> Api<DynamicObject> {
+    /// Returns the objects of Cluster API of this kind.
+    #[must_use]
+    pub fn capi(&self, kind: &str) -> Api<DynamicObject> {
         let group = if kind.starts_with("Agent") { INFRASTRUCTURE.0 } else { "cluster.x-k8s.io" };
         let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, "v1beta1", kind));
         Api::namespaced_with(self.client.clone(), &self.namespace, &resource)

@@ -35,6 +35,8 @@ const NO_DRAIN: &str = "machine.cluster.x-k8s.io/exclude-node-draining";
 const DELETE_FIRST: &str = "cluster.x-k8s.io/delete-machine";
 /// On a `Machine`: nobody may replace it for not being ready.
 const SKIP_REMEDIATION: &str = "cluster.x-k8s.io/skip-remediation";
+/// On a `Machine`: the prefix of annotations whose owners must act before a drain.
+const PRE_DRAIN: &str = "pre-drain.delete.hook.machine.cluster.x-k8s.io";
 /// On a node: the prefix of the annotations of the machine config daemon.
 const DAEMON: &str = "machineconfiguration.openshift.io";
 
@@ -50,6 +52,11 @@ const DAEMON: &str = "machineconfiguration.openshift.io";
 ///   strategy is [`Rolling`](crate::rollout::Update::Rolling) with a surge of 0.
 ///
 /// `HyperShift` itself updates all other pools. The controller leaves them alone.
+///
+/// If Cluster API creates the machines, `autoRepair` is left to its health check, unless the strategy sets another `repairAfter`.
+///
+/// The controller drains a node before it deletes the machine, and does not read `MachineDrainRules`. A pre-drain hook needs the opposite
+/// order, so the pool counts as paused while a machine has one.
 ///
 /// An update in place sets the annotation `machineconfiguration.openshift.io/desiredConfig` of the node to the revision. Something on the
 /// node has to follow it and report in `currentConfig`, `state` and `reason`, as OpenShift's machine config daemon does. If the update needs
@@ -144,6 +151,9 @@ impl MachineProvider for ClusterApi {
         let Template { object, revision, kept } = self.template(pool).await?;
         let in_place =
             Strategy::of(pool).is_ok_and(|it| matches!(it.update, Update::InPlace { .. }));
+        let [ours, usual] =
+            [Strategy::of(pool), Strategy::of_spec(pool)].map(|it| it.ok()?.repair_after);
+        let has_health_check = kept.is_some() && ours == usual;
         // In this order, the set of every machine is known.
         let (machines, sets) = (self.all("Machine").await?, self.all("MachineSet").await?);
         let nodes = self.nodes.list(&ListParams::default()).await;
@@ -179,7 +189,7 @@ impl MachineProvider for ClusterApi {
         };
         let mut all = Vec::new();
         for object in ours {
-            paused = paused.or_else(|| pause("Machine", object));
+            paused = paused.or_else(|| pause("Machine", object)).or_else(|| hook(object));
             let set =
                 object.owner_references().iter().find_map(|it| of_set.get(&Some(it.uid.clone())));
             if kept.is_some() && set.is_none() && object.metadata.deletion_timestamp.is_none() {
@@ -198,8 +208,13 @@ impl MachineProvider for ClusterApi {
                 machine.possible_nodes =
                     nodes.iter().filter(may_be).map(KubeNode::name_any).collect();
             }
+            let state = &mut machine.state;
+            state.skip_repair |= has_health_check;
+            // The name of the release is only metadata, and no reason to replace a node.
+            if state.revision.rsplit('-').nth(1) == revision.rsplit('-').nth(1) {
+                state.revision = format!("{}-{}", parts(&revision).0, parts(&state.revision).1);
+            }
             if in_place {
-                let state = &mut machine.state;
                 state.old_machine = parts(&state.revision).1 != parts(&revision).1;
                 state.revision = parts(&state.revision).0.to_owned();
             }
@@ -365,6 +380,14 @@ fn pause(kind: &str, object: &DynamicObject) -> Option<String> {
         () => return None,
     };
     Some(format!("{by} of {kind} {}", object.name_any()))
+}
+
+fn hook(machine: &DynamicObject) -> Option<String> {
+    let hook = machine.annotations().keys().find(|name| name.starts_with(PRE_DRAIN))?;
+    Some(format!(
+        "annotation {hook} of Machine {}, which only Cluster API's own rollout can honour",
+        machine.name_any()
+    ))
 }
 
 /// Reads a `Machine`. `of_set` is the revision of the `MachineSet` that owns the machine.

@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use hcp_core::api::{IntOrString, NodePool, NodePoolManagement, UpgradeStrategy, UpgradeType};
+use hcp_core::platform::PlatformType;
 use jiff::civil::{Time, Weekday};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, ToSpan as _};
@@ -14,8 +15,8 @@ use serde_json::{Map, Value};
 /// The annotation of a `NodePool` with fields of its [`Strategy`], in YAML: `{soak: 10m, maxDrains: 2}`.
 pub const STRATEGY: &str = "hcp-nodepool/strategy";
 
-/// The time after which `HyperShift`'s `autoRepair` replaces a node that is not ready.
-const AUTO_REPAIR: SignedDuration = SignedDuration::from_mins(8);
+/// The annotation with the time after which `HyperShift`'s `autoRepair` replaces a node that is not ready.
+const REPAIR_TIMEOUT: &str = "hypershift.openshift.io/machine-health-check-timeout";
 
 /// The way in which the nodes of a pool change, and the limits that slow the change down.
 ///
@@ -180,13 +181,21 @@ impl Strategy {
         Ok(strategy)
     }
 
-    /// Reads the strategy of a pool from `spec.management` alone.
+    /// Reads the strategy of a pool without the annotation [`STRATEGY`].
     pub(crate) fn of_spec(pool: &NodePool) -> Result<Self, StrategyError> {
         let management = &pool.spec.management;
         let update = management.try_into();
         let update = update.map_err(|error| StrategyError::new(pool, "spec.management", &error))?;
         let mut strategy = Self::new(update);
-        strategy.repair_after = (management.auto_repair == Some(true)).then_some(AUTO_REPAIR);
+        if management.auto_repair == Some(true) {
+            let is_metal =
+                matches!(pool.spec.platform.kind, PlatformType::Agent | PlatformType::None);
+            let usual = SignedDuration::from_mins(if is_metal { 16 } else { 8 });
+            let given = pool.annotations().get(REPAIR_TIMEOUT).map(|text| text.parse()).transpose();
+            let given = given.map_err(|error| StrategyError::new(pool, REPAIR_TIMEOUT, &error))?;
+            strategy.repair_after =
+                Some(given.filter(SignedDuration::is_positive).unwrap_or(usual));
+        }
         Ok(strategy)
     }
 

@@ -858,6 +858,9 @@ async fn rare_states_neither_hold_a_rollout_up_nor_speed_it_up() -> Result {
     let left_alone = pool.controller(&client).reconcile("young", now()).await;
     assert!(matches!(left_alone, Err(ControllerError::NotOurs)));
 
+    env.create_namespace(&machines_of("guarded")).await?;
+    respects_cluster_api(&client).await?;
+
     let pool = Pool::create(&client, "jumping", 3, None).await?;
     let plan = pool.pass(now()).await?;
     assert!(plan.look_again > Some(now() + SignedDuration::from_mins(4)), "{plan}");
@@ -880,5 +883,29 @@ async fn rare_states_neither_hold_a_rollout_up_nor_speed_it_up() -> Result {
         looked = eventually("four looks", Duration::from_secs(120), has_looked) => looked?,
     }
     assert!(nodes.get(&node).await?.spec.is_none_or(|spec| spec.unschedulable != Some(true)));
+    Ok(())
+}
+
+/// Checks that metadata replace no node, that repairs are left to the health check, and that a hook stops the controller.
+async fn respects_cluster_api(client: &Client) -> Result {
+    let pool = Pool::create(client, "guarded", 3, Some(3)).await?;
+    let parameters = PatchParams::default();
+    let annotated = |name: &str| json!({ "metadata": { "annotations": { name: "other" } } });
+    let renamed = annotated("hypershift.openshift.io/release-version");
+    let renamed = Patch::Merge(json!({ "spec": { "template": renamed } }));
+    pool.nodes.capi("MachineDeployment").patch("guarded", &parameters, &renamed).await?;
+    assert!(pool.pass(now()).await?.finished);
+
+    pool.patch(&json!({ "spec": { "management": { "autoRepair": true } } })).await?;
+    let node = pool.all_nodes().await?[0].name_any();
+    let down = json!({ "type": "Ready", "status": "False", "lastTransitionTime": format!("{:.0}", now()) });
+    let down = Patch::Merge(json!({ "status": { "conditions": [down] } }));
+    Api::<Node>::all(client.clone()).patch_status(&node, &parameters, &down).await?;
+    assert_eq!(pool.pass(now() + SignedDuration::from_hours(1)).await?.actions, []);
+
+    let hook = Patch::Merge(annotated("pre-drain.delete.hook.machine.cluster.x-k8s.io/storage"));
+    pool.nodes.capi("Machine").patch(&node, &parameters, &hook).await?;
+    let plan = pool.pass(now()).await?.to_string();
+    assert!(plan.contains("paused by annotation pre-drain"), "{plan}");
     Ok(())
 }
