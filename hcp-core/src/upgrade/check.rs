@@ -129,7 +129,7 @@ fn plan(
         let in_progress = rolling.is_some();
         let release = match rolling.take() {
             Some(release) => release,
-            None => next_release(judge.policy, state.release.version(), target)?.clone(),
+            None => next_release(judge.policy, &state, target)?.clone(),
         };
         let to = release.version().clone();
         if !in_progress {
@@ -164,15 +164,16 @@ fn plan(
 /// Returns the next release on the way to the target.
 fn next_release<'a>(
     policy: &'a UpgradePolicy,
-    from: &ReleaseVersion,
+    state: &State,
     target: &'a Release,
 ) -> Option<&'a Release> {
-    let next = from.minor().plus(1);
+    let next = state.release.version().minor().plus(1);
     if target.version().minor() <= next || policy.accepted.contains("minor-skip") {
         return Some(target);
     }
     let via = policy.via.iter().filter(|release| release.version().minor() == next);
-    via.max_by_key(|release| release.version())
+    let newest = via.max_by_key(|release| release.version());
+    newest.filter(|release| Some(release.version()) >= state.begun.as_ref())
 }
 
 /// Upgrades the node pools that do not fit to the version of the control plane. Pools that cannot be upgraded now stay behind.

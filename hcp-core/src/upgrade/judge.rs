@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::obstacle::obstacle;
+use super::obstacle::{ETCD_RECOVERY_FAILED, obstacle};
 use super::rollout::{
     Phase, RolloutState, Stuck, cluster_rollout, cluster_state, has_no_nodes, pool_rollout,
     pool_state, waits_for_nodes,
@@ -40,6 +40,8 @@ pub(super) struct State {
     pub(super) release: Release,
     /// The versions of [`Cluster::node_pools`]. The oldest node counts.
     pub(super) pools: Vec<Option<ReleaseVersion>>,
+    /// The newest version that some components already run.
+    pub(super) begun: Option<ReleaseVersion>,
     /// `true` for the present, to which the conditions of the cluster apply.
     pub(super) is_present: bool,
 }
@@ -137,6 +139,9 @@ impl<'a> Judge<'a> {
         };
         let is_handed_over = match rollout {
             RolloutState::Refused(by) if by.kind == PROGRESSING => was_valid(),
+            RolloutState::Refused(by) if by.reason() == "PayloadArchNotFound" => {
+                self.is(PROGRESSING, ConditionStatus::True)
+            }
             RolloutState::Refused(by) => by.kind == CLUSTER_VERSION_RELEASE_ACCEPTED,
             RolloutState::Stuck(stuck) => stuck.phase != Phase::NotStarted,
             state => state.is_under_way() && *state != RolloutState::NotStarted,
@@ -182,8 +187,9 @@ impl<'a> Judge<'a> {
             self.add(Severity::Refusal, path, UpgradeRule::NotInstalled);
             return None;
         };
-        self.no_return(release.version(), &rollout, target);
-        let state = State { release, pools, is_present: true };
+        let begun = self.newest_begun(&rollout, target);
+        let state = State { release, pools, begun, is_present: true };
+        self.no_return(&state, &rollout, target);
         let rolling = self.rollout(rollout, &state, target);
         Some((state, rolling))
     }
@@ -200,15 +206,15 @@ impl<'a> Judge<'a> {
     }
 
     /// Refuses to go back from a release that is only partly rolled out. Some components already run it.
-    fn no_return(&mut self, completed: &ReleaseVersion, rollout: &RolloutState, target: &Release) {
+    fn no_return(&mut self, state: &State, rollout: &RolloutState, target: &Release) {
         if self.is_handed_over(rollout) && self.release_of_spec(target).is_none() {
             let image = self.object.spec.release.image.clone();
             let path = JsonPath::fields("spec.release.image");
             self.add(Severity::Refusal, path, UpgradeRule::ReleaseUnknown { image });
         }
-        let Some(from) = self.newest_begun(rollout, target) else { return };
+        let Some(from) = state.begun.clone() else { return };
         let to = target.version().clone();
-        if to >= *completed && to < from {
+        if to >= *state.release.version() && to < from {
             self.add(Severity::Refusal, JsonPath::fields("status.version"), downgrade(from, to));
         }
     }
@@ -265,7 +271,9 @@ impl<'a> Judge<'a> {
             let path = JsonPath::fields("status.conditions").key(&condition.kind);
             let lasts = condition.since().is_some_and(|since| since < recently);
             let text = condition.to_string();
-            if condition.kind == RECONCILIATION_SUCCEEDED && lasts {
+            // The operator does not always reset this reason, so a person can accept it.
+            let gave_up = condition.reason() == ETCD_RECOVERY_FAILED;
+            if condition.kind == RECONCILIATION_SUCCEEDED && lasts || gave_up {
                 add(Severity::Refusal, path, UpgradeRule::ReconciliationFails { condition: text });
             } else {
                 add(severity, path, UpgradeRule::Obstacle { condition: text, remedy });
@@ -345,7 +353,7 @@ impl<'a> Judge<'a> {
         // Somebody went back from a release that is partly rolled out. The target goes forward again, so it must not wait.
         if rollout.is_under_way()
             && let Some(wanted) = &wanted
-            && let Some(begun) = self.newest_begun(&rollout, target)
+            && let Some(begun) = present.begun.clone()
             && (wanted.version().minor() < begun.minor() && begun <= *target.version())
         {
             let wanted = wanted.version().clone();
@@ -556,6 +564,17 @@ impl<'a> Judge<'a> {
     /// Judges what the cluster and its update service know about the image.
     fn image(&mut self, to: &Release) {
         if let Some(image) = Architecture::of_image(to.image()) {
+            let running =
+                self.object.status.as_ref().and_then(|status| status.payload_arch.as_ref());
+            if let Some(running) =
+                running.filter(|it| !it.as_str().eq_ignore_ascii_case(image.as_str()))
+            {
+                let rule = UpgradeRule::ArchitectureChanges {
+                    image: image.clone(),
+                    running: running.as_str().to_lowercase(),
+                };
+                self.add(Severity::Refusal, JsonPath::fields("status.payloadArch"), rule);
+            }
             for pool in &self.cluster.node_pools {
                 let nodes = pool.spec.arch.clone().unwrap_or(Architecture::Amd64);
                 if nodes != image && pool.metadata.deletion_timestamp.is_none() {

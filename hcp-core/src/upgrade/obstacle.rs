@@ -9,6 +9,9 @@ use crate::conditions::names::hosted_cluster_conditions::{
 };
 use crate::conditions::names::reasons::SECRET_NOT_FOUND;
 
+/// The reason of `EtcdRecoveryActive` if a person must repair a member.
+pub(super) const ETCD_RECOVERY_FAILED: &str = "EtcdRecoveryJobFailed";
+
 /// Returns the severity of a condition for an upgrade, and the remedy.
 ///
 /// [`rollout`](super::rollout) judges the conditions that tell how far the last rollout is.
@@ -16,11 +19,13 @@ use crate::conditions::names::reasons::SECRET_NOT_FOUND;
 /// Source: `HyperShift`, `support/conditions/conditions.go`, and the controllers that write the conditions.
 pub(super) fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
     Some(match (&*condition.kind, condition.status) {
-        ("EtcdRecoveryActive", True) => {
+        ("EtcdRecoveryActive", status)
+            if status == True || condition.reason() == ETCD_RECOVERY_FAILED =>
+        {
             (Refusal, "wait until etcd is repaired, then take a backup")
         }
         // Most conditions are good, so this comes early.
-        (_, True) => return None,
+        _ if condition.status == True => return None,
         // The operators stop before they come to the release.
         ("PlatformCredentialsFound", False) => (Refusal, "restore the credentials"),
         (RECONCILIATION_ACTIVE, False) => (Refusal, "check that the operator runs"),

@@ -137,6 +137,15 @@ crate::rules! {
             /// The version that the cluster reports for the image.
             found: ReleaseVersion,
         } = "wrong-image", "the cluster reports {image} as {found}", "use the image of the target";
+        /// The image may not run on the management cluster.
+        ArchitectureChanges {
+            /// The architecture of the image.
+            image: Architecture,
+            /// The architecture of the running release, or `multi`.
+            running: String,
+        } = "architecture-changes",
+            "the image is for {image}, and the control plane runs one for {running}",
+            "use the image for {running}";
         /// The image does not run on the nodes of the pool.
         WrongArchitecture {
             /// The architecture of the image.

@@ -30,8 +30,9 @@ pub(in crate::upgrade) fn has_no_nodes<'a>(
     cluster: &HostedCluster,
     pools: impl IntoIterator<Item = &'a NodePool>,
 ) -> bool {
-    // Karpenter creates nodes without a pool.
+    // Karpenter creates nodes without a pool. On some platforms, other tools do.
     !cluster.spec.other.contains_key("autoNode")
+        && !matches!(cluster.spec.platform.kind, PlatformType::None | PlatformType::IbmCloud)
         && pools.into_iter().all(|pool| {
             let present = pool.status.as_ref().and_then(|status| status.replicas);
             // On the platform `None`, nodes join by themselves.

@@ -740,3 +740,33 @@
     - hosted cluster 4.16.20 -> 4.17.12
     - node pool prod-metal 4.16.20 -> 4.17.12
     - node pool prod-workers 4.16.20 -> 4.17.12
+
+- name: the repair of an etcd member has failed
+  cluster: {conditions: {EtcdRecoveryActive: {status: "False", reason: EtcdRecoveryJobFailed, message: requires manual intervention}}}
+  finds: [refusal reconciliation-fails]
+  steps: []
+
+- name: an image for one architecture after one for all
+  cluster: {status: {payloadArch: Multi}}
+  finds: [refusal architecture-changes]
+  says: use the image for multi
+  steps: []
+
+- name: a release on the way is older than the control plane
+  operator: ["4.18", "4.17", "4.16", "4.15", "4.14"]
+  cluster: {status: {controlPlaneVersion: {desired: {version: 4.17.20}}}}
+  accepted: [rollout-failed]
+  target: 4.18.4
+  via: [4.17.12]
+  finds: [warning rollout-failed, refusal minor-skip]
+  steps: []
+
+- name: the registry fails after the control plane has got a newer release
+  cluster:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64"}}
+    conditions:
+      Progressing: {status: "True", reason: Progressing}
+      ValidReleaseImage: {status: "False", reason: PayloadArchNotFound}
+  target: 4.16.20
+  finds: [refusal minor-downgrade, warning release-refused]
+  steps: []
