@@ -17,6 +17,8 @@ pub enum ConditionStatus {
     /// The condition does not hold.
     False,
     /// The controller cannot tell.
+    // Older operators write this during an update in place.
+    #[serde(alias = "unknown")]
     Unknown,
 }
 

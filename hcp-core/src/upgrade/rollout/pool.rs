@@ -78,12 +78,7 @@ impl<'a> Facts<'a> {
             }
             Check::VersionSettled => self.settled(self.version_kind()),
             Check::ConfigSettled => self.settled(UPDATING_CONFIG),
-            Check::TemplateSettled => {
-                match self.conditions.find(UPDATING_PLATFORM_MACHINE_TEMPLATE) {
-                    None => Outcome::NotReported,
-                    Some(_) => self.settled(UPDATING_PLATFORM_MACHINE_TEMPLATE),
-                }
-            }
+            Check::TemplateSettled => self.settled(UPDATING_PLATFORM_MACHINE_TEMPLATE),
             Check::MachinesReady => self.ready(ALL_MACHINES_READY),
             _ => self.ready(ALL_NODES_HEALTHY),
         }
@@ -115,6 +110,8 @@ impl<'a> Facts<'a> {
     fn settled(&self, kind: &str) -> Outcome {
         match self.conditions.refusing(kind) {
             Some(condition) if condition.reason() == INPLACE_UPGRADE_FAILED => Outcome::No,
+            // Older operators remove the condition when the update ends.
+            _ if self.conditions.find(kind).is_none() => Outcome::NotReported,
             _ => self.conditions.is(kind, ConditionStatus::False),
         }
     }

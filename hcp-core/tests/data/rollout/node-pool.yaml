@@ -150,10 +150,10 @@ cases:
     expect: {state: not-started}
     checks: {version-reached: no}
 
-  - name: UpdatingVersion is not reported
-    conditions: {UpdatingVersion: null}
-    expect: {state: unproven}
-    checks: {version-settled: unknown}
+  - name: an older operator has removed the conditions of the finished update
+    conditions: {UpdatingVersion: null, UpdatingConfig: null}
+    expect: {state: finished}
+    checks: {version-settled: not-reported}
 
   - name: nothing is reported at all
     merge: {status: null}
