@@ -15,6 +15,7 @@ use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use percent_encoding::percent_decode_str;
 use regex::{Captures, Regex};
 use serde_json::{Map, Value};
 
@@ -35,7 +36,7 @@ type Rule = (Regex, fn(&Captures<'_>) -> String);
 const KEY: &str = r#"(?:
     passw(?:or)?ds?(?:[-_.]?hash)? | passphrase | pwd | [-_.]pass | secret | additionalsecrets | token | credentials?
     | signature | sig | cookie | (?:["':]|%22)_?auth | ["']pass\\*["'] | user-?data(?:base64)?
-    | (?:access|account|api|client|encryption|master|private|secret|shared|signing)
+    | (?:access|account|api|client|encryption|master|private|routing|secret|service|shared|signing)
       [-_.]?keys?(?:[-_.]?(?:data|id|base))? )"#;
 
 /// A value: a text in quotes, which can be converted as in `string("…")`, a block of YAML, or a word.
@@ -77,7 +78,7 @@ static SECRET: LazyLock<[Regex; 2]> = LazyLock::new(|| {
 });
 
 /// The forms of secrets in a text, in the order in which they are looked for.
-static RULES: LazyLock<[Rule; 9]> = LazyLock::new(|| {
+static RULES: LazyLock<[Rule; 12]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
     let known_tokens = r#"(?x)
@@ -91,6 +92,10 @@ static RULES: LazyLock<[Rule; 9]> = LazyLock::new(|| {
     let header = r#"(?ix)
         \b( bearer | basic | authorization \\*["']? \s* [:=] \s* \[? \\*["']? [\w-]+ )
         ( (?:\s|%20)+ ) ( [\w.~+/=-]{8,} )"#;
+    // In other commands, these flags have other meanings.
+    let short_flag = format!(
+        r"(?x) ( \b (?: (?:login|mysql\w*|sshpass) (?: \s (?: [^\n;|&] | \\\n )*? )? \s -p | redis-cli [^\n;|&]*? \s -a ) [\ =]* ) ( {VALUE} )"
+    );
     // An environment variable, in JSON, in YAML, or as Go prints it.
     let pair = format!(
         r#"(?isx)
@@ -98,12 +103,19 @@ static RULES: LazyLock<[Rule; 9]> = LazyLock::new(|| {
           \\*["']? [,\s]+ \\*["']? value \\*["']? [\ \t]*:[\ \t]* ) ( {VALUE} )"#
     );
     [
+        (regex(r#"(\bdata:[\w/;=+.-]*,)([^\s"]*%[^\s"]*)"#), data_url),
         (regex(&private_key), |_| REDACTED.to_owned()),
         (regex(known_tokens), |_| REDACTED.to_owned()),
         (regex(user), |_| format!("://{REDACTED}@")),
         // The address of a database as MySQL's drivers write it.
         (regex(r#":[^\s:"']+@(tcp|unix)\("#), |found| format!(":{REDACTED}@{}(", &found[1])),
         (FLAG.clone(), second),
+        (regex(&short_flag), second),
+        // The password of `kubeadmin`.
+        (regex(r"\b[[:alnum:]]{5}(?:-[[:alnum:]]{5}){3}\b"), |found| {
+            let is_name = !found[0].bytes().any(|byte| byte.is_ascii_uppercase());
+            if is_name { &found[0] } else { REDACTED }.to_owned()
+        }),
         (regex(header), self::header),
         (regex(&pair), second),
         (ASSIGNMENT.clone(), assignment),
@@ -302,6 +314,15 @@ fn second(found: &Captures<'_>) -> String {
 fn redacted(value: &str) -> String {
     let quote = &value[..value.len() - value.trim_start_matches(['\\', '"', '\'']).len()];
     format!("{quote}{REDACTED}{quote}")
+}
+
+/// Replaces the content of a file in a `data:` URL, as Ignition has them, if it contains a secret.
+fn data_url(found: &Captures<'_>) -> String {
+    let decoded = percent_decode_str(&found[2]).decode_utf8_lossy();
+    // A URL in a URL is not checked, so that hostile input cannot exhaust the stack.
+    let is_clean = !decoded.split_whitespace().any(|it| it.contains("data:") && it.contains('%'))
+        && text(&decoded) == decoded;
+    if is_clean { found[0].to_owned() } else { second(found) }
 }
 
 /// Replaces base64 that contains a secret, or something compressed that cannot be checked.

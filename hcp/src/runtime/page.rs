@@ -15,6 +15,7 @@ use hcp_etcd::{ClusterState, Report};
 use hcp_nodepool::kube::STALLED;
 
 use super::id;
+use crate::dump::redact;
 use crate::html::{HEAD, Html, write_table};
 
 /// The time after which a backup is missing, unless the next one is due before. If a replica is killed, the others wait for an hour.
@@ -177,7 +178,12 @@ impl fmt::Display for Page {
             ["Cluster", "What"],
             &attention,
             |f, (cluster, what)| {
-                write!(f, "{}<td style=\"white-space: pre-wrap\">{}", Html(cluster), Html(what))
+                write!(
+                    f,
+                    "{}<td style=\"white-space: pre-wrap\">{}",
+                    Html(cluster),
+                    Html(&redact::text(what))
+                )
             },
         )?;
         let columns = ["Cluster", "Version", "Rollout", "Node pools", "etcd", "Newest backup"];
