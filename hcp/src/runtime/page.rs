@@ -4,9 +4,11 @@ use std::fmt;
 use std::sync::Arc;
 
 use hcp_core::api::{HostedCluster, NodePool};
+use hcp_core::conditions::names::hosted_cluster_conditions::AVAILABLE;
 use hcp_core::conditions::{ConditionStatus, find};
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_core::kube::ResourceExt as _;
+use hcp_core::pause::{MARKER_ANNOTATION, Marker};
 use hcp_core::upgrade::rollout::{
     RolloutPolicy, RolloutState, cluster_rollout, pool_rollout, waits_for_nodes,
 };
@@ -70,6 +72,20 @@ impl Row {
                 .then(|| format!("node pool {}: {}", pool.name_any(), condition.message()))
         });
         attention.extend(stalled);
+        let down =
+            find(cluster.conditions(), AVAILABLE).filter(|it| it.status != ConditionStatus::True);
+        if let Some(down) = down.filter(|_| version.is_some() && !needs_attention(&state)) {
+            attention.push(down.to_string());
+        }
+        // A killed runbook leaves the API down, and has stopped the operator that would report it.
+        if let Some(Ok(Marker { owner, since, .. })) =
+            cluster.annotations().get(MARKER_ANNOTATION).map(|it| Marker::parse(it))
+        {
+            attention.push(format!(
+                "paused by {} since {since:.0}; its conditions may be out of date",
+                owner.as_str()
+            ));
+        }
         Self {
             cluster: id(cluster),
             version: version
@@ -258,5 +274,15 @@ mod tests {
         assert_eq!(waiting.attention, Vec::<String>::new());
         let late = ["backup: the newest is 26 h ago, and one was due 2 h ago"];
         assert_eq!(row("2026-03-02T05:01:00Z").attention, late);
+    }
+
+    #[test]
+    fn a_cluster_that_a_runbook_has_paused_needs_attention() {
+        let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+        let mut prod = fleet.clusters().next().unwrap().hosted_cluster.unwrap().clone();
+        let marker = json!({ "owner": "hcp-1", "since": "2026-03-01T11:00:00Z" });
+        prod.annotations_mut().insert(MARKER_ANNOTATION.to_owned(), marker.to_string());
+        let attention = Row::new(&prod, &[], Timestamp::MAX).attention.join("\n");
+        assert!(attention.contains("paused by hcp-1"), "{attention}");
     }
 }
