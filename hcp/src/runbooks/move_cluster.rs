@@ -278,6 +278,10 @@ impl MoveCluster {
     /// Notes how far the move had come when the way back began.
     async fn turn_back(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
         if record.undo {
+            // The destination has stopped. A person gives up its data by deleting its API server.
+            if record.work.has_served && record.done == 1 {
+                record.work.has_served = self.generation(&self.destination).await?.is_some();
+            }
             return Ok(());
         }
         if record.done >= LAST {

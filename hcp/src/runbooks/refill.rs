@@ -48,7 +48,7 @@ pub(super) struct Data<'a> {
 
 impl Data<'_> {
     /// Returns the revision at which the restored members start.
-    fn revision(&self) -> u64 {
+    pub(super) fn revision(&self) -> u64 {
         raised_revision(self.backup.revision, self.since)
     }
 }

@@ -330,3 +330,53 @@ async fn the_documented_removal_destroys_every_other_cluster() {
     let left = side.operator.api("HostedCluster").list(&ListParams::default()).await.unwrap();
     assert!(left.items.is_empty(), "{output:?}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_person_chooses_the_data_if_both_sides_have_served() {
+    let Some(world) = World::new().await else { return };
+    let (source, destination) = (world.source.env.client(), world.destination.env.client());
+    let plan = async || world.plan(&source, &destination).await.unwrap();
+    let pause = async |side: &Side, until: Value| {
+        let patch = Patch::Merge(json!({ "spec": { "pausedUntil": until } }));
+        side.operator
+            .api("HostedCluster")
+            .patch("prod", &PatchParams::default(), &patch)
+            .await
+            .unwrap();
+    };
+    let test = async {
+        world.is_ready().await;
+        world.killed_at("start the control plane on the destination", true).await;
+        pause(&world.destination, "true".into()).await;
+        let deployments = world.destination.objects("apps/v1", "Deployment");
+        // The new API server fails, so somebody starts the old one.
+        let none = Patch::Merge(json!({ "spec": { "replicas": 0 } }));
+        eventually("the end of the API", PATIENCE, async || {
+            let server =
+                deployments.patch("kube-apiserver", &PatchParams::default(), &none).await.ok()?;
+            let cluster =
+                world.destination.operator.api("HostedControlPlane").get("prod").await.ok()?;
+            let is_seen =
+                server.data["status"]["observedGeneration"].as_i64() == server.metadata.generation;
+            (paused_until(&cluster).is_some() && is_seen && !world.destination.serves().await)
+                .then_some(())
+        })
+        .await
+        .unwrap();
+        pause(&world.source, Value::Null).await;
+        eventually("the API", PATIENCE, async || world.source.serves().await.then_some(()))
+            .await
+            .unwrap();
+        world.old.client("etcd-0").await.unwrap().put("late", "write", None).await.unwrap();
+        for refused in [plan().await.run(|_| {}).await, plan().await.undo(|_| {}).await] {
+            let refused = refused.unwrap_err().to_string();
+            assert!(refused.contains("both sides may have new writes"), "{refused}");
+        }
+        deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
+        plan().await.undo(|progress| println!("{progress}")).await.unwrap();
+    };
+    world.with_operators(test).await;
+    assert!(keys(&world.old).await.contains(&"late".to_owned()));
+    // The neighbour refers to this copy.
+    Api::<Secret>::namespaced(destination, "clusters").get("ssh-key").await.unwrap();
+}

@@ -89,7 +89,7 @@ impl MoveCluster {
             self.refuse_others(destination, |it| objects::is_of(it, &record.run)).await?;
         }
         if !record.undo
-            && (Step::AddData..=Step::StartCluster).contains(&step)
+            && (Step::AddData..=Step::RemoveSource).contains(&step)
             && self.has_returned(record).await?
         {
             return Err(refused(
@@ -124,7 +124,7 @@ impl MoveCluster {
                 new.forbid_repairs(Some("the cluster is being moved here")).await?;
             }
             Step::BackUp => {
-                record.work.generation = self.generation().await?;
+                record.work.generation = self.generation(source).await?;
                 record.work.backup = Some(self.back_up(source).await?);
             }
             Step::AddData => return new.add(&record.data()?).await,
@@ -188,7 +188,9 @@ impl MoveCluster {
                 objects::forget(&self.copied_roots(record).await?).await?;
                 return Workload::stop_all(destination, namespace).await;
             }
-            Step::BackUpDestination => record.work.backup = Some(self.back_up(destination).await?),
+            Step::BackUpDestination => {
+                record.work.backup = Some(self.back_up_destination(record).await?)
+            }
             Step::StopEtcd => {
                 let old = self.refill(source);
                 old.forbid_repairs(Some("the cluster is being moved back")).await?;
@@ -199,10 +201,20 @@ impl MoveCluster {
                 if created.is_some() {
                     self.remove_from(destination, &self.copied_roots(record).await?).await?;
                 }
+                // Another cluster may have begun to use a copy.
+                let mut used = BTreeSet::new();
+                for kind in ["HostedCluster", "NodePool"] {
+                    let others = Objects::new(destination, &target.namespace, HYPERSHIFT, kind)
+                        .list()
+                        .await?;
+                    used.extend(others.iter().flat_map(|it| objects::references(&it.data["spec"])));
+                }
                 for kind in ["Secret", "ConfigMap"] {
                     let kind = Objects::new(destination, &target.namespace, "v1", kind);
                     for object in kind.list().await? {
-                        if objects::is_of(&object, &record.run) {
+                        if objects::is_of(&object, &record.run)
+                            && !used.contains(&object.name_any())
+                        {
                             kind.delete(&object).await?;
                         }
                     }
@@ -317,20 +329,41 @@ impl MoveCluster {
         self.is_available().await
     }
 
-    /// Returns the generation of the source's API server.
-    async fn generation(&self) -> Result<Option<i64>, RunbookError> {
-        let server = Workload::new(&self.source, &self.namespace, "Deployment", API_SERVER);
+    /// Returns the generation of the API server on one side, or `None` if there is no API server.
+    pub(super) async fn generation(&self, side: &Client) -> Result<Option<i64>, RunbookError> {
+        let server = Workload::new(side, &self.namespace, "Deployment", API_SERVER);
         Ok(server.get().await?.and_then(|it| it.metadata.generation))
     }
 
-    /// Returns `true` if somebody has started the API server on the source since the backup, and the destination has none yet.
-    /// Only the source has all writes then.
+    /// Returns `true` if somebody has started the API server on the source since the backup, and the destination has none.
+    /// Only the source has all writes then. Refuses if both may have served.
     pub(super) async fn has_returned(&self, record: &Record<Move>) -> Result<bool, RunbookError> {
-        if record.work.backup.is_none() || self.generation().await? == record.work.generation {
+        let generation = self.generation(&self.source).await?;
+        if record.work.backup.is_none()
+            || generation.is_none()
+            || generation == record.work.generation
+        {
             return Ok(false);
         }
-        let new = Workload::new(&self.destination, &self.namespace, "Deployment", API_SERVER);
-        Ok(new.get().await?.is_none())
+        if self.generation(&self.destination).await?.is_none() {
+            return Ok(true);
+        }
+        Err(refused(format!(
+            "somebody has started the API server on the source, so both sides may have new writes; on the side whose data you give up, pause the cluster and delete Deployment {}/{API_SERVER}; then undo the move, or continue it",
+            self.namespace
+        )))
+    }
+
+    /// Backs up the destination for the way back. Refuses if the backup would replace data of the source that it lacks.
+    async fn back_up_destination(&self, record: &Record<Move>) -> Result<Backup, RunbookError> {
+        let backup = self.back_up(&self.destination).await?;
+        if self.has_returned(record).await? || backup.revision < record.data()?.revision() {
+            return Err(refused(format!(
+                "etcd on the destination lacks data that the source has; to go back to the data of the source, delete Deployment {}/{API_SERVER} on the destination, and undo again",
+                self.namespace
+            )));
+        }
+        Ok(backup)
     }
 
     /// Returns what is missing until the API of the hosted cluster serves from the destination.
