@@ -308,6 +308,7 @@ impl MoveCluster {
         if let Some(obstacle) = obstacle(&cluster).or_else(|| unsupported(&cluster, old, new)) {
             return Err(refused(format!("{target} cannot move: {obstacle}")));
         }
+        Workload::refuse_shards(source, namespace).await?;
         let roots = self.roots(source).await?;
         if let Some((kind, paused)) = roots.iter().find(|(_, root)| was_paused(root)) {
             let (kind, name) = (&kind.resource.kind, paused.name_any());

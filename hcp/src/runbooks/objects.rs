@@ -178,7 +178,7 @@ pub(super) type Graph = Vec<(Objects, DynamicObject)>;
 pub(super) async fn machines(client: &Client, namespace: &str) -> Result<Graph, RunbookError> {
     let found = Discovery::new(client.clone()).filter(&MACHINES).run().await;
     let found = found.map_err(RunbookError::api("list the kinds of machines"))?;
-    let kinds = found.groups().flat_map(kube::discovery::ApiGroup::recommended_resources);
+    let kinds = found.groups().flat_map(kube::discovery::ApiGroup::resources_by_stability);
     let kinds: Vec<_> = kinds
         .filter(|(_, it)| it.scope == Scope::Namespaced && it.supports_operation(verbs::LIST))
         .map(|(resource, _)| Objects::of(client, namespace, &resource))
@@ -208,6 +208,20 @@ pub(super) async fn pause_machines(graph: &Graph, paused: bool) -> Result<(), Ru
         }
     }
     Ok(())
+}
+
+/// Leaves out the copies of machines and health checks that a person has paused. `HyperShift` only pauses other kinds.
+pub(super) fn without_held(mut copies: Graph, originals: &Graph) -> Graph {
+    for (kind, original) in originals.iter().filter(|(_, it)| it.annotations().contains_key(PAUSED))
+    {
+        if matches!(&*kind.resource.kind, "Machine" | "MachineHealthCheck") {
+            copies.retain(|(its, copy)| {
+                (&its.resource.kind, &copy.metadata.name)
+                    != (&kind.resource.kind, &original.metadata.name)
+            });
+        }
+    }
+    copies
 }
 
 /// Creates copies of the machines, and of everything that leads to them. No controller acts on a copy yet.

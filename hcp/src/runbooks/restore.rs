@@ -125,6 +125,7 @@ impl RestoreInPlace {
                     )));
                 }
                 // These fail now rather than when the cluster is down.
+                Workload::refuse_shards(client, &namespace).await?;
                 if let Some(problem) = small_volume(client, &namespace, needed_space(&backup)).await
                 {
                     return Err(refused(problem));

@@ -43,6 +43,21 @@ impl Workload {
         Ok(all)
     }
 
+    /// Refuses if a part of the data is in another etcd. Backups do not contain it.
+    pub(super) async fn refuse_shards(
+        client: &Client,
+        namespace: &str,
+    ) -> Result<(), RunbookError> {
+        let sets = Objects::new(client, namespace, "apps/v1", "StatefulSet").list().await?;
+        let Some(shard) = sets.iter().map(ResourceExt::name_any).find(|it| it.starts_with("etcd-"))
+        else {
+            return Ok(());
+        };
+        Err(RunbookError::Refused(format!(
+            "StatefulSet {namespace}/{shard} is a shard of etcd, which backups do not contain; use the procedure of HyperShift for this cluster"
+        )))
+    }
+
     /// Stops everything in a control plane except for etcd. Returns the pods that are still there.
     pub(super) async fn stop_all(
         client: &Client,
@@ -74,7 +89,14 @@ impl Workload {
         let Some(object) = self.get().await? else { return Ok(None) };
         self.scale(&object, 0).await?;
         let pods = self.pods(&object).await?;
-        let names: Vec<_> = pods.iter().map(ResourceExt::name_any).collect();
+        // An evicted pod has ended, but nobody deletes it.
+        let runs = |pod: &&Pod| {
+            !matches!(
+                pod.status.as_ref().and_then(|it| it.phase.as_deref()),
+                Some("Failed" | "Succeeded")
+            )
+        };
+        let names: Vec<_> = pods.iter().filter(runs).map(ResourceExt::name_any).collect();
         Ok((!names.is_empty()).then(|| format!("{} must end", names.join(", "))))
     }
 

@@ -189,7 +189,7 @@ impl MoveCluster {
                 return Workload::stop_all(destination, namespace).await;
             }
             Step::BackUpDestination => {
-                record.work.backup = Some(self.back_up_destination(record).await?)
+                record.work.backup = Some(self.back_up_destination(record).await?);
             }
             Step::StopEtcd => {
                 let old = self.refill(source);
@@ -401,7 +401,8 @@ impl MoveCluster {
         }
         // A health check deletes machines whose nodes it does not see, so it must wait for them.
         let is_check = |(kind, _): &(Objects, _)| kind.resource.kind == "MachineHealthCheck";
-        let (checks, machines): (Vec<_>, Vec<_>) = new.into_iter().partition(is_check);
+        let (checks, machines): (Vec<_>, Vec<_>) =
+            objects::without_held(new, &old).into_iter().partition(is_check);
         objects::pause_machines(&machines, false).await?;
         let nodes = |pool: &DynamicObject| pool.data["status"]["replicas"].as_i64().unwrap_or(0);
         for (kind, pool) in self.roots(source).await? {
