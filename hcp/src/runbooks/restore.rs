@@ -12,7 +12,7 @@ use hcp_core::pause::{Target, observe, unpause};
 use hcp_core::with_time_limit;
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
-use hcp_etcd::recovery::{Depth, LogbookStore as _};
+use hcp_etcd::recovery::{Depth, Logbook, LogbookStore as _};
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
 use kube::{Api, Client};
@@ -252,7 +252,13 @@ impl RestoreInPlace {
             Step::StartEtcd => self.refill().start(&record.data()).await,
             Step::RemoveRestore => self.refill().remove(&record.data()).await,
             Step::AllowRepairs => {
-                if record.may_have_quorum() {
+                if record.undo {
+                    // If the old data had lost their history, the guard must say so again.
+                    let store = LeaseLogbook::new(self.client.clone(), &self.namespace);
+                    let mut logbook = store.load().await.map_err(RunbookError::etcd)?;
+                    logbook.history = record.work.history.clone();
+                    store.save(&logbook).await.map_err(RunbookError::etcd)?;
+                } else {
                     self.refill().accept().await?;
                 }
                 self.refill().forbid_repairs(record.work.hands_off.as_deref()).await?;
@@ -325,6 +331,9 @@ pub(super) struct Restore {
     ready: i32,
     /// The reason for which somebody had forbidden automatic repairs before the run.
     hands_off: Option<String>,
+    /// The history that the guard of etcd had before the run.
+    #[serde(default)]
+    history: hcp_etcd::History,
 }
 
 impl Record<Restore> {
@@ -466,8 +475,12 @@ async fn begin(
         }
     }
     let logbook = LeaseLogbook::new(client.clone(), namespace).load().await;
-    let hands_off = logbook.map_err(RunbookError::etcd)?.hands_off;
-    Ok(Record::new(uid, replicas, Restore { backup, since: SystemClock.now(), ready, hands_off }))
+    let Logbook { hands_off, history, .. } = logbook.map_err(RunbookError::etcd)?;
+    Ok(Record::new(
+        uid,
+        replicas,
+        Restore { backup, since: SystemClock.now(), ready, hands_off, history },
+    ))
 }
 
 fn servers(client: &Client, namespace: &str) -> [Workload; 3] {
