@@ -761,3 +761,32 @@ async fn a_newline_in_a_setting_is_refused() {
         assert!(refused.contains(&format!("{name} is malformed")), "{refused}");
     }
 }
+
+#[tokio::test]
+async fn a_compaction_does_not_hide_a_corrupt_member() {
+    let cluster = EtcdCluster::builder().with_peer_proxies().start().await.unwrap();
+    let compact = async |key: &str| {
+        let mut etcd = cluster.client(0).await.ok()?;
+        let put = etcd.put(key, format!("hello, {key}"), None).await.ok()?;
+        let finished = etcd_client::CompactionOptions::new().with_physical();
+        etcd.compact(put.header()?.revision(), Some(finished)).await.ok()
+    };
+    compact("etcd").await.unwrap();
+    cluster.flip_bytes(2, FlipTarget::Value(b"hello, etcd".to_vec())).await.unwrap();
+    cluster.restart(2).await.unwrap();
+    cluster.wait_healthy(PATIENCE).await.unwrap();
+    let store = BackupStore::directory(cluster.dir().join("backups")).unwrap();
+    let backup = store.take(PROD, &connect(&cluster)).await.unwrap();
+    assert_ne!(backup.member, *cluster.name(2));
+
+    cluster.proxies().unwrap().isolate(1);
+    eventually("a compaction", PATIENCE, async || compact("later").await).await.unwrap();
+    cluster.client(0).await.unwrap().put("last", "write", None).await.unwrap();
+    let client =
+        Client::new(cluster.topology().clone(), cluster.client_options().unwrap()).unwrap();
+    let refused = async || {
+        let refused = store.take(PROD, &client).await.unwrap_err().to_string();
+        refused.contains("do not hold the same data").then_some(())
+    };
+    eventually("the difference", PATIENCE, refused).await.unwrap();
+}

@@ -27,6 +27,7 @@ use tracing::warn;
 use crate::clock::{Clock, SystemClock};
 use crate::diagnosis::{ClusterState, Diagnosis, DiagnosisPolicy, History, Stores, diagnose};
 use crate::grpc::{Client, Secret};
+use crate::health::Observation;
 use crate::recovery::{ApiError, Depth};
 use crate::snapshot::{
     self, EncryptionKey, RestoreError, RestoreMember, RestoreOptions, Restored, restore_with,
@@ -174,8 +175,8 @@ impl BackupStore {
     /// Dropping the future is safe at any point.
     ///
     /// # Errors
-    /// [`BackupError::Untrusted`] if members disagree, and no majority is right. Other errors contain the object or
-    /// file, and the remedy.
+    /// [`BackupError::Untrusted`] if members cannot be compared, or if no majority agrees. Other errors contain the
+    /// object or file, and the remedy.
     pub async fn take(&self, cluster: &str, client: &Client) -> Result<Backup, BackupError> {
         let _turn = self.turns.acquire().await;
         // Boxed, because the future is large.
@@ -192,9 +193,7 @@ impl BackupStore {
         if directory(cluster).as_ref().is_empty() {
             return Err(BackupError::Config("the cluster has no name; give it one".to_owned()));
         }
-        let observation = client.observe(Depth::Followers).await;
-        let (history, policy) = (History::default(), DiagnosisPolicy::default());
-        let diagnosis = diagnose(&observation, &history, &policy, SystemClock.now());
+        let (observation, diagnosis) = compared(client).await;
         let (from, cluster_id) = source(&diagnosis)
             .map_err(|reason| BackupError::Untrusted { cluster: cluster.to_owned(), reason })?;
 
@@ -539,6 +538,22 @@ fn is_complete(backup: &Backup, files: &[ObjectMeta]) -> bool {
     is_complete
 }
 
+/// Observes a cluster. Tries again if its members could not be compared, for example during a compaction.
+async fn compared(client: &Client) -> (Observation, Diagnosis) {
+    let look = async || {
+        let observation = client.observe(Depth::Followers).await;
+        let (history, policy) = (History::default(), DiagnosisPolicy::default());
+        let diagnosis = diagnose(&observation, &history, &policy, SystemClock.now());
+        (observation, diagnosis)
+    };
+    let first = look().await;
+    if first.1.stores == Stores::NotCompared && first.1.is_quorum_proved() {
+        look().await
+    } else {
+        first
+    }
+}
+
 /// Returns the member to take a snapshot from, or the reason why none can be trusted.
 fn source(diagnosis: &Diagnosis) -> Result<(&MemberName, ClusterId), String> {
     let disagree = matches!(diagnosis.cluster, ClusterState::Split | ClusterState::HistoryLost)
@@ -546,6 +561,11 @@ fn source(diagnosis: &Diagnosis) -> Result<(&MemberName, ClusterId), String> {
     if disagree {
         return Err(format!(
             "its members do not hold the same data; repair them first\n{diagnosis}"
+        ));
+    }
+    if diagnosis.stores == Stores::NotCompared && diagnosis.is_quorum_proved() {
+        return Err(format!(
+            "its members could not be compared; try again, or save a snapshot with `Client::save_snapshot`\n{diagnosis}"
         ));
     }
     // A healthy voter has just answered a linearizable read, so it has everything that was acknowledged before. Members

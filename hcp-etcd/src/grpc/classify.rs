@@ -26,6 +26,8 @@ const TEXTS: &[(&str, Kind)] = &[
     ("permission denied", Kind::Unauthorized),
     ("invalid auth token", Kind::Unauthorized),
     ("user name is empty", Kind::Unauthorized),
+    // Without a login, etcd takes the name in the client certificate for the user.
+    ("user not found", Kind::Unauthorized),
     ("authentication failed", Kind::Unauthorized),
     ("revision of auth store is old", Kind::Unauthorized),
     ("context deadline exceeded", Kind::Timeout),
@@ -229,6 +231,7 @@ mod tests {
         7 | etcdserver: permission denied | unauthorized | Fatal
         16 | etcdserver: invalid auth token | unauthorized | Fatal
         2 | auth: user name is empty | unauthorized | Fatal
+        2 | auth: user not found | unauthorized | Fatal
         3 | etcdserver: user name is empty | unauthorized | Fatal
         3 | etcdserver: authentication failed, invalid user ID or password | unauthorized | Fatal
         12 | unknown service etcdserverpb.KV | bad-answer | Fatal

@@ -28,12 +28,14 @@ use super::{Inner, alarms, classify};
 const KEY: &str = "compact_rev_key";
 /// The size in bytes below which a leader is always hashed. It then stalls for less than a tenth of a second.
 const SMALL_STORE: u64 = 64 << 20;
+/// The revision that stands for the latest one of each member.
+const LATEST: u64 = 0;
 
 pub(super) async fn observe(inner: &Inner, depth: Depth) -> Observation {
     inner.renew_tls().await;
     let mut hashes = Vec::new();
     if depth != Depth::Status {
-        hashes = hash_in_turn(inner, &everyone(inner).await, depth).await;
+        hashes = hash_comparably(inner, &everyone(inner).await, depth).await;
     }
     // Hashing takes time, so ask for fresh answers afterwards.
     let at = inner.clock.now();
@@ -49,20 +51,47 @@ async fn everyone(inner: &Inner) -> Vec<MemberObservation> {
     join_all(inner.links.iter().map(|link| member(inner, link))).await
 }
 
+/// Hashes the members' contents. Tries another revision if a compaction has spoilt the comparison.
+async fn hash_comparably(
+    inner: &Inner,
+    members: &[MemberObservation],
+    depth: Depth,
+) -> Vec<Option<Reply<HashKv>>> {
+    let mut revisions = common_revisions(members.iter());
+    let mut hashes = hash_in_turn(inner, members, &revisions, depth).await;
+    // The revision of a member that is cut off is soon compacted on the others.
+    let of_serving = common_revisions(members.iter().filter(|member| member.read.is_ok()));
+    let mut answers = members.iter().zip(&hashes);
+    if of_serving != revisions
+        && answers.any(|(member, hash)| member.read.is_ok() && matches!(hash, Some(Err(_))))
+    {
+        revisions = of_serving;
+        hashes = hash_in_turn(inner, members, &revisions, depth).await;
+    }
+    // Members remember the hash from before a compaction at this revision, but only until their restart.
+    let is_anew = |hash: &HashKv| u64::try_from(hash.compact_revision) == Ok(hash.revision);
+    let known = || hashes.iter().flatten().flatten();
+    if known().any(is_anew) && !known().all(is_anew) {
+        let latest: Vec<_> = revisions.iter().map(|(cluster, _)| (*cluster, LATEST)).collect();
+        return hash_in_turn(inner, members, &latest, depth).await;
+    }
+    hashes
+}
+
 /// Hashes the members' contents at one revision, one member after the other, and the leader last. A member applies no
 /// writes while it hashes.
 async fn hash_in_turn(
     inner: &Inner,
     members: &[MemberObservation],
+    revisions: &[(ClusterId, u64)],
     depth: Depth,
 ) -> Vec<Option<Reply<HashKv>>> {
-    let revisions = common_revisions(members);
     let mut hashes = vec![None; members.len()];
     let leads = |status: &Status| status.leader == Some(status.member_id);
     for leaders in [false, true] {
         for (index, (link, seen)) in inner.links.iter().zip(members).enumerate() {
             let Ok(status) = &seen.status else { continue };
-            let Some(revision) = revision_for(seen, &revisions) else { continue };
+            let Some(revision) = revision_for(seen, revisions) else { continue };
             let is_needed = depth == Depth::Everyone
                 || status.db_size_in_use < SMALL_STORE
                 || !is_majority(&hashes, members);
@@ -307,9 +336,11 @@ async fn alarm_list(session: &Session, deadline: Deadline) -> Reply<Vec<Alarm>> 
 
 /// Returns, for each cluster that answered, the newest revision that all its voters have. Learners do not count: the
 /// revision of a learner that is still catching up may be compacted everywhere else.
-fn common_revisions(members: &[MemberObservation]) -> Vec<(ClusterId, u64)> {
+fn common_revisions<'a>(
+    members: impl Iterator<Item = &'a MemberObservation>,
+) -> Vec<(ClusterId, u64)> {
     let mut revisions: Vec<(ClusterId, u64)> = Vec::new();
-    for status in members.iter().filter_map(|member| member.status.as_ref().ok()) {
+    for status in members.filter_map(|member| member.status.as_ref().ok()) {
         if status.is_learner {
             continue;
         }
@@ -323,9 +354,7 @@ fn common_revisions(members: &[MemberObservation]) -> Vec<(ClusterId, u64)> {
 
 fn revision_for(member: &MemberObservation, revisions: &[(ClusterId, u64)]) -> Option<u64> {
     let cluster = member.status.as_ref().ok()?.cluster_id;
-    let (_, revision) = revisions.iter().find(|(of, _)| *of == cluster)?;
-    // Revision 0 would mean "the latest", which differs between members.
-    Some((*revision).max(1))
+    revisions.iter().find(|(of, _)| *of == cluster).map(|(_, revision)| *revision)
 }
 
 async fn hash(inner: &Inner, link: &Link, revision: u64, patience: Duration) -> Reply<HashKv> {
@@ -338,5 +367,7 @@ async fn hash(inner: &Inner, link: &Link, revision: u64, patience: Duration) -> 
         Err(error) => return Err(session.explain(&error, deadline).await.unwrap_or(error)),
         Ok(answer) => answer,
     };
+    let latest = answer.header().filter(|_| revision == LATEST);
+    let revision = latest.map_or(revision, |header| header.revision().unsigned_abs());
     Ok(HashKv::new(answer.hash(), revision, answer.compact_version()))
 }
