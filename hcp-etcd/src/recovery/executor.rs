@@ -481,7 +481,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             None => join_all(names.iter().map(|name| self.inspect(name))).await,
         };
         let (began_at, begun) = (self.clock.now(), Instant::now());
-        let mut observation = self.api.observe(depth).await;
+        let mut observation = self.api.observe(self.needed_depth(depth)).await;
         // A long comparison of the stores must not count as waiting time.
         let usual = self.diagnosis_policy.max_gap / 2;
         self.logbook.history.skip(begun.elapsed().saturating_sub(usual));
@@ -504,6 +504,19 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         self.logbook.history = diagnosis.history();
         let plan = plan(&diagnosis, self.shelf.latest(), &self.policy, now);
         Turn { observation, diagnosis, plan, acted: false, problem }
+    }
+
+    /// Returns a depth at which a corrupt member is found again. A comparison of the followers would call a corrupt leader
+    /// healthy, and so would a look after the last comparison has expired.
+    fn needed_depth(&self, depth: Depth) -> Depth {
+        let mut members = self.logbook.history.members.values();
+        let is_suspect = members.any(|it| it.failing_since.is_some() && it.silent_since.is_none());
+        let expires = |at| self.clock.now() >= after(at, COMPARISON_MAX_AGE * 9 / 10);
+        match depth {
+            Depth::Followers if is_suspect => Depth::Everyone,
+            _ if self.hashes.differ() && self.hashes.at.is_some_and(expires) => Depth::Everyone,
+            _ => depth,
+        }
     }
 
     async fn inspect(&self, member: &MemberName) -> Result<ProcessObservation, ControlError> {
@@ -964,13 +977,17 @@ impl Turn {
 }
 
 impl Hashes {
+    fn differ(&self) -> bool {
+        let mut hashes = self.by_member.values().map(|(_, hash)| hash);
+        let first = hashes.next();
+        hashes.any(|hash| Some(hash) != first)
+    }
+
     /// Keeps the hashes of an observation. If it has none, adds those of an earlier one.
     fn complete(&mut self, observation: &mut Observation, now: Timestamp) {
         let mut alarms = observation.members.iter().flat_map(|m| m.alarms.iter().flatten());
         let is_alarmed = alarms.any(|alarm| alarm.kind == AlarmKind::Corrupt);
-        let mut known = self.by_member.values().map(|(_, hash)| hash);
-        let first = known.next();
-        if known.all(|hash| Some(hash) == first) {
+        if !self.differ() {
             if is_alarmed && !self.is_alarmed {
                 // The members agreed then, but etcd has found a difference since.
                 *self = Self::default();
@@ -1371,5 +1388,22 @@ mod tests {
         let turn = executor.turn(Depth::Status, |_: &Progress<'_>| {});
         let turn = timeout(Duration::from_secs(3600), turn).await.expect("in time");
         assert!(turn.plan.is_refusal() && turn.problem.is_some(), "{turn:?}");
+    }
+
+    #[tokio::test]
+    async fn the_leader_is_compared_as_long_as_a_member_differs() {
+        for (hashes, expected) in
+            [([7, 7, 7], [Depth::Followers, Depth::Status]), ([8, 7, 7], [Depth::Everyone; 2])]
+        {
+            let mut seen = look(&[(9, 9); 3], None);
+            for (member, hash) in seen.members.iter_mut().zip(hashes) {
+                member.hash = Some(Ok(HashKv::new(hash, 80, -1)));
+            }
+            let mut executor = Executor::watching(Played::new(seen), Reports::default());
+            executor.look(Depth::Everyone).await;
+            let next = executor.needed_depth(Depth::Followers);
+            executor.hashes.at = Some(Timestamp::UNIX_EPOCH);
+            assert_eq!([next, executor.needed_depth(Depth::Status)], expected);
+        }
     }
 }
