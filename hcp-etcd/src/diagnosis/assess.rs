@@ -407,6 +407,9 @@ impl Facts<'_> {
         if self.proved || serves || !only_lacks_leader {
             record.see_state(serves, self.observation.at, self.policy.settle);
         }
+        let fault_is_ours = only_we_cannot || is_fault_ours(seen);
+        let is_excused = fault_is_ours || only_lacks_leader || seen.process.is_none();
+        record.see_excuse(!serves && is_excused, self.observation.at);
         MemberDiagnosis {
             name: seen.name.clone(),
             id,
@@ -415,7 +418,7 @@ impl Facts<'_> {
             evidence,
             answers_as,
             connected,
-            fault_is_ours: only_we_cannot || is_fault_ours(seen),
+            fault_is_ours,
             revision: status.map(|s| s.revision),
             applied_index: status.map(|s| s.applied_index),
             space: status.map(Status::space),

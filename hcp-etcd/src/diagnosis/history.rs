@@ -76,6 +76,10 @@ pub struct MemberHistory {
     pub served_beside: BTreeMap<MemberName, String>,
     /// The time since which the member has failed. Short periods without a failure do not reset it.
     pub failing_since: Option<Timestamp>,
+    /// The time since which the member fails for a reason that new data would not remove, such as a missing image or a broken
+    /// network. When the reason ends, this time is taken out of [`failing_since`](Self::failing_since).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub excused_since: Option<Timestamp>,
     /// The time since which the member does not answer, or `None` if it answered at the last observation.
     pub silent_since: Option<Timestamp>,
     /// The time since which the member serves without a break.
@@ -165,7 +169,7 @@ impl History {
         history.quorum_lost_since = None;
         for member in history.members.values_mut() {
             (member.failing_since, member.silent_since, member.good_since) = (None, None, None);
-            member.heard = None;
+            (member.heard, member.excused_since) = (None, None);
             if let Some(joining) = &mut member.joining {
                 joining.advanced_at = at;
             }
@@ -217,6 +221,7 @@ impl History {
         for (name, member) in &mut self.members {
             let own = own.members.get(name).cloned().unwrap_or_default();
             member.failing_since = own.failing_since;
+            member.excused_since = own.excused_since;
             member.silent_since = own.silent_since;
             member.good_since = own.good_since;
             (member.heard, member.joining) = (own.heard, own.joining);
@@ -242,7 +247,7 @@ impl History {
         let later = |at: &mut Timestamp| *at = after(*at, time).min(now);
         self.quorum_lost_since.iter_mut().for_each(later);
         for member in self.members.values_mut() {
-            member.failing_since.iter_mut().for_each(later);
+            member.failing_since.iter_mut().chain(&mut member.excused_since).for_each(later);
             member.joining.iter_mut().for_each(|joining| later(&mut joining.advanced_at));
         }
     }
@@ -318,6 +323,17 @@ impl MemberHistory {
         }
         self.exited_at = exited_at.max(self.exited_at);
         self.data_id = Some(process.data_id.clone());
+    }
+
+    /// Begins or ends a time in which the member is not to blame for its failure.
+    pub(super) fn see_excuse(&mut self, is_excused: bool, at: Timestamp) {
+        if is_excused {
+            self.excused_since.get_or_insert(at);
+        } else if let (Some(since), Some(failing)) =
+            (self.excused_since.take(), &mut self.failing_since)
+        {
+            *failing = after(*failing, at.duration_since(since).unsigned_abs()).min(at);
+        }
     }
 
     /// Adds the result of a diagnosis: `serves` is `true` if the member serves.

@@ -16,7 +16,8 @@
 //!
 //! In the control-plane namespaces: `get`, `list` for `statefulsets`, `pods`, `persistentvolumeclaims`, `secrets`,
 //! `configmaps` and `jobs`; `delete` for `pods` and `persistentvolumeclaims`; `get`, `create`, `update` for `leases`. In the
-//! cluster: `get`, `list`, `patch` for `persistentvolumes`.
+//! cluster: `get`, `list`, `patch` for `persistentvolumes`. Also `get` for `pods/log`: without it, a damaged database is
+//! left to a person.
 //!
 //! # Network
 //!

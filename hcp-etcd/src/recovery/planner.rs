@@ -909,4 +909,20 @@ mod tests {
         let (member, other) = (seen.members[0].name.clone(), seen.members[1].name.clone());
         assert_eq!(planned(&seen, None).reasons, [Reason::SameMember { member, other }]);
     }
+
+    #[test]
+    fn a_member_that_could_not_start_gets_its_time_when_it_can() {
+        let (policy, mut seen) = (DiagnosisPolicy::default(), one_lost());
+        let reported = seen.members[2].process.take();
+        let mut history = History::default();
+        let mut actions = Vec::new();
+        for turn in 0..40 {
+            seen.members[2].process = reported.clone().filter(|_| turn >= 20);
+            let diagnosis = diagnose(&seen, &history, &policy, seen.at);
+            actions.push(plan(&diagnosis, None, &RecoveryPolicy::default(), seen.at).action);
+            (history, seen.at) = (diagnosis.history(), after(seen.at, Duration::from_secs(30)));
+        }
+        assert_eq!(actions[19], Action::NeedsHuman);
+        assert!(matches!((&actions[20], &actions[39]), (Action::WaitUntil(_), Action::Replace(_))));
+    }
 }
