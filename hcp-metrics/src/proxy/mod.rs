@@ -60,6 +60,7 @@ mod serve;
 mod service;
 mod tls;
 mod upstream;
+mod yielding;
 
 pub use body::ProxyBody;
 pub use config::{ConfigError, Endpoint, FailureSeries, ProxyConfig, Target};

@@ -21,6 +21,7 @@ use super::accept::Accept;
 use super::config::Target;
 use super::dial::{Dialer, Stream};
 use super::error::ScrapeError;
+use super::yielding::yielding;
 
 type Connection = http1::Connection<TokioIo<Box<dyn Stream>>, Empty<Bytes>>;
 
@@ -92,7 +93,7 @@ fn drive(connection: &mut Option<Pin<Box<Connection>>>, cx: &mut Context<'_>) {
 
 async fn connect(dialer: &Dialer, target: &Target) -> Result<Box<dyn Stream>, ScrapeError> {
     let opened = dialer.dial(target.host(), target.port()).await;
-    let stream = opened.map_err(ScrapeError::Connect)?;
+    let stream = yielding(opened.map_err(ScrapeError::Connect)?);
     let Some(tls) = &target.tls else {
         return Ok(stream);
     };

@@ -84,3 +84,14 @@ async fn names_without_samples_count_as_memory() {
         assert_eq!(proxy.failures(), failures, "{}", answer.status);
     }
 }
+
+#[tokio::test]
+async fn the_timeout_ends_endless_informational_responses() {
+    let dialer = Endless::dialer(Vec::new(), b"HTTP/1.1 100 Continue\r\n\r\n".to_vec());
+    let target = Target::new("http://endless/metrics")
+        .expect("a URL")
+        .with_timeout(Duration::from_millis(50));
+    let proxy = Proxy::start(endpoint(target, no_rules()).with_dialer(dialer)).await;
+    scrape(&proxy, &[]).await.bad();
+    assert_eq!(proxy.failures(), ["timeout"]);
+}
