@@ -25,6 +25,11 @@ impl Deadline {
         Self { timeout: timeout.map_or(self.timeout, |own| own.min(self.timeout)), ..self }
     }
 
+    /// Returns the deadline for a part of the work, which gets so many eighths of the time.
+    pub(super) fn eighths(self, count: u32) -> Self {
+        Self { timeout: self.timeout / 8 * count, ..self }
+    }
+
     pub(super) fn left(self) -> Duration {
         self.timeout.saturating_sub(self.started.elapsed())
     }

@@ -10,12 +10,14 @@ pub struct Limits {
     /// The longest time from the request to the end of the response. The default is 10 s.
     ///
     /// The timeout of the scraper can shorten it. A slow scraper has the same time again to read the data. Then the proxy closes the connection.
+    /// Targets whose samples are merged have three quarters of this time.
     pub timeout: Duration,
     /// The time between the end of a scrape and the timeout of the scraper, so that the scraper still gets the error. The default is 0.5 s.
     pub timeout_margin: Duration,
     /// The largest response of a target after decompression, in bytes, as `body_size_limit` in Prometheus. The default is 256 MiB.
     pub decompressed_bytes: u64,
-    /// The memory for merging the filtered samples of several targets, in bytes, for each response. The default is 64 MiB.
+    /// The memory for merging the filtered samples of several targets, in bytes, for each response. The default is 256 MiB.
+    /// The labels of the targets count too, and can double the size of the samples.
     ///
     /// The samples of a single target are streamed. They need this memory only if the scraper uses HTTP/1.0.
     pub kept_bytes: usize,
@@ -53,7 +55,7 @@ impl Default for Limits {
             timeout: Duration::from_secs(10),
             timeout_margin: Duration::from_millis(500),
             decompressed_bytes: 256 << 20,
-            kept_bytes: 64 << 20,
+            kept_bytes: 256 << 20,
             samples: 1_000_000,
             line_bytes: 1 << 20,
             header_bytes: 64 << 10,

@@ -64,7 +64,9 @@ impl<'a> Round<'a> {
 
     /// Scrapes all targets. If some respond with OpenMetrics and others with text, scrapes the first ones again and asks for text.
     async fn collect_all(self, budget: &Budget) -> (Vec<Collected<'a>>, Failures<'a>) {
-        let ask = self.ask;
+        // A target that hangs must leave time to merge and send the samples of the others.
+        let within = |eighths| Ask { deadline: self.ask.deadline.eighths(eighths), ..self.ask };
+        let ask = within(6);
         let targets = ask.endpoint.targets.iter();
         let results = join_all(targets.map(|target| collect(ask, target, budget))).await;
         let formats = results.iter().flatten().map(|one| one.content.protocol.format());
@@ -73,7 +75,7 @@ impl<'a> Round<'a> {
         });
         let mixed = has_text && has_other;
         let text_only = ask.accept.text_only();
-        let again = Ask { accept: &text_only, ..ask };
+        let again = Ask { accept: &text_only, ..within(7) };
         let results = results.into_iter().map(async |result| match result {
             Ok(one) if mixed && one.content.protocol.format() != Format::Text => {
                 budget.give_back(one.text.len());

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use hcp_metrics::proxy::{Endpoint, Limits, ProxyConfig, ProxyMetrics, ProxyService, Target};
+use hcp_metrics::proxy::{
+    Dialer, Endpoint, Limits, ProxyConfig, ProxyMetrics, ProxyService, Target,
+};
 use http_body_util::BodyExt;
 use tower_service::Service;
 
@@ -94,4 +96,24 @@ async fn the_timeout_ends_endless_informational_responses() {
     let proxy = Proxy::start(endpoint(target, no_rules()).with_dialer(dialer)).await;
     scrape(&proxy, &[]).await.bad();
     assert_eq!(proxy.failures(), ["timeout"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_target_that_hangs_leaves_time_for_the_others() {
+    let dialer = Dialer::new(async |host: String, _| {
+        if host == "hangs" {
+            std::future::pending::<()>().await;
+        }
+        let head = Reply::new(TEXT, Vec::new()).head("content-length: 4\r\n");
+        Ok(Endless::new(head, b"a 1\n".to_vec()))
+    });
+    let targets = ["hangs", "good"].map(|pod| {
+        Target::new(&format!("http://{pod}/metrics")).expect("a URL").with_label("pod", pod)
+    });
+    let config = ProxyConfig::default().with_endpoint("c", Endpoint::new(targets, no_rules()));
+    let mut service =
+        ProxyService::new(config.with_dialer(dialer), ProxyMetrics::default()).expect("right");
+    let answer = service.call(ask("/metrics/c", &[])).await.expect("never fails");
+    let body = answer.into_body().collect().await.expect("in time").to_bytes();
+    assert!(body.starts_with(b"a{pod=\"good\"} 1\n"), "{body:?}");
 }

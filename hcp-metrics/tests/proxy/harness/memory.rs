@@ -36,11 +36,12 @@ pub(crate) struct Endless {
 }
 
 impl Endless {
+    pub(crate) fn new(head: Vec<u8>, piece: Vec<u8>) -> Self {
+        Self { head, piece, at: 0, asked: false, reader: None }
+    }
+
     pub(crate) fn dialer(head: Vec<u8>, piece: Vec<u8>) -> Dialer {
-        Dialer::new(move |_, _| {
-            let (head, piece) = (head.clone(), piece.clone());
-            std::future::ready(Ok(Self { head, piece, at: 0, asked: false, reader: None }))
-        })
+        Dialer::new(move |_, _| std::future::ready(Ok(Self::new(head.clone(), piece.clone()))))
     }
 }
 
