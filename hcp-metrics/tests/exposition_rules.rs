@@ -211,3 +211,11 @@ fn a_decision_about_a_histogram_does_not_count_for_a_summary() {
     let kept = histogram.replace("a{le=\"2\"} 1\n", "") + &summary;
     assert_eq!(text(&[rule], &(histogram + &summary)), kept);
 }
+
+#[test]
+fn every_repeated_label_counts() {
+    let rules = Rules::compile(&[Rule::new(Action::LabelDrop).with_regex("x")]).expect("valid");
+    let line = b"a{x=\"1\",x=\"2\",y=\"1\",y=\"2\"} 1\n";
+    let refused = filter(&rules, &FilterOptions::default(), line).expect_err("y is left");
+    assert_eq!(refused.kind, ErrorKind::DuplicateLabel);
+}

@@ -213,7 +213,7 @@ impl Decider {
         if self.labels.get("").is_some() {
             return Decision::Invalid(ErrorKind::EmptyLabelName);
         }
-        if again.is_some_and(|name| self.labels.get(&name).is_some()) {
+        if again.iter().any(|name| self.labels.get(name).is_some()) {
             return Decision::Invalid(ErrorKind::DuplicateLabel);
         }
         if !changed && (self.filters_only || self.labels == self.before) {
@@ -235,9 +235,9 @@ impl Decider {
         })
     }
 
-    /// Reads the labels of the sample. Returns a name that occurred more than once.
-    fn read(&mut self, buffer: &[u8], sample: &SampleTokens, kind: MetricKind) -> Option<String> {
-        let again = self.labels.read(sample.pairs(buffer)).map(str::to_owned);
+    /// Reads the labels of the sample. Returns the names that occurred more than once.
+    fn read(&mut self, buffer: &[u8], sample: &SampleTokens, kind: MetricKind) -> Vec<String> {
+        let again = self.labels.read(sample.pairs(buffer));
         // Prometheus 3 normalises bucket bounds and quantiles before the rules see them.
         self.normalised = bound_label(self.compat, kind).and_then(|bound| {
             let text = self.labels.get(bound)?.to_owned();

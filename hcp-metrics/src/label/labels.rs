@@ -120,19 +120,18 @@ impl Labels {
     }
 
     /// Replaces the labels with those of a sample, which can be in any order. If several labels have the same name, the first one counts,
-    /// or none if one of them is empty; Prometheus does the same. Returns a remaining name that occurred more than once.
+    /// or none if one of them is empty; Prometheus does the same. Returns the remaining names that occurred more than once.
     pub(crate) fn read<N: AsRef<str>, V: AsRef<str>>(
         &mut self,
         pairs: impl Iterator<Item = (N, V)>,
-    ) -> Option<&str> {
+    ) -> Vec<String> {
         self.clear();
         for (name, value) in pairs {
             let (name, value) = (self.append(name.as_ref()), self.append(value.as_ref()));
             self.table.push(&self.text[name.clone()], Span::new(&name, &value));
         }
         self.table.sort(&self.text);
-        let again = self.table.merge(&self.text)?;
-        Some(self.slice(again))
+        self.table.merge(&self.text)
     }
 
     /// Returns the bytes of memory that the text and the spans take.
@@ -351,9 +350,9 @@ mod tests {
     fn the_first_label_of_a_name_counts_unless_one_of_them_is_empty() {
         let mut labels = Labels::new();
         let pairs = [("b", "1"), ("a", "2"), ("b", "3"), ("c", "4"), ("c", ""), ("d", "")];
-        assert_eq!(labels.read(pairs.into_iter()), Some("b"));
+        assert_eq!(labels.read(pairs.into_iter()), ["b"]);
         assert_eq!(self::pairs(&labels), [("a", "2"), ("b", "1")]);
-        assert_eq!(labels.read([("c", "4"), ("c", "")].into_iter()), None);
+        assert_eq!(labels.read([("c", "4"), ("c", "")].into_iter()), [""; 0]);
         assert!(labels.is_empty());
     }
 

@@ -139,10 +139,10 @@ impl Table {
         self.marks.extend(self.spans.iter().map(|span| mark(name(span))));
     }
 
-    /// Keeps the first label of each name, or none if a label of that name is empty. Returns the place of the first kept name that
+    /// Keeps the first label of each name, or none if a label of that name is empty. Returns the kept names that
     /// occurred more than once. The labels must be sorted.
-    pub(super) fn merge(&mut self, text: &str) -> Option<Range<usize>> {
-        let (mut to, mut at, mut again) = (0, 0, None);
+    pub(super) fn merge(&mut self, text: &str) -> Vec<String> {
+        let (mut to, mut at, mut again) = (0, 0, Vec::new());
         while let Some(&first) = self.spans.get(at) {
             let name = text.get(first.name());
             let alike = self.spans[at..].iter().take_while(|span| text.get(span.name()) == name);
@@ -152,7 +152,7 @@ impl Table {
             if !is_empty {
                 (self.spans[to], self.marks[to]) = (first, self.marks[at]);
                 to += 1;
-                again = again.or_else(|| (count > 1).then(|| first.name()));
+                again.extend(name.filter(|_| count > 1).map(str::to_owned));
             }
             at += count;
         }
