@@ -35,6 +35,9 @@ const OF_THE_SPEC: [&str; 3] = [VALID_RELEASE_IMAGE, SUPPORTED_HOSTED_CLUSTER, V
 
 pub(super) struct Facts<'a> {
     cluster: &'a HostedCluster,
+    /// The version that the caller waits for.
+    asked: Option<ReleaseVersion>,
+    /// The same, or else the version in the tag of the spec.
     expected: Option<ReleaseVersion>,
     version: Option<&'a ClusterVersionStatus>,
     conditions: Conditions<'a>,
@@ -47,6 +50,7 @@ impl<'a> Facts<'a> {
         let in_tag = || ReleaseVersion::of_image(&cluster.spec.release.image);
         Self {
             cluster,
+            asked: expected.cloned(),
             expected: expected.cloned().or_else(in_tag),
             version: status.and_then(|status| status.version.as_ref()),
             conditions: Conditions { all, generation, round: None },
@@ -108,6 +112,13 @@ impl<'a> Facts<'a> {
     ///
     /// The spec usually names a tag, and the status a digest. `HyperShift` looks the digest up, and then sets `Progressing` to `False`.
     fn is_spec(&self, image: &str, version: Option<&str>) -> Outcome {
+        // The spec may be from before the caller's change.
+        let is_other = |asked: &ReleaseVersion| {
+            version.and_then(|it| it.parse().ok()).is_some_and(|found| *asked != found)
+        };
+        if self.asked.as_ref().is_some_and(is_other) || self.becomes_multi() {
+            return Outcome::No;
+        }
         let told =
             compare(&self.cluster.spec.release.image, self.expected.as_ref(), image, version);
         let is_desired = || self.desired().is_some_and(|desired| desired.image() == image);
@@ -115,6 +126,19 @@ impl<'a> Facts<'a> {
             Outcome::Unknown if is_desired() && self.is_at_expected_version() => Outcome::Yes,
             told => told,
         }
+    }
+
+    /// Returns `true` if an image for all architectures replaces one for a single one. Their versions can be equal.
+    fn becomes_multi(&self) -> bool {
+        let loaded = || {
+            self.conditions
+                .find(CLUSTER_VERSION_RELEASE_ACCEPTED)?
+                .message()
+                .split_once("architecture=")
+        };
+        self.cluster.spec.release.image.ends_with("-multi")
+            && self.conditions.is(PROGRESSING, ConditionStatus::True) == Outcome::Yes
+            && loaded().is_some_and(|(_, name)| !name.eq_ignore_ascii_case("\"multi\""))
     }
 
     /// Returns `true` if the operator reports that the desired release is the release of this spec.

@@ -294,3 +294,13 @@ cases:
     conditions: {ClusterVersionSucceeding: {status: "False", reason: ClusterOperatorDegraded, message: "ingress is degraded"}}
     expect: {state: unhealthy, type: ClusterVersionSucceeding}
     checks: {cluster-version-succeeding: no}
+
+  - name: the spec still has the digest from before the change that the caller waits for
+    target: 4.16.3
+    merge: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release@sha256:4162000000000000000000000000000000000000000000000000000000000000"}}}
+    expect: {state: not-started}
+
+  - name: the same version for all architectures
+    merge: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.16.2-multi"}}}
+    conditions: {Progressing: {status: "True", reason: Progressing, lastTransitionTime: "2026-03-01T11:50:00Z"}}
+    expect: {state: control-plane-rolling}
