@@ -87,7 +87,8 @@ pub use jiff;
 #[cfg(feature = "kube")]
 pub use kube;
 pub use names::{
-    CAPI_PAUSED, NODE_POOL, NameError, control_plane_namespace, unchecked_control_plane_namespace,
+    CAPI_PAUSED, NODE_POOL, NameError, OWN_REPLICAS, control_plane_namespace,
+    unchecked_control_plane_namespace,
 };
 pub use operator::{OPERATOR_NAMESPACE, Operator, OperatorError, SUPPORTED_VERSIONS};
 pub use path::{JsonPath, Step};

@@ -1,5 +1,7 @@
 //! Names that `HyperShift` and Cluster API use, and the namespace of a control plane.
 
+/// The annotation of a `NodePool` with the number of nodes, if `hcp-nodepool` creates the machines. `HyperShift` does not see them.
+pub const OWN_REPLICAS: &str = "hcp-nodepool/replicas";
 /// The node pool of an object: `NAMESPACE/NAME` as an annotation, and the name alone as a label.
 pub const NODE_POOL: &str = "hypershift.openshift.io/nodePool";
 /// The annotation that pauses an object of Cluster API. Its value does not matter.

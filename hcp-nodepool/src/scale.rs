@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 /// The annotation of a `NodePool` with the number of nodes, if the controller creates the machines itself, and not Cluster API. See
 /// `ClusterApi` of the feature `kube`.
-pub const REPLICAS: &str = "hcp-nodepool/replicas";
+pub const REPLICAS: &str = hcp_core::OWN_REPLICAS;
 
 /// The annotation in which [`to_zero`] records the numbers that [`restore`] writes back.
 pub const BEFORE_ZERO: &str = "hcp-nodepool/before-zero";

@@ -42,7 +42,10 @@ impl<'a> Round<'a> {
                 // Autoscaling is also False where it is not configured.
                 let fails = condition.status == ConditionStatus::False
                     && (place > 0 || condition.reason() == reasons::VALIDATION_FAILED);
-                fails.then_some((place, condition))
+                // The payload of a new configuration is missing for a moment.
+                let is_early = *kind == pool::VALID_GENERATED_PAYLOAD
+                    && condition.reason() == reasons::NOT_FOUND;
+                (fails && !is_early).then_some((place, condition))
             },
         );
         Self { stop }

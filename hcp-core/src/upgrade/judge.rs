@@ -5,8 +5,8 @@ use serde_json::Value;
 
 use super::obstacle::{ETCD_RECOVERY_FAILED, obstacle};
 use super::rollout::{
-    Phase, RolloutState, Stuck, cluster_rollout, cluster_state, has_no_nodes, pool_rollout,
-    pool_state, waits_for_nodes,
+    Phase, RolloutState, Stuck, cluster_rollout, cluster_state, has_no_nodes, has_own_nodes,
+    pool_rollout, pool_state, waits_for_nodes,
 };
 use super::{Cluster, Release, Source, UpgradePolicy, UpgradeRule};
 use crate::api::annotations::{
@@ -735,6 +735,13 @@ impl<'a> Judge<'a> {
                 let path = JsonPath::fields("metadata.deletionTimestamp");
                 self.add_to_pool(pool, severity, path, UpgradeRule::BeingDeleted);
                 continue;
+            }
+            // `HyperShift` reports the version of the spec, however old these nodes are.
+            if has_own_nodes(pool)
+                && !pool_state(pool, &self.policy.rollout, self.now).is_finished()
+            {
+                let rule = UpgradeRule::PoolVersionUnknown { version: pool.version().to_owned() };
+                self.add_to_pool(pool, serious, JsonPath::fields("status.version"), rule);
             }
             let Some(version) = version.clone() else { continue };
             let (minor, cluster) = (version.minor(), cluster.clone());

@@ -296,7 +296,7 @@ crate::rules! {
             version: String,
         } = "pool-version-unknown",
             "the version of the nodes is not known (status.version is {version:?})",
-            "wait until the first rollout of the pool is finished";
+            "wait until the rollout of the pool is finished";
         /// The nodes are newer than the control plane.
         PoolAhead {
             /// The version of the nodes.

@@ -16,8 +16,8 @@ use crate::api::{HostedCluster, NodePool};
 use crate::conditions::{Condition, ConditionStatus, Round, find};
 use crate::version::ReleaseVersion;
 
-pub(super) use nodes::has_no_nodes;
 pub use nodes::waits_for_nodes;
+pub(super) use nodes::{has_no_nodes, has_own_nodes};
 pub use state::{Check, Evidence, Outcome, Phase, Rollout, RolloutState, Stuck};
 
 /// The time that each phase of a rollout may take before the rollout counts as stuck.

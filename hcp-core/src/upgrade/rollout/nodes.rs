@@ -1,6 +1,7 @@
 //! Rollouts of hosted clusters without nodes.
 
 use super::{Phase, RolloutState};
+use crate::OWN_REPLICAS;
 use crate::api::{HostedCluster, NodePool};
 use crate::conditions::names::hosted_cluster_conditions::{AVAILABLE, DEGRADED};
 use crate::conditions::{ConditionStatus, has_status};
@@ -37,7 +38,14 @@ pub(in crate::upgrade) fn has_no_nodes<'a>(
             let present = pool.status.as_ref().and_then(|status| status.replicas);
             // On the platform `None`, nodes join by themselves.
             pool.spec.platform.kind != PlatformType::None
+                && !has_own_nodes(pool)
                 && pool.spec.auto_scaling.is_none()
                 && [pool.spec.replicas, present].into_iter().flatten().all(|count| count == 0)
         })
+}
+
+/// Returns `true` if `hcp-nodepool` creates nodes for the pool. The status from `HyperShift` says nothing about them.
+pub(in crate::upgrade) fn has_own_nodes(pool: &NodePool) -> bool {
+    let annotations = pool.metadata.annotations.as_ref();
+    annotations.and_then(|all| all.get(OWN_REPLICAS)).is_some_and(|count| count != "0")
 }

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use super::state::{Check, Evidence, Outcome, Rollout, RolloutState};
-use super::{Conditions, RolloutPolicy, written_at};
+use super::{Conditions, RolloutPolicy, has_own_nodes, written_at};
 use crate::api::NodePool;
 use crate::conditions::names::hosted_cluster_conditions::{
     RECONCILIATION_ACTIVE, VALID_RELEASE_IMAGE,
@@ -100,10 +100,8 @@ impl<'a> Facts<'a> {
     /// The condition that tells whether a version is being rolled out. If `hcp-nodepool` does it, `HyperShift` sees no machines, and
     /// reports the new version at once.
     fn version_kind(&self) -> &'static str {
-        match self.conditions.is(ROLLOUT_PROGRESSING, ConditionStatus::True) {
-            Outcome::Yes => ROLLOUT_PROGRESSING,
-            _ => UPDATING_VERSION,
-        }
+        let rolls = self.conditions.is(ROLLOUT_PROGRESSING, ConditionStatus::True) == Outcome::Yes;
+        if rolls || has_own_nodes(self.pool) { ROLLOUT_PROGRESSING } else { UPDATING_VERSION }
     }
 
     /// Checks that no update is under way. A failed in-place upgrade is also reported as `False`.
@@ -111,7 +109,9 @@ impl<'a> Facts<'a> {
         match self.conditions.refusing(kind) {
             Some(condition) if condition.reason() == INPLACE_UPGRADE_FAILED => Outcome::No,
             // Older operators remove the condition when the update ends.
-            _ if self.conditions.find(kind).is_none() => Outcome::NotReported,
+            None if kind != ROLLOUT_PROGRESSING && self.conditions.find(kind).is_none() => {
+                Outcome::NotReported
+            }
             _ => self.conditions.is(kind, ConditionStatus::False),
         }
     }

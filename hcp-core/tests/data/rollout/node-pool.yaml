@@ -168,3 +168,14 @@ cases:
     merge: {metadata: {generation: 1}}
     expect: {state: not-started}
     checks: {generation-observed: no}
+
+  - name: hcp-nodepool has not seen the new release
+    merge: {metadata: {annotations: {hcp-nodepool/replicas: "3"}}, spec: {replicas: 0}}
+    conditions: {RolloutProgressing: {status: "False", observedGeneration: 1}}
+    expect: {state: unproven}
+
+  - name: the payload is not generated yet
+    conditions:
+      ValidGeneratedPayload: {status: "False", reason: NotFound}
+      UpdatingConfig: {status: "True", lastTransitionTime: "2026-03-01T11:59:00Z"}
+    expect: {state: data-plane-rolling}

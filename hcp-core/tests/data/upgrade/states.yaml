@@ -770,3 +770,10 @@
   target: 4.16.20
   finds: [refusal minor-downgrade, warning release-refused]
   steps: []
+
+- name: hcp-nodepool still replaces nodes of an unknown version
+  workers:
+    metadata: {annotations: {hcp-nodepool/replicas: "3"}}
+    conditions: {RolloutProgressing: {status: "True", lastTransitionTime: "2026-03-01T11:30:00Z"}}
+  finds: [refusal pool-version-unknown NodePool clusters/prod-workers]
+  steps: []
