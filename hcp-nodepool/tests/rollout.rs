@@ -512,3 +512,26 @@ fn a_node_that_serves_after_a_failed_update_is_drained_before_the_next_one() {
     let plan = plan(&Strategy::new(Update::in_place(1)), 1, vec![failed]);
     assert_eq!(does(&plan), ["drain a (outdated: old)"]);
 }
+
+#[test]
+fn a_node_that_comes_back_stays_until_its_replacement_is_ready() {
+    let nodes = vec![drained("a", "new"), Node::new("b", "new", now())];
+    assert_eq!(does(&plan(&Strategy::default(), 1, nodes))[0], "uncordon a");
+}
+
+#[test]
+fn a_repair_that_has_begun_can_be_forbidden() {
+    let mut down = drained("a", "new");
+    (down.ready, down.since, down.skip_repair) = (false, now() - MINUTE, true);
+    let nodes = vec![down, node("b", "new", true)];
+    assert_eq!(does(&plan(&Strategy::default(), 2, nodes)), [""; 0]);
+}
+
+#[test]
+fn a_new_node_that_never_soaks_is_reported() {
+    let mut strategy = Strategy::default();
+    strategy.soak = MINUTE * 10;
+    let flaps = node("b", "new", true).ready_since(now() - MINUTE);
+    let plan = plan(&strategy, 1, vec![node("a", "old", true), flaps]);
+    assert_eq!(plan.findings[0].severity, hcp_core::Severity::Warning, "{plan}");
+}

@@ -231,8 +231,11 @@ impl MachineProvider for ClusterApi {
         count: u32,
     ) -> Result<(), ControllerError> {
         let template = self.template(pool).await?;
+        if template.kept.is_some() {
+            return self.check_sets(&template.object).await;
+        }
         // If the template has changed, the next pass plans for the new one.
-        if template.kept.is_some() || !template.revision.starts_with(revision) {
+        if !template.revision.starts_with(revision) {
             return Ok(());
         }
         let (infrastructure, machine) = self.blueprint(&template).await?;
@@ -285,6 +288,26 @@ impl ClusterApi {
         let list = self.api(kind).list(&ListParams::default()).await;
         let failed = ControllerError::api(format!("list {kind}s in {}", self.namespace));
         Ok(list.map_err(failed)?.items)
+    }
+
+    /// Returns an error if a `MachineSet` of the deployment reports that it cannot create machines.
+    async fn check_sets(&self, deployment: &DynamicObject) -> Result<(), ControllerError> {
+        for set in self.all("MachineSet").await? {
+            let is_ours = set
+                .owner_references()
+                .iter()
+                .any(|it| Some(&it.uid) == deployment.metadata.uid.as_ref());
+            let mut conditions = set.data["status"]["conditions"].as_array().into_iter().flatten();
+            let failed =
+                conditions.find(|it| it["type"] == "MachinesCreated" && it["status"] == "False");
+            if let Some(failed) = failed.filter(|_| is_ours && set.data["spec"]["replicas"] != 0) {
+                let (name, why) = (set.name_any(), failed["message"].as_str().unwrap_or_default());
+                return Err(ControllerError::Refused(format!(
+                    "MachineSet {name} cannot create a machine: {why}; remove the cause"
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// The pause of the `Cluster` to which a `MachineDeployment` belongs. `HyperShift` sets it while the `HostedCluster` is paused.

@@ -293,7 +293,14 @@ impl Controller {
         let timeout = timeout.map(|timeout| SignedDuration::from_nanos(timeout.nanoseconds()));
         let has_limit = strategy.max_drains.or(strategy.max_drains_per_zone).is_some();
         let nodes = Nodes::read(&self.hosted, timeout, is_ours, has_limit, now).await?;
-        let observed = self.observe(pool, &machines, &nodes, now).await?;
+        // This read comes last, so that a pause takes effect as soon as possible.
+        let clusters = Api::<HostedCluster>::namespaced(self.management.clone(), &self.namespace);
+        let cluster = clusters.get_opt(&self.cluster).await;
+        let cluster = cluster
+            .map_err(ControllerError::api(format!("read HostedCluster {}", self.cluster)))?;
+        let strategy = Strategy::of(&with_repair_timeout(pool, cluster.as_ref()))
+            .map_err(|error| refused(&error))?;
+        let observed = self.observe(pool, cluster, &machines, &nodes, now)?;
         let mut plan = rollout::plan(&observed, &strategy, now);
         if observed.paused.is_none() {
             // Such a record must not count if a person cordons the node later.
@@ -331,17 +338,14 @@ impl Controller {
         results.into_iter().chain(unread).collect()
     }
 
-    async fn observe(
+    fn observe(
         &self,
         pool: &NodePool,
+        cluster: Option<HostedCluster>,
         machines: &Machines,
         nodes: &Nodes,
         now: Timestamp,
     ) -> Result<Observed, ControllerError> {
-        let clusters = Api::<HostedCluster>::namespaced(self.management.clone(), &self.namespace);
-        let cluster = clusters.get_opt(&self.cluster).await;
-        let cluster = cluster
-            .map_err(ControllerError::api(format!("read HostedCluster {}", self.cluster)))?;
         let pause = |until: Option<&String>, kind, object: &str| {
             let state = effective_state(until.map(String::as_str), kind, now);
             let paused = state.paused || state.reason == INVALID_PAUSED_UNTIL_VALUE;
@@ -482,4 +486,15 @@ impl fmt::Debug for Controller {
         let name = format_args!("{}/{}", self.namespace, self.cluster).to_string();
         f.debug_tuple("Controller").field(&name).finish()
     }
+}
+
+/// Returns the pool with the timeout for repairs of its hosted cluster, unless it has its own.
+fn with_repair_timeout(pool: &NodePool, cluster: Option<&HostedCluster>) -> NodePool {
+    let mut pool = pool.clone();
+    if let Some((name, timeout)) =
+        cluster.and_then(|it| it.annotations().get_key_value(rollout::REPAIR_TIMEOUT))
+    {
+        pool.annotations_mut().entry(name.clone()).or_insert_with(|| timeout.clone());
+    }
+    pool
 }

@@ -125,7 +125,9 @@ impl Nodes {
         let joined = node.creation_timestamp().map_or(state.created, |time| time.0);
         let since =
             ready.and_then(|it| it.last_transition_time.as_ref()).map_or(joined, |time| time.0);
-        if state.ready || since.duration_since(joined) > JOINING {
+        // A kubelet registers again if somebody has deleted its node.
+        let is_back = joined.duration_since(state.created) > SignedDuration::from_hours(1);
+        if state.ready || is_back || since.duration_since(joined) > JOINING {
             // A node can be older than its machine, for example after a restore from a backup.
             state.since = since.max(state.since);
         }

@@ -14,6 +14,8 @@ pub(crate) use plan::summary;
 pub use plan::{Action, Plan, Why};
 pub use planner::plan;
 pub use rule::RolloutRule;
+#[cfg(feature = "kube")]
+pub(crate) use strategy::REPAIR_TIMEOUT;
 pub(crate) use strategy::duration;
 pub use strategy::{Amount, AmountError, Day, STRATEGY, Strategy, StrategyError, Update, Window};
 

@@ -225,8 +225,8 @@ impl<'a> Pass<'a> {
             } else if self.is_in_place() && self.alive() < self.wanted && !is_broken {
                 self.update(node, over);
                 self.fresh.push(node);
-            } else if has_outage && self.is_repair(node) {
-                // A new machine would not help now. The node may come back when the outage ends.
+            } else if (has_outage || node.skip_repair) && self.is_repair(node) {
+                // A new machine would not help now, or is forbidden. The node may come back.
                 if self.fresh.len() < self.wanted {
                     self.fresh.push(node);
                 }
@@ -271,11 +271,17 @@ impl<'a> Pass<'a> {
         }
         if self.is_fresh(node) {
             let stay = if self.is_in_place() { self.alive() } else { self.fresh.len() };
-            return stay < self.wanted;
+            // A machine that is not ready is no replacement.
+            return stay < self.wanted || self.up < self.needed(node);
         }
         let is_missing = self.strategy.update == Update::OnDelete && self.alive() < self.wanted;
         // Other nodes may have failed or gone since the drain began.
-        self.up < self.floor || (self.halted || is_missing) && in_service < self.wanted
+        self.up < self.needed(node) || (self.halted || is_missing) && in_service < self.wanted
+    }
+
+    /// Returns the number of other nodes that must be ready while this one is drained. Only a rollout may leave fewer than wanted.
+    fn needed(&self, node: &Node) -> usize {
+        if self.is_fresh(node) && self.old.is_empty() { self.wanted } else { self.floor }
     }
 
     /// Returns `true` if the window has closed since the rollout began to drain a node. Surplus nodes do not wait, and
@@ -289,7 +295,7 @@ impl<'a> Pass<'a> {
     /// Returns `true` if the node is being drained because it is down, and not because the pool has too many nodes.
     fn is_repair(&self, node: &Node) -> bool {
         let is_surplus = self.observed.nodes.len() > self.wanted + self.surge.min(self.wanted);
-        self.strategy.repair_after.is_some() && self.is_fresh(node) && !node.ready && !is_surplus
+        self.is_fresh(node) && !node.ready && !is_surplus && self.up < self.wanted
     }
 
     /// Takes the next step of an update in place.
@@ -365,7 +371,10 @@ impl<'a> Pass<'a> {
             return;
         }
         let count = broken.len();
-        let others_out = self.wanted.saturating_sub(self.in_service + count);
+        // A person's cordon may last for weeks.
+        let by_hand =
+            self.observed.nodes.iter().filter(|it| it.ready && is_cordoned_by_hand(it)).count();
+        let others_out = self.wanted.saturating_sub(self.in_service + count + by_hand);
         let slots = (self.wanted - self.floor).max(1).saturating_sub(others_out);
         self.drain(broken, slots, self.floor, |node| Why::Broken(node.since));
     }
@@ -449,7 +458,7 @@ impl<'a> Pass<'a> {
         let (mut drained, mut limited) = (HashSet::new(), false);
         for node in nodes {
             let serves = self.serves(node);
-            let would_return = node.ready && !self.is_fresh(node) && self.up <= self.floor;
+            let would_return = node.ready && self.up <= self.needed(node);
             if drained.len() == most {
                 break;
             } else if serves && self.in_service <= floor || would_return {
@@ -499,9 +508,7 @@ impl<'a> Pass<'a> {
 
     fn finish(mut self) -> Plan {
         let nodes = &self.observed.nodes;
-        let by_hand =
-            |node: &&Node| node.cordoned && node.drain.is_none() && node.deleting.is_none();
-        let mut cordoned = nodes.iter().filter(by_hand);
+        let mut cordoned = nodes.iter().filter(|node| is_cordoned_by_hand(node));
         if let Some(node) = cordoned.next() {
             let (node, count) = (node.name.clone(), 1 + cordoned.count());
             self.find(Severity::Warning, RolloutRule::Cordoned { node, count });
@@ -559,7 +566,14 @@ impl<'a> Pass<'a> {
             count: nodes.iter().filter(|(state, _)| state.0 == first.0).count(),
             problem: node.problem.clone(),
         };
-        let is_late = self.has_passed(first.2, self.strategy.deadline);
+        let Strategy { deadline, soak, .. } = *self.strategy;
+        // A new node that fails again and again is never late in one state.
+        let is_awaited = self.is_fresh(node)
+            && node.deleting.is_none()
+            && !self.old.is_empty()
+            && !self.is_in_place();
+        let is_late = self.has_passed(first.2, deadline)
+            || is_awaited && self.has_passed(node.created, deadline.saturating_add(soak));
         self.find(if is_late { Severity::Warning } else { Severity::Notice }, rule);
     }
 
@@ -590,4 +604,8 @@ impl<'a> Pass<'a> {
 /// Returns `true` if the node has been dead since before its update. Then it says nothing about the revision.
 fn was_dead(node: &Node, update: &Updating) -> bool {
     !node.ready && node.since < update.started
+}
+
+fn is_cordoned_by_hand(node: &Node) -> bool {
+    node.cordoned && node.drain.is_none() && node.deleting.is_none()
 }

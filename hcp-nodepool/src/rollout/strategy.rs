@@ -16,7 +16,7 @@ use serde_json::{Map, Value};
 pub const STRATEGY: &str = "hcp-nodepool/strategy";
 
 /// The annotation with the time after which `HyperShift`'s `autoRepair` replaces a node that is not ready.
-const REPAIR_TIMEOUT: &str = "hypershift.openshift.io/machine-health-check-timeout";
+pub(crate) const REPAIR_TIMEOUT: &str = "hypershift.openshift.io/machine-health-check-timeout";
 
 /// The way in which the nodes of a pool change, and the limits that slow the change down.
 ///
