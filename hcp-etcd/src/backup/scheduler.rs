@@ -55,6 +55,8 @@ pub struct Backups {
     retention: Retention,
     replica: String,
     claim: Option<Path>,
+    /// The last backup of this replica, until the expired ones are deleted.
+    unpruned: Option<Backup>,
     newest: watch::Sender<Option<Backup>>,
     problem: watch::Sender<Option<Arc<BackupError>>>,
     #[cfg(feature = "metrics")]
@@ -73,6 +75,7 @@ impl Backups {
             retention: Retention::default(),
             replica: format!("{:016x}", RandomState::new().hash_one(0)),
             claim: None,
+            unpruned: None,
             newest: watch::Sender::new(None),
             problem: watch::Sender::new(None),
             #[cfg(feature = "metrics")]
@@ -184,6 +187,7 @@ impl Backups {
             is_new
         });
         if is_taken {
+            self.prune().await?;
             return Ok(next);
         }
         self.claim = store.claim(slot, &self.cluster, &self.replica).await?;
@@ -204,11 +208,19 @@ impl Backups {
         let _ = self.newest.send_replace(Some(backup.clone()));
         #[cfg(feature = "metrics")]
         self.metrics.iter().for_each(|metrics| metrics.took(&backup, took));
-        let pruning = store.prune_after(Some(&backup), &self.cluster, &self.retention);
-        for expired in pruning.await? {
+        self.unpruned = Some(backup);
+        self.prune().await?;
+        Ok(next)
+    }
+
+    async fn prune(&mut self) -> Result<(), BackupError> {
+        let Some(good) = &self.unpruned else { return Ok(()) };
+        let hosted_cluster = self.client.topology().name();
+        for expired in self.store.prune_after(Some(good), &self.cluster, &self.retention).await? {
             info!(hosted_cluster, time = %expired.time, "old backup deleted");
         }
-        Ok(next)
+        self.unpruned = None;
+        Ok(())
     }
 
     /// Lets another replica take the backup at once. If this replica is killed instead, the others wait for an hour.

@@ -194,7 +194,7 @@ impl BackupStore {
             return Err(BackupError::Config("the cluster has no name; give it one".to_owned()));
         }
         let (observation, diagnosis) = compared(client).await;
-        let (from, cluster_id) = source(&diagnosis)
+        let (from, cluster_id) = source(&observation, &diagnosis)
             .map_err(|reason| BackupError::Untrusted { cluster: cluster.to_owned(), reason })?;
 
         let openshift_id = openshift_id(client).await?;
@@ -555,7 +555,10 @@ async fn compared(client: &Client) -> (Observation, Diagnosis) {
 }
 
 /// Returns the member to take a snapshot from, or the reason why none can be trusted.
-fn source(diagnosis: &Diagnosis) -> Result<(&MemberName, ClusterId), String> {
+fn source<'a>(
+    observation: &Observation,
+    diagnosis: &'a Diagnosis,
+) -> Result<(&'a MemberName, ClusterId), String> {
     let disagree = matches!(diagnosis.cluster, ClusterState::Split | ClusterState::HistoryLost)
         || matches!(diagnosis.stores, Stores::NoMajority | Stores::PartlyCompared);
     if disagree {
@@ -570,7 +573,11 @@ fn source(diagnosis: &Diagnosis) -> Result<(&MemberName, ClusterId), String> {
     }
     // A healthy voter has just answered a linearizable read, so it has everything that was acknowledged before. Members
     // of a minority that differs do not count as healthy.
-    let source = diagnosis.snapshot_source().filter(|member| member.is_healthy_voter());
+    let is_compared = |name: &MemberName| {
+        observation.member(name).is_some_and(|it| matches!(it.hash, Some(Ok(_))))
+    };
+    let source =
+        diagnosis.snapshot_source_among(is_compared).filter(|member| member.is_healthy_voter());
     source.map(|member| &member.name).zip(diagnosis.cluster_id).ok_or_else(|| {
         format!("no member is healthy; repair one, or save a snapshot with `Client::save_snapshot`\n{diagnosis}")
     })
@@ -598,5 +605,25 @@ impl fmt::Debug for BackupStore {
         // The `Display` of the store shows only the bucket or directory, but its `Debug` shows everything.
         let objects = self.objects.to_string();
         f.debug_struct("BackupStore").field("objects", &objects).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::health::HashKv;
+    use crate::recovery::look;
+
+    #[test]
+    fn a_member_that_was_not_compared_is_no_source() {
+        for missed in 0..3 {
+            let mut seen = look(&[(9, 9); 3], None);
+            for (index, member) in seen.members.iter_mut().enumerate() {
+                member.hash = (index != missed).then(|| Ok(HashKv::new(7, 80, -1)));
+            }
+            let diagnosis =
+                diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
+            assert_ne!(*source(&seen, &diagnosis).unwrap().0, seen.members[missed].name);
+        }
     }
 }

@@ -301,20 +301,17 @@ impl Diagnosis {
     /// [`MemberDiagnosis::is_healthy_voter`]. `None` if all members that answer have bad data.
     #[must_use]
     pub fn snapshot_source(&self) -> Option<&MemberDiagnosis> {
-        self.snapshot_source_without(None)
+        self.snapshot_source_among(|_| true)
     }
 
-    pub(crate) fn snapshot_source_without(
+    pub(crate) fn snapshot_source_among(
         &self,
-        without: Option<&MemberName>,
+        is_fit: impl Fn(&MemberName) -> bool,
     ) -> Option<&MemberDiagnosis> {
         let is_source = |m: &&MemberDiagnosis| {
             let is_wrong =
                 matches!(m.state, MemberState::WrongCluster | MemberState::UnknownMember);
-            Some(&m.name) != without
-                && m.answers_as.is_some()
-                && !m.state.is_data_bad()
-                && !is_wrong
+            is_fit(&m.name) && m.answers_as.is_some() && !m.state.is_data_bad() && !is_wrong
         };
         let is_leader = |m: &MemberDiagnosis| self.leader.as_ref() == Some(&m.name);
         let rank = |m: &&MemberDiagnosis| (m.is_healthy_voter(), !is_leader(m), m.applied_index);

@@ -119,7 +119,9 @@ async fn save(
     let mut output = BufWriter::with_capacity(BATCH, output);
     while let Some(message) = next(&mut stream, idle).await.map_err(|error| via.failed(&error))? {
         let database = incoming.take(message.blob(), message.remaining_bytes()).map_err(refused)?;
-        output.write_all(database).await.map_err(unwritten)?;
+        // While the snapshot is open, a defragmentation blocks the member.
+        let written = tokio::time::timeout(idle, output.write_all(database)).await;
+        written.unwrap_or_else(|late| Err(late.into())).map_err(unwritten)?;
     }
     let sha256 = incoming.finish().map_err(refused)?;
     output.write_all(sha256.as_bytes()).await.map_err(unwritten)?;

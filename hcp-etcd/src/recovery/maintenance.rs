@@ -205,7 +205,7 @@ pub(super) mod tests {
 
     /// Returns an observation of members that serve. The first one leads. `spaces` has the size and the size in use of
     /// each, in MiB. The quota is 1,000 MiB.
-    pub(in super::super) fn look(spaces: &[(u64, u64)], alarm: Option<AlarmKind>) -> Observation {
+    pub(crate) fn look(spaces: &[(u64, u64)], alarm: Option<AlarmKind>) -> Observation {
         let url = |i: usize, port: u16| format!("http://10.0.0.{i}:{port}");
         let members = (0..spaces.len()).map(|i| {
             TopologyMember::parse(&format!("etcd-{i}"), &url(i, 2379), &url(i, 2380)).unwrap()

@@ -35,3 +35,6 @@ pub use policy::RecoveryPolicy;
 pub use progress::{Outcome, Progress, Proof, RecoveryError};
 pub use proof::{Contained, Refusal, Replaceable};
 pub use reason::Reason;
+
+#[cfg(all(test, feature = "backup"))]
+pub(crate) use maintenance::tests::look;

@@ -96,7 +96,7 @@ pub(super) fn steps(
     let mut steps = Vec::with_capacity(8);
     if stage != Stage::Joins
         && needs_snapshot(diagnosis, member, snapshot, now)
-        && let Some(from) = diagnosis.snapshot_source_without(Some(&member.name))
+        && let Some(from) = diagnosis.snapshot_source_among(|name| *name != member.name)
         && from.is_healthy_voter()
     {
         steps.push(Step::Snapshot { from: from.name.clone() });
