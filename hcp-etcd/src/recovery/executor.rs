@@ -30,6 +30,7 @@ use crate::topology::{ClusterId, MemberId, MemberName, Topology};
 use super::control::{
     ApiError, ApiErrorKind, ClusterApi, ControlAction, ControlError, Depth, MemberControl, SetAside,
 };
+use super::difference::{Difference, differ};
 use super::logbook::{self, Holder, Logbook, LogbookError, LogbookFile, LogbookStore, change};
 use super::maintenance::Maintenance;
 use super::plan::{Action, Plan, Replacement, SnapshotRecord, Step};
@@ -101,6 +102,7 @@ pub struct Executor<A, C> {
     written: Option<(Timestamp, History)>,
     shelf: Shelf,
     hashes: Hashes,
+    difference: Difference,
     /// The reports of the supervisors about all members, and the time until which they count. `None` if something was wrong
     /// since.
     reports: Option<(Timestamp, Vec<ProcessObservation>)>,
@@ -176,6 +178,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             written: None,
             shelf: Shelf::new(PathBuf::new()),
             hashes: Hashes::default(),
+            difference: Difference::default(),
             reports: None,
             permits: None,
             permit: None,
@@ -500,6 +503,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             }
         }
         self.hashes.complete(&mut observation, now);
+        self.difference.uphold(&mut observation);
         let diagnosis = diagnose(&observation, &self.logbook.history, &self.diagnosis_policy, now);
         self.logbook.history = diagnosis.history();
         let plan = plan(&diagnosis, self.shelf.latest(), &self.policy, now);
@@ -978,9 +982,7 @@ impl Turn {
 
 impl Hashes {
     fn differ(&self) -> bool {
-        let mut hashes = self.by_member.values().map(|(_, hash)| hash);
-        let first = hashes.next();
-        hashes.any(|hash| Some(hash) != first)
+        differ(self.by_member.values().map(|(_, hash)| hash))
     }
 
     /// Keeps the hashes of an observation. If it has none, adds those of an earlier one.

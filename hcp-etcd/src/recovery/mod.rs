@@ -5,6 +5,8 @@
 
 mod control;
 #[cfg(feature = "grpc")]
+mod difference;
+#[cfg(feature = "grpc")]
 mod executor;
 #[cfg(feature = "grpc")]
 mod logbook;
