@@ -152,7 +152,14 @@ impl MemberControl for PodMembers {
             return Err(ControlError::new(ControlAction::Inspect, member.clone(), problem));
         }
         let claim = self.api::<PersistentVolumeClaim>().get_opt(&claim_name(member)).await;
-        let claim = claim.map_err(failed)?.and_then(|claim| claim.uid());
+        let claim = claim.map_err(failed)?;
+        if pod.is_none()
+            && claim.as_ref().is_some_and(|it| it.metadata.deletion_timestamp.is_none())
+        {
+            let problem = "its pod does not exist, and new data would not help; look at the events of the StatefulSet";
+            return Err(ControlError::stale(ControlAction::Inspect, member.clone(), problem));
+        }
+        let claim = claim.and_then(|claim| claim.uid());
         let status = pod.as_ref().and_then(etcd_status);
         let run = status.and_then(|status| status.state.as_ref()?.running.as_ref());
         // The StatefulSet creates a missing pod again, and the kubelet starts an ended container again.
@@ -262,13 +269,15 @@ fn obstacle(pod: &Pod, now: Timestamp) -> Option<String> {
     }
     let status = pod.status.as_ref()?;
     let etcd = etcd_status(pod).into_iter();
-    let containers = status.init_container_statuses.iter().flatten().chain(etcd);
-    let mut waiting = containers.filter_map(|container| container.state.as_ref()?.waiting.as_ref());
-    let is_usual = |reason: &str| {
-        matches!(reason, "ContainerCreating" | "PodInitializing" | "CrashLoopBackOff")
-    };
-    let stuck = waiting.find_map(|waiting| {
-        let reason = waiting.reason.as_deref().filter(|reason| !is_usual(reason))?;
+    let mut containers = status.init_container_statuses.iter().flatten().chain(etcd);
+    let stuck = containers.find_map(|container| {
+        let waiting = container.state.as_ref()?.waiting.as_ref()?;
+        let reason = waiting.reason.as_deref().filter(|reason| match *reason {
+            "ContainerCreating" | "PodInitializing" => false,
+            // All other containers read the data.
+            "CrashLoopBackOff" => container.name == "ensure-dns",
+            _ => true,
+        })?;
         Some((reason, waiting.message.as_deref()))
     });
     let unscheduled = || {
@@ -276,7 +285,8 @@ fn obstacle(pod: &Pod, now: Timestamp) -> Option<String> {
         let refused = conditions.find(|it| it.reason.as_deref() == Some("Unschedulable"))?;
         let message = refused.message.as_deref().unwrap_or_default();
         // If the volume is the reason, its node or zone may be gone, and new data can help.
-        (!message.contains("olume")).then_some(("Unschedulable", Some(message)))
+        (!message.contains("olume") || message.contains("Insufficient"))
+            .then_some(("Unschedulable", Some(message)))
     };
     let (reason, message) = stuck.or_else(unscheduled)?;
     let message = message.unwrap_or("look at its events");
@@ -360,6 +370,11 @@ mod tests {
             (waits("containerStatuses", "etcd", "ImagePullBackOff"), "ImagePullBackOff: why"),
             (waits("initContainerStatuses", "ensure-dns", "ErrImagePull"), "ErrImagePull: why"),
             (unscheduled("0/3 nodes are available: 3 Insufficient memory."), "Insufficient memory"),
+            (waits("initContainerStatuses", "ensure-dns", "CrashLoopBackOff"), "CrashLoopBackOff"),
+            (
+                unscheduled("1 Insufficient cpu, 2 node(s) had volume node affinity conflict."),
+                "cpu",
+            ),
             (deleted("2026-12-17T09:58:00Z"), "worker-1"),
         ] {
             let found = obstacle_of(&pod).unwrap_or_default();
