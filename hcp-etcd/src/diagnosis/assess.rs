@@ -103,9 +103,11 @@ pub fn diagnose(
         () => cluster_state(&members, quorum, proved, &facts.alarms),
     };
     let high_water = match (mark, position) {
-        (Some(mark), Some(now)) if is_known_cluster => {
-            Some(HighWater { position: mark.position.furthest(now.position), ..now })
-        }
+        (Some(mark), Some(now)) if is_known_cluster => Some(HighWater {
+            position: mark.position.furthest(now.position),
+            accepted_at: mark.accepted_at,
+            ..now
+        }),
         (None, Some(now)) if is_known_cluster => Some(now),
         _ => mark.map(|mark| match lost_history {
             Some(LostHistory::WentBack { is, .. }) => HighWater { fell_to: Some(is), ..*mark },

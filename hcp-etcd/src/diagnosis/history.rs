@@ -56,6 +56,9 @@ pub struct HighWater {
     /// writing, and the revision is soon higher than ever.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fell_to: Option<Position>,
+    /// The time at which a person last accepted the cluster. Marks from before that do not count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted_at: Option<Timestamp>,
 }
 
 /// The history of a member between two observations.
@@ -218,6 +221,13 @@ impl History {
             return;
         };
         (self.seen_at, self.quorum_lost_since) = (Some(seen_at), own.quorum_lost_since);
+        // The other writer may not have seen how far the cluster had come, or that it fell back.
+        if let (Some(mark), Some(own)) = (&mut self.high_water, own.high_water)
+            && (mark.cluster_id, mark.accepted_at) == (own.cluster_id, own.accepted_at)
+        {
+            mark.position = mark.position.furthest(own.position);
+            mark.fell_to = mark.fell_to.or(own.fell_to);
+        }
         for (name, member) in &mut self.members {
             let own = own.members.get(name).cloned().unwrap_or_default();
             member.failing_since = own.failing_since;

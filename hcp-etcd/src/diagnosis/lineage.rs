@@ -65,7 +65,7 @@ pub(super) fn position(
     let own = observation.members.iter().enumerate().filter(|(index, _)| identity.is_own(*index));
     let reads = own.filter_map(|(_, member)| member.read.as_ref().ok()?.position);
     let position = reads.reduce(Position::furthest).unwrap_or_default();
-    Some(HighWater { cluster_id, position, listed, fell_to: None })
+    Some(HighWater { cluster_id, position, listed, fell_to: None, accepted_at: None })
 }
 
 /// Returns `true` if the members that serve may lack a write that was acknowledged before the last observation.

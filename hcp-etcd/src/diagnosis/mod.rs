@@ -279,7 +279,7 @@ impl Diagnosis {
     #[must_use]
     pub fn accepted(&self) -> Option<History> {
         let mut history = self.history();
-        history.high_water = Some(self.position?);
+        history.high_water = Some(HighWater { accepted_at: Some(self.made_at), ..self.position? });
         // The new cluster may lack what the old one contained.
         history.contained.clear();
         for member in &self.members {

@@ -1408,4 +1408,27 @@ mod tests {
             assert_eq!([next, executor.needed_depth(Depth::Status)], expected);
         }
     }
+
+    #[tokio::test]
+    async fn lost_history_outlasts_a_conflict_but_not_the_decision_of_a_person() {
+        let directory = tempfile::tempdir().unwrap();
+        let new = || {
+            Executor::new(
+                Played::new(look(&[(9, 9); 3], None)),
+                Reports::default(),
+                directory.path(),
+            )
+        };
+        let mut executor = new();
+        executor.turn(Depth::Status, |_: &Progress<'_>| {}).await;
+        executor.logbook.history.high_water.as_mut().unwrap().position.revision += 100;
+        logbook::hands_off(&*executor.logbook().unwrap(), Some("work")).await.unwrap();
+        for _ in 0..2 {
+            let turn = executor.turn(Depth::Status, |_: &Progress<'_>| {}).await;
+            assert!(turn.diagnosis.lost_history.is_some());
+        }
+        new().accept_cluster().await.unwrap();
+        executor.read_at = None;
+        assert_eq!(executor.look(Depth::Status).await.diagnosis.lost_history, None);
+    }
 }
