@@ -305,7 +305,9 @@ fn cluster_state(
     if !proved {
         ClusterState::QuorumLost
     } else if members.iter().all(well) && alarms.is_empty() {
-        ClusterState::Healthy
+        // Followers that cannot reach each other may fail to elect the next leader.
+        let is_apart = |m: &MemberDiagnosis| m.evidence.contains(&Evidence::PeersCannotConnect);
+        if members.iter().any(is_apart) { ClusterState::AtRisk } else { ClusterState::Healthy }
     } else if quorum.fault_tolerance() <= 0 {
         ClusterState::AtRisk
     } else {

@@ -14,6 +14,7 @@ mod tls;
 mod wire;
 
 use std::fmt;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -71,6 +72,8 @@ struct Inner {
     tls: Mutex<Option<Tls>>,
     options: ClientOptions,
     clock: Arc<dyn Clock>,
+    /// `true` if a member was not connected to all others when it was last asked.
+    is_apart: AtomicBool,
 }
 
 /// The options of a [`Client`]: credentials and time limits.
@@ -218,6 +221,7 @@ impl Client {
             inner: Arc::new(Inner {
                 topology,
                 links,
+                is_apart: AtomicBool::default(),
                 tls: Mutex::new(options.tls.clone()),
                 options,
                 clock: Arc::new(SystemClock),
@@ -234,6 +238,7 @@ impl Client {
             inner: Arc::new(Inner {
                 topology: self.inner.topology.clone(),
                 links,
+                is_apart: AtomicBool::default(),
                 tls: Mutex::new(self.inner.options.tls.clone()),
                 options: self.inner.options.clone(),
                 clock,

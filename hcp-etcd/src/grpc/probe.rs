@@ -4,6 +4,7 @@
 //! twice. The status also contains the alarms. Each series has two round trips, so a probe takes little longer than its
 //! slowest read.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use etcd_client::{AlarmAction, AlarmType, Client as EtcdClient, GetResponse};
@@ -43,7 +44,7 @@ pub(super) async fn observe(inner: &Inner, depth: Depth) -> Observation {
     for (member, hash) in members.iter_mut().zip(hashes) {
         member.hash = hash;
     }
-    add_peers(inner, &mut members).await;
+    add_peers(inner, &mut members, depth).await;
     Observation::new(at, inner.topology.clone(), members)
 }
 
@@ -115,7 +116,9 @@ fn is_majority(hashes: &[Option<Reply<HashKv>>], members: &[MemberObservation]) 
 
 /// Asks the serving members about their connections if another member does not answer, has not joined yet, or has
 /// another peer URL than the declared one. Also asks if an alarm is raised, because the answer contains the quota.
-async fn add_peers(inner: &Inner, members: &mut [MemberObservation]) {
+///
+/// Only these answers show a broken link between two followers. So each comparison asks too, and each probe until the link is back.
+async fn add_peers(inner: &Inner, members: &mut [MemberObservation], depth: Depth) {
     let is_declared = |url: &String| inner.links.iter().any(|l| l.member.peer_url.is_same_as(url));
     let joins = |listed: &ListedMember| {
         listed.is_learner || !listed.is_started() || !listed.peer_urls.iter().any(is_declared)
@@ -124,7 +127,10 @@ async fn add_peers(inner: &Inner, members: &mut [MemberObservation]) {
         |m: &MemberObservation| m.member_list.as_ref().is_ok_and(|l| l.iter().any(joins));
     let is_alarmed = |m: &MemberObservation| m.alarms.as_ref().is_ok_and(|a| !a.is_empty());
     let is_needed = |m: &MemberObservation| m.status.is_err() || anybody_joins(m) || is_alarmed(m);
-    if !members.iter().any(is_needed) {
+    if depth == Depth::Status
+        && !inner.is_apart.load(Ordering::Relaxed)
+        && !members.iter().any(is_needed)
+    {
         return;
     }
     let deadline = Instant::now() + inner.options.timeout;
@@ -134,6 +140,10 @@ async fn add_peers(inner: &Inner, members: &mut [MemberObservation]) {
         Err(_) => None,
     });
     let told = join_all(asked).await;
+    let mut connected = told.iter().flatten().filter_map(|(peers, _)| peers.connected.as_ref());
+    inner
+        .is_apart
+        .store(connected.any(|others| others.len() + 1 < members.len()), Ordering::Relaxed);
     for (member, told) in members.iter_mut().zip(told) {
         let Some((peers, quota)) = told else { continue };
         member.peers = Some(peers);

@@ -417,7 +417,13 @@ impl<'a> Planner<'a> {
         if self.waits.is_empty() && self.calls.is_empty() {
             // Slow or lagging members need no action.
             let until = after(self.now, self.policy.restart_after);
-            return Plan::new(Action::WaitUntil(until), self.failures());
+            let apart =
+                self.voters().filter(|m| m.evidence.contains(&Evidence::PeersCannotConnect));
+            let apart = apart.map(|m| Reason::VoterDisconnected { member: m.name.clone() });
+            return Plan::new(
+                Action::WaitUntil(until),
+                self.failures().into_iter().chain(apart).collect(),
+            );
         }
         self.finish()
     }

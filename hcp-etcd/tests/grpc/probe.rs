@@ -3,8 +3,11 @@
 use etcd_client::{AlarmAction, AlarmOptions, AlarmType};
 use hcp_etcd::health::{Alarm, AlarmKind, ProbeErrorKind};
 use hcp_etcd::recovery::Depth;
-use hcp_etcd::{Client, ClientOptions, MemberId, Topology, TopologyMember};
-use hcp_testkit::EtcdCluster;
+use hcp_etcd::{
+    Client, ClientOptions, ClusterState, DiagnosisPolicy, History, MemberId, Topology,
+    TopologyMember, diagnose,
+};
+use hcp_testkit::{EtcdCluster, eventually};
 use serde_json::Value;
 use tokio::time::{Instant, timeout};
 
@@ -168,4 +171,26 @@ async fn two_clusters_are_hashed_each_at_its_own_revision() {
         assert_eq!(failures(member), []);
         assert_eq!(member.hash.as_ref().unwrap().as_ref().unwrap().revision, revision);
     }
+}
+
+#[tokio::test]
+async fn followers_that_cannot_reach_each_other_are_a_risk() {
+    let cluster = EtcdCluster::builder().with_peer_proxies().start().await.unwrap();
+    let (client, proxies) = (client(&cluster), cluster.proxies().unwrap());
+    let becomes = async |depth, state| {
+        let is_so = async || {
+            let seen = client.observe(depth).await;
+            let found = diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
+            (found.cluster == state && found.quorum.healthy == 3).then_some(())
+        };
+        eventually("the state", std::time::Duration::from_secs(180), is_so).await.unwrap();
+    };
+    let leader = cluster.leader().await.unwrap();
+    let follower = (leader + 1) % 3;
+    proxies.isolate(follower);
+    proxies.heal(leader);
+    becomes(Depth::Followers, ClusterState::AtRisk).await;
+    becomes(Depth::Status, ClusterState::AtRisk).await;
+    proxies.heal(follower);
+    becomes(Depth::Status, ClusterState::Healthy).await;
 }
