@@ -47,10 +47,15 @@ struct Place {
     end: usize,
 }
 
-/// A line with metadata or a sample. Other lines are left out.
+/// A line of an input.
 enum Line<'a> {
     Metadata(Keyword, Cow<'a, str>),
-    Sample { name: Cow<'a, str>, series: &'a [u8] },
+    Sample {
+        name: Cow<'a, str>,
+        series: &'a [u8],
+    },
+    /// A line that is left out, such as a comment.
+    Other,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -206,6 +211,7 @@ impl<'a> Index<'a> {
     /// Adds a line to its family. Returns `false` if an earlier input has the same series.
     fn add(&mut self, line: Line<'a>, place: Place) -> bool {
         match line {
+            Line::Other => {}
             Line::Metadata(keyword, name) => {
                 self.family(name).metadata(keyword).get_or_insert(place);
             }
@@ -268,7 +274,7 @@ impl<'a> Index<'a> {
     }
 }
 
-/// An iterator over the lines with metadata and samples.
+/// An iterator over all lines.
 struct Lines<'a> {
     text: &'a [u8],
     format: Format,
@@ -286,36 +292,34 @@ impl<'a> Iterator for Lines<'a> {
     type Item = Result<(Line<'a>, Place), ExpositionError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        while self.at < self.text.len() {
-            let start = self.at;
-            let found = match lexer::lex(self.format, self.text, start, true, &mut self.tokens) {
-                Ok(found) => found,
-                Err(stop) => {
-                    let (at, kind) = match stop {
-                        Stop::Malformed { at, kind, .. } => (at, kind),
-                        Stop::NeedMore => (start, ErrorKind::ExpectedLineEnd),
-                    };
-                    self.at = self.text.len();
-                    return Some(Err(ExpositionError::at(self.text, at, 1, kind)));
-                }
-            };
-            self.at = found.end;
-            let line = match found.kind {
-                LineKind::Sample => Line::Sample {
-                    name: self.tokens.name.text(self.text),
-                    series: self.tokens.series.of(self.text),
-                },
-                LineKind::Type(name, kind) => {
-                    Line::Metadata(Keyword::Type(kind), name.text(self.text))
-                }
-                LineKind::About(name) => {
-                    Line::Metadata(keyword(&self.text[start..]), name.text(self.text))
-                }
-                LineKind::Comment | LineKind::Blank | LineKind::Eof => continue,
-            };
-            return Some(Ok((line, Place { input: 0, start, end: self.at })));
+        if self.at >= self.text.len() {
+            return None;
         }
-        None
+        let start = self.at;
+        let found = match lexer::lex(self.format, self.text, start, true, &mut self.tokens) {
+            Ok(found) => found,
+            Err(stop) => {
+                let (at, kind) = match stop {
+                    Stop::Malformed { at, kind, .. } => (at, kind),
+                    Stop::NeedMore => (start, ErrorKind::ExpectedLineEnd),
+                };
+                self.at = self.text.len();
+                return Some(Err(ExpositionError::at(self.text, at, 1, kind)));
+            }
+        };
+        self.at = found.end;
+        let line = match found.kind {
+            LineKind::Sample => Line::Sample {
+                name: self.tokens.name.text(self.text),
+                series: self.tokens.series.of(self.text),
+            },
+            LineKind::Type(name, kind) => Line::Metadata(Keyword::Type(kind), name.text(self.text)),
+            LineKind::About(name) => {
+                Line::Metadata(keyword(&self.text[start..]), name.text(self.text))
+            }
+            LineKind::Comment | LineKind::Blank | LineKind::Eof => Line::Other,
+        };
+        Some(Ok((line, Place { input: 0, start, end: self.at })))
     }
 }
 

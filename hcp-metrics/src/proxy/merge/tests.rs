@@ -38,6 +38,7 @@ fn assert_grouped(text: &str, format: Format) {
     let (mut current, mut closed) = (String::new(), HashSet::new());
     for line in Lines::new(text.as_bytes(), format) {
         let (family, what) = match line.unwrap().0 {
+            Line::Other => continue,
             Line::Metadata(Keyword::Help, name) => (name.into_owned(), "HELP"),
             Line::Metadata(Keyword::Unit, name) => (name.into_owned(), "UNIT"),
             Line::Metadata(Keyword::Type(_), name) => (name.into_owned(), "TYPE"),
@@ -245,4 +246,12 @@ proptest! {
         // Merging the result again does not change it.
         prop_assert_eq!(merged(&[&text], format).0, text);
     }
+}
+
+#[tokio::test]
+async fn comments_do_not_hide_the_end_of_a_chunk() {
+    let text = format!("# TYPE a gauge\n# {}\n", "x".repeat(CHUNK));
+    let deadline = Deadline::new(tokio::time::Instant::now(), Duration::MAX);
+    let merged = merge(vec![text.into_bytes()], Format::Text, &Budget::new(1), deadline).await;
+    assert!(matches!(merged, Err(ScrapeError::Limit { .. })));
 }
