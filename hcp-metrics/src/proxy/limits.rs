@@ -17,7 +17,7 @@ pub struct Limits {
     /// The largest response of a target after decompression, in bytes, as `body_size_limit` in Prometheus. The default is 256 MiB.
     pub decompressed_bytes: u64,
     /// The memory for merging the filtered samples of several targets, in bytes, for each response. The default is 256 MiB.
-    /// The labels of the targets count too, and can double the size of the samples.
+    /// The labels of the targets count too, and can double the size of the samples. A target fails if it needs more than an equal share.
     ///
     /// The samples of a single target are streamed. They need this memory only if the scraper uses HTTP/1.0.
     pub kept_bytes: usize,

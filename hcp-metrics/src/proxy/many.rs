@@ -54,12 +54,19 @@ impl<'a> Round<'a> {
         for (target, error) in &failures {
             report(self.metrics, self.component, target, error);
         }
-        if failures.iter().any(|(_, error)| is_of_all(error)) {
-            return None;
-        }
-        let last = collected.last()?.target;
-        let together = self.put_together(collected, &budget, &failures).await;
-        together.inspect_err(|error| report(self.metrics, self.component, last, error)).ok()
+        // The target that has sent most is the likely cause of an error of the whole response.
+        let longest = collected.iter().max_by_key(|one| one.text.len())?.target;
+        let fullest = collected.iter().max_by_key(|one| one.counts.samples_kept)?.target;
+        let blame = |error: &ScrapeError| {
+            let has_too_many = error.kind() == ScrapeErrorKind::Limit(Limit::Samples);
+            report(
+                self.metrics,
+                self.component,
+                if has_too_many { fullest } else { longest },
+                error,
+            );
+        };
+        self.put_together(collected, &budget, &failures).await.inspect_err(blame).ok()
     }
 
     /// Scrapes all targets. If some respond with OpenMetrics and others with text, scrapes the first ones again and asks for text.
@@ -179,25 +186,19 @@ pub(super) fn report(
     tracing::warn!(component, target = target.name.as_str(), %error, "scrape of a target failed");
 }
 
-/// Returns `true` if the whole response exceeds a limit, and not just the samples of one target.
-fn is_of_all(error: &ScrapeError) -> bool {
-    let kind = error.kind();
-    [Limit::KeptBytes, Limit::Samples]
-        .into_iter()
-        .any(|limit| kind == ScrapeErrorKind::Limit(limit))
-}
-
 async fn collect<'a>(
     ask: Ask<'_>,
     target: &'a Target,
     budget: &Budget,
 ) -> Result<Collected<'a>, (&'a Target, ScrapeError)> {
+    let share = Budget::new(ask.limits.kept_bytes / ask.endpoint.targets.len().max(1));
     let mut taken = 0;
     let collect = async {
         let mut pump = Pump::open(ask, target).await?;
         let (mut text, mut more) = (Vec::new(), true);
         while more {
             more = pump.next(&mut text).await?;
+            share.take(text.len() - taken)?;
             budget.take(text.len() - taken)?;
             taken = text.len();
         }

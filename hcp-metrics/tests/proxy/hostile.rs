@@ -117,3 +117,25 @@ async fn a_target_that_hangs_leaves_time_for_the_others() {
     let body = answer.into_body().collect().await.expect("in time").to_bytes();
     assert!(body.starts_with(b"a{pod=\"good\"} 1\n"), "{body:?}");
 }
+
+#[tokio::test]
+async fn a_target_that_sends_too_much_fails_alone() {
+    let samples: Vec<_> = (0..11).map(|i| format!("a{i} 1\n")).collect();
+    for (text, kind, status) in [
+        (samples.concat(), "samples", 200),
+        ("# a comment\n".repeat(100), "kept_bytes", 200),
+        // Only the sum is too large.
+        (samples[1..].concat(), "samples", 502),
+    ] {
+        let (evil, good) = (Fake::with_text(text).await, Fake::with_text("ok 1\n").await);
+        let targets = [(&evil, "evil"), (&good, "good")]
+            .map(|(fake, pod)| fake.target().with_name(pod).with_label("pod", pod));
+        let mut limits = Limits::default();
+        (limits.timeout, limits.samples, limits.kept_bytes) = (LONG, 10, 1000);
+        let config = ProxyConfig::default().with_endpoint("c", Endpoint::new(targets, no_rules()));
+        let proxy = Proxy::start(config.with_limits(limits)).await;
+        assert_eq!(scrape(&proxy, &[]).await.status, status);
+        let labels = format!("component=\"c\",target=\"evil\",kind=\"limit_{kind}\"");
+        assert_eq!(proxy.metric(&format!("hcp_metrics_proxy_scrape_errors_total{{{labels}}}")), 1);
+    }
+}

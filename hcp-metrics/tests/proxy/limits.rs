@@ -69,18 +69,18 @@ async fn several_targets_share_one_limit_of_samples_and_of_memory() {
     let filtered = "a{pod=\"1\"} 1\n".len() * 4;
     for (limits, refused) in [
         (with(|it| it.samples = 4), None),
-        (with(|it| it.samples = 3), Some("samples")),
+        (with(|it| it.samples = 3), Some(("samples", 1))),
         (with(|it| it.kept_bytes = filtered), None),
-        (with(|it| it.kept_bytes = filtered - 1), Some("kept_bytes")),
+        (with(|it| it.kept_bytes = filtered - 1), Some(("kept_bytes", 2))),
     ] {
         let config = ProxyConfig::default().with_endpoint("c", endpoint.clone());
         let proxy = Proxy::start(config.with_limits(limits)).await;
         let answer = scrape(&proxy, &[]).await;
         match refused {
             None => assert!(answer.good().contains("b{pod=\"2\"} 2\n")),
-            Some(limit) => {
+            Some((limit, targets)) => {
                 answer.bad();
-                assert_eq!(proxy.failures(), [format!("limit_{limit}")]);
+                assert_eq!(proxy.failures(), vec![format!("limit_{limit}"); targets]);
             }
         }
     }
