@@ -535,3 +535,17 @@ fn a_new_node_that_never_soaks_is_reported() {
     let plan = plan(&strategy, 1, vec![node("a", "old", true), flaps]);
     assert_eq!(plan.findings[0].severity, hcp_core::Severity::Warning, "{plan}");
 }
+
+#[test]
+fn an_old_node_stays_while_its_replacement_is_cordoned_or_cut_off() {
+    let (mut old, mut new) = (drained("a", "old"), node("b", "new", true));
+    new.cordoned = true;
+    assert_eq!(
+        does(&plan(&Strategy::default(), 1, vec![old.clone(), new.clone()])),
+        ["uncordon a"]
+    );
+    for node in [&mut old, &mut new] {
+        (node.ready, node.since) = (false, now() - MINUTE);
+    }
+    assert_eq!(does(&plan(&Strategy::default(), 1, vec![old, new])), [""; 0]);
+}

@@ -70,7 +70,7 @@ struct Pass<'a> {
     busy: Vec<&'a Node>,
     /// The number of nodes in service.
     in_service: usize,
-    /// The number of ready nodes that no plan has taken out of service. They may soak, or be cordoned by a person.
+    /// The number of nodes that accept pods: those in service, and those that soak.
     up: usize,
     /// The number of nodes in service that run the revision.
     fresh_in_service: usize,
@@ -135,7 +135,7 @@ impl<'a> Pass<'a> {
         } else {
             self.old.push(node);
         }
-        self.up += usize::from(node.ready && node.drain.is_none() && node.updating.is_none());
+        self.up += usize::from(is_up(node));
         self.in_service += usize::from(serves);
         self.fresh_in_service += usize::from(serves && is_fresh);
     }
@@ -147,9 +147,8 @@ impl<'a> Pass<'a> {
 
     /// Returns `true` if the node counts as in service.
     fn serves(&self, node: &Node) -> bool {
-        let idle = node.drain.is_none() && node.updating.is_none() && node.deleting.is_none();
         let soaked = !self.is_fresh(node) || self.has_passed(node.since, self.strategy.soak);
-        node.ready && !node.cordoned && idle && soaked
+        is_up(node) && soaked
     }
 
     fn has_passed(&self, since: Timestamp, duration: SignedDuration) -> bool {
@@ -200,6 +199,8 @@ impl<'a> Pass<'a> {
         let mut kept = if self.old_set_can_go(&busy) { 0 } else { self.wanted };
         kept = kept.saturating_sub(self.old.len());
         let has_outage = self.outage().is_some();
+        // If the new nodes are down too, the revision is not the remedy, and the old machines may still run their pods.
+        let is_cut_off = has_outage && !self.fresh.is_empty() && !self.proven;
         let mut returned = 0;
         for node in busy {
             let name = || node.name.clone();
@@ -230,6 +231,8 @@ impl<'a> Pass<'a> {
                 if self.fresh.len() < self.wanted {
                     self.fresh.push(node);
                 }
+            } else if is_cut_off && !self.is_fresh(node) && !node.ready && node.has_been_ready() {
+                self.old.push(node);
             } else if !over {
                 self.go_on_draining(node);
             } else if kept > 0 && !self.is_fresh(node) {
@@ -241,6 +244,8 @@ impl<'a> Pass<'a> {
                 self.plan.actions.push(Action::Delete { node: name() });
             }
         }
+        // A node that returns may keep a person's cordon, so no new drain relies on it.
+        self.up -= returned;
     }
 
     fn report(&mut self, node: &Node) {
@@ -271,7 +276,7 @@ impl<'a> Pass<'a> {
         }
         if self.is_fresh(node) {
             let stay = if self.is_in_place() { self.alive() } else { self.fresh.len() };
-            // A machine that is not ready is no replacement.
+            // Only a ready node can replace another one.
             return stay < self.wanted || self.up < self.needed(node);
         }
         let is_missing = self.strategy.update == Update::OnDelete && self.alive() < self.wanted;
@@ -371,9 +376,13 @@ impl<'a> Pass<'a> {
             return;
         }
         let count = broken.len();
-        // A person's cordon may last for weeks.
-        let by_hand =
-            self.observed.nodes.iter().filter(|it| it.ready && is_cordoned_by_hand(it)).count();
+        // A person may keep a node out of service for weeks.
+        let by_hand = self
+            .observed
+            .nodes
+            .iter()
+            .filter(|it| if it.ready { is_cordoned_by_hand(it) } else { it.skip_repair })
+            .count();
         let others_out = self.wanted.saturating_sub(self.in_service + count + by_hand);
         let slots = (self.wanted - self.floor).max(1).saturating_sub(others_out);
         self.drain(broken, slots, self.floor, |node| Why::Broken(node.since));
@@ -458,7 +467,7 @@ impl<'a> Pass<'a> {
         let (mut drained, mut limited) = (HashSet::new(), false);
         for node in nodes {
             let serves = self.serves(node);
-            let would_return = node.ready && self.up <= self.needed(node);
+            let would_return = node.ready && self.up < self.needed(node) + usize::from(is_up(node));
             if drained.len() == most {
                 break;
             } else if serves && self.in_service <= floor || would_return {
@@ -468,7 +477,7 @@ impl<'a> Pass<'a> {
                 continue;
             }
             *self.drains.entry(&node.zone).or_default() += 1;
-            self.up -= usize::from(node.ready);
+            self.up -= usize::from(is_up(node));
             self.in_service -= usize::from(serves);
             self.fresh_in_service -= usize::from(serves && self.is_fresh(node));
             self.plan.actions.push(Action::Drain { node: node.name.clone(), why: why(node) });
@@ -515,10 +524,11 @@ impl<'a> Pass<'a> {
         }
         self.plan.finished = self.plan.actions.is_empty()
             && [self.fresh.len(), self.fresh_in_service, nodes.len()] == [self.wanted; 3];
-        // A limit does not explain the wait if it is used up by a deletion that may never end.
+        // A limit or a cordon must not hide a deletion that may never end.
         let deletes = nodes.iter().any(|node| node.deleting.is_some());
-        let is_unexplained =
-            self.plan.findings.iter().all(|it| deletes && it.rule == RolloutRule::DrainLimit);
+        let is_unexplained = self.plan.findings.iter().all(|it| {
+            deletes && matches!(it.rule, RolloutRule::DrainLimit | RolloutRule::Cordoned { .. })
+        });
         if !self.plan.finished && self.plan.actions.is_empty() && is_unexplained {
             self.explain_wait();
         }
@@ -608,4 +618,12 @@ fn was_dead(node: &Node, update: &Updating) -> bool {
 
 fn is_cordoned_by_hand(node: &Node) -> bool {
     node.cordoned && node.drain.is_none() && node.deleting.is_none()
+}
+
+fn is_up(node: &Node) -> bool {
+    node.ready
+        && !node.cordoned
+        && node.drain.is_none()
+        && node.updating.is_none()
+        && node.deleting.is_none()
 }
