@@ -790,3 +790,11 @@ async fn a_compaction_does_not_hide_a_corrupt_member() {
     };
     eventually("the difference", PATIENCE, refused).await.unwrap();
 }
+
+#[tokio::test]
+async fn a_bucket_cannot_be_part_of_an_ip_address() {
+    let mut config = S3Server::start().await.unwrap().config().clone();
+    (config.endpoint, config.path_style) = (Some("https://127.0.0.1:9000".to_owned()), false);
+    let refused = BackupStore::s3(&config).unwrap_err().to_string();
+    assert!(refused.contains("set `path_style`"), "{refused}");
+}

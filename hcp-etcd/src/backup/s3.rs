@@ -16,6 +16,7 @@ use object_store::client::{
     HttpClient, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse,
     HttpResponseBody, HttpService,
 };
+use object_store::signer::Url;
 use rustls::ClientConfig;
 use rustls::crypto::CryptoProvider;
 
@@ -34,7 +35,8 @@ pub struct S3Config {
     pub bucket: String,
     /// The bucket's region. Servers other than Amazon's may need `us-east-1`.
     pub region: String,
-    /// The URL of a server other than Amazon's, such as `https://minio.example.com:9000`.
+    /// The URL of a server other than Amazon's, such as `https://minio.example.com:9000`. With credentials from the environment,
+    /// `None` stands for `AWS_ENDPOINT_URL`, if that is set.
     pub endpoint: Option<String>,
     /// `true` if the bucket's name belongs into the path, as `MinIO` and Ceph need it, and not into the host name.
     pub path_style: bool,
@@ -70,14 +72,17 @@ impl S3Config {
                 .with_secret_access_key(secret.reveal()),
             None => AmazonS3Builder::from_env(),
         };
-        if let Some(endpoint) = &self.endpoint {
-            builder = builder.with_endpoint(self.with_bucket(endpoint)?);
+        builder = builder.with_bucket_name(&self.bucket).with_region(&self.region);
+        check(&builder)?;
+        let of_environment = || {
+            [Key::S3Endpoint, Key::Endpoint].iter().find_map(|key| builder.get_config_value(key))
+        };
+        if let Some(endpoint) = self.endpoint.clone().or_else(of_environment) {
+            builder = builder.with_config(Key::S3Endpoint, self.with_bucket(&endpoint)?);
         }
         if let Some(key) = &self.kms_key {
             builder = builder.with_sse_kms_encryption(key);
         }
-        builder = builder.with_bucket_name(&self.bucket).with_region(&self.region);
-        check(&builder)?;
         builder
             .with_virtual_hosted_style_request(!self.path_style)
             .with_checksum_algorithm(Checksum::SHA256)
@@ -91,20 +96,25 @@ impl S3Config {
         let (scheme, host) = endpoint.split_once("://").ok_or_else(|| {
             BackupError::Config(format!("the endpoint {endpoint} has no scheme; write https://…"))
         })?;
-        Ok(if self.path_style {
+        let url = if self.path_style {
             endpoint.to_owned()
         } else {
             format!("{scheme}://{}.{host}", self.bucket)
-        })
+        };
+        // `object_store` uses both parsers, and panics if one fails.
+        if url.parse::<hyper::Uri>().is_err() || url.parse::<Url>().is_err() {
+            let problem = "the endpoint is malformed; check its host and port, and set `path_style` for an IP address";
+            return Err(BackupError::Config(problem.to_owned()));
+        }
+        Ok(url)
     }
 }
 
 /// Refuses settings that cannot be part of a request. `object_store` would panic at the first one.
 fn check(builder: &AmazonS3Builder) -> Result<(), BackupError> {
-    for key in [Key::AccessKeyId, Key::Token, Key::Bucket, Key::Region, Key::Endpoint] {
+    for key in [Key::AccessKeyId, Key::Token, Key::Bucket, Key::Region] {
         let Some(value) = builder.get_config_value(&key) else { continue };
         let is_valid = match key {
-            Key::Endpoint => value.parse::<hyper::Uri>().is_ok_and(|url| url.scheme().is_some()),
             Key::Bucket | Key::Region => {
                 value.bytes().all(|it| it.is_ascii_alphanumeric() || b"-._:".contains(&it))
             }
