@@ -138,8 +138,11 @@ async fn the_documented_restore_into_one_member_loses_writes_and_ours_brings_the
     options.etcdutl.clone_from(&cluster.assets().etcdutl);
     let refused = restore_with(&file, &exchanged, &options).unwrap_err().to_string();
     assert!(refused.contains("has the data of etcd-1, not of etcd-0"), "{refused}");
-    let alone = restore_with(&file, &members(&cluster)[..1], &options).unwrap_err().to_string();
-    assert!(alone.contains("etcd-1 and etcd-2 would go on"), "{alone}");
+    for snapshot in [&*file, Path::new("tests/data/tree.db")] {
+        let alone =
+            restore_with(snapshot, &members(&cluster)[..1], &options).unwrap_err().to_string();
+        assert!(alone.contains("etcd-1 and etcd-2 would go on"), "{alone}");
+    }
 
     let restored = restore(&cluster, &file, false).await;
     assert_eq!(restored.old_data.len(), 3);

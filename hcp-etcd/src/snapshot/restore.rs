@@ -19,7 +19,7 @@ use super::error::{Fault, SnapshotError};
 use super::etcdutl::Etcdutl;
 use super::member::SnapshotMember;
 use super::wal::writer_of;
-use super::{SnapshotContents, VerifiedSnapshot, verify};
+use super::{SnapshotContents, VerifiedSnapshot, inspect, verify};
 
 /// The number by which a restore raises the revision if the time does not help. No client of the old cluster may have
 /// seen a higher one. etcd's documentation advises a week of 1,500 writes per second.
@@ -247,9 +247,13 @@ pub fn restore_with(
         return Err(RestoreError::Alone { only: only.clone() });
     }
     let snapshot = verify(snapshot)?;
-    let others = left_out(&snapshot.members, members);
-    if !others.is_empty() {
-        return Err(RestoreError::Minority { others });
+    // The members may have changed since the snapshot, so those in the old data count too.
+    let old = here.iter().filter_map(|it| inspect(&it.data_dir.join(MEMBER).join("snap/db")).ok());
+    for listed in std::iter::once(snapshot.members.clone()).chain(old.map(|old| old.members)) {
+        let others = left_out(&listed, members);
+        if !others.is_empty() {
+            return Err(RestoreError::Minority { others });
+        }
     }
     let etcdutl = Etcdutl::find(&options.etcdutl)?;
     etcdutl.check_reads(&snapshot)?;
