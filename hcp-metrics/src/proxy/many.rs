@@ -55,14 +55,15 @@ impl<'a> Round<'a> {
             report(self.metrics, self.component, target, error);
         }
         // The target that has sent most is the likely cause of an error of the whole response.
-        let longest = collected.iter().max_by_key(|one| one.text.len())?.target;
+        let largest =
+            collected.iter().max_by_key(|one| merge::memory_for(&one.text, &one.counts))?.target;
         let fullest = collected.iter().max_by_key(|one| one.counts.samples_kept)?.target;
         let blame = |error: &ScrapeError| {
             let has_too_many = error.kind() == ScrapeErrorKind::Limit(Limit::Samples);
             report(
                 self.metrics,
                 self.component,
-                if has_too_many { fullest } else { longest },
+                if has_too_many { fullest } else { largest },
                 error,
             );
         };
@@ -191,14 +192,16 @@ async fn collect<'a>(
     target: &'a Target,
     budget: &Budget,
 ) -> Result<Collected<'a>, (&'a Target, ScrapeError)> {
-    let share = Budget::new(ask.limits.kept_bytes / ask.endpoint.targets.len().max(1));
+    let share = (ask.limits.kept_bytes / ask.endpoint.targets.len().max(1)) as u64;
     let mut taken = 0;
     let collect = async {
         let mut pump = Pump::open(ask, target).await?;
         let (mut text, mut more) = (Vec::new(), true);
         while more {
             more = pump.next(&mut text).await?;
-            share.take(text.len() - taken)?;
+            if merge::memory_for(&text, pump.counts()) > share {
+                return Err(ScrapeError::Limit { limit: Limit::KeptBytes, allowed: share });
+            }
             budget.take(text.len() - taken)?;
             taken = text.len();
         }

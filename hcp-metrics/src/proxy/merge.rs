@@ -9,7 +9,7 @@ use bytes::{Bytes, BytesMut};
 use hashbrown::HashMap;
 
 use crate::exposition::lexer::{self, LineKind, SampleTokens, Stop};
-use crate::exposition::{ErrorKind, ExpositionError, Format, MetricKind};
+use crate::exposition::{Counts, ErrorKind, ExpositionError, Format, MetricKind};
 
 use super::deadline::Deadline;
 use super::error::ScrapeError;
@@ -119,6 +119,11 @@ pub(super) async fn merge(
     let families = std::mem::take(&mut index.families);
     drop(index);
     Ok(Merged { inputs, families, format, conflicts, duplicates })
+}
+
+/// Returns the bytes that an input and its part of the index can take, if their tables have just doubled.
+pub(super) const fn memory_for(text: &[u8], counts: &Counts) -> u64 {
+    text.len() as u64 + 400 * counts.families_kept + 80 * counts.samples_kept
 }
 
 fn terminated(mut text: Vec<u8>) -> Bytes {

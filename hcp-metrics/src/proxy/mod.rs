@@ -35,6 +35,9 @@
 //! - If some targets respond with OpenMetrics and others with text, the proxy scrapes the first ones again and asks for text.
 //! - If a target fails, the response has the samples of the others and a [`FailureSeries`].
 //!
+//! The targets of an endpoint share its timeout, its limit of samples and the types of its families. So a hostile target can disturb the
+//! others of that endpoint. Give targets that do not trust each other endpoints of their own.
+//!
 //! # Formats
 //!
 //! The proxy supports the text format 0.0.4 and 1.0.0, and OpenMetrics 0.0.1 and 1.0.0. It asks targets for the formats that the scraper accepts, or for

@@ -78,7 +78,7 @@ async fn names_without_samples_count_as_memory() {
     let fake = Fake::with_text(text).await;
     let targets = ["1", "2"].map(|pod| fake.target().with_name(pod).with_label("pod", pod));
     let config = ProxyConfig::default().with_endpoint("c", Endpoint::new(targets, no_rules()));
-    for (allowed, failures) in [(3 * bytes, vec!["limit_kept_bytes"]), (64 * bytes, vec![])] {
+    for (allowed, failures) in [(3 * bytes, vec!["limit_kept_bytes"; 2]), (64 * bytes, vec![])] {
         let mut limits = Limits::default();
         (limits.timeout, limits.kept_bytes) = (LONG, allowed);
         let proxy = Proxy::start(config.clone().with_limits(limits)).await;
@@ -123,7 +123,8 @@ async fn a_target_that_sends_too_much_fails_alone() {
     let samples: Vec<_> = (0..11).map(|i| format!("a{i} 1\n")).collect();
     for (text, kind, status) in [
         (samples.concat(), "samples", 200),
-        ("# a comment\n".repeat(100), "kept_bytes", 200),
+        ("# a comment\n".repeat(1000), "kept_bytes", 200),
+        ("# HELP a a\n# HELP b b\n".repeat(20), "kept_bytes", 200),
         // Only the sum is too large.
         (samples[1..].concat(), "samples", 502),
     ] {
@@ -131,7 +132,7 @@ async fn a_target_that_sends_too_much_fails_alone() {
         let targets = [(&evil, "evil"), (&good, "good")]
             .map(|(fake, pod)| fake.target().with_name(pod).with_label("pod", pod));
         let mut limits = Limits::default();
-        (limits.timeout, limits.samples, limits.kept_bytes) = (LONG, 10, 1000);
+        (limits.timeout, limits.samples, limits.kept_bytes) = (LONG, 10, 20_000);
         let config = ProxyConfig::default().with_endpoint("c", Endpoint::new(targets, no_rules()));
         let proxy = Proxy::start(config.with_limits(limits)).await;
         assert_eq!(scrape(&proxy, &[]).await.status, status);

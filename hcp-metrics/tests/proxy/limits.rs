@@ -66,7 +66,8 @@ async fn several_targets_share_one_limit_of_samples_and_of_memory() {
     let (one, two) = (Fake::with_text("a 1\nb 1\n").await, Fake::with_text("a 2\nb 2\n").await);
     let targets = [one.target().with_label("pod", "1"), two.target().with_label("pod", "2")];
     let endpoint = Endpoint::new(targets, no_rules());
-    let filtered = "a{pod=\"1\"} 1\n".len() * 4;
+    // Each line is a family and a sample in the index.
+    let filtered = ("a{pod=\"1\"} 1\n".len() + 480) * 4;
     for (limits, refused) in [
         (with(|it| it.samples = 4), None),
         (with(|it| it.samples = 3), Some(("samples", 1))),
