@@ -537,7 +537,8 @@ async fn a_backup_from_the_future_is_not_the_newest() {
 async fn files_of_killed_processes_do_not_fill_the_scratch_directory() {
     let (cluster, client) = single().await;
     let scratch = cluster.dir().join("scratch");
-    let [killed, alive] = ["hcp-backup-killed", "hcp-backup-alive"].map(|name| scratch.join(name));
+    let [killed, alive] =
+        [".hcp-tmp-7f3a-killed", ".hcp-tmp-7f3a-alive"].map(|name| scratch.join(name));
     for directory in [&killed, &alive] {
         fs::create_dir_all(directory).unwrap();
         fs::write(directory.join("snapshot.db.part"), "half").unwrap();

@@ -43,8 +43,8 @@ use super::{Backup, BackupError, Retention, S3Config};
 const TURNS: usize = 4;
 /// The age at which a file without a manifest counts as abandoned.
 const LEFT_OVER: Duration = Duration::from_secs(24 * 60 * 60);
-/// The beginning of the names of directories for temporary files.
-const SCRATCH: &str = "hcp-backup-";
+/// The beginning of the names of directories for temporary files. Old ones are removed, so no person may choose such a name.
+const SCRATCH: &str = ".hcp-tmp-7f3a-";
 /// The age at which a directory for temporary files must have a lock. A process locks it immediately after creating it.
 const LOCKED_AFTER: Duration = Duration::from_secs(60);
 /// The key of the object in which OpenShift keeps the id of its cluster, as JSON.
