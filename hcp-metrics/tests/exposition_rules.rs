@@ -219,3 +219,11 @@ fn every_repeated_label_counts() {
     let refused = filter(&rules, &FilterOptions::default(), line).expect_err("y is left");
     assert_eq!(refused.kind, ErrorKind::DuplicateLabel);
 }
+
+#[test]
+fn a_huge_family_without_samples_switches_off_no_rule() {
+    let rule = Rule::drop_names("secret").with_source_labels(["b"]);
+    let kept = format!("# TYPE {} gauge\na{{b=\"open\"}} 1\n", "x".repeat(600_000));
+    let rules = [Rule::drop_names("x+"), rule];
+    assert_eq!(text(&rules, &(kept + "a{b=\"secret\"} 1\n")), "a{b=\"open\"} 1\n");
+}

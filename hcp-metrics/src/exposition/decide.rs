@@ -227,7 +227,10 @@ impl Decider {
     pub(crate) fn drops_name(&mut self, name: &str) -> bool {
         self.labels.clear();
         self.labels.set(METRIC_NAME, name);
-        let Verdict::Drop(rule) = self.applier.apply(&mut self.labels) else { return false };
+        // Our own applier could forget its plans here, while `plan` is still in use.
+        let Verdict::Drop(rule) = self.applier.rules().apply(&mut self.labels) else {
+            return false;
+        };
         self.applier.rules().rules().get(rule).is_some_and(|rule| {
             let sources = rule.source_labels.as_deref().unwrap_or_default();
             matches!(rule.action, Action::Drop | Action::Keep)
