@@ -549,3 +549,14 @@ fn an_old_node_stays_while_its_replacement_is_cordoned_or_cut_off() {
     }
     assert_eq!(does(&plan(&Strategy::default(), 1, vec![old, new])), [""; 0]);
 }
+
+#[test]
+fn a_pending_revision_neither_hides_a_dead_node_nor_allows_its_repair() {
+    let mut closed = Strategy::default();
+    closed.windows = vec![Window::daily(jiff::civil::time(22, 0, 0, 0), MINUTE)];
+    let waiting = plan(&closed, 1, vec![node("a", "old", false)]);
+    assert_eq!(waiting.findings[1].severity, hcp_core::Severity::Warning, "{waiting}");
+    let mut down = drained("a", "old");
+    (down.ready, down.since, down.skip_repair) = (false, now() - MINUTE, true);
+    assert_eq!(does(&plan(&Strategy::new(Update::OnDelete), 1, vec![down])), [""; 0]);
+}

@@ -300,7 +300,8 @@ impl<'a> Pass<'a> {
     /// Returns `true` if the node is being drained because it is down, and not because the pool has too many nodes.
     fn is_repair(&self, node: &Node) -> bool {
         let is_surplus = self.observed.nodes.len() > self.wanted + self.surge.min(self.wanted);
-        self.is_fresh(node) && !node.ready && !is_surplus && self.up < self.wanted
+        let may_stay = self.is_fresh(node) || self.strategy.update == Update::OnDelete;
+        may_stay && !node.ready && !is_surplus && self.up < self.wanted
     }
 
     /// Takes the next step of an update in place.
@@ -524,10 +525,13 @@ impl<'a> Pass<'a> {
         }
         self.plan.finished = self.plan.actions.is_empty()
             && [self.fresh.len(), self.fresh_in_service, nodes.len()] == [self.wanted; 3];
-        // A limit or a cordon must not hide a deletion that may never end.
-        let deletes = nodes.iter().any(|node| node.deleting.is_some());
+        // A limit, a window or a cordon must not hide a dead node, or a deletion that may never end.
+        let is_dead =
+            |node: &Node| !node.ready && self.has_passed(node.since, self.strategy.deadline);
+        let is_stuck = nodes.iter().any(|node| node.deleting.is_some() || is_dead(node));
         let is_unexplained = self.plan.findings.iter().all(|it| {
-            deletes && matches!(it.rule, RolloutRule::DrainLimit | RolloutRule::Cordoned { .. })
+            use RolloutRule::{Cordoned, DrainLimit, WindowClosed};
+            is_stuck && matches!(it.rule, DrainLimit | Cordoned { .. } | WindowClosed { .. })
         });
         if !self.plan.finished && self.plan.actions.is_empty() && is_unexplained {
             self.explain_wait();
