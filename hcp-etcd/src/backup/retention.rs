@@ -59,6 +59,12 @@ impl Retention {
         let is_kept = |(index, backup): (usize, &&Backup)| {
             let mut kept = index < self.last;
             kept |= backup.revision > std::mem::replace(&mut newer_revision, backup.revision);
+            // The first backup after such a loss is the only evidence of it.
+            kept |= newest_first.get(index + 1).is_some_and(|older| {
+                older.revision > backup.revision
+                    && older.born.is_none()
+                    && older.cluster_id == backup.cluster_id
+            });
             born = backup.born.or(born);
             kept |= spared.insert((backup.cluster_id, born, backup.unsaved_keys.is_empty()));
             for ((wanted, seen), period) in periods.iter_mut().zip(periods_of(backup)) {
@@ -152,7 +158,10 @@ pub(super) mod tests {
         };
         let mut backups: Vec<_> = (0..50).map(|hours| backup(hours, 1, true)).collect();
         backups.extend((50..99).map(grown));
-        assert_eq!(self::kept(&none(), &backups), [backup(0, 1, true), grown(50)]);
+        assert_eq!(
+            self::kept(&none(), &backups),
+            [backup(0, 1, true), backup(49, 1, true), grown(50)]
+        );
         // The new cluster was not backed up until it had more revisions.
         let of = |hours: i64, born| Backup {
             born,
@@ -186,5 +195,13 @@ pub(super) mod tests {
             prop_assert!(first.len() <= 1 + rules.iter().sum::<usize>());
             prop_assert_eq!(kept(&retention, &first), first);
         }
+    }
+
+    #[test]
+    fn the_evidence_of_lost_data_stays() {
+        let at = |(hours, revision)| Backup { revision, ..backup(hours, 1, true) };
+        let backups = [(0, 17), (1, 13), (2, 9), (3, 11)].map(at);
+        let none = Retention { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0 };
+        assert_eq!(none.expired(&backups, NOW.parse().unwrap()), [&backups[1]]);
     }
 }
