@@ -125,7 +125,8 @@ impl<'a> Round<'a> {
         let format = content.protocol.format();
         let mut texts: Vec<_> = collected.into_iter().map(|one| one.text).collect();
         if self.ask.endpoint.targets.len() > 1 {
-            texts.push(self.failure_series(failures, format));
+            // The first of two equal series counts, so no target can hide a failure.
+            texts.insert(0, self.failure_series(failures, format));
         }
         let merged = merge::merge(texts, format, budget, self.ask.deadline).await?;
         self.metrics.merged(self.component, merged.conflicts, merged.duplicates);

@@ -74,6 +74,8 @@ struct Index<'a> {
     owners: HashMap<&'a [u8], usize>,
     /// The number of places in all families.
     places: usize,
+    /// The bytes of the names that had to be copied, because they contain escapes.
+    copied: usize,
     /// The bytes that [`Self::pause`] has taken from the budget.
     taken: usize,
 }
@@ -104,6 +106,7 @@ pub(super) async fn merge(
         for line in Lines::new(text, format) {
             let (line, place) = line.map_err(ScrapeError::Malformed)?;
             if let Line::Metadata(Keyword::Type(kind), name) = line {
+                index.copied += copied(&name);
                 conflicts += u64::from(*index.kinds.entry(name).or_insert(kind) != kind);
             }
             index.pause(&place, budget, deadline).await?;
@@ -124,6 +127,12 @@ pub(super) async fn merge(
 /// Returns the bytes that an input and its part of the index can take, if their tables have just doubled.
 pub(super) const fn memory_for(text: &[u8], counts: &Counts) -> u64 {
     text.len() as u64 + 400 * counts.families_kept + 80 * counts.samples_kept
+}
+
+/// Returns the bytes that a name takes outside its input.
+#[expect(clippy::ptr_arg, reason = "only an owned name counts")]
+const fn copied(name: &Cow<'_, str>) -> usize {
+    if let Cow::Owned(name) = name { name.capacity() } else { 0 }
 }
 
 fn terminated(mut text: Vec<u8>) -> Bytes {
@@ -245,6 +254,7 @@ impl<'a> Index<'a> {
         }
         let bytes = self.families.capacity() * size_of::<Family>()
             + self.places * size_of::<Place>()
+            + self.copied
             + self.by_name.allocation_size()
             + self.kinds.allocation_size()
             + self.owners.allocation_size();
@@ -271,9 +281,11 @@ impl<'a> Index<'a> {
     }
 
     fn family(&mut self, name: Cow<'a, str>) -> &mut Family {
+        let bytes = copied(&name);
         let at = *self.by_name.entry(name).or_insert(self.families.len());
         if at == self.families.len() {
             self.families.push(Family::default());
+            self.copied += bytes;
         }
         &mut self.families[at]
     }

@@ -59,7 +59,9 @@ pub(super) async fn get(
 impl Upstream {
     /// Returns `true` if only the end of the connection shows the end of the body.
     pub(super) fn is_open_ended(&self, headers: &HeaderMap) -> bool {
-        self.body.size_hint().exact().is_none() && !headers.contains_key(TRANSFER_ENCODING)
+        let last = headers.get_all(TRANSFER_ENCODING).into_iter().next_back();
+        let is_chunked = last.is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"chunked"));
+        self.body.size_hint().exact().is_none() && !is_chunked
     }
 
     /// Returns the next data, or `None` at the end of the body.

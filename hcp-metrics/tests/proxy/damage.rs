@@ -36,7 +36,11 @@ fn kind(proxy: &Proxy, kind: &str) -> u64 {
 #[tokio::test]
 async fn a_body_that_breaks_off_breaks_the_answer_off() {
     type Framing = fn(String) -> Vec<Step>;
-    let framings: [(&str, Framing); 4] = [
+    let framings: [(&str, Framing); 5] = [
+        ("truncated", |text| {
+            let head = Reply::new(TEXT, Vec::new()).head("transfer-encoding: identity\r\n");
+            vec![Step::Send([head, format!("{text}cut 12").into_bytes()].concat())]
+        }),
         ("truncated", |text| Reply::new(TEXT, text).cut_off()),
         ("truncated", |text| Reply::new(TEXT, format!("{text}a{{i=\"x")).until_close()),
         ("truncated", |text| {

@@ -103,7 +103,7 @@ async fn a_target_that_insists_on_openmetrics_is_missing() {
         Proxy::start(ProxyConfig::default().with_endpoint("c", Endpoint::new(targets, no_rules())))
             .await;
     let answer = scrape(&proxy, &[("accept", PROMETHEUS)]).await;
-    assert!(answer.good().starts_with("a{pod=\"2\"} 2\n"), "{answer:?}");
+    assert!(answer.good().ends_with("a{pod=\"2\"} 2\n"), "{answer:?}");
     let series =
         "hcp_metrics_proxy_scrape_errors_total{component=\"c\",target=\"one\",kind=\"format\"}";
     assert_eq!(proxy.metric(series), 1);

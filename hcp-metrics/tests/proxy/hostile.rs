@@ -115,7 +115,7 @@ async fn a_target_that_hangs_leaves_time_for_the_others() {
         ProxyService::new(config.with_dialer(dialer), ProxyMetrics::default()).expect("right");
     let answer = service.call(ask("/metrics/c", &[])).await.expect("never fails");
     let body = answer.into_body().collect().await.expect("in time").to_bytes();
-    assert!(body.starts_with(b"a{pod=\"good\"} 1\n"), "{body:?}");
+    assert!(body.ends_with(b"a{pod=\"good\"} 1\n"), "{body:?}");
 }
 
 #[tokio::test]

@@ -78,11 +78,11 @@ async fn a_dead_target_is_missing_and_the_answer_says_so() {
         assert_eq!(
             scrape(&proxy, &[]).await.good(),
             format!(
-                "a{{pod=\"t2\"}} 1\n\
-                 # HELP hcp_metrics_proxy_scrape_errors_total Failed scrapes of a target, counted by the metrics proxy.\n\
+                "# HELP hcp_metrics_proxy_scrape_errors_total Failed scrapes of a target, counted by the metrics proxy.\n\
                  # TYPE hcp_metrics_proxy_scrape_errors_total counter\n\
                  hcp_metrics_proxy_scrape_errors_total{{component=\"c\",target=\"t1\"}} {failures}\n\
-                 hcp_metrics_proxy_scrape_errors_total{{component=\"c\",target=\"t2\"}} 0\n"
+                 hcp_metrics_proxy_scrape_errors_total{{component=\"c\",target=\"t2\"}} 0\n\
+                 a{{pod=\"t2\"}} 1\n"
             )
         );
     }
@@ -92,7 +92,7 @@ async fn a_dead_target_is_missing_and_the_answer_says_so() {
     proxy.service.set_config(config.with_failure_series(FailureSeries::HyperShift)).unwrap();
     let answer = scrape(&proxy, &[]).await;
     let line = "metrics_aggregator_pod_scrape_errors_total{component=\"c\",pod=\"t1\"} 1\n";
-    assert!(answer.good().ends_with(line), "{answer:?}");
+    assert!(answer.good().contains(line), "{answer:?}");
 }
 
 #[tokio::test]

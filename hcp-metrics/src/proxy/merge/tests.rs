@@ -255,3 +255,13 @@ async fn comments_do_not_hide_the_end_of_a_chunk() {
     let merged = merge(vec![text.into_bytes()], Format::Text, &Budget::new(1), deadline).await;
     assert!(matches!(merged, Err(ScrapeError::Limit { .. })));
 }
+
+#[tokio::test]
+async fn names_with_escapes_count_as_memory() {
+    for (escape, fits) in [("", true), ("\\n", false)] {
+        let text = format!("{{\"{escape}{}\"}} 1\n", "x".repeat(CHUNK)).into_bytes();
+        let deadline = Deadline::new(tokio::time::Instant::now(), Duration::MAX);
+        let merged = merge(vec![text], Format::Text, &Budget::new(CHUNK), deadline).await;
+        assert_eq!(merged.is_ok(), fits);
+    }
+}
