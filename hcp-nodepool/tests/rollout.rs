@@ -331,7 +331,10 @@ fn an_outage_holds_up_the_repairs_that_have_begun() {
         assert_eq!(does(&with(others()))[0], "delete a");
         let all_down = || others().into_iter().map(down).collect::<Vec<_>>();
         let outage = with(all_down());
-        assert_eq!((does(&outage), rules(&outage)), (vec![], vec!["too-many-broken"]));
+        assert_eq!(
+            (does(&outage), rules(&outage)),
+            (vec!["uncordon a".to_owned()], vec!["too-many-broken"])
+        );
     }
     // A new machine is on its way already. The old one stays nevertheless.
     let mut strategy = Strategy::new(Update::rolling(1, 0));
@@ -524,7 +527,7 @@ fn a_repair_that_has_begun_can_be_forbidden() {
     let mut down = drained("a", "new");
     (down.ready, down.since, down.skip_repair) = (false, now() - MINUTE, true);
     let nodes = vec![down, node("b", "new", true)];
-    assert_eq!(does(&plan(&Strategy::default(), 2, nodes)), [""; 0]);
+    assert_eq!(does(&plan(&Strategy::default(), 2, nodes)), ["uncordon a"]);
 }
 
 #[test]
@@ -558,5 +561,26 @@ fn a_pending_revision_neither_hides_a_dead_node_nor_allows_its_repair() {
     assert_eq!(waiting.findings[1].severity, hcp_core::Severity::Warning, "{waiting}");
     let mut down = drained("a", "old");
     (down.ready, down.since, down.skip_repair) = (false, now() - MINUTE, true);
-    assert_eq!(does(&plan(&Strategy::new(Update::OnDelete), 1, vec![down])), [""; 0]);
+    assert_eq!(does(&plan(&Strategy::new(Update::OnDelete), 1, vec![down])), ["uncordon a"]);
+}
+
+#[test]
+fn going_back_spares_a_kept_node_that_is_down_for_a_moment() {
+    let mut blue = drained("blue", "new");
+    (blue.ready, blue.since) = (false, now());
+    let mut strategy = Strategy::new(Update::BlueGreen);
+    strategy.repair_after = Some(MINUTE * 8);
+    assert_eq!(
+        does(&plan(&strategy, 1, vec![blue, node("green", "bad", true)])),
+        ["uncordon blue"]
+    );
+}
+
+#[test]
+fn a_pool_shrinks_while_its_rollout_waits_for_a_window() {
+    let mut closed = Strategy::new(Update::BlueGreen);
+    closed.windows = vec![Window::daily(jiff::civil::time(22, 0, 0, 0), MINUTE)];
+    let with = |first| does(&plan(&closed, 1, vec![first, node("b", "old", true)]));
+    assert_eq!(with(node("a", "old", true)).len(), 1);
+    assert_eq!(with(drained("a", "old")), ["delete a"]);
 }

@@ -190,8 +190,10 @@ fn broken_promise(
             let empty = node.drain.as_ref().is_some_and(Drain::is_over) || node.updating.is_some();
             let idle =
                 |it: &&Node| it.drain.is_none() && it.updating.is_none() && it.deleting.is_none();
+            let new =
+                pool.nodes.iter().filter(idle).filter(|it| it.revision == pool.revision).count();
             let idle = pool.nodes.iter().filter(idle).count();
-            let most = wanted[0] + limits(strategy, wanted[0]).0.min(wanted[0]);
+            let most = wanted[0] + limits(strategy, wanted[0]).0.min(wanted[0]).min(new);
             if is_closed
                 && !strategy.windows.is_empty()
                 && node.ready
@@ -199,6 +201,15 @@ fn broken_promise(
                 && idle < most
             {
                 return Some("no window is open".to_owned());
+            }
+            let is_needed = node.revision == pool.revision && idle < wanted[0];
+            if matches!(action, Action::Delete { .. })
+                && is_needed
+                && strategy.repair_after.is_none()
+            {
+                return Some(
+                    "the node is neither outdated nor surplus, and repairs are off".to_owned(),
+                );
             }
             (!empty).then(|| format!("{} is not drained", node.name))
         }

@@ -199,11 +199,11 @@ impl<'a> Pass<'a> {
         let mut kept = if self.old_set_can_go(&busy) { 0 } else { self.wanted };
         kept = kept.saturating_sub(self.old.len());
         let has_outage = self.outage().is_some();
-        // If the new nodes are down too, the revision is not the remedy, and the old machines may still run their pods.
-        let is_cut_off = has_outage && !self.fresh.is_empty() && !self.proven;
+        // If the new nodes are down too, the revision is not the remedy.
+        let is_futile = self.halted || has_outage && !self.fresh.is_empty() && !self.proven;
+        let is_unsettled = has_outage || self.fresh.iter().any(|node| !node.has_been_ready());
         let mut returned = 0;
         for node in busy {
-            let name = || node.name.clone();
             let over = node.drain.as_ref().is_some_and(Drain::is_over);
             let is_broken = !has_outage && self.is_broken(node);
             let waits = !is_broken && self.waits_for_window(node);
@@ -213,11 +213,17 @@ impl<'a> Pass<'a> {
             // A blue-green rollout does not need the nodes that it has drained.
             let is_kept = over && self.strategy.update == Update::BlueGreen;
             let returns = waits && node.ready && node.updating.is_none() && !is_kept;
+            // A node that is down, but not broken, may still run its pods, and may come back.
+            let may_recover = !node.ready && !is_broken && node.updating.is_none();
+            let is_outdated = !self.is_fresh(node) && self.strategy.update != Update::OnDelete;
+            let is_spared = may_recover
+                && node.has_been_ready()
+                && self.up < self.wanted
+                && if is_outdated { is_futile } else { is_unsettled };
             if returns || self.returns(node, self.in_service + returned) {
                 returned += 1;
                 self.up += 1;
-                self.plan.actions.push(Action::Uncordon { node: name() });
-                if self.is_fresh(node) { self.fresh.push(node) } else { self.old.push(node) }
+                self.uncordon(node);
             } else if waits {
                 self.old.push(node);
                 if is_kept && node.drain.as_ref().is_some_and(|drain| drain.ended.is_none()) {
@@ -226,13 +232,10 @@ impl<'a> Pass<'a> {
             } else if self.is_in_place() && self.alive() < self.wanted && !is_broken {
                 self.update(node, over);
                 self.fresh.push(node);
-            } else if (has_outage || node.skip_repair) && self.is_repair(node) {
-                // A new machine would not help now, or is forbidden. The node may come back.
-                if self.fresh.len() < self.wanted {
-                    self.fresh.push(node);
-                }
-            } else if is_cut_off && !self.is_fresh(node) && !node.ready && node.has_been_ready() {
-                self.old.push(node);
+            } else if may_recover && self.has_place(node) {
+                self.uncordon(node);
+            } else if is_spared {
+                self.old.extend(is_outdated.then_some(node));
             } else if !over {
                 self.go_on_draining(node);
             } else if kept > 0 && !self.is_fresh(node) {
@@ -241,11 +244,16 @@ impl<'a> Pass<'a> {
                     self.go_on_draining(node);
                 }
             } else {
-                self.plan.actions.push(Action::Delete { node: name() });
+                self.plan.actions.push(Action::Delete { node: node.name.clone() });
             }
         }
         // A node that returns may keep a person's cordon, so no new drain relies on it.
         self.up -= returned;
+    }
+
+    fn uncordon(&mut self, node: &'a Node) {
+        self.plan.actions.push(Action::Uncordon { node: node.name.clone() });
+        if self.is_fresh(node) { self.fresh.push(node) } else { self.old.push(node) }
     }
 
     fn report(&mut self, node: &Node) {
@@ -274,14 +282,23 @@ impl<'a> Pass<'a> {
         if !node.ready || node.updating.is_some() {
             return false;
         }
-        if self.is_fresh(node) {
-            let stay = if self.is_in_place() { self.alive() } else { self.fresh.len() };
-            // Only a ready node can replace another one.
-            return stay < self.wanted || self.up < self.needed(node);
-        }
-        let is_missing = self.strategy.update == Update::OnDelete && self.alive() < self.wanted;
+        let is_missing = if self.is_fresh(node) {
+            self.has_place(node)
+        } else {
+            (self.halted || self.has_place(node)) && in_service < self.wanted
+        };
         // Other nodes may have failed or gone since the drain began.
-        self.up < self.needed(node) || (self.halted || is_missing) && in_service < self.wanted
+        is_missing || self.up < self.needed(node)
+    }
+
+    /// Returns `true` if a drained node is neither surplus, nor one that the strategy renews.
+    fn has_place(&self, node: &Node) -> bool {
+        match (self.is_fresh(node), self.strategy.update) {
+            (true, Update::InPlace { .. }) | (false, Update::OnDelete) => {
+                self.alive() < self.wanted
+            }
+            (is_fresh, _) => is_fresh && self.fresh.len() < self.wanted,
+        }
     }
 
     /// Returns the number of other nodes that must be ready while this one is drained. Only a rollout may leave fewer than wanted.
@@ -292,16 +309,15 @@ impl<'a> Pass<'a> {
     /// Returns `true` if the window has closed since the rollout began to drain a node. Surplus nodes do not wait, and
     /// neither does an update that has begun: its node is out of service until it ends.
     fn waits_for_window(&self, node: &Node) -> bool {
-        let is_surplus = self.alive() >= self.wanted + self.surge.min(self.wanted);
+        let is_surplus = self.alive() >= self.wanted + self.extra();
         let is_updating = self.is_in_place() && node.updating.is_some();
         self.opens.is_some() && !is_surplus && !is_updating && !self.is_fresh(node)
     }
 
-    /// Returns `true` if the node is being drained because it is down, and not because the pool has too many nodes.
-    fn is_repair(&self, node: &Node) -> bool {
-        let is_surplus = self.observed.nodes.len() > self.wanted + self.surge.min(self.wanted);
-        let may_stay = self.is_fresh(node) || self.strategy.update == Update::OnDelete;
-        may_stay && !node.ready && !is_surplus && self.up < self.wanted
+    /// Returns the number of extra nodes that the rollout may have now. While no window is open, it gets no further ones.
+    fn extra(&self) -> usize {
+        let most = self.surge.min(self.wanted);
+        if self.opens.is_some() { most.min(self.fresh.len()) } else { most }
     }
 
     /// Takes the next step of an update in place.
@@ -347,7 +363,7 @@ impl<'a> Pass<'a> {
     /// Drains nodes that are too many, for example after the pool was scaled down.
     fn shrink(&mut self) {
         let replaces = matches!(self.strategy.update, Update::Rolling { .. } | Update::BlueGreen);
-        let surge = if replaces && !self.old.is_empty() { self.surge.min(self.wanted) } else { 0 };
+        let surge = if replaces && !self.old.is_empty() { self.extra() } else { 0 };
         let excess = self.alive().saturating_sub(self.wanted + surge);
         // As long as others soak, the old nodes serve and stay. New ones would be created again.
         let new = if self.is_in_place() { &self.fresh[..] } else { &[] };
@@ -396,8 +412,9 @@ impl<'a> Pass<'a> {
             let was_up = node.has_been_ready() && node.updating.is_none();
             !node.ready && node.deleting.is_none() && (was_up || self.is_broken(node))
         };
-        let (down, of) =
-            (self.observed.nodes.iter().filter(is_down).count(), self.observed.nodes.len());
+        // A machine that is still starting proves nothing.
+        let nodes = || self.observed.nodes.iter().filter(|it| it.has_been_ready() || is_down(it));
+        let (down, of) = (nodes().filter(is_down).count(), nodes().count());
         (down > 1 && down * 2 > of).then_some((down, of))
     }
 
