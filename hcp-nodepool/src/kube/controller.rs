@@ -45,7 +45,8 @@ const LONGEST: Duration = Duration::from_secs(120);
 /// The strategy of a pool comes from its `spec.management` and its annotation [`STRATEGY`](crate::rollout::STRATEGY). The conditions
 /// [`PROGRESSING`](super::PROGRESSING) and [`STALLED`](super::STALLED) of the pool say what happens. While the pool, its hosted cluster or
 /// its machines are paused, the controller changes nothing but these conditions. Deadlines go on during a pause, except for the timeout of a
-/// drain: only the time counts in which the controller continues the drain.
+/// drain: only the time counts in which the controller continues the drain. A paused drain keeps its place in the limits on drains,
+/// so other pools may wait for it. Uncordon its node to let them go on.
 ///
 /// If somebody gives a pool back to `HyperShift`, the controller uncordons the nodes that it has cordoned, and removes its conditions.
 ///
@@ -431,7 +432,8 @@ impl Controller {
             }
             (Action::Delete { .. }, Some(machine)) => {
                 nodes.confirm(machine, now).await?;
-                self.machines.delete(machine).await
+                self.machines.delete(machine).await?;
+                nodes.note_deletion(machine).await
             }
             (Action::Uncordon { .. }, Some(machine)) => nodes.uncordon(machine).await,
             (_, None) => Ok(()),

@@ -25,6 +25,8 @@ const DRAIN_ENDED: &str = "hcp-nodepool/drain-ended";
 const DRAIN_CONTINUED: &str = "hcp-nodepool/drain-continued";
 /// On a node that the controller drains: somebody had cordoned the node before.
 const CORDONED_BEFORE: &str = "hcp-nodepool/cordoned-before";
+/// On a node that the controller has drained: its machine is being deleted.
+const MACHINE_DELETED: &str = "hcp-nodepool/machine-deleted";
 /// A node that is not ready so soon after it has joined has never been ready.
 const JOINING: SignedDuration = SignedDuration::from_mins(1);
 /// A node that has not responded for so long has no pods to save: Kubernetes has given them up.
@@ -110,7 +112,8 @@ impl Nodes {
     pub(super) async fn release(client: &Client, pool: &str) -> Result<(), ControllerError> {
         let of_pool = ListParams::default().labels(&format!("{NODE_POOL}={pool}"));
         let nodes = Self::list(client, &of_pool).await?;
-        for (name, node) in nodes.all.iter().filter(|(_, node)| has_drain(node)) {
+        let stays = |node: &KubeNode| !node.annotations().contains_key(MACHINE_DELETED);
+        for (name, node) in nodes.all.iter().filter(|(_, node)| has_drain(node) && stays(node)) {
             nodes.undo(name, node).await?;
         }
         Ok(())
@@ -181,6 +184,7 @@ impl Nodes {
                 DRAIN_STARTED: after_creation(now),
                 DRAIN_CONTINUED: null,
                 DRAIN_ENDED: null,
+                MACHINE_DELETED: null,
                 CORDONED_BEFORE: is_cordoned_by_others(node).then_some("true"),
             }),
             Some(drain) if drain.is_over() => json!({ DRAIN_ENDED: now.to_string() }),
@@ -218,6 +222,15 @@ impl Nodes {
         self.patch(name, node, true, &json!({ DRAIN_ENDED: ended })).await
     }
 
+    /// Records that a machine is being deleted, so that [`Self::release`] lets no pods onto its node.
+    pub(super) async fn note_deletion(&self, machine: &Machine) -> Result<(), ControllerError> {
+        let Some((name, _)) = self.of(machine) else { return Ok(()) };
+        let patch = Patch::Merge(json!({ "metadata": { "annotations": { MACHINE_DELETED: "" } } }));
+        let nodes = Api::<KubeNode>::all(self.client.clone());
+        let patched = nodes.patch_metadata(name, &PatchParams::default(), &patch).await;
+        unless_gone(patched).map_err(ControllerError::api(format!("annotate node {name}")))
+    }
+
     /// Undoes [`Self::drain`].
     pub(super) async fn uncordon(&self, machine: &Machine) -> Result<(), ControllerError> {
         let Some((name, node)) = self.of(machine) else { return Ok(()) };
@@ -229,6 +242,7 @@ impl Nodes {
             DRAIN_STARTED: null,
             DRAIN_CONTINUED: null,
             DRAIN_ENDED: null,
+            MACHINE_DELETED: null,
             CORDONED_BEFORE: null,
         });
         self.patch(name, node, is_cordoned_by_others(node), &removed).await

@@ -502,11 +502,27 @@ async fn cluster_api_may_keep_the_machines(client: &Client) -> Result {
     assert!(draining(&pool.pass(now()).await?).is_some());
     let deployments = objects(client, CLUSTER_API, "MachineDeployment", "clusters-kept");
     let by_itself = json!({ "spec": { "strategy": { "type": "RollingUpdate" } } });
-    deployments.patch("kept", &PatchParams::default(), &Patch::Merge(by_itself)).await?;
+    deployments.patch("kept", &PatchParams::default(), &Patch::Merge(&by_itself)).await?;
     pool.patch(&json!({ "metadata": { "annotations": { STRATEGY: null } } })).await?;
     assert!(matches!(pool.pass(now()).await, Err(ControllerError::NotOurs)));
     pool.assert_whole(3).await?;
     assert!(condition(&pool, STALLED).await.is_err());
+
+    // The same happens while a machine is being deleted.
+    deployments
+        .patch(
+            "kept",
+            &PatchParams::default(),
+            &Patch::Merge(json!({ "spec": { "strategy": { "type": "OnDelete" } } })),
+        )
+        .await?;
+    pool.start(&rolling(0, 1), "4.17.1").await?;
+    pool.pass_until(|plan| plan.actions.iter().any(|it| matches!(it, Action::Delete { .. })))
+        .await?;
+    deployments.patch("kept", &PatchParams::default(), &Patch::Merge(&by_itself)).await?;
+    pool.patch(&json!({ "metadata": { "annotations": { STRATEGY: null } } })).await?;
+    assert!(matches!(pool.pass(now()).await, Err(ControllerError::NotOurs)));
+    assert_eq!(pool.all_nodes().await?.iter().filter(|node| !serves(node)).count(), 1);
 
     // HyperShift scales the pool from zero a moment after somebody has changed the NodePool.
     let pool = Pool::create(client, "empty", 0, Some(0)).await?;
