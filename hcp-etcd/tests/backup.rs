@@ -783,6 +783,11 @@ async fn a_compaction_does_not_hide_a_corrupt_member() {
     cluster.proxies().unwrap().isolate(1);
     eventually("a compaction", PATIENCE, async || compact("later").await).await.unwrap();
     cluster.client(0).await.unwrap().put("last", "write", None).await.unwrap();
+    is_refused_for_a_difference(&cluster).await;
+}
+
+async fn is_refused_for_a_difference(cluster: &EtcdCluster) {
+    let store = BackupStore::directory(cluster.dir().join("backups")).unwrap();
     let client =
         Client::new(cluster.topology().clone(), cluster.client_options().unwrap()).unwrap();
     let refused = async || {
@@ -798,4 +803,16 @@ async fn a_bucket_cannot_be_part_of_an_ip_address() {
     (config.endpoint, config.path_style) = (Some("https://127.0.0.1:9000".to_owned()), false);
     let refused = BackupStore::s3(&config).unwrap_err().to_string();
     assert!(refused.contains("set `path_style`"), "{refused}");
+}
+
+#[tokio::test]
+async fn a_member_that_is_cut_off_does_not_hide_newer_corruption() {
+    let cluster = EtcdCluster::builder().with_peer_proxies().start().await.unwrap();
+    cluster.proxies().unwrap().isolate(1);
+    let put = async || cluster.client(2).await.ok()?.put("a", "hello, etcd", None).await.ok();
+    eventually("a write", PATIENCE, put).await.unwrap();
+    cluster.flip_bytes(2, FlipTarget::Value(b"hello, etcd".to_vec())).await.unwrap();
+    cluster.restart(2).await.unwrap();
+    eventually("a quorum", PATIENCE, put).await.unwrap();
+    is_refused_for_a_difference(&cluster).await;
 }

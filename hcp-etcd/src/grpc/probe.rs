@@ -4,6 +4,7 @@
 //! twice. The status also contains the alarms. Each series has two round trips, so a probe takes little longer than its
 //! slowest read.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -60,14 +61,18 @@ async fn hash_comparably(
 ) -> Vec<Option<Reply<HashKv>>> {
     let mut revisions = common_revisions(members.iter());
     let mut hashes = hash_in_turn(inner, members, &revisions, depth).await;
-    // The revision of a member that is cut off is soon compacted on the others.
+    // The revision of a member that is cut off leaves out the newer writes, and is soon compacted on the others.
     let of_serving = common_revisions(members.iter().filter(|member| member.read.is_ok()));
-    let mut answers = members.iter().zip(&hashes);
-    if of_serving != revisions
-        && answers.any(|(member, hash)| member.read.is_ok() && matches!(hash, Some(Err(_))))
-    {
-        revisions = of_serving;
-        hashes = hash_in_turn(inner, members, &revisions, depth).await;
+    if !of_serving.is_empty() && of_serving != revisions && !serving_differ(members, &hashes) {
+        let mut answers = members.iter().zip(&hashes);
+        let failed =
+            answers.any(|(member, hash)| member.read.is_ok() && matches!(hash, Some(Err(_))));
+        let newer = hash_in_turn(inner, members, &of_serving, depth).await;
+        let compactions: BTreeSet<_> =
+            hashes.iter().flatten().flatten().map(|it| it.compact_revision).collect();
+        if failed || compactions.len() > 1 || serving_differ(members, &newer) {
+            (revisions, hashes) = (of_serving, newer);
+        }
     }
     // Members remember the hash from before a compaction at this revision, but only until their restart.
     let is_anew = |hash: &HashKv| u64::try_from(hash.compact_revision) == Ok(hash.revision);
@@ -77,6 +82,13 @@ async fn hash_comparably(
         return hash_in_turn(inner, members, &latest, depth).await;
     }
     hashes
+}
+
+/// Returns `true` if two members that serve have different hashes.
+fn serving_differ(members: &[MemberObservation], hashes: &[Option<Reply<HashKv>>]) -> bool {
+    let serving = members.iter().zip(hashes).filter(|(member, _)| member.read.is_ok());
+    let mut known = serving.filter_map(|(_, hash)| hash.as_ref()?.as_ref().ok());
+    known.next().is_some_and(|first| known.any(|hash| hash != first))
 }
 
 /// Hashes the members' contents at one revision, one member after the other, and the leader last. A member applies no
@@ -368,8 +380,19 @@ fn revision_for(member: &MemberObservation, revisions: &[(ClusterId, u64)]) -> O
 }
 
 async fn hash(inner: &Inner, link: &Link, revision: u64, patience: Duration) -> Reply<HashKv> {
-    let deadline = Deadline::after(inner.options.hash_timeout + patience);
+    let deadline = || Deadline::after(inner.options.hash_timeout + patience);
     let session = inner.session(link).await?;
+    // If an idle member was compacted at this revision, it repeats the hash of that time. For `LATEST`, it reads its data.
+    if status(&session, deadline()).await?.revision == revision {
+        let latest = ask_hash(&session, LATEST, deadline()).await?;
+        if latest.revision == revision {
+            return Ok(latest);
+        }
+    }
+    ask_hash(&session, revision, deadline()).await
+}
+
+async fn ask_hash(session: &Session, revision: u64, deadline: Deadline) -> Reply<HashKv> {
     let asked = i64::try_from(revision)
         .map_err(|_| ProbeError::new(Kind::BadAnswer, format!("the revision is {revision}")))?;
     let call = async move |client: &EtcdClient| client.maintenance_client().hash_kv(asked).await;

@@ -194,3 +194,13 @@ async fn followers_that_cannot_reach_each_other_are_a_risk() {
     proxies.heal(follower);
     becomes(Depth::Status, ClusterState::Healthy).await;
 }
+
+#[tokio::test]
+async fn an_idle_member_does_not_repeat_the_hash_of_its_compaction() {
+    let cluster = EtcdCluster::builder().members(1).start().await.unwrap();
+    let mut etcd = cluster.client(0).await.unwrap();
+    etcd.put("key", "value", None).await.unwrap();
+    etcd.compact(2, Some(etcd_client::CompactionOptions::new().with_physical())).await.unwrap();
+    let mut observed = client(&cluster).observe(Depth::Everyone).await;
+    assert_eq!(observed.members.remove(0).hash.unwrap().unwrap().compact_revision, 2);
+}
