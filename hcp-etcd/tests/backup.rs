@@ -816,3 +816,33 @@ async fn a_member_that_is_cut_off_does_not_hide_newer_corruption() {
     eventually("a quorum", PATIENCE, put).await.unwrap();
     is_refused_for_a_difference(&cluster).await;
 }
+
+#[tokio::test]
+async fn a_manifest_that_cannot_be_read_does_not_stop_the_schedule() {
+    let ((_cluster, client), server) = (single().await, S3Server::start().await.unwrap());
+    let store = BackupStore::s3(server.config()).unwrap();
+    let first = store.take(PROD, &client).await.unwrap();
+    let manifest = format!("{}.json", first.file.rsplit_once('-').unwrap().0);
+    server.harm(move |call| call.path.ends_with(&manifest).then_some(Before(Harm::Status(403))));
+    store.list(PROD).await.unwrap_err();
+    assert_ne!(scheduled(&store, &client, &Retention::default()).await, first);
+}
+
+#[tokio::test]
+async fn another_member_is_asked_if_one_has_a_damaged_lease() {
+    const ID: i64 = 0x1234_5678_9abc;
+    let cluster = EtcdCluster::builder().start().await.unwrap();
+    let options = etcd_client::LeaseGrantOptions::new().with_id(ID);
+    cluster.client(0).await.unwrap().lease_grant(3600, Some(options)).await.unwrap();
+    let store = BackupStore::directory(cluster.dir().join("backups")).unwrap();
+    let first = store.take(PROD, &connect(&cluster)).await.unwrap();
+    let member = (0..3).find(|it| *cluster.name(*it) == first.member).unwrap();
+    let path = cluster.data_dir(member).join("member/snap/db");
+    let file = fs::OpenOptions::new().write(true).open(&path).unwrap();
+    for (bytes, after) in fs::read(&path).unwrap().windows(8).zip(8..) {
+        if bytes == ID.to_be_bytes() {
+            std::os::unix::fs::FileExt::write_all_at(&file, &[0x0f], after).unwrap();
+        }
+    }
+    assert_ne!(store.take(PROD, &connect(&cluster)).await.unwrap().member, first.member);
+}

@@ -125,10 +125,9 @@ impl Server {
             };
             if let Ok(Some(status)) = self.0.try_wait() {
                 let log = std::fs::read_to_string(directory.join("log")).unwrap_or_default();
-                return Err(format!(
-                    "etcd ended with {status}: {}",
-                    log.lines().last().unwrap_or_default()
-                ));
+                let panic = log.lines().find(|line| line.starts_with("panic: "));
+                let cause = panic.or_else(|| log.lines().last()).unwrap_or_default();
+                return Err(format!("etcd ended with {status}: {cause}"));
             }
             if Instant::now() > deadline {
                 return Err(format!("etcd does not answer: {problem}"));

@@ -45,7 +45,7 @@ pub enum BackupError {
         problem: String,
     },
     /// A manifest cannot be used.
-    #[error("{object} {problem}; move it elsewhere, and try again")]
+    #[error("{object} {problem}; move it elsewhere together with its snapshot, and try again")]
     Manifest {
         /// The manifest.
         object: String,

@@ -194,13 +194,21 @@ impl BackupStore {
             return Err(BackupError::Config("the cluster has no name; give it one".to_owned()));
         }
         let (observation, diagnosis) = compared(client).await;
-        let (from, cluster_id) = source(&observation, &diagnosis)
+        let (mut from, cluster_id) = source(&observation, &diagnosis, None)
             .map_err(|reason| BackupError::Untrusted { cluster: cluster.to_owned(), reason })?;
 
         let openshift_id = openshift_id(client).await?;
         let scratch = self.scratch()?;
         let file = scratch.path().join("snapshot.db");
-        let snapshot = client.snapshot_file(from, cluster_id, &file).await?;
+        let mut snapshot = client.snapshot_file(from, cluster_id, &file).await;
+        // A member can serve although a part of its file is damaged.
+        if let Err(error) = &snapshot
+            && let Ok((other, _)) = source(&observation, &diagnosis, Some(from))
+        {
+            warn!(%error, %other, "a member gave no good snapshot; asking another one");
+            (from, snapshot) = (other, client.snapshot_file(other, cluster_id, &file).await);
+        }
+        let snapshot = snapshot?;
         let content = File::open(&file).await.map_err(unusable_file(&file))?;
         // The open file is enough. So if the process is killed during a long upload, no file stays.
         drop(scratch);
@@ -268,12 +276,11 @@ impl BackupStore {
                 Ok(Some(backup)) if is_complete(&backup, &files) => backups.push(backup),
                 // The store may have lost it only for a moment.
                 Ok(_) => unusable.push(path),
-                Err(error @ BackupError::Manifest { .. }) => {
+                Err(error) => {
                     warn!(%error, "this backup does not count");
                     unusable.push(path);
                     problem = Some(error);
                 }
-                Err(error) => return Err(error),
             }
         }
         let now = SystemClock.now();
@@ -388,7 +395,7 @@ impl BackupStore {
 
     /// Deletes the backups that `retention` does not keep, and returns them. First reads the newest backup to its end:
     /// if it is damaged, an old one may be the last good one. If several OpenShift clusters have this name, the rules
-    /// apply to each of them.
+    /// apply to each of them. A backup with a missing or incomplete snapshot does not count.
     ///
     /// If etcd has lost its data, the last backup of those data is read too. If it is damaged, the ones before it stay.
     ///
@@ -558,6 +565,7 @@ async fn compared(client: &Client) -> (Observation, Diagnosis) {
 fn source<'a>(
     observation: &Observation,
     diagnosis: &'a Diagnosis,
+    except: Option<&MemberName>,
 ) -> Result<(&'a MemberName, ClusterId), String> {
     let disagree = matches!(diagnosis.cluster, ClusterState::Split | ClusterState::HistoryLost)
         || matches!(diagnosis.stores, Stores::NoMajority | Stores::PartlyCompared);
@@ -574,7 +582,8 @@ fn source<'a>(
     // A healthy voter has just answered a linearizable read, so it has everything that was acknowledged before. Members
     // of a minority that differs do not count as healthy.
     let is_compared = |name: &MemberName| {
-        observation.member(name).is_some_and(|it| matches!(it.hash, Some(Ok(_))))
+        except != Some(name)
+            && observation.member(name).is_some_and(|it| matches!(it.hash, Some(Ok(_))))
     };
     let source =
         diagnosis.snapshot_source_among(is_compared).filter(|member| member.is_healthy_voter());
@@ -623,7 +632,7 @@ mod tests {
             }
             let diagnosis =
                 diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
-            assert_ne!(*source(&seen, &diagnosis).unwrap().0, seen.members[missed].name);
+            assert_ne!(*source(&seen, &diagnosis, None).unwrap().0, seen.members[missed].name);
         }
     }
 }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::bolt::{Database, Element, Page};
 use super::error::{Fault, Rule};
-use super::key::{StoreKey, check_value};
+use super::key::{StoreKey, check_value, varint};
 use super::member::SnapshotMember;
 use super::source::{ReadAhead, ReadAt, WINDOW, u64_at};
 use super::tree::Tree;
@@ -69,6 +69,7 @@ struct Walk {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Bucket {
     Key,
+    Lease,
     Members,
     Cluster,
     Other,
@@ -113,6 +114,7 @@ impl Walk {
     ) -> Result<(), Fault> {
         let bucket = match name {
             b"key" => Bucket::Key,
+            b"lease" => Bucket::Lease,
             b"members" => Bucket::Members,
             b"cluster" => Bucket::Cluster,
             _ => Bucket::Other,
@@ -195,6 +197,15 @@ impl Walk {
             self.found.total_keys += 1;
             match bucket {
                 Bucket::Key => self.read_revision(source, &mut leaf, &element)?,
+                Bucket::Lease => {
+                    if !is_lease(leaf.part(
+                        source,
+                        element.value_start..element.value_end,
+                        WINDOW,
+                    )?) {
+                        return Err(leaf.fault_at(element.value_start, Rule::LeaseMalformed));
+                    }
+                }
                 Bucket::Members => self.read_member(source, &mut leaf, &element)?,
                 Bucket::Cluster if leaf.key() == b"clusterVersion" => {
                     let value = element.value_start..element.value_end;
@@ -269,4 +280,15 @@ impl Walk {
         self.found.members.push(member);
         Ok(())
     }
+}
+
+/// Returns `true` for a valid `leasepb.Lease`. All its fields are numbers.
+fn is_lease(mut value: &[u8]) -> bool {
+    while let Some((tag @ 8.., rest)) = varint(value)
+        && tag.is_multiple_of(8)
+        && let Some((_, rest)) = varint(rest)
+    {
+        value = rest;
+    }
+    value.is_empty()
 }

@@ -290,6 +290,9 @@ pub enum Rule {
     /// Values of bucket `key` must be valid `mvccpb.KeyValue` messages. Otherwise etcd does not start.
     #[error("value is not an mvccpb.KeyValue")]
     KeyValueMalformed,
+    /// Values of bucket `lease` must be valid `leasepb.Lease` messages. Otherwise etcd does not start.
+    #[error("value is not a leasepb.Lease")]
+    LeaseMalformed,
     /// The `mod_revision` of a value must be the main revision of its key.
     #[error("value says mod_revision {found}, its key says {main}")]
     ModRevision {

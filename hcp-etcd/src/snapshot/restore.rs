@@ -535,7 +535,9 @@ fn secure(path: &Path, owner: &Metadata) -> io::Result<()> {
     }
     let file = File::open(path)?;
     file.set_permissions(Permissions::from_mode(if own.is_dir() { 0o700 } else { 0o600 }))?;
-    if (own.uid(), own.gid()) != (owner.uid(), owner.gid()) {
+    // The top of a volume belongs to root. Other users cannot give files to root, and root can read them anyway.
+    let is_allowed = own.uid() == 0 || owner.uid() != 0;
+    if is_allowed && (own.uid(), own.gid()) != (owner.uid(), owner.gid()) {
         chown(path, Some(owner.uid()), Some(owner.gid()))?;
     }
     file.sync_all()
