@@ -228,8 +228,14 @@ impl History {
             mark.position = mark.position.furthest(own.position);
             mark.fell_to = mark.fell_to.or(own.fell_to);
         }
+        let accepted_at = |history: &Self| history.high_water?.accepted_at;
+        let doubts_count = accepted_at(self) == accepted_at(own);
         for (name, member) in &mut self.members {
             let own = own.members.get(name).cloned().unwrap_or_default();
+            if doubts_count && member.data_id == own.data_id {
+                member.may_hold_more |= own.may_hold_more;
+                member.copied |= own.copied;
+            }
             member.failing_since = own.failing_since;
             member.excused_since = own.excused_since;
             member.silent_since = own.silent_since;

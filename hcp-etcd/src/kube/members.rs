@@ -178,7 +178,7 @@ impl MemberControl for PodMembers {
         seen.joins_by_itself = joins_by_itself;
         seen.ready = pod.as_ref().is_some_and(is_ready);
         seen.last_exit = match status {
-            Some(status) => last_exit(&pods, member, status).await,
+            Some(status) => last_exit(&pods, member, status).await.transpose().map_err(failed)?,
             None => None,
         };
         Ok(seen)
@@ -297,7 +297,7 @@ async fn last_exit(
     pods: &Api<Pod>,
     member: &MemberName,
     status: &ContainerStatus,
-) -> Option<LastExit> {
+) -> Option<kube::Result<LastExit>> {
     let ended = |state: Option<&k8s_openapi::api::core::v1::ContainerState>| {
         state.and_then(|state| state.terminated.clone())
     };
@@ -305,7 +305,7 @@ async fn last_exit(
     let Time(at) = ended.finished_at?;
     let killed = matches!(ended.exit_code, 137 | 143);
     if ended.reason.as_deref() == Some("OOMKilled") {
-        return Some(LastExit::new(ExitCause::OutOfMemory, at));
+        return Some(Ok(LastExit::new(ExitCause::OutOfMemory, at)));
     }
     let mut cause = ExitCause::from_log(ended.message.as_deref().unwrap_or_default());
     if cause == ExitCause::Unknown && !killed {
@@ -317,13 +317,17 @@ async fn last_exit(
             tail_lines: Some(1000),
             ..LogParams::default()
         };
-        cause = pods
-            .logs(member.as_str(), &previous)
-            .await
-            .map_or(cause, |log| ExitCause::from_log(&log));
+        match pods.logs(member.as_str(), &previous).await {
+            Ok(log) => cause = ExitCause::from_log(&log),
+            Err(kube::Error::Api(refusal)) if refusal.code == 403 && !status.ready => {
+                return Some(Err(kube::Error::Api(refusal)));
+            }
+            // The node may be gone, and its logs with it.
+            Err(_) => {}
+        }
     }
     let cause = if killed && cause == ExitCause::Unknown { ExitCause::Stopped } else { cause };
-    Some(LastExit::new(cause, at))
+    Some(Ok(LastExit::new(cause, at)))
 }
 
 fn failure(action: ControlAction, member: &MemberName, error: &kube::Error) -> ControlError {

@@ -46,6 +46,8 @@ use super::steps::{healthy_others, needs_snapshot};
 const POLL: Duration = Duration::from_millis(50);
 /// The pause after a failure, or while waiting for a certain time.
 const RETRY: Duration = Duration::from_millis(500);
+/// The longest pause after a defragmentation has failed.
+const LONGEST_BACKOFF: Duration = Duration::from_secs(10 * 60);
 /// The number of turns with the same result after which a run gives up. A single observation may fall into a change.
 const CONFIRMATIONS: u32 = 3;
 /// The time limit for a supervisor to report about a member. No other member is helped meanwhile.
@@ -103,6 +105,8 @@ pub struct Executor<A, C> {
     shelf: Shelf,
     hashes: Hashes,
     difference: Difference,
+    /// The last error of a defragmentation, its time, and the pause after it. Each attempt blocks the member.
+    failed_defragmentation: Option<(ApiError, Timestamp, Duration)>,
     /// The reports of the supervisors about all members, and the time until which they count. `None` if something was wrong
     /// since.
     reports: Option<(Timestamp, Vec<ProcessObservation>)>,
@@ -179,6 +183,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             shelf: Shelf::new(PathBuf::new()),
             hashes: Hashes::default(),
             difference: Difference::default(),
+            failed_defragmentation: None,
             reports: None,
             permits: None,
             permit: None,
@@ -331,7 +336,9 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         let span = info_span!("etcd", hosted_cluster = self.api.topology().name());
         let turn = async {
             let mut turn = self.look_sparingly(depth).await;
-            if turn.needs_comparison() {
+            if turn.needs_comparison()
+                || turn.is_replacing() && self.hashes.may_be_repaired(&turn.observation)
+            {
                 turn = self.look_within_span(Depth::Everyone, None).await;
             }
             if let Err(error) = self.write_history(turn.diagnosis.made_at).await {
@@ -572,13 +579,24 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             return Ok(false);
         }
         let now = self.clock.now();
+        let failed =
+            |source| RecoveryError::Api { member: member.clone(), step: call.name(), source };
+        let defragments = *call == Maintenance::Defragment;
+        let pause = match &self.failed_defragmentation {
+            Some((error, at, pause)) if defragments && (*at..after(*at, *pause)).contains(&now) => {
+                return Err(failed(error.clone()));
+            }
+            Some((.., pause)) => LONGEST_BACKOFF.min(*pause * 2),
+            None => RETRY,
+        };
         self.claim(|_| ()).await?;
         info!(%member, "{call}");
-        self.api.maintain(member, cluster, call).await.map_err(|source| RecoveryError::Api {
-            member: member.clone(),
-            step: call.name(),
-            source,
-        })?;
+        let done = self.api.maintain(member, cluster, call).await;
+        if defragments {
+            self.failed_defragmentation =
+                done.clone().err().map(|error| (error, self.clock.now(), pause));
+        }
+        done.map_err(failed)?;
         // Note this only after the call, because an interrupted call must be repeated. One call too many does no harm.
         let history = &mut self.logbook.history;
         match call {
@@ -985,6 +1003,15 @@ impl Hashes {
         differ(self.by_member.values().map(|(_, hash)| hash))
     }
 
+    /// Returns `true` if members differed, and one has restarted since. A person may have given it good data.
+    fn may_be_repaired(&self, observation: &Observation) -> bool {
+        let runs = |name| observation.member(name).and_then(incarnation);
+        let mut members = self.by_member.iter();
+        self.differ()
+            && members
+                .any(|(name, (ran, _))| runs(name).is_some_and(|now| now.0 == ran.0 && now != *ran))
+    }
+
     /// Keeps the hashes of an observation. If it has none, adds those of an earlier one.
     fn complete(&mut self, observation: &mut Observation, now: Timestamp) {
         let mut alarms = observation.members.iter().flat_map(|m| m.alarms.iter().flatten());
@@ -1362,6 +1389,7 @@ mod tests {
                 hashes.complete(seen, Timestamp::UNIX_EPOCH);
             }
             assert!(later.members[0].hash.is_some());
+            assert_eq!(hashes.may_be_repaired(&later), hashes_then == [7, 7, 8]);
             let counts = later.members[2].hash.is_some();
             assert_eq!(counts, expected, "{hashes_then:?} {is_silent} {process}");
         }
@@ -1430,5 +1458,20 @@ mod tests {
         new().accept_cluster().await.unwrap();
         executor.read_at = None;
         assert_eq!(executor.look(Depth::Status).await.diagnosis.lost_history, None);
+    }
+
+    #[tokio::test]
+    async fn a_defragmentation_that_keeps_failing_backs_off() {
+        let api = Played::new(look(&[(999, 9); 3], None));
+        let maintenance = Some(MaintenancePolicy { min_free_percent: 1, min_free_bytes: 1 });
+        let mut executor = Executor::watching(api, NoControl)
+            .with_policy(RecoveryPolicy { maintenance, ..RecoveryPolicy::default() })
+            .with_clock(Arc::new(Hurried(Mutex::new(Timestamp::UNIX_EPOCH))));
+        let mut attempts = 0;
+        for _ in 0..100 {
+            executor.turn(Depth::Status, |_: &Progress<'_>| {}).await;
+            attempts += executor.api.calls.lock().unwrap().drain(..).count();
+        }
+        assert!((2..15).contains(&attempts), "{attempts}");
     }
 }
