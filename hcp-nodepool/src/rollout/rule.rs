@@ -142,7 +142,7 @@ impl Rule for RolloutRule {
             }
             Self::OldMachine { .. } => "delete the machine to get a new one",
             Self::NotAccepted { .. } => "correct the NodePool if HyperShift does not accept it soon",
-            Self::DrainLimit => "wait, or raise the limits on drains",
+            Self::DrainLimit => "wait, or raise the limits on drains; the drain of a paused pool counts until you uncordon its node",
             Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete its machine when it may go",
             Self::WaitsFor { .. } => "look at the machine if this takes long",
         }
