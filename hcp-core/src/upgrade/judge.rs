@@ -176,7 +176,7 @@ impl<'a> Judge<'a> {
             let path = JsonPath::fields("metadata.deletionTimestamp");
             self.add(Severity::Refusal, path, UpgradeRule::BeingDeleted);
         }
-        let pools = self.pools();
+        let pools = self.pools(target);
         let rollout = cluster_state(self.object, &self.policy.rollout, self.now);
         let release = self.running(&rollout, target);
         // Most conditions are bad until the installation is finished.
@@ -282,11 +282,11 @@ impl<'a> Judge<'a> {
     }
 
     /// Judges the node pools, and returns their versions.
-    fn pools(&mut self) -> Vec<Option<ReleaseVersion>> {
+    fn pools(&mut self, target: &Release) -> Vec<Option<ReleaseVersion>> {
         let mut versions = Vec::with_capacity(self.cluster.node_pools.len());
         for pool in &self.cluster.node_pools {
             let version = match pool.version() {
-                "" => ReleaseVersion::of_image(&pool.spec.release.image),
+                "" => self.version_of(&pool.spec.release.image, target),
                 text => text.parse().ok(),
             };
             let version = version.map(|version| oldest_node(pool, &version).unwrap_or(version));
@@ -728,6 +728,8 @@ impl<'a> Judge<'a> {
         let serious = if is_patch { Severity::Warning } else { Severity::Refusal };
         let supported =
             self.cluster.operator.map_or(SkewPolicy::Kubernetes, |operator| operator.skew_policy());
+        let pinned = self.object.spec.control_plane_release.as_ref();
+        let pinned = pinned.and_then(|release| self.version_of(&release.image, to));
         for (pool, version) in self.cluster.node_pools.iter().zip(&state.pools) {
             let fits = version.as_ref().is_some_and(|version| fits(cluster, version));
             if pool.metadata.deletion_timestamp.is_some() {
@@ -752,6 +754,12 @@ impl<'a> Judge<'a> {
             } else if !fits {
                 let oldest = SkewPolicy::Kubernetes.oldest(cluster.minor());
                 (serious, UpgradeRule::PoolTooOld { pool: version, cluster, oldest })
+            } else if let Some(cluster) =
+                pinned.clone().filter(|it| version < *it && !self::fits(it, &version))
+            {
+                // The control plane has this version already, so the step does not make the skew worse.
+                let oldest = SkewPolicy::Kubernetes.oldest(cluster.minor());
+                (Severity::Warning, UpgradeRule::PoolTooOld { pool: version, cluster, oldest })
             } else if !supported.allows(cluster.minor(), minor) {
                 let oldest = supported.oldest(cluster.minor());
                 let rule = UpgradeRule::PoolUnsupported { pool: version, cluster, oldest };
@@ -784,9 +792,11 @@ pub(super) fn fits(cluster: &ReleaseVersion, pool: &ReleaseVersion) -> bool {
 fn oldest_node(pool: &NodePool, version: &ReleaseVersion) -> Option<ReleaseVersion> {
     let nodes = &pool.status.as_ref()?.nodes_info.as_ref()?.node_versions;
     let versions = nodes.iter().filter_map(|node| {
-        let version: ReleaseVersion = node.ocp_version.parse().ok()?;
         let kubelet: u16 = node.kubelet_version.split('.').nth(1)?.parse().ok()?;
-        (kubelet == version.minor().number() + KUBERNETES_AHEAD).then_some(version)
+        let minor = kubelet.checked_sub(KUBERNETES_AHEAD)?;
+        let told = node.ocp_version.parse::<ReleaseVersion>().ok();
+        told.filter(|told| told.minor().number() == minor)
+            .or_else(|| format!("4.{minor}.0").parse().ok())
     });
     versions.min().filter(|oldest| oldest.minor() < version.minor())
 }

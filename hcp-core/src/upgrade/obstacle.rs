@@ -55,6 +55,10 @@ pub(super) fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)
         (IGNITION_ENDPOINT_AVAILABLE, False) => {
             (Warning, "repair the ignition server, which new nodes need")
         }
+        ("ValidReleaseInfo", False) => (Warning, "use a release that has all images"),
+        ("EtcdDataEncryptionUpToDate", False) => {
+            (Warning, "let the change of the encryption key finish")
+        }
         // A node pool gets no new nodes.
         ("ValidTuningConfig", False) => (Warning, "correct spec.tuningConfig and its ConfigMaps"),
         ("AWSSecurityGroupAvailable" | "ValidMachineTemplate" | "ValidPlatformImage", False) => {

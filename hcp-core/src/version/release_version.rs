@@ -66,7 +66,9 @@ impl ReleaseVersion {
         let (_, tag) = tag.split_once(':')?;
         let tag = ARCHITECTURES.iter().find_map(|name| tag.strip_suffix(name)).unwrap_or(tag);
         // One architecture of an image for all has a tag such as `4.16.20-multi-x86_64`.
-        tag.strip_suffix("-multi").unwrap_or(tag).parse().ok()
+        let version: Self = tag.strip_suffix("-multi").unwrap_or(tag).parse().ok()?;
+        // Prereleases have a number, as in `-rc.1`. A mirror may add other words, as in `-approved`.
+        (!version.is_prerelease() || version.version.pre.contains('.')).then_some(version)
     }
 
     fn key(&self) -> (Minor, u64, &semver::Prerelease) {
@@ -160,5 +162,11 @@ mod tests {
             let found = ReleaseVersion::of_image(image).map(|version| version.to_string());
             assert_eq!(found.as_deref(), expected, "{image}");
         }
+    }
+
+    #[cfg(feature = "api")]
+    #[test]
+    fn a_word_in_the_tag_of_a_mirror_is_not_a_prerelease() {
+        assert_eq!(ReleaseVersion::of_image("mirror/ocp:4.18.20-approved"), None);
     }
 }

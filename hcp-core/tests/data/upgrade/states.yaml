@@ -777,3 +777,22 @@
     conditions: {RolloutProgressing: {status: "True", lastTransitionTime: "2026-03-01T11:30:00Z"}}
   finds: [refusal pool-version-unknown NodePool clusters/prod-workers]
   steps: []
+
+- name: a kubelet that is older than the ocpVersion of its node
+  workers: {status: {nodesInfo: {nodeVersions: [{ocpVersion: 4.16.20, kubeletVersion: v1.26.5, readyNodeCount: 3, unreadyNodeCount: 0}]}}}
+  finds: [refusal pool-too-old NodePool clusters/prod-workers]
+  steps:
+    - node pool prod-workers 4.13.0 -> 4.16.20 (in progress)
+    - hosted cluster 4.16.20 -> 4.17.12
+    - node pool prod-metal 4.16.20 -> 4.17.12
+    - node pool prod-workers 4.16.20 -> 4.17.12
+
+- name: a node that is too old for the own release of its control plane
+  cluster: *ahead
+  workers: {status: {nodesInfo: {nodeVersions: [{ocpVersion: 4.13.50, kubeletVersion: v1.26.5, readyNodeCount: 3, unreadyNodeCount: 0}]}}}
+  target: 4.16.25
+  finds: [warning pool-too-old NodePool clusters/prod-workers]
+  steps:
+    - hosted cluster 4.16.20 -> 4.16.25
+    - node pool prod-metal 4.16.20 -> 4.16.25
+    - node pool prod-workers 4.13.50 -> 4.16.25
