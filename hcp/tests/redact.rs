@@ -404,3 +404,14 @@ fn other_tools_can_decode_a_redacted_secret() {
     object(&mut secret);
     assert_eq!(STANDARD.decode(secret["data"]["a"].as_str().unwrap()).unwrap(), b"<redacted>");
 }
+
+#[test]
+fn names_of_variables_and_headers_give_a_secret_away() {
+    for (name, stays) in
+        [("DB_PASSWORD_PROD", false), ("Authorization", false), ("DB_PASSWORD_FILE", true)]
+    {
+        let mut pair = json!({ "name": name, "value": "Token short" });
+        object(&mut pair);
+        assert_eq!(pair["value"] == "Token short", stays, "{name}");
+    }
+}

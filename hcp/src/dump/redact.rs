@@ -258,7 +258,11 @@ impl LogRedactor {
 
 /// Returns `true` if a field, a variable or a flag with this name contains a secret.
 fn is_secret_name(name: &str) -> bool {
-    ASSIGNMENT.is_match(&format!("\"{name}\":0"))
+    // Variables often end with the user or the stage, as `DB_PASSWORD_PROD` does.
+    let is_variable =
+        ["PASSWORD_", "PASSWD_", "TOKEN_", "API_KEY_"].iter().any(|word| name.contains(word))
+            && !["_FILE", "_PATH", "_DIR", "_NAME", "_URL"].iter().any(|end| name.ends_with(end));
+    is_variable || name.ends_with("Authorization") || ASSIGNMENT.is_match(&format!("\"{name}\":0"))
 }
 
 /// Returns `true` for a long text without spaces that mixes digits with upper and lower case, as generated secrets do.
