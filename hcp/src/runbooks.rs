@@ -18,6 +18,7 @@
 //! values that no later process can read, such as the number of replicas before a shutdown. Only the process that holds this
 //! Lease works on the cluster.
 
+mod bundle;
 mod journal;
 mod move_cluster;
 mod objects;
@@ -41,6 +42,7 @@ use tokio::time::{Instant, sleep, timeout};
 use self::journal::{Journal, Record};
 use crate::causes::causes;
 
+pub use bundle::Bundle;
 pub use move_cluster::MoveCluster;
 pub use restore::RestoreInPlace;
 

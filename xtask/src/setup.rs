@@ -9,7 +9,7 @@ use crate::peers::{self, Peers};
 use crate::prometheus::{self, Server};
 use crate::protoc;
 use crate::run::{Run, path_folders, shown, variable};
-use crate::suite::{ETCD, ETCD_3_6, KUBERNETES, REGISTRY, Suite};
+use crate::suite::{AGE, ETCD, ETCD_3_6, KUBERNETES, REGISTRY, Suite};
 use crate::version::Version;
 
 /// The programs on this machine. Each one is searched when a command first needs it.
@@ -20,6 +20,7 @@ pub(crate) struct Tools {
     etcd_3_6: OnceCell<Result<PathBuf>>,
     kubernetes: OnceCell<Result<PathBuf>>,
     registry: OnceCell<Result<PathBuf>>,
+    age: OnceCell<Result<PathBuf>>,
     missing: OnceCell<Result<Vec<&'static str>>>,
     peers: OnceCell<Result<Peers>>,
     prometheus: OnceCell<[Server; 2]>,
@@ -44,7 +45,11 @@ impl Tools {
     /// Returns the missing programs whose tests are skipped. In CI (`CI` is set), a missing program is an error.
     pub(crate) fn missing(&self) -> Result<&[&'static str]> {
         let look = || {
-            let found = [("Kubernetes", self.kubernetes()), ("docker-registry", self.registry())];
+            let found = [
+                ("Kubernetes", self.kubernetes()),
+                ("docker-registry", self.registry()),
+                ("age", folder(&self.age, &AGE)),
+            ];
             let mut missing = Vec::new();
             for (name, why) in found.into_iter().filter_map(|(name, it)| Some((name, it.err()?))) {
                 if variable("CI").is_some() {

@@ -109,6 +109,19 @@ pub(crate) const REGISTRY: Suite = Suite {
     ],
 };
 
+/// The program that encrypts the bundle of a cluster that moves.
+#[rustfmt::skip]
+pub(crate) const AGE: Suite = Suite {
+    minimum: Version::new(1, 0, 0),
+    debian: &["age"],
+    stamp: "age-built-from",
+    programs: &[
+        Program { name: "age", ask: &["--version"], package: "" },
+        Program { name: "age-keygen", ask: &["--version"], package: "" },
+    ],
+    ..REGISTRY
+};
+
 /// `hcp-peers`, with the code of Prometheus and `VictoriaMetrics`. `hcp-metrics` is compared with it.
 #[rustfmt::skip]
 pub(crate) const PEERS: Suite = Suite {

@@ -27,7 +27,7 @@ use self::steps::remove_namespace;
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
 use super::workload::{Workload, replicas_of};
-use super::{ANSWER, Progress, RunbookError, locate, objects, refused, write_steps};
+use super::{ANSWER, Bundle, Progress, RunbookError, locate, objects, refused, write_steps};
 
 const HYPERSHIFT: &str = "hypershift.openshift.io/v1beta1";
 
@@ -123,6 +123,7 @@ pub struct MoveCluster {
     namespace: String,
     store: BackupStore,
     ca: Option<String>,
+    bundle: Option<Bundle>,
     record: Record<Move>,
 }
 
@@ -185,6 +186,7 @@ impl MoveCluster {
             namespace,
             store: store.clone(),
             ca: None,
+            bundle: None,
             record: Record::new(String::new(), BTreeMap::new(), work),
         };
         if let Some(begun) = begun.as_ref().filter(|begun| begun.done < LAST)
@@ -210,6 +212,21 @@ impl MoveCluster {
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
         self.ca = Some(pem.into());
+        self
+    }
+
+    /// Also saves the objects of the cluster with each backup of the source, for a person who must rebuild the cluster later. The move
+    /// itself copies the objects directly. Call this again when you continue a move.
+    ///
+    /// ```no_run
+    /// # async fn example(plan: hcp::runbooks::MoveCluster, public_key: &str) -> Result<(), hcp::runbooks::RunbookError> {
+    /// let bundle = hcp::runbooks::Bundle::new("/var/backups/hcp", public_key)?;
+    /// plan.with_bundle(bundle).run(|progress| println!("{progress}")).await
+    /// # }
+    /// ```
+    #[must_use]
+    pub fn with_bundle(mut self, bundle: Bundle) -> Self {
+        self.bundle = Some(bundle);
         self
     }
 

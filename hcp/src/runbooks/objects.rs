@@ -75,7 +75,8 @@ impl Objects {
         patched.map(drop).map_err(self.failed("change", name))
     }
 
-    /// Creates an object, unless this run has created it already. Returns its UID.
+    /// Creates an object, unless this run has created it already. Brings the data of such a Secret or `ConfigMap` up to date.
+    /// Returns the UID.
     pub(super) async fn create(
         &self,
         run: &str,
@@ -83,9 +84,9 @@ impl Objects {
     ) -> Result<String, RunbookError> {
         object.annotations_mut().insert(RUN.to_owned(), run.to_owned());
         let name = object.name_any();
-        let created = match self.api.create(&PostParams::default(), &object).await {
-            Err(kube::Error::Api(status)) if status.code == 409 => self.api.get(&name).await,
-            created => created,
+        let created = match self.get(&name).await? {
+            Some(found) => Ok(found),
+            None => self.api.create(&PostParams::default(), &object).await,
         };
         let created = created.map_err(self.failed("create", &name))?;
         if !is_of(&created, run) {
@@ -95,6 +96,10 @@ impl Objects {
                 // Another move has created the object, and would delete it on its way back.
                 self.merge(&name, json!({ "metadata": { "annotations": { RUN: null } } })).await?;
             }
+        } else if ["data", "binaryData"].iter().any(|it| created.data[it] != object.data[it]) {
+            object.metadata = created.metadata.clone();
+            let replaced = self.api.replace(&name, &PostParams::default(), &object).await;
+            replaced.map_err(self.failed("change", &name))?;
         }
         Ok(created.uid().unwrap_or_default())
     }
@@ -330,7 +335,7 @@ mod tests {
             map.data = json!({ "data": { "ca.crt": value } });
             map
         };
-        maps.create("a", map("x")).await.unwrap();
+        maps.create("a", map("outdated")).await.unwrap();
         maps.create("a", map("x")).await.unwrap();
         assert!(is_of(&maps.get("ca").await.unwrap().unwrap(), "a"));
         maps.create("b", map("x")).await.unwrap();
@@ -338,6 +343,23 @@ mod tests {
         maps.create("a", map("x")).await.unwrap();
         let refused = maps.check(&map("y")).await.unwrap_err().to_string();
         assert!(refused.contains("another ConfigMap clusters/ca"), "{refused}");
+    }
+
+    #[tokio::test]
+    async fn the_copy_of_a_health_check_that_a_person_has_paused_stays_paused() {
+        let client =
+            Client::try_from(kube::Config::new("http://127.0.0.1:1".parse().unwrap())).unwrap();
+        let paused = ["MachineHealthCheck", "MachineSet"].map(|kind| {
+            let kind = Objects::new(&client, "clusters-prod", "cluster.x-k8s.io/v1beta1", kind);
+            let mut object = DynamicObject::new("prod", &kind.resource);
+            object.annotations_mut().insert(PAUSED.to_owned(), String::new());
+            (kind, object)
+        });
+        let released = without_held(paused.to_vec(), &paused.to_vec());
+        assert_eq!(
+            released.iter().map(|(kind, _)| &kind.resource.kind).collect::<Vec<_>>(),
+            ["MachineSet"]
+        );
     }
 
     #[test]

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use hcp::etcd::kube::LeaseLogbook;
 use hcp::etcd::recovery::{LogbookStore as _, hands_off};
-use hcp_testkit::{Harm, KubeFault, eventually, faulty_client, killed_after_write};
+use hcp::runbooks::Bundle;
+use hcp_testkit::{Harm, KubeFault, eventually, faulty_client, find_asset, killed_after_write};
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding};
@@ -140,6 +141,12 @@ impl World {
 async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let Some(world) = World::new().await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
+    let directory = tempfile::tempdir().unwrap();
+    let key = directory.path().join("key").display().to_string();
+    output_of("age-keygen", &["-o", &key]);
+    Bundle::new("", &std::fs::read_to_string(&key).unwrap()).unwrap_err();
+    let bundle = Bundle::new(directory.path(), &output_of("age-keygen", &["-y", &key])).unwrap();
+    let bundle = bundle.with_program(find_asset("age", |_| Ok(())).unwrap());
     let mut killed = 0;
     let test = async {
         world.is_ready().await;
@@ -148,7 +155,7 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
             let writes = 3 + killed % 4;
             let run = async |source: &Client, destination: &Client| {
                 let plan = world.plan(source, destination).await.unwrap();
-                plan.run(|progress| println!("{progress}")).await
+                plan.with_bundle(bundle.clone()).run(|progress| println!("{progress}")).await
             };
             let ended = if killed % 2 == 0 {
                 killed_after_write(&source, writes, async |source| run(&source, &destination).await)
@@ -178,6 +185,24 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let secrets = secrets.list(&ListParams::default()).await.unwrap();
     let secrets: Vec<_> = secrets.iter().map(ResourceExt::name_any).collect();
     assert_eq!(secrets, ["pull-secret", "ssh-key"]);
+
+    let bundles = std::fs::read_dir(directory.path().join("clusters/prod")).unwrap();
+    let newest = bundles.map(|entry| entry.unwrap().path()).max().unwrap();
+    let objects =
+        output_of("age", &["-d", "-i", &key, newest.join("objects.json.age").to_str().unwrap()]);
+    let manifest = std::fs::read_to_string(newest.join("manifest.json")).unwrap();
+    // The value of the Secret `ssh-key`.
+    assert!(objects.contains("c3NoLWtleQ==") && !manifest.contains("c3NoLWtleQ=="));
+    assert!(
+        manifest.contains("Machine clusters-prod/computer-0") && !objects.contains("neighbour")
+    );
+}
+
+fn output_of(program: &str, arguments: &[&str]) -> String {
+    let output =
+        Command::new(find_asset(program, |_| Ok(())).unwrap()).args(arguments).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]

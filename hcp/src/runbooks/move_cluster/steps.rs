@@ -116,7 +116,7 @@ impl MoveCluster {
         match step {
             Step::Pause | Step::StopSource => {}
             Step::TryStore => {
-                let backup = self.back_up(source).await?;
+                let backup = self.back_up_source().await?;
                 store.presigned_url(&backup, URL_LIFE).await?;
             }
             Step::CopyConfiguration => {
@@ -125,7 +125,7 @@ impl MoveCluster {
             }
             Step::BackUp => {
                 record.work.generation = self.generation(source).await?;
-                record.work.backup = Some(self.back_up(source).await?);
+                record.work.backup = Some(self.back_up_source().await?);
             }
             Step::AddData => return new.add(&record.data()?).await,
             Step::StartEtcd => return new.start(&record.data()?).await,
@@ -138,6 +138,8 @@ impl MoveCluster {
                 new.forbid_repairs(record.work.hands_off.as_deref()).await?;
             }
             Step::CopyMachines => {
+                // A certificate may have been renewed since the first copy.
+                self.copy_settings(record).await?;
                 let machines = objects::machines(source, namespace).await?;
                 objects::copy_machines(&machines, destination, &record.run).await?;
             }
@@ -255,6 +257,24 @@ impl MoveCluster {
         Ok(found)
     }
 
+    /// Returns the configuration, and the objects of the control-plane namespace that no operator can make again.
+    async fn settings(&self) -> Result<objects::Graph, RunbookError> {
+        let mut found = self.configuration().await?;
+        for name in ["Secret", "ConfigMap", "ServiceAccount", "Service"] {
+            let kind = Objects::new(&self.source, &self.namespace, "v1", name);
+            let needed = kind.list().await?.into_iter().filter(|it| is_needed(name, it));
+            found.extend(needed.map(|object| (kind.clone(), object)));
+        }
+        Ok(found)
+    }
+
+    async fn copy_settings(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        for (kind, object) in self.settings().await? {
+            kind.at(&self.destination).create(&record.run, objects::copy(&object)).await?;
+        }
+        Ok(())
+    }
+
     /// Copies what the destination needs to start etcd, and to know the cluster later.
     async fn copy_configuration(&self, record: &Record<Move>) -> Result<(), RunbookError> {
         let Self { source, destination, namespace, target, .. } = self;
@@ -269,17 +289,7 @@ impl MoveCluster {
         if let Some(lease) = leases.get(journal::NAME).await? {
             leases.at(destination).create(&record.run, objects::copy(&lease)).await?;
         }
-        for (kind, object) in self.configuration().await? {
-            kind.at(destination).create(&record.run, objects::copy(&object)).await?;
-        }
-        for kind in ["Secret", "ConfigMap", "ServiceAccount", "Service"] {
-            let kind = Objects::new(source, namespace, "v1", kind);
-            for object in kind.list().await? {
-                if is_needed(&kind.resource.kind, &object) {
-                    kind.at(destination).create(&record.run, objects::copy(&object)).await?;
-                }
-            }
-        }
+        self.copy_settings(record).await?;
         let sets = Objects::new(source, namespace, "apps/v1", "StatefulSet");
         let etcd = sets.get(ETCD).await?;
         let mut etcd = objects::copy(&etcd.ok_or_else(|| refused("etcd on the source is gone"))?);
@@ -516,6 +526,17 @@ impl MoveCluster {
 
     pub(super) fn clusters(&self, side: &Client) -> Objects {
         Objects::new(side, &self.target.namespace, HYPERSHIFT, "HostedCluster")
+    }
+
+    /// Backs up etcd, and writes the bundle if the caller wants one.
+    async fn back_up_source(&self) -> Result<Backup, RunbookError> {
+        let backup = self.back_up(&self.source).await?;
+        if let Some(bundle) = &self.bundle {
+            let machines = objects::machines(&self.source, &self.namespace).await?;
+            let all = [self.settings().await?, self.roots(&self.source).await?, machines];
+            bundle.write(&backup, all.concat()).await?;
+        }
+        Ok(backup)
     }
 
     async fn back_up(&self, side: &Client) -> Result<Backup, RunbookError> {

@@ -1,0 +1,118 @@
+//! [`Bundle`]: an encrypted copy of the objects of a hosted cluster.
+
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use hcp_etcd::backup::Backup;
+use kube::ResourceExt as _;
+use serde_json::{Value, json};
+
+use super::objects::Graph;
+use super::{RunbookError, refused};
+
+/// The place and the public key for an encrypted copy of a cluster's objects. See [`MoveCluster::with_bundle`](super::MoveCluster::with_bundle).
+///
+/// A backup of etcd is useless without the certificates and encryption keys of its cluster. A bundle has them, and the `HostedCluster`, its
+/// node pools and its machines. The program [age](https://age-encryption.org) encrypts the objects before they reach the disk.
+///
+/// Each bundle is a directory with the name of its backup. `manifest.json` names the backup and the objects. It is written last, so a
+/// directory without it is incomplete. This prints the objects as a `List`, as the source had them:
+///
+/// ```sh
+/// age --decrypt --identity key.txt objects.json.age
+/// ```
+#[derive(Clone, Debug)]
+pub struct Bundle {
+    directory: PathBuf,
+    recipient: String,
+    program: PathBuf,
+}
+
+impl Bundle {
+    /// Writes bundles below `directory`. `recipient` is a public key, such as `age1…` or `ssh-ed25519 …`.
+    ///
+    /// # Errors
+    /// [`RunbookError::Refused`] if `recipient` is not a public key.
+    pub fn new(directory: impl Into<PathBuf>, recipient: &str) -> Result<Self, RunbookError> {
+        let recipient = recipient.trim().to_owned();
+        if !(recipient.starts_with("age1") || recipient.starts_with("ssh-"))
+            || recipient.contains('\n')
+        {
+            return Err(refused(
+                "the recipient of a bundle is not a public key; `age-keygen -y` prints one",
+            ));
+        }
+        Ok(Self { directory: directory.into(), recipient, program: "age".into() })
+    }
+
+    /// Sets the path of `age`, if the program is not on `PATH`.
+    #[must_use]
+    pub fn with_program(mut self, program: impl Into<PathBuf>) -> Self {
+        self.program = program.into();
+        self
+    }
+
+    /// Writes the bundle that belongs to a backup.
+    pub(super) async fn write(&self, backup: &Backup, objects: Graph) -> Result<(), RunbookError> {
+        let (mut names, mut items) = (Vec::new(), Vec::new());
+        for (kind, object) in objects {
+            let (kind, mut item) = (kind.resource, json!(object));
+            names.push(format!(
+                "{} {}/{}",
+                kind.kind,
+                object.namespace().unwrap_or_default(),
+                object.name_any()
+            ));
+            // The items of a list from the API server may lack their type.
+            (item["apiVersion"], item["kind"]) = (kind.api_version.into(), kind.kind.into());
+            items.push(item);
+        }
+        let list = json!({ "apiVersion": "v1", "kind": "List", "items": items });
+        let manifest = json!({ "backup": backup, "objects": names });
+        let place = self.directory.join(&backup.cluster).join(backup.file.trim_end_matches(".db"));
+        let this = self.clone();
+        let written =
+            tokio::task::spawn_blocking(move || this.store(&place, &list, &manifest)).await;
+        written.unwrap_or_else(|panic| Err(panic.into())).map_err(|error| {
+            refused(format!(
+                "cannot write a bundle to {}: {error}; check the directory, the recipient and the program {}, and run again",
+                self.directory.display(),
+                self.program.display()
+            ))
+        })
+    }
+
+    fn store(&self, place: &Path, list: &Value, manifest: &Value) -> io::Result<()> {
+        DirBuilder::new().recursive(true).mode(0o700).create(place)?;
+        let create = |name| {
+            OpenOptions::new().write(true).create_new(true).mode(0o600).open(place.join(name))
+        };
+        let encrypted = create("objects.json.age")?;
+        let mut age = Command::new(&self.program)
+            .args(["--recipient", &self.recipient])
+            .stdin(Stdio::piped())
+            .stdout(encrypted.try_clone()?)
+            .stderr(Stdio::piped())
+            .spawn()?;
+        let sent = age.stdin.take().map(|mut input| input.write_all(list.to_string().as_bytes()));
+        let ended = age.wait_with_output()?;
+        if !ended.status.success() {
+            let said = String::from_utf8_lossy(&ended.stderr);
+            return Err(io::Error::other(format!(
+                "{} ({})",
+                said.lines().next().unwrap_or_default(),
+                ended.status
+            )));
+        }
+        sent.transpose()?;
+        encrypted.sync_all()?;
+        let mut file = create("manifest.new")?;
+        file.write_all(format!("{manifest:#}\n").as_bytes())?;
+        file.sync_all()?;
+        fs::rename(place.join("manifest.new"), place.join("manifest.json"))?;
+        File::open(place)?.sync_all()
+    }
+}
