@@ -205,15 +205,19 @@ async fn work<R: Runbook>(
     Ok(())
 }
 
-/// Writes one line for each step.
-fn write_steps<S>(
+/// Writes the steps, each with the check that ends it.
+fn write_steps<S: Copy>(
     f: &mut fmt::Formatter<'_>,
     steps: &[(S, &'static str)],
     done: usize,
+    goal: fn(S) -> Option<&'static str>,
 ) -> fmt::Result {
-    for (number, (_, step)) in steps.iter().enumerate() {
+    for (number, (this, step)) in steps.iter().enumerate() {
         let done = if number < done { " (done)" } else { "" };
         writeln!(f, "  {}. {step}{done}", number + 1)?;
+        if let Some(goal) = goal(*this) {
+            writeln!(f, "       until {goal}")?;
+        }
     }
     Ok(())
 }

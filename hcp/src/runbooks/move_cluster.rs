@@ -464,7 +464,22 @@ impl fmt::Display for MoveCluster {
         let back = steps_back(&self.record);
         let steps = if undo { &back[..] } else { &STEPS[..] };
         writeln!(f, "move {} to another management cluster", self.target)?;
-        write_steps(f, steps, done)?;
+        write_steps(f, steps, done, |step| match step {
+            Step::Pause => Some("the operators confirm the pause"),
+            Step::TryStore | Step::BackUp | Step::BackUpDestination => {
+                Some("the backup is read back and verified")
+            }
+            Step::StopSource | Step::StopDestination | Step::StopEtcd => {
+                Some("all pods have ended")
+            }
+            Step::StartEtcd => Some("every member has put its data in place"),
+            Step::RemoveRestore => Some("the members serve, and their hashes are equal"),
+            Step::StartCluster | Step::StartSource => Some("the API is available"),
+            Step::StartPools => {
+                Some("the machines are the same, and all nodes have found the destination")
+            }
+            _ => None,
+        })?;
         f.write_str(if undo {
             "This move is being undone."
         } else {

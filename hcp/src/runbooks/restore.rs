@@ -491,7 +491,14 @@ impl fmt::Display for RestoreInPlace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Record { work: Restore { backup, .. }, done, undo, .. } = &self.record;
         writeln!(f, "restore {} from {backup}", self.target)?;
-        write_steps(f, &STEPS, *done)?;
+        write_steps(f, &STEPS, *done, |step| match step {
+            Step::Pause => Some("the operators confirm the pause"),
+            Step::StopServers | Step::StopEtcd => Some("all pods have ended"),
+            Step::StartEtcd => Some("every member has put its data in place"),
+            Step::RemoveRestore => Some("the members serve, and their hashes are equal"),
+            Step::StartServers => Some("as many pods are ready as before"),
+            _ => None,
+        })?;
         if *undo {
             return f.write_str("This restore is being undone.");
         }
