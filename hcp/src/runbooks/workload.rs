@@ -193,3 +193,36 @@ fn why_not_ready(pod: &Pod) -> Option<String> {
     });
     Some(format!("{} {}", pod.name_any(), failed.unwrap_or_else(|| "is not ready".to_owned())))
 }
+
+#[cfg(test)]
+mod tests {
+    use hcp_testkit::KubeEnv;
+    use kube::api::{Patch, PatchParams};
+    use serde_json::from_value;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_shard_is_refused_and_an_evicted_pod_has_ended() {
+        let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+        env.create_namespace("prod").await.unwrap();
+        let client = env.client();
+        let shard = Workload::new(&client, "prod", "StatefulSet", "etcd-events");
+        let metadata = json!({ "name": shard.name, "labels": { "app": "etcd" } });
+        let pod = json!({ "metadata": metadata, "spec": { "containers": [{ "name": "etcd", "image": "etcd" }] } });
+        let spec = json!({ "selector": { "matchLabels": metadata["labels"] }, "template": pod });
+        let set = json!({ "metadata": metadata, "spec": spec });
+        Workload::refuse_shards(&client, "prod").await.unwrap();
+        shard.objects.create("test", from_value(set).unwrap()).await.unwrap();
+        Workload::refuse_shards(&client, "prod").await.unwrap_err();
+
+        Objects::new(&client, "prod", "v1", "Pod")
+            .create("test", from_value(pod).unwrap())
+            .await
+            .unwrap();
+        assert!(shard.stop().await.unwrap().is_some());
+        let evicted = Patch::Merge(json!({ "status": { "phase": "Failed" } }));
+        shard.pods.patch_status(&shard.name, &PatchParams::default(), &evicted).await.unwrap();
+        assert_eq!(shard.stop().await.unwrap(), None);
+    }
+}

@@ -8,7 +8,7 @@ use hcp::etcd::recovery::{LogbookStore as _, hands_off};
 use hcp::runbooks::Bundle;
 use hcp_testkit::{Harm, KubeFault, eventually, faulty_client, find_asset, killed_after_write};
 use k8s_openapi::api::coordination::v1::Lease;
-use k8s_openapi::api::core::v1::{Namespace, Secret};
+use k8s_openapi::api::core::v1::{Namespace, Pod, Secret};
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding};
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Client, ResourceExt};
@@ -404,4 +404,27 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
     assert!(keys(&world.old).await.contains(&"late".to_owned()));
     // The neighbour refers to this copy.
     Api::<Secret>::namespaced(destination, "clusters").get("ssh-key").await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
+    const PODS: [&str; 3] = ["etcd-0", "etcd-1", "etcd-2"];
+    let Some(world) = World::new().await else { return };
+    let (source, destination) = (world.source.env.client(), world.destination.env.client());
+    let test = async {
+        world.is_ready().await;
+        world.killed_at("start the control plane on the destination", true).await;
+        for pod in PODS {
+            world.new.fail_starts(pod, true).await.unwrap();
+            world.new.destroy_volume(pod).await.unwrap();
+        }
+        let pods = Api::<Pod>::namespaced(destination.clone(), NAMESPACE);
+        for pod in PODS {
+            pods.delete(pod, &DeleteParams::default()).await.unwrap();
+            world.new.fail_starts(pod, false).await.unwrap();
+        }
+        world.plan(&source, &destination).await.unwrap().undo(|step| println!("{step}")).await
+    };
+    let refused = world.with_operators(test).await.0.unwrap_err().to_string();
+    assert!(refused.contains("lacks data that the source has"), "{refused}");
 }
