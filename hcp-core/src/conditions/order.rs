@@ -1,7 +1,7 @@
 //! The order in which the `NodePool` controller updates conditions.
 
 use super::names::{hosted_cluster_conditions as shared, node_pool_conditions as pool, reasons};
-use super::{Condition, ConditionStatus, find};
+use super::{Condition, ConditionStatus};
 
 /// The conditions in the order of the controller, and whether the status `False` ends the round.
 ///
@@ -36,19 +36,17 @@ pub(crate) struct Round<'a> {
 impl<'a> Round<'a> {
     /// Finds out where the last round ended.
     pub(crate) fn of(conditions: &'a [Condition]) -> Self {
-        let stop = ORDER.iter().enumerate().filter(|(_, (_, stops))| *stops).find_map(
-            |(place, (kind, _))| {
-                let condition = find(conditions, kind)?;
-                // Autoscaling is also False where it is not configured.
-                let fails = condition.status == ConditionStatus::False
-                    && (place > 0 || condition.reason() == reasons::VALIDATION_FAILED);
-                // The payload of a new configuration is missing for a moment.
-                let is_early = *kind == pool::VALID_GENERATED_PAYLOAD
-                    && condition.reason() == reasons::NOT_FOUND;
-                (fails && !is_early).then_some((place, condition))
-            },
-        );
-        Self { stop }
+        let failed = conditions.iter().filter(|it| it.status == ConditionStatus::False);
+        let stops = failed.filter_map(|condition| {
+            let place = ORDER.iter().position(|(kind, stops)| *stops && *kind == condition.kind)?;
+            // Autoscaling is also False where it is not configured.
+            let fails = place > 0 || condition.reason() == reasons::VALIDATION_FAILED;
+            // The payload of a new configuration is missing for a moment.
+            let is_early = condition.kind == pool::VALID_GENERATED_PAYLOAD
+                && condition.reason() == reasons::NOT_FOUND;
+            (fails && !is_early).then_some((place, condition))
+        });
+        Self { stop: stops.min_by_key(|(place, _)| *place) }
     }
 
     /// Returns the condition that ended the round early.
