@@ -584,3 +584,24 @@ fn a_pool_shrinks_while_its_rollout_waits_for_a_window() {
     assert_eq!(with(node("a", "old", true)).len(), 1);
     assert_eq!(with(drained("a", "old")), ["delete a"]);
 }
+
+#[test]
+fn no_other_node_goes_instead_of_the_chosen_one() {
+    let (mut cordoned, mut chosen) = (node("a", "new", true), node("b", "new", true));
+    (cordoned.cordoned, chosen.delete_first) = (true, true);
+    assert_eq!(does(&plan(&Strategy::default(), 1, vec![cordoned, chosen])), [""; 0]);
+}
+
+#[test]
+fn a_third_revision_does_not_cost_the_proved_nodes() {
+    let second = || Node::new("b", "bad", now() - MINUTE).ready_since(now());
+    let mut strategy = Strategy::default();
+    strategy.soak = MINUTE * 60;
+    let rolling = plan(&strategy, 1, vec![node("a", "old", true), second()]);
+    assert_eq!(does(&rolling), ["drain b (outdated: bad)"]);
+    strategy.update = Update::BlueGreen;
+    let mut first = drained("a", "old");
+    assert_eq!(does(&plan(&strategy, 1, vec![first.clone(), second()])), ["delete a"]);
+    first.drain.as_mut().unwrap().ended = Some(now());
+    assert_eq!(does(&plan(&strategy, 1, vec![first, second()])), [""; 0]);
+}

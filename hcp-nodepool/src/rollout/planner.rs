@@ -198,6 +198,10 @@ impl<'a> Pass<'a> {
         // A blue-green rollout keeps this many drained nodes, to go back to them.
         let mut kept = if self.old_set_can_go(&busy) { 0 } else { self.wanted };
         kept = kept.saturating_sub(self.old.len());
+        // A rollback in two edits leads through a third revision. The first set must outlast it.
+        let first =
+            self.old.iter().chain(&busy).min_by_key(|node| node.created).map(|node| &node.revision);
+        let first = first.filter(|first| self.old.iter().any(|node| node.revision != **first));
         let has_outage = self.outage().is_some();
         // If the new nodes are down too, the revision is not the remedy.
         let is_futile = self.halted || has_outage && !self.fresh.is_empty() && !self.proven;
@@ -238,8 +242,11 @@ impl<'a> Pass<'a> {
                 self.old.extend(is_outdated.then_some(node));
             } else if !over {
                 self.go_on_draining(node);
-            } else if kept > 0 && !self.is_fresh(node) {
-                kept -= 1;
+            } else if is_kept
+                && is_outdated
+                && (kept > 0 || first == Some(&node.revision) && !self.has_rested(node))
+            {
+                kept = kept.saturating_sub(1);
                 if node.drain.as_ref().is_some_and(|drain| drain.ended.is_none()) {
                     self.go_on_draining(node);
                 }
@@ -338,15 +345,18 @@ impl<'a> Pass<'a> {
 
     /// Returns `false` while a blue-green rollout may still go back to its old nodes.
     fn old_set_can_go(&self, busy: &[&Node]) -> bool {
-        let soaked = |node: &&&Node| {
-            let drain = node.drain.as_ref().filter(|drain| drain.is_over());
-            let ended = drain.map(|drain| drain.ended.unwrap_or(self.now));
-            ended.is_some_and(|ended| self.has_passed(ended, self.strategy.soak))
-        };
         self.strategy.update != Update::BlueGreen
             || self.old.is_empty()
                 && self.fresh_in_service >= self.wanted
-                && busy.iter().filter(|node| !self.is_fresh(node)).all(|node| soaked(&node))
+                && busy.iter().filter(|node| !self.is_fresh(node)).all(|node| self.has_rested(node))
+    }
+
+    /// Returns `true` if the node has been empty for the soak time.
+    fn has_rested(&self, node: &Node) -> bool {
+        let drain = node.drain.as_ref().filter(|drain| drain.is_over());
+        drain.is_some_and(|drain| {
+            self.has_passed(drain.ended.unwrap_or(self.now), self.strategy.soak)
+        })
     }
 
     fn go_on_draining(&mut self, node: &Node) {
@@ -466,7 +476,7 @@ impl<'a> Pass<'a> {
     fn drain(
         &mut self,
         mut nodes: Vec<&'a Node>,
-        most: usize,
+        mut most: usize,
         floor: usize,
         why: fn(&Node) -> Why,
     ) {
@@ -480,18 +490,20 @@ impl<'a> Pass<'a> {
         });
         nodes.sort_by_cached_key(|node| {
             let order = (!node.delete_first, self.is_fresh(node), self.serves(node), node.ready);
-            (order, node.created, &node.name)
+            // The nodes of an abandoned revision have not proved themselves.
+            (order, self.has_passed(node.since, self.strategy.soak), node.created, &node.name)
         });
-        let (mut drained, mut limited) = (HashSet::new(), false);
+        let (mut drained, mut limited, allowed) = (HashSet::new(), false, most);
         for node in nodes {
             let serves = self.serves(node);
             let would_return = node.ready && self.up < self.needed(node) + usize::from(is_up(node));
+            let is_needed = serves && self.in_service <= floor || would_return;
             if drained.len() == most {
                 break;
-            } else if serves && self.in_service <= floor || would_return {
-                continue;
-            } else if !self.may_drain(&node.zone) {
-                limited = true;
+            } else if is_needed || !self.may_drain(&node.zone) {
+                limited |= !is_needed;
+                // No other node may go instead of the one that somebody has chosen.
+                most -= usize::from(node.delete_first && why(node) == Why::Surplus);
                 continue;
             }
             *self.drains.entry(&node.zone).or_default() += 1;
@@ -502,7 +514,7 @@ impl<'a> Pass<'a> {
             drained.insert(&node.name);
         }
         let told = self.plan.findings.iter().any(|it| it.rule == RolloutRule::DrainLimit);
-        if limited && drained.len() < most && !told {
+        if limited && drained.len() < allowed && !told {
             self.find(Severity::Notice, RolloutRule::DrainLimit);
         }
         self.old.retain(|node| !drained.contains(&node.name));
