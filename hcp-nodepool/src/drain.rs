@@ -148,12 +148,15 @@ pub fn plan<'a>(
         let created = pod.metadata.creation_timestamp.as_ref().map(|time| time.0);
         (is_system(pod), created, pod.metadata.name.clone())
     });
+    let timeout = timeout.filter(SignedDuration::is_positive);
+    // System pods must get their turn before the timeout ends them.
+    let has_time = timeout.is_none_or(|timeout| now.duration_since(started) < timeout / 2);
     let mut others_left = false;
     let mut steps = Vec::with_capacity(pods.len());
     for pod in pods {
         let step = match fixed_step(pod, responds, now) {
             Some(step) => step,
-            None if is_system(pod) && others_left => Step::AfterOthers,
+            None if is_system(pod) && others_left && has_time => Step::AfterOthers,
             // The request makes KubeVirt move the machine, although a budget forbids the eviction.
             None if is_virtual_machine(pod) => Step::Evict,
             None => budgets.evict(pod),
@@ -164,7 +167,6 @@ pub fn plan<'a>(
             [namespace, name, uid].map(|text| text.clone().unwrap_or_default());
         steps.push(PodStep { namespace, name, uid, step });
     }
-    let timeout = timeout.filter(SignedDuration::is_positive);
     let ends = timeout.and_then(|timeout| started.checked_add(timeout).ok());
     let state = if steps.iter().all(|pod| matches!(pod.step, Step::Skip(_))) {
         DrainState::Drained

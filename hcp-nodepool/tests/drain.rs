@@ -146,3 +146,11 @@ fn a_pod_that_is_being_deleted_holds_the_drain_up_unless_its_node_is_lost() {
     assert_eq!(plan_on(false, &pods, &[], 0, 5).state, DrainState::Waiting);
     assert_eq!(plan_on(false, &pods, &[], 0, 6).state, DrainState::Drained);
 }
+
+#[test]
+fn a_system_pod_is_evicted_before_the_timeout_although_others_block() {
+    let spec = json!({ "containers": [], "priorityClassName": "system-cluster-critical", "priority": 2_000_000_000 });
+    let pods = [pod("db-0", "db", &json!({})), pod("router", "router", &json!({ "spec": spec }))];
+    assert_eq!(evicted(&plan(&pods, &[budget("db", "db", 0)], 10, 4)), [""; 0]);
+    assert_eq!(evicted(&plan(&pods, &[budget("db", "db", 0)], 10, 5)), ["router"]);
+}
