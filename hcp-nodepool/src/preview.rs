@@ -203,7 +203,12 @@ impl fmt::Display for Preview {
             let separator = if index == 0 { "" } else { "; " };
             write!(f, "{separator}{change}")?;
         }
-        Ok(())
+        let scales = self.effect() > Effect::Scales
+            && self.changes.iter().any(|it| it.effect == Effect::Scales);
+        match self.wanted.filter(|_| scales) {
+            Some(wanted) => write!(f, "; also scales to {wanted} nodes"),
+            None => Ok(()),
+        }
     }
 }
 

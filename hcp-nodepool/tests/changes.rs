@@ -100,3 +100,19 @@ fn every_change_has_the_effect_that_hypershift_gives_it() {
         wrong.join("\n")
     );
 }
+
+#[test]
+fn a_variable_rolls_nodes_if_an_included_profile_may_use_it() {
+    for (parent, rolls) in [("realtime", true), ("openshift-node", false)] {
+        let [before, after] = [2, 3].map(|core| {
+            let lines = format!(
+                "include={parent}\n{0}[variables]\n{0}isolated_cores={core}",
+                " ".repeat(16)
+            );
+            let text = include_str!("data/changes.yaml").replace("include=openshift-node", &lines);
+            serde_saphyr::from_str::<Corpus>(&text).unwrap().base.manifests()
+        });
+        let said = preview(&before, &after).unwrap()[0].to_string();
+        assert_eq!(said.starts_with("rolls"), rolls, "{said}");
+    }
+}

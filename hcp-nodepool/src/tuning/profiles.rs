@@ -108,6 +108,7 @@ impl PoolProfiles {
     /// The settings from which `TuneD` computes kernel arguments, with those of included profiles.
     pub(super) fn kernel_arguments(&self, profile: &str) -> Vec<String> {
         let (mut found, mut seen, mut names) = (Vec::new(), BTreeSet::new(), vec![profile]);
+        let mut variables = Vec::new();
         while let Some(name) = names.pop() {
             if !seen.insert(name) {
                 continue;
@@ -123,11 +124,14 @@ impl PoolProfiles {
             for included in lines("main").filter_map(|line| setting(line, "include")) {
                 names.extend(included.split(',').map(|name| name.trim().trim_start_matches('-')));
             }
-            let own = lines("bootloader").filter(|line| line.starts_with("cmdline"));
-            if own.clone().any(|line| line.contains("${")) {
-                found.extend(lines("variables").map(str::to_owned));
-            }
-            found.extend(own.map(str::to_owned));
+            found.extend(
+                lines("bootloader").filter(|line| line.starts_with("cmdline")).map(str::to_owned),
+            );
+            variables.extend(lines("variables").map(str::to_owned));
+        }
+        // Every profile in the chain sees the variables of all others.
+        if found.iter().any(|line| line.contains("${") || line.starts_with("include=")) {
+            found.extend(variables);
         }
         found
     }
@@ -136,7 +140,8 @@ impl PoolProfiles {
 /// The start of the name of the profile that the Node Tuning Operator makes of a `PerformanceProfile`.
 const GENERATED: &str = "openshift-node-performance-";
 /// Parts of the names of profiles that come with `TuneD` and set kernel arguments.
-const SHIPPED_WITH_ARGUMENTS: [&str; 3] = [GENERATED, "realtime", "cpu-partitioning"];
+const SHIPPED_WITH_ARGUMENTS: [&str; 5] =
+    [GENERATED, "network-latency", "intel-sst", "realtime", "cpu-partitioning"];
 
 const fn for_all(profile: String, priority: u64) -> Recommend {
     let labels = Vec::new();
