@@ -448,7 +448,9 @@ fn the_strategy_of_a_pool_comes_from_its_spec_and_its_annotation() {
     let strategy = |annotation: &str| {
         let pool = serde_json::json!({
             "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "NodePool",
-            "metadata": { "name": "workers", "annotations": { STRATEGY: annotation } },
+            "metadata": { "name": "workers", "annotations": {
+                STRATEGY: annotation, "hypershift.openshift.io/machine-health-check-node-startup-timeout": "90m",
+            } },
             "spec": {
                 "clusterName": "prod", "release": { "image": "r" }, "platform": { "type": "None" },
                 "management": { "upgradeType": "InPlace", "inPlace": { "maxUnavailable": 2 }, "autoRepair": true },
@@ -457,7 +459,7 @@ fn the_strategy_of_a_pool_comes_from_its_spec_and_its_annotation() {
         Strategy::of(&serde_json::from_value(pool).unwrap())
     };
     let mut expected = Strategy::new(Update::in_place(2));
-    expected.repair_after = Some(MINUTE * 16);
+    (expected.repair_after, expected.deadline) = (Some(MINUTE * 16), MINUTE * 90);
     assert_eq!(strategy("{}").as_ref(), Ok(&expected));
     expected.soak = MINUTE * 10;
     assert_eq!(strategy("soak: 10m").as_ref(), Ok(&expected));

@@ -312,8 +312,8 @@ impl Controller {
                 }
             }
         }
-        if plan.finished
-            && let Some(why) = objection(pool, now)
+        if observed.paused.is_none()
+            && let Some(why) = objection(pool, plan.finished, now)
         {
             plan.finished = false;
             let rule = RolloutRule::NotAccepted { why };
@@ -441,15 +441,16 @@ impl Controller {
     }
 }
 
-/// Returns the reason why `HyperShift` has not accepted the present spec of a pool yet, or `None` if it has.
-fn objection(pool: &NodePool, now: Timestamp) -> Option<String> {
+/// Returns the reason why `HyperShift` has not accepted the present spec of a pool yet, or `None` if it has. During a
+/// rollout, only a refusal counts.
+fn objection(pool: &NodePool, is_finished: bool, now: Timestamp) -> Option<String> {
     let rollout = pool_rollout(pool, None, &RolloutPolicy::default(), now);
     if let RolloutState::Refused(condition) = rollout.state {
         return Some(condition.to_string());
     }
     let is_unread =
         |it: &Evidence| it.check == Check::GenerationObserved && it.outcome == Outcome::No;
-    rollout.evidence.into_iter().find(is_unread).map(|it| it.seen)
+    rollout.evidence.into_iter().find(is_unread).filter(|_| is_finished).map(|it| it.seen)
 }
 
 /// The plan of a pass, and the objects that it is about.
@@ -490,11 +491,12 @@ impl fmt::Debug for Controller {
     }
 }
 
-/// Returns the pool with the timeout for repairs of its hosted cluster, unless it has its own.
+/// Returns the pool with the timeouts for repairs of its hosted cluster, unless it has its own.
 fn with_repair_timeout(pool: &NodePool, cluster: Option<&HostedCluster>) -> NodePool {
     let mut pool = pool.clone();
-    if let Some((name, timeout)) =
-        cluster.and_then(|it| it.annotations().get_key_value(rollout::REPAIR_TIMEOUT))
+    let of_cluster = |name| cluster?.annotations().get_key_value(name);
+    for (name, timeout) in
+        [rollout::REPAIR_TIMEOUT, rollout::STARTUP_TIMEOUT].into_iter().filter_map(of_cluster)
     {
         pool.annotations_mut().entry(name.clone()).or_insert_with(|| timeout.clone());
     }

@@ -14,10 +14,10 @@ pub(crate) use plan::summary;
 pub use plan::{Action, Plan, Why};
 pub use planner::plan;
 pub use rule::RolloutRule;
-#[cfg(feature = "kube")]
-pub(crate) use strategy::REPAIR_TIMEOUT;
 pub(crate) use strategy::duration;
 pub use strategy::{Amount, AmountError, Day, STRATEGY, Strategy, StrategyError, Update, Window};
+#[cfg(feature = "kube")]
+pub(crate) use strategy::{REPAIR_TIMEOUT, STARTUP_TIMEOUT};
 
 /// A node pool and its nodes, as they are now.
 ///

@@ -17,6 +17,9 @@ pub const STRATEGY: &str = "hcp-nodepool/strategy";
 
 /// The annotation with the time after which `HyperShift`'s `autoRepair` replaces a node that is not ready.
 pub(crate) const REPAIR_TIMEOUT: &str = "hypershift.openshift.io/machine-health-check-timeout";
+/// The same for the time that a new machine may take to join.
+pub(crate) const STARTUP_TIMEOUT: &str =
+    "hypershift.openshift.io/machine-health-check-node-startup-timeout";
 
 /// The way in which the nodes of a pool change, and the limits that slow the change down.
 ///
@@ -191,10 +194,13 @@ impl Strategy {
             let is_metal =
                 matches!(pool.spec.platform.kind, PlatformType::Agent | PlatformType::None);
             let usual = SignedDuration::from_mins(if is_metal { 16 } else { 8 });
-            let given = pool.annotations().get(REPAIR_TIMEOUT).map(|text| text.parse()).transpose();
-            let given = given.map_err(|error| StrategyError::new(pool, REPAIR_TIMEOUT, &error))?;
-            strategy.repair_after =
-                Some(given.filter(SignedDuration::is_positive).unwrap_or(usual));
+            let given = |name| {
+                let given = pool.annotations().get(name).map(|text| text.parse()).transpose();
+                let given = given.map_err(|error| StrategyError::new(pool, name, &error));
+                given.map(|time| time.filter(SignedDuration::is_positive))
+            };
+            strategy.repair_after = Some(given(REPAIR_TIMEOUT)?.unwrap_or(usual));
+            strategy.deadline = given(STARTUP_TIMEOUT)?.unwrap_or(strategy.deadline);
         }
         Ok(strategy)
     }
