@@ -135,8 +135,13 @@ fn plan(
         if !in_progress {
             let is_patch = to.minor() == state.release.version().minor();
             update_pools(judge, &mut state, |pool| is_patch || fits(&to, pool), &mut steps);
-            // The operator could begin with another release that the spec asks for.
-            if state.is_present && !steps.is_empty() && !judge.is_at(&state, &state.release) {
+            // The operator could begin with another release that the spec asks for. If it has begun, there is no way back.
+            let can_return = state.begun.as_ref() <= Some(state.release.version());
+            if state.is_present
+                && can_return
+                && !steps.is_empty()
+                && !judge.is_at(&state, &state.release)
+            {
                 steps.insert(0, Step::of_cluster(state.release.version(), &state.release));
             }
             // The first step to the target is judged already, and nothing else is refused then.

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::obstacle::{ETCD_RECOVERY_FAILED, obstacle};
 use super::rollout::{
     Phase, RolloutState, Stuck, cluster_rollout, cluster_state, has_no_nodes, has_own_nodes,
-    pool_rollout, pool_state, waits_for_nodes,
+    node_versions, pool_rollout, pool_state, waits_for_nodes,
 };
 use super::{Cluster, Release, Source, UpgradePolicy, UpgradeRule};
 use crate::api::annotations::{
@@ -29,9 +29,6 @@ use crate::pause::upstream::{self, UpstreamMeaning};
 use crate::platform::{Architecture, NetworkType, PlatformType};
 use crate::version::{Minor, ReleaseVersion, SkewPolicy};
 use crate::{Finding, JsonPath, Rule as _, Severity};
-
-/// OpenShift 4.17 contains Kubernetes 1.30, and so on.
-const KUBERNETES_AHEAD: u16 = 13;
 
 /// The versions at one point of an upgrade.
 #[derive(Clone, Debug)]
@@ -214,7 +211,7 @@ impl<'a> Judge<'a> {
         }
         let Some(from) = state.begun.clone() else { return };
         let to = target.version().clone();
-        if to >= *state.release.version() && to < from {
+        if from > *state.release.version() && to < from {
             self.add(Severity::Refusal, JsonPath::fields("status.version"), downgrade(from, to));
         }
     }
@@ -289,7 +286,12 @@ impl<'a> Judge<'a> {
                 "" => self.version_of(&pool.spec.release.image, target),
                 text => text.parse().ok(),
             };
-            let version = version.map(|version| oldest_node(pool, &version).unwrap_or(version));
+            let version = version.map(|version| {
+                node_versions(pool)
+                    .min()
+                    .filter(|it| it.minor() < version.minor())
+                    .unwrap_or(version)
+            });
             versions.push(version);
             if pool.metadata.deletion_timestamp.is_some() {
                 continue;
@@ -365,7 +367,10 @@ impl<'a> Judge<'a> {
         if waits_for_nodes(&rollout, self.object, self.cluster.node_pools.iter().copied()) {
             let path = JsonPath::fields("status.conditions");
             self.add(Severity::Notice, path, UpgradeRule::NoNodes);
-            return wanted.filter(|wanted| wanted == target && wanted.version() != running);
+            return wanted.filter(|wanted| {
+                (wanted == target || self.policy.via.contains(wanted))
+                    && wanted.version() != running
+            });
         }
         let newest = self.version().and_then(|version| version.history().first());
         let is_settled = newest.is_some_and(UpdateHistory::is_completed);
@@ -714,7 +719,10 @@ impl<'a> Judge<'a> {
             (_, Some(blocking)) => {
                 let condition = blocking.to_string();
                 // The operator does not look at the condition if the control plane has its own release.
-                let severity = if pinned.is_some() { Severity::Warning } else { Severity::Refusal };
+                // The condition still matters until that release has the new minor version.
+                let pinned = pinned.and_then(|release| self.version_of(&release.image, to));
+                let is_there = pinned.is_some_and(|it| it.minor() >= to.version().minor());
+                let severity = if is_there { Severity::Warning } else { Severity::Refusal };
                 (severity, UpgradeRule::NotUpgradeable { condition })
             }
         };
@@ -784,21 +792,6 @@ impl<'a> Judge<'a> {
 /// Returns `true` if Kubernetes allows nodes of the version `pool` with a control plane of the version `cluster`.
 pub(super) fn fits(cluster: &ReleaseVersion, pool: &ReleaseVersion) -> bool {
     SkewPolicy::Kubernetes.allows(cluster.minor(), pool.minor())
-}
-
-/// Returns the version of the oldest node, if it is a minor version behind its pool.
-///
-/// `ocpVersion` can be outdated after an upgrade in place. The version of the kubelet is always right.
-fn oldest_node(pool: &NodePool, version: &ReleaseVersion) -> Option<ReleaseVersion> {
-    let nodes = &pool.status.as_ref()?.nodes_info.as_ref()?.node_versions;
-    let versions = nodes.iter().filter_map(|node| {
-        let kubelet: u16 = node.kubelet_version.split('.').nth(1)?.parse().ok()?;
-        let minor = kubelet.checked_sub(KUBERNETES_AHEAD)?;
-        let told = node.ocp_version.parse::<ReleaseVersion>().ok();
-        told.filter(|told| told.minor().number() == minor)
-            .or_else(|| format!("4.{minor}.0").parse().ok())
-    });
-    versions.min().filter(|oldest| oldest.minor() < version.minor())
 }
 
 /// Describes an object that cannot be used.

@@ -17,7 +17,7 @@ use crate::conditions::{Condition, ConditionStatus, Round, find};
 use crate::version::ReleaseVersion;
 
 pub use nodes::waits_for_nodes;
-pub(super) use nodes::{has_no_nodes, has_own_nodes};
+pub(super) use nodes::{has_no_nodes, has_own_nodes, node_versions};
 pub use state::{Check, Evidence, Outcome, Phase, Rollout, RolloutState, Stuck};
 
 /// The time that each phase of a rollout may take before the rollout counts as stuck.

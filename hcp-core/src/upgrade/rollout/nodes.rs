@@ -1,4 +1,4 @@
-//! Rollouts of hosted clusters without nodes.
+//! The nodes of a hosted cluster: their versions, and rollouts without any.
 
 use super::{Phase, RolloutState};
 use crate::OWN_REPLICAS;
@@ -6,6 +6,10 @@ use crate::api::{HostedCluster, NodePool};
 use crate::conditions::names::hosted_cluster_conditions::{AVAILABLE, DEGRADED};
 use crate::conditions::{ConditionStatus, has_status};
 use crate::platform::PlatformType;
+use crate::version::ReleaseVersion;
+
+/// OpenShift 4.17 contains Kubernetes 1.30, and so on.
+const KUBERNETES_AHEAD: u16 = 13;
 
 /// Returns `true` if the rollout of a hosted cluster only waits for nodes. Its control plane is complete and healthy.
 ///
@@ -48,4 +52,18 @@ pub(in crate::upgrade) fn has_no_nodes<'a>(
 pub(in crate::upgrade) fn has_own_nodes(pool: &NodePool) -> bool {
     let annotations = pool.metadata.annotations.as_ref();
     annotations.and_then(|all| all.get(OWN_REPLICAS)).is_some_and(|count| count != "0")
+}
+
+/// Returns the versions of the nodes of a pool, as far as the operator reports them.
+///
+/// `ocpVersion` can be outdated after an upgrade in place, so the kubelet decides. Only a prerelease can contain an older kubelet.
+pub(in crate::upgrade) fn node_versions(pool: &NodePool) -> impl Iterator<Item = ReleaseVersion> {
+    let nodes = pool.status.iter().flat_map(|it| &it.nodes_info).flat_map(|it| &it.node_versions);
+    nodes.filter_map(|node| {
+        let kubelet: u16 = node.kubelet_version.split('.').nth(1)?.parse().ok()?;
+        let minor = kubelet.checked_sub(KUBERNETES_AHEAD)?;
+        let told = node.ocp_version.parse::<ReleaseVersion>().ok();
+        let told = told.filter(|told| told.minor().number() == minor || told.is_prerelease());
+        told.or_else(|| format!("4.{minor}.0").parse().ok())
+    })
 }

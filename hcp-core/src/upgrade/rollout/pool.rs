@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use super::state::{Check, Evidence, Outcome, Rollout, RolloutState};
-use super::{Conditions, RolloutPolicy, has_own_nodes, written_at};
+use super::{Conditions, RolloutPolicy, has_own_nodes, node_versions, written_at};
 use crate::api::NodePool;
 use crate::conditions::names::hosted_cluster_conditions::{
     RECONCILIATION_ACTIVE, VALID_RELEASE_IMAGE,
@@ -65,11 +65,18 @@ impl<'a> Facts<'a> {
         self.conditions.round?.stopped_by()
     }
 
+    /// Returns the version of a node that has another minor version than its pool reports.
+    fn other_node(&self) -> Option<ReleaseVersion> {
+        let of_pool = || self.pool.version().parse::<ReleaseVersion>();
+        node_versions(self.pool).find(|node| of_pool().is_ok_and(|it| it.minor() != node.minor()))
+    }
+
     fn outcome(&self, check: Check) -> Outcome {
         match check {
             Check::GenerationObserved => self.conditions.observed(&OF_THE_SPEC),
             Check::RoundCompleted => Outcome::of(self.stopped_by().is_none()),
             Check::ImageValid => self.image_valid(),
+            Check::VersionReached if self.other_node().is_some() => Outcome::No,
             Check::VersionReached => {
                 self.expected.as_ref().map_or(Outcome::NotReported, |expected| {
                     let version = self.pool.version().parse::<ReleaseVersion>();
@@ -158,6 +165,9 @@ impl<'a> Facts<'a> {
             (RolloutState::Failed(failed.clone()), None)
         } else if let Some(updating) = self.updating() {
             (RolloutState::DataPlaneRolling, updating.since())
+        } else if self.other_node().is_some() {
+            let settled = self.conditions.find(UPDATING_VERSION).and_then(Condition::since);
+            (RolloutState::DataPlaneRolling, settled.max(written_at(&self.pool.metadata, true)))
         } else if version == Outcome::No {
             (RolloutState::NotStarted, written_at(&self.pool.metadata, true))
         } else if let Some(condition) =
@@ -209,7 +219,8 @@ impl<'a> Facts<'a> {
                     .map_or_else(|| "unknown".to_owned(), ToString::to_string);
                 let version = self.pool.version();
                 let version = if version.is_empty() { "no version" } else { version };
-                format!("{version}, expected {expected}")
+                let node = self.other_node().map(|it| format!("; a node has {}", it.minor()));
+                format!("{version}, expected {expected}{}", node.unwrap_or_default())
             }
             Check::VersionSettled => condition(self.version_kind()),
             Check::ConfigSettled => condition(UPDATING_CONFIG),

@@ -335,7 +335,7 @@
         nodeVersions:
           - {ocpVersion: 4.16.20, kubeletVersion: v1.29.8, readyNodeCount: 2, unreadyNodeCount: 0}
           - {ocpVersion: 4.13.50, kubeletVersion: v1.26.5, readyNodeCount: 1, unreadyNodeCount: 0}
-  finds: [refusal pool-too-old NodePool clusters/prod-workers]
+  finds: [warning rollout-failed NodePool clusters/prod-workers, refusal pool-too-old NodePool clusters/prod-workers]
   says: bring all nodes to 4.14 or newer
   steps:
     - node pool prod-workers 4.13.50 -> 4.16.20 (in progress)
@@ -780,7 +780,7 @@
 
 - name: a kubelet that is older than the ocpVersion of its node
   workers: {status: {nodesInfo: {nodeVersions: [{ocpVersion: 4.16.20, kubeletVersion: v1.26.5, readyNodeCount: 3, unreadyNodeCount: 0}]}}}
-  finds: [refusal pool-too-old NodePool clusters/prod-workers]
+  finds: [warning rollout-failed NodePool clusters/prod-workers, refusal pool-too-old NodePool clusters/prod-workers]
   steps:
     - node pool prod-workers 4.13.0 -> 4.16.20 (in progress)
     - hosted cluster 4.16.20 -> 4.17.12
@@ -791,8 +791,33 @@
   cluster: *ahead
   workers: {status: {nodesInfo: {nodeVersions: [{ocpVersion: 4.13.50, kubeletVersion: v1.26.5, readyNodeCount: 3, unreadyNodeCount: 0}]}}}
   target: 4.16.25
-  finds: [warning pool-too-old NodePool clusters/prod-workers]
+  finds: [warning rollout-failed NodePool clusters/prod-workers, warning pool-too-old NodePool clusters/prod-workers]
   steps:
     - hosted cluster 4.16.20 -> 4.16.25
     - node pool prod-metal 4.16.20 -> 4.16.25
     - node pool prod-workers 4.13.50 -> 4.16.25
+
+- name: an accepted older patch, after the control plane has got the next minor version
+  cluster: *unaccepted
+  target: 4.16.11
+  accepted: [patch-downgrade]
+  finds: [refusal minor-downgrade, warning release-refused, warning patch-downgrade, warning pool-ahead NodePool clusters/prod-metal, warning pool-ahead NodePool clusters/prod-workers]
+  steps: []
+
+- name: an old pool does not send the control plane back
+  cluster: *unaccepted
+  workers: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.13.50-x86_64"}}, status: {version: 4.13.50}, conditions: {ValidReleaseImage: {message: valid}}}
+  target: 4.17.14
+  finds: [warning release-refused, refusal pool-too-old NodePool clusters/prod-workers]
+  steps:
+    - node pool prod-workers 4.13.50 -> 4.16.20
+    - hosted cluster 4.16.20 -> 4.17.14
+    - node pool prod-metal 4.16.20 -> 4.17.14
+    - node pool prod-workers 4.16.20 -> 4.17.14
+
+- name: a hotfix of the control plane does not lift the need for an acknowledgement
+  cluster:
+    spec: {controlPlaneRelease: {image: "quay.io/openshift-release-dev/ocp-release:4.16.25-x86_64"}}
+    conditions: {ClusterVersionUpgradeable: {status: "False", reason: AdminAckRequired, message: Kubernetes 1.30 removes APIs}}
+  finds: [refusal control-plane-pinned, refusal not-upgradeable]
+  steps: []
