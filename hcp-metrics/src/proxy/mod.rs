@@ -30,7 +30,7 @@
 //! - The samples of a metric family follow each other, after one `HELP`, `TYPE` and `UNIT`. Other comments are removed.
 //! - If targets disagree about the type, help text or unit of a family, the proxy uses the first one. It keeps all samples, and counts the different
 //!   types in `type_conflicts_total`.
-//! - If two targets have exactly the same series, the proxy keeps the one of the first target, and counts the other in `duplicate_series_total`. This
+//! - If two targets write a series with the same bytes, the proxy keeps the one of the first target, and counts the other in `duplicate_series_total`. This
 //!   happens only with `honor_labels` or with rules that remove labels, because each target has its own labels.
 //! - If some targets respond with OpenMetrics and others with text, the proxy scrapes the first ones again and asks for text.
 //! - If a target fails, the response has the samples of the others and a [`FailureSeries`].

@@ -14,6 +14,7 @@ use super::error::ScrapeError;
 use super::gunzip::{Gunzip, PIECE, Piece};
 use super::limits::{Limit, Limits};
 use super::upstream::{self, Upstream};
+use super::yielding::fairly;
 
 /// The settings of a scrape.
 #[derive(Clone, Copy)]
@@ -83,9 +84,9 @@ impl Pump {
         while out.len() == before {
             self.deadline.check().await?;
             if let Some(gunzip) = &mut self.gunzip {
-                match gunzip.piece().map_err(ScrapeError::Gzip)? {
+                match fairly(|| gunzip.piece()).await.map_err(ScrapeError::Gzip)? {
                     Piece::Data(text) => {
-                        self.guard.pass(self.filter.as_mut(), text, out)?;
+                        fairly(|| self.guard.pass(self.filter.as_mut(), text, out)).await?;
                         continue;
                     }
                     Piece::Starved => {}
@@ -102,7 +103,7 @@ impl Pump {
             let piece = self.arrived.split_to(self.arrived.len().min(PIECE));
             match &mut self.gunzip {
                 Some(gunzip) => gunzip.feed(piece),
-                None => self.guard.pass(self.filter.as_mut(), &piece, out)?,
+                None => fairly(|| self.guard.pass(self.filter.as_mut(), &piece, out)).await?,
             }
         }
         Ok(true)
