@@ -539,3 +539,10 @@ proptest! {
         prop_assert_eq!(relabelled(&no_rules, &out, format), relabelled(&rules, &text, format));
     }
 }
+
+#[test]
+fn a_comment_does_not_join_a_renamed_last_line() {
+    let rules = Rule::list_from_yaml("[{target_label: __name__, replacement: b}]").expect("a rule");
+    let (out, _) = through(&rules, &FilterOptions::default(), "# TYPE a gauge\n# c\na 1");
+    assert_eq!(out, "b 1\n# c\n");
+}

@@ -349,6 +349,10 @@ impl Engine {
                 }
                 let rest = &buffer[self.tokens.series.end..line.end];
                 rewrite(labels, rest, out);
+                if !rest.ends_with(b"\n") && self.family.holds_any() {
+                    // The last line may lack its newline, and comments that are held back follow it.
+                    out.push(b'\n');
+                }
             }
             Decision::Drop(rule) => {
                 if let Some(count) = self.counts.dropped_by_rule.get_mut(rule) {
