@@ -846,3 +846,18 @@ async fn another_member_is_asked_if_one_has_a_damaged_lease() {
     }
     assert_ne!(store.take(PROD, &connect(&cluster)).await.unwrap().member, first.member);
 }
+
+#[tokio::test]
+async fn the_address_of_a_bucket_adds_nothing_to_its_keys() {
+    let ((cluster, client), server) = (single().await, S3Server::start().await.unwrap());
+    let local = BackupStore::directory(cluster.dir().join("backups")).unwrap();
+    let backup = local.take(PROD, &client).await.unwrap();
+    let mut config = server.config().clone();
+    (config.endpoint, config.path_style) = (Some("https://s3.example/".to_owned()), false);
+    let url = BackupStore::s3(&config).unwrap().presigned_url(&backup, PATIENCE).await.unwrap();
+    assert!(url.reveal().contains("s3.example/clusters/prod/"));
+    config.endpoint = Some("https://s3.example/path".to_owned());
+    BackupStore::s3(&config).unwrap_err();
+    (config.endpoint, config.bucket) = (None, "arn:aws:s3:::backups".to_owned());
+    BackupStore::s3(&config).unwrap_err();
+}

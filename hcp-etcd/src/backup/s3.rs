@@ -78,7 +78,12 @@ impl S3Config {
             [Key::S3Endpoint, Key::Endpoint].iter().find_map(|key| builder.get_config_value(key))
         };
         if let Some(endpoint) = self.endpoint.clone().or_else(of_environment) {
-            builder = builder.with_config(Key::S3Endpoint, self.with_bucket(&endpoint)?);
+            builder = builder
+                .with_config(Key::S3Endpoint, self.with_bucket(endpoint.trim_end_matches('/'))?);
+        } else if self.with_bucket(&format!("https://s3.{}.amazonaws.com", self.region)).is_err() {
+            return Err(BackupError::Config(
+                "the bucket or the region is malformed; write its name, not its ARN".to_owned(),
+            ));
         }
         if let Some(key) = &self.kms_key {
             builder = builder.with_sse_kms_encryption(key);
@@ -98,6 +103,11 @@ impl S3Config {
         })?;
         let url = if self.path_style {
             endpoint.to_owned()
+        } else if host.contains('/') {
+            // The path would become a part of every key, and no listing would find the backups.
+            return Err(BackupError::Config(
+                "the endpoint has a path; remove it, or set `path_style`".to_owned(),
+            ));
         } else {
             format!("{scheme}://{}.{host}", self.bucket)
         };
