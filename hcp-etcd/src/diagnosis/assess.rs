@@ -25,6 +25,8 @@ use super::{
 
 /// The silence after which a member counts as dead or cut off. Heartbeats are much more frequent.
 const SILENCE: Duration = Duration::from_secs(5);
+/// The number of missing entries that show that a member is cut off, and has not only missed a read.
+const LEFT_BEHIND: u64 = 100;
 /// The number of received bytes that counts as progress. Heartbeats are much smaller.
 const MORE_THAN_HEARTBEATS: u64 = 1 << 20;
 
@@ -357,7 +359,9 @@ impl Facts<'_> {
         let all_agree =
             matches!(self.comparison.stores, Stores::Agree { members } if members >= voters);
         // After a while without a member, the leader may send it the whole store.
-        let may_get_copy = record.joining.is_some() || is_silent && self.proved;
+        let is_behind = |it: &Status| self.committed.saturating_sub(it.applied_index) > LEFT_BEHIND;
+        let is_away = seen.read.is_err() && seen.status.as_ref().map_or(true, is_behind);
+        let may_get_copy = record.joining.is_some() || is_away && self.proved;
         record.copied = may_get_copy || record.copied && !all_agree;
         if has_joined || self.quorum_is_back() {
             // The member is not to blame for a failure of the whole cluster, or for one of its earlier id.
@@ -412,7 +416,9 @@ impl Facts<'_> {
             record.see_state(serves, self.observation.at, self.policy.settle);
         }
         let fault_is_ours = only_we_cannot || is_fault_ours(seen);
-        let is_excused = fault_is_ours || only_lacks_leader || seen.process.is_none();
+        let keeps_exiting = matches!(state, MemberState::CrashLooping { .. });
+        let is_excused =
+            fault_is_ours || keeps_exiting || only_lacks_leader || seen.process.is_none();
         record.see_excuse(!serves && is_excused, self.observation.at);
         MemberDiagnosis {
             name: seen.name.clone(),
@@ -773,7 +779,8 @@ fn is_fault_ours(seen: &MemberObservation) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::health::Peers;
+    use crate::health::{ExitCause, LastExit, Peers, ProbeError, ProcessObservation};
+    use crate::recovery::look;
 
     #[test]
     fn a_member_that_was_forced_to_serve_alone_may_hold_more() {
@@ -811,5 +818,43 @@ mod tests {
         let found =
             [(0, 7), (1, 7), (2, 8), (3, 8), (7, 8)].map(|(at, heard)| connected(at, heard));
         assert_eq!(found, [None, None, Some(true), Some(true), Some(false)]);
+    }
+
+    #[test]
+    fn a_member_that_is_cut_off_may_get_a_copy_of_the_leader() {
+        for missed in [0, 6000] {
+            let mut seen = look(&[(9, 9); 3], None);
+            for status in seen.members[..2].iter_mut().flat_map(|it| &mut it.status) {
+                status.applied_index += missed;
+                status.raft_index += missed;
+            }
+            seen.members[2].read = Err(ProbeError::new(ProbeErrorKind::NoLeader, ""));
+            let found = diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
+            assert_eq!(found.members[2].history.copied, missed > 0);
+        }
+    }
+
+    #[test]
+    fn the_time_of_a_crash_loop_does_not_count_against_the_next_pod() {
+        let (mut seen, mut history) = (look(&[(9, 9); 3], None), History::default());
+        let (name, error) =
+            (seen.members[2].name.clone(), ProbeError::new(ProbeErrorKind::ConnectionRefused, ""));
+        seen.members[2] = MemberObservation::unanswered(name.clone(), &error);
+        for turn in 0..=100 {
+            seen.at = after(seen.at, Duration::from_secs(10));
+            let mut process = ProcessObservation::new(
+                ProcessState::Restarting,
+                DataState::Unknown,
+                turn.to_string(),
+                "data",
+            );
+            process.last_exit =
+                (turn < 100).then(|| LastExit::new(ExitCause::OutOfMemory, seen.at));
+            seen.members[2].process = Some(process);
+            history = diagnose(&seen, &history, &DiagnosisPolicy::default(), seen.at).history();
+        }
+        assert!(
+            seen.at.duration_since(history.members[&name].failing_since.unwrap()).as_secs() < 60
+        );
     }
 }

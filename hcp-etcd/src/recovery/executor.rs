@@ -301,7 +301,8 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             let is_late = begun.elapsed() >= self.deadline;
             let is_healthy =
                 turn.plan.action == Action::Nothing && turn.diagnosis.all_stores_agree();
-            if is_healthy {
+            // Only the logbook shows that a cluster has lost its history.
+            if is_healthy && !matches!(turn.problem, Some(RecoveryError::Logbook(_))) {
                 return Ok(Outcome::Healthy(Box::new(self.proof(turn.diagnosis, begun))));
             }
             if let Some(error) = turn.problem {
@@ -1024,7 +1025,8 @@ impl Hashes {
             // After a crash, or a time without its leader, a member may have other contents. But if members differ, this
             // counts until the next comparison, so that a bad member is replaced although it restarts.
             let runs_on = |name: &MemberName, ran: &Incarnation| {
-                observation.member(name).and_then(incarnation).as_ref() == Some(ran)
+                observation.member(name).filter(|it| it.read.is_ok()).and_then(incarnation).as_ref()
+                    == Some(ran)
             };
             self.by_member.retain(|name, (ran, _)| runs_on(name, ran));
         }
@@ -1473,5 +1475,16 @@ mod tests {
             attempts += executor.api.calls.lock().unwrap().drain(..).count();
         }
         assert!((2..15).contains(&attempts), "{attempts}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn health_is_not_proved_without_the_logbook() {
+        let mut seen = look(&[(9, 9); 3], None);
+        for member in &mut seen.members {
+            member.hash = Some(Ok(HashKv::new(7, 80, -1)));
+        }
+        let mut executor =
+            Executor::watching(Played::new(seen), Reports::default()).with_logbook(Arc::new(Hangs));
+        executor.run(&CancellationToken::new(), |_: &Progress<'_>| {}).await.unwrap_err();
     }
 }

@@ -38,5 +38,5 @@ pub use progress::{Outcome, Progress, Proof, RecoveryError};
 pub use proof::{Contained, Refusal, Replaceable};
 pub use reason::Reason;
 
-#[cfg(all(test, feature = "backup"))]
+#[cfg(test)]
 pub(crate) use maintenance::tests::look;

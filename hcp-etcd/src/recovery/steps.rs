@@ -121,7 +121,8 @@ pub(super) fn steps(
     if stage != Stage::Joins || is_caught_up(diagnosis, member) == Some(false) {
         steps.push(Step::CatchUp);
     }
-    if !by_itself && (member.is_learner() || stage < Stage::Added) {
+    // A pod that has joined as a learner does not promote itself.
+    if (!by_itself || stage == Stage::Joins) && (member.is_learner() || stage < Stage::Added) {
         steps.push(Step::Promote);
     }
     steps.push(Step::Verify);
