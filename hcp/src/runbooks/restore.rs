@@ -210,7 +210,7 @@ impl RestoreInPlace {
             record.undo = true;
             record.done = match record.done {
                 // Until the restore is added to the pods, the members have their old data.
-                done if done >= Step::AddRestore as usize => Step::StopServers,
+                done if done >= Step::AddRestore as usize => Step::ForbidRepairs,
                 done if done >= Step::StopEtcd as usize => Step::StartEtcd,
                 // etcd was not touched, and the API stays up.
                 _ => Step::AllowRepairs,
@@ -265,16 +265,14 @@ impl RestoreInPlace {
                 Ok(None)
             }
             Step::StartServers => {
+                let mut missing = None;
                 for server in servers(&self.client, &self.namespace) {
                     let replicas = record.replicas_of(&server.name);
-                    // Without etcd, they did not become ready before the run either.
-                    let ready = if record.may_have_quorum() { replicas } else { 0 };
-                    let missing = server.start(replicas, ready).await?;
-                    if missing.is_some() {
-                        return Ok(missing);
-                    }
+                    // A zone may be down. Without etcd, no pod was ready before the run either.
+                    let ready = replicas.min(record.may_have_quorum().into());
+                    missing = missing.or(server.start(replicas, ready).await?);
                 }
-                Ok(None)
+                Ok(missing)
             }
             Step::Unpause => {
                 unpause(&self.client, &self.target, &record.owner()?).await.map_err(Box::new)?;
@@ -496,7 +494,7 @@ impl fmt::Display for RestoreInPlace {
             Step::StopServers | Step::StopEtcd => Some("all pods have ended"),
             Step::StartEtcd => Some("every member has put its data in place"),
             Step::RemoveRestore => Some("the members serve, and their hashes are equal"),
-            Step::StartServers => Some("as many pods are ready as before"),
+            Step::StartServers => Some("each has its replicas again, and a pod that is ready"),
             _ => None,
         })?;
         if *undo {

@@ -230,7 +230,7 @@ impl MoveCluster {
                 let started = all.iter().map(|(it, _)| {
                     let replicas = record.replicas_of(&it.name);
                     // Others may have been broken before the move.
-                    let ready = if it.name == API_SERVER { replicas } else { 0 };
+                    let ready = replicas.min((it.name == API_SERVER).into());
                     it.start(replicas, ready)
                 });
                 return Ok(try_join_all(started).await?.into_iter().flatten().next());
