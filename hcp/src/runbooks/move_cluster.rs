@@ -260,8 +260,8 @@ impl MoveCluster {
         remove_namespace(&self.source, &old).await
     }
 
-    /// Brings the cluster back to the source, with everything that was written on the destination. Possible until the last step
-    /// begins.
+    /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
+    /// the `HostedCluster` and its node pools on the destination do not come back.
     ///
     /// If the destination does not answer, this depends on how far the move has come. Before step 10, the cluster works on the source
     /// again at once, and only the last step waits for the destination. Later, the destination may own the machines, so the source must
@@ -298,6 +298,9 @@ impl MoveCluster {
             // The destination has stopped. A person gives up its data by deleting its API server.
             if record.work.has_served && record.done == 1 {
                 record.work.has_served = self.generation(&self.destination).await?.is_some();
+            } else if record.may_replace_source() && self.has_returned(record).await? {
+                self.refill(&self.source).forbid_repairs(record.work.hands_off.as_deref()).await?;
+                (record.work.has_served, record.done) = (false, 1);
             }
             return Ok(());
         }
@@ -333,7 +336,6 @@ impl MoveCluster {
                 "somebody has paused {kind} {name}; unpause {name} first"
             )));
         }
-        let kind = self.clusters(destination);
         let machines = objects::machines(source, namespace).await?;
         if let Some(machine) = unsettled(&machines) {
             return Err(refused(format!(
@@ -350,8 +352,14 @@ impl MoveCluster {
                 "list {plural} of {api_version} on the destination, which must know them"
             )))?;
         }
-        if kind.get(&target.name).await?.is_some() {
-            return Err(refused(format!("the destination has another {target}")));
+        for (kind, root) in roots.iter().rev() {
+            let name = root.name_any();
+            if kind.at(destination).get(&name).await?.is_some() {
+                return Err(refused(format!(
+                    "the destination has another {} {}/{name}; choose another destination",
+                    kind.resource.kind, target.namespace
+                )));
+            }
         }
         if self.namespace_on(destination).await?.is_some() {
             return Err(refused(format!(

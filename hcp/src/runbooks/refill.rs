@@ -111,11 +111,7 @@ impl Refill<'_> {
             let is_moving = has_restore(&self.set().await?);
             return if is_moving { self.etcd().wait_for(RESTORE).await } else { Ok(None) };
         }
-        let etcd = HostedEtcd::of_namespace(self.client, self.namespace).await;
-        let client = etcd.map_err(RunbookError::etcd)?.client().map_err(RunbookError::etcd)?;
-        let seen = client.observe(Depth::Everyone).await;
-        let (history, policy) = (History::default(), DiagnosisPolicy::default());
-        let diagnosis = diagnose(&seen, &history, &policy, SystemClock.now());
+        let (client, diagnosis) = self.diagnose(Depth::Everyone).await?;
         let revision = diagnosis.position.map_or(0, |read| read.position.revision);
         if !diagnosis.all_stores_agree() || revision < data.revision() {
             return Ok(Some(format!(
@@ -128,6 +124,28 @@ impl Refill<'_> {
         }
         disarm(&client, &diagnosis).await?;
         Ok(Some("an alarm was raised when the backup was taken, and must end".to_owned()))
+    }
+
+    /// Refuses if etcd has lost the data since it got them. Returns the diagnosis as long as no member can tell.
+    pub(super) async fn still_has(&self, data: &Data<'_>) -> Result<Option<String>, RunbookError> {
+        let (_, diagnosis) = self.diagnose(Depth::Status).await?;
+        match diagnosis.position {
+            None => Ok(Some(format!("etcd does not serve\n{diagnosis}"))),
+            Some(read) if read.position.revision >= data.revision() => Ok(None),
+            Some(_) => Err(RunbookError::Refused(format!(
+                "etcd in {} on the destination has lost its data; undo the move",
+                self.namespace
+            ))),
+        }
+    }
+
+    async fn diagnose(&self, depth: Depth) -> Result<(hcp_etcd::Client, Diagnosis), RunbookError> {
+        let etcd = HostedEtcd::of_namespace(self.client, self.namespace).await;
+        let client = etcd.map_err(RunbookError::etcd)?.client().map_err(RunbookError::etcd)?;
+        let seen = client.observe(depth).await;
+        let (history, policy) = (History::default(), DiagnosisPolicy::default());
+        let diagnosis = diagnose(&seen, &history, &policy, SystemClock.now());
+        Ok((client, diagnosis))
     }
 
     /// Starts the pods once more, without the script.

@@ -413,6 +413,20 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let test = async {
         world.is_ready().await;
+        let pool = world.source.operator.api("NodePool").get("workers").await.unwrap();
+        let mut pool = json!({ "metadata": { "name": "workers" }, "spec": pool.data["spec"] });
+        pool["spec"]["clusterName"] = "neighbour".into();
+        world.destination.operator.create("NodePool", pool).await.unwrap();
+        let refused = world.plan(&source, &destination).await.unwrap_err().to_string();
+        assert!(refused.contains("another NodePool clusters/workers"), "{refused}");
+        world
+            .destination
+            .operator
+            .api("NodePool")
+            .delete("workers", &DeleteParams::default())
+            .await
+            .unwrap();
+
         world.killed_at("start the control plane on the destination", true).await;
         for pod in PODS {
             world.new.fail_starts(pod, true).await.unwrap();
@@ -423,8 +437,20 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
             pods.delete(pod, &DeleteParams::default()).await.unwrap();
             world.new.fail_starts(pod, false).await.unwrap();
         }
-        world.plan(&source, &destination).await.unwrap().undo(|step| println!("{step}")).await
+        let plan = async || world.plan(&source, &destination).await.unwrap();
+        let undo = async || plan().await.undo(|step| println!("{step}")).await;
+        let refused = plan().await.run(|step| println!("{step}")).await.unwrap_err().to_string();
+        assert!(refused.contains("has lost its data"), "{refused}");
+        let refused = undo().await.unwrap_err().to_string();
+        assert!(refused.contains("lacks data that the source has"), "{refused}");
+        let deployments = world.destination.objects("apps/v1", "Deployment");
+        deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
+
+        let machine = json!({ "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "Machine", "metadata": { "name": "new" } });
+        let machines = world.destination.machines();
+        machines.create(&PostParams::default(), &from_value(machine).unwrap()).await.unwrap();
+        let refused = undo().await.unwrap_err().to_string();
+        assert!(refused.contains("knows Machine clusters-prod/new"), "{refused}");
     };
-    let refused = world.with_operators(test).await.0.unwrap_err().to_string();
-    assert!(refused.contains("lacks data that the source has"), "{refused}");
+    world.with_operators(test).await;
 }

@@ -15,7 +15,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::obstacle::{paused_before, was_paused};
-use super::{HYPERSHIFT, Move, MoveCluster, Step, identity};
+use super::{HYPERSHIFT, Move, MoveCluster, Step, identity, steps_back};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{Data, ETCD, Refill, URL_LIFE};
@@ -74,28 +74,7 @@ impl MoveCluster {
             // Much may have happened since the plan.
             *record = Record { run: record.run.clone(), ..self.begin().await? };
         }
-        // On the way back, the source must not wait for a destination that is gone.
-        let is_far = !record.undo
-            || matches!(
-                step,
-                Step::StopDestination | Step::BackUpDestination | Step::RemoveDestination
-            );
-        if is_far && identity(destination, "destination").await? != record.work.destination {
-            return Err(refused("the destination is another management cluster than before"));
-        }
-        if step == Step::RemoveSource {
-            self.refuse_others(source, |it| it.uid().as_ref() == Some(&record.uid)).await?;
-        } else if record.undo && is_far && self.created_namespace(record).await?.is_some() {
-            self.refuse_others(destination, |it| objects::is_of(it, &record.run)).await?;
-        }
-        if !record.undo
-            && (Step::AddData..=Step::RemoveSource).contains(&step)
-            && self.has_returned(record).await?
-        {
-            return Err(refused(
-                "somebody has started the API server on the source since the last backup; undo the move, which keeps all writes, and begin again",
-            ));
-        }
+        self.check_sides(record, step).await?;
         // Somebody may have undone what an earlier step did.
         if !matches!(step, Step::RemoveSource | Step::Unpause | Step::RemoveDestination)
             && let Some(missing) = pause(source, target, record).await?
@@ -113,6 +92,11 @@ impl MoveCluster {
         }
         // The side that gets the data of the other one.
         let new = self.refill(if record.undo { source } else { destination });
+        if (Step::StartCluster..=Step::RemoveSource).contains(&step)
+            && let Some(missing) = new.still_has(&record.data()?).await?
+        {
+            return Ok(Some(missing));
+        }
         match step {
             Step::Pause | Step::StopSource => {}
             Step::TryStore => {
@@ -174,6 +158,33 @@ impl MoveCluster {
         Ok(None)
     }
 
+    /// Refuses if a side is not the one of the plan, or if somebody has used the source since its backup.
+    async fn check_sides(&self, record: &Record<Move>, step: Step) -> Result<(), RunbookError> {
+        let Self { source, destination, .. } = self;
+        // On the way back, the source must not wait for a destination that is gone.
+        let is_far = !record.undo
+            || matches!(
+                step,
+                Step::StopDestination | Step::BackUpDestination | Step::RemoveDestination
+            );
+        if is_far && identity(destination, "destination").await? != record.work.destination {
+            return Err(refused("the destination is another management cluster than before"));
+        }
+        if step == Step::RemoveSource {
+            self.refuse_others(source, |it| it.uid().as_ref() == Some(&record.uid)).await?;
+        } else if record.undo && is_far && self.created_namespace(record).await?.is_some() {
+            self.refuse_others(destination, |it| objects::is_of(it, &record.run)).await?;
+        }
+        if (!record.undo && step >= Step::AddData || record.may_replace_source())
+            && self.has_returned(record).await?
+        {
+            return Err(refused(
+                "somebody has started the API server on the source since the last backup; undo the move, which keeps all writes, and begin again",
+            ));
+        }
+        Ok(())
+    }
+
     /// Works on a step that brings the cluster back.
     async fn advance_back(
         &self,
@@ -201,6 +212,7 @@ impl MoveCluster {
             Step::RemoveDestination => {
                 let created = self.created_namespace(record).await?;
                 if created.is_some() {
+                    self.refuse_new_machines(record).await?;
                     self.remove_from(destination, &self.copied_roots(record).await?).await?;
                 }
                 // Another cluster may have begun to use a copy.
@@ -456,6 +468,20 @@ impl MoveCluster {
         )))
     }
 
+    /// Refuses if the destination has created machines. Without their objects, nobody would ever end their computers.
+    async fn refuse_new_machines(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        let mut new = objects::machines(&self.destination, &self.namespace).await?;
+        new.retain(|(_, it)| {
+            !objects::is_of(it, &record.run) && it.metadata.deletion_timestamp.is_none()
+        });
+        let Some((name, computer)) = objects::computers(&new).pop_first() else { return Ok(()) };
+        Err(refused(format!(
+            "the cluster works on the source again, but only the destination knows Machine {}/{name}; drain and end its computer ({}), delete the Machine with --wait=false, and undo again",
+            self.namespace,
+            computer.as_deref().unwrap_or("no providerID yet")
+        )))
+    }
+
     /// Removes the cluster from one side. Machines, DNS names and everything else outside of that side stay.
     async fn remove_from(&self, side: &Client, roots: &objects::Graph) -> Result<(), RunbookError> {
         objects::forget(&objects::machines(side, &self.namespace).await?).await?;
@@ -545,13 +571,19 @@ impl MoveCluster {
         Ok(self.store.take(&self.target.to_string(), &client).await?)
     }
 
-    fn refill<'a>(&'a self, client: &'a Client) -> Refill<'a> {
+    pub(super) fn refill<'a>(&'a self, client: &'a Client) -> Refill<'a> {
         let Self { namespace, store, ca, .. } = self;
         Refill { client, namespace, store, ca: ca.as_deref() }
     }
 }
 
 impl Record<Move> {
+    /// Returns `true` if the way back has its backup, and the source still has its own data.
+    pub(super) fn may_replace_source(&self) -> bool {
+        self.undo
+            && matches!(steps_back(self).get(self.done), Some((Step::StopEtcd | Step::AddData, _)))
+    }
+
     /// Returns the data of the last backup.
     fn data(&self) -> Result<Data<'_>, RunbookError> {
         let backup = self.work.backup.as_ref().ok_or_else(|| refused("the run has no backup"))?;
