@@ -415,3 +415,18 @@ fn names_of_variables_and_headers_give_a_secret_away() {
         assert_eq!(pair["value"] == "Token short", stays, "{name}");
     }
 }
+
+#[test]
+fn configuration_files_lose_their_passwords() {
+    for (name, content) in [
+        ("password.txt", "@"),
+        (".pgpass", "db:5432:app:bob:@"),
+        ("fluent.conf", "<match **>\n  password @\n  Splunk_Token @\n</match>\n"),
+        ("app.env", "CLIENT_SECRET_PROD=@\npsk=@\n"),
+        ("site.xml", r#"<property name="password" value="@"/>"#),
+    ] {
+        let mut map = json!({ "data": { name: content.replace('@', PLANTED) } });
+        object(&mut map);
+        assert!(!map.to_string().contains(PLANTED), "{map}");
+    }
+}

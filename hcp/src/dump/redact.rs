@@ -34,7 +34,9 @@ type Rule = (Regex, fn(&Captures<'_>) -> String);
 
 /// The end of a name that stands for a secret.
 const KEY: &str = r#"(?:
-    passw(?:or)?ds?(?:[-_.]?hash)? | passphrase | pwd | [-_.]pass | secret | additionalsecrets | token | credentials?
+    passw(?:or)?ds?(?:[-_.]?hash)? | passphrase | pwd | bindpw | psk | authtok | pgpass
+    | (?-i: (?:PASSWORD|PASSWD|SECRET|TOKEN|API_KEY) _[A-Z0-9_]+ )
+    | [-_.]pass | secret | additionalsecrets | token | credentials?
     | signature | sig | cookie | (?:["':]|%22)_?auth | ["']pass\\*["'] | user-?data(?:base64)?
     | (?:access|account|api|client|encryption|master|private|routing|secret|service|shared|signing)
       [-_.]?keys?(?:[-_.]?(?:data|id|base))? )"#;
@@ -78,7 +80,7 @@ static SECRET: LazyLock<[Regex; 2]> = LazyLock::new(|| {
 });
 
 /// The forms of secrets in a text, in the order in which they are looked for.
-static RULES: LazyLock<[Rule; 12]> = LazyLock::new(|| {
+static RULES: LazyLock<[Rule; 13]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
     let known_tokens = r#"(?x)
@@ -96,11 +98,13 @@ static RULES: LazyLock<[Rule; 12]> = LazyLock::new(|| {
     let short_flag = format!(
         r"(?x) ( \b (?: (?:login|mysql\w*|sshpass) (?: \s (?: [^\n;|&] | \\\n )*? )? \s -p | redis-cli [^\n;|&]*? \s -a ) [\ =]* ) ( {VALUE} )"
     );
-    // An environment variable, in JSON, in YAML, or as Go prints it.
+    // A line of a configuration file that has only a name and a value.
+    let setting = r"(?imx) ( ^[\ \t]* [\w.-]* (?: passw(?:or)?d | bindpw | _(?:pass|token|secret|key) ) [\ \t]+ ) ( \S+ ) $";
+    // An environment variable, in JSON, in YAML, in XML, or as Go prints it.
     let pair = format!(
         r#"(?isx)
-        ( \b(?:name|key) \\*["']? [\ \t]*:[\ \t]* \\*["']? [\w.-]* {KEY}
-          \\*["']? [,\s]+ \\*["']? value \\*["']? [\ \t]*:[\ \t]* ) ( {VALUE} )"#
+        ( \b(?:name|key) \\*["']? [\ \t]*[:=][\ \t]* \\*["']? [\w.-]* {KEY}
+          \\*["']? [,\s]+ \\*["']? value \\*["']? [\ \t]*[:=][\ \t]* ) ( {VALUE} )"#
     );
     [
         (regex(r#"(\bdata:[\w/;=+.-]*,)([^\s"]*%[^\s"]*)"#), data_url),
@@ -117,6 +121,7 @@ static RULES: LazyLock<[Rule; 12]> = LazyLock::new(|| {
             if is_name { &found[0] } else { REDACTED }.to_owned()
         }),
         (regex(header), self::header),
+        (regex(setting), second),
         (regex(&pair), second),
         (ASSIGNMENT.clone(), assignment),
         (regex(r"[A-Za-z0-9+/]{16,}(?:\s*\n\s*[A-Za-z0-9+/]+)*={0,2}"), encoded),
@@ -258,11 +263,14 @@ impl LogRedactor {
 
 /// Returns `true` if a field, a variable or a flag with this name contains a secret.
 fn is_secret_name(name: &str) -> bool {
-    // Variables often end with the user or the stage, as `DB_PASSWORD_PROD` does.
-    let is_variable =
-        ["PASSWORD_", "PASSWD_", "TOKEN_", "API_KEY_"].iter().any(|word| name.contains(word))
-            && !["_FILE", "_PATH", "_DIR", "_NAME", "_URL"].iter().any(|end| name.ends_with(end));
-    is_variable || name.ends_with("Authorization") || ASSIGNMENT.is_match(&format!("\"{name}\":0"))
+    let name = name.trim_end_matches(".txt");
+    name.ends_with("Authorization")
+        || ASSIGNMENT.is_match(&format!("\"{name}\":0")) && !is_reference(name)
+}
+
+/// Returns `true` for a variable that only says where a secret is, such as `DB_PASSWORD_FILE`.
+fn is_reference(name: &str) -> bool {
+    ["_FILE", "_PATH", "_DIR", "_NAME", "_NAMESPACE"].iter().any(|end| name.ends_with(end))
 }
 
 /// Returns `true` for a long text without spaces that mixes digits with upper and lower case, as generated secrets do.
@@ -302,6 +310,7 @@ fn assignment(found: &Captures<'_>) -> String {
     let is_sentence = sep.ends_with(": ") && !sep.contains(['"', '\'']) && is_word(bare);
     let can_be_path = bare.starts_with('/') || key.eq_ignore_ascii_case("secret");
     if matches!(bare, "" | "null" | "nil" | "true" | "false" | "redacted")
+        || is_reference(key)
         || (!is_password && (is_sentence || (can_be_path && is_path(bare))))
     {
         return found[0].to_owned();
