@@ -61,9 +61,7 @@ impl Retention {
             kept |= backup.revision > std::mem::replace(&mut newer_revision, backup.revision);
             // The first backup after such a loss is the only evidence of it.
             kept |= newest_first.get(index + 1).is_some_and(|older| {
-                older.revision > backup.revision
-                    && older.born.is_none()
-                    && older.cluster_id == backup.cluster_id
+                older.revision > backup.revision && older.cluster_id == backup.cluster_id
             });
             born = backup.born.or(born);
             kept |= spared.insert((backup.cluster_id, born, backup.unsaved_keys.is_empty()));
@@ -199,7 +197,7 @@ pub(super) mod tests {
 
     #[test]
     fn the_evidence_of_lost_data_stays() {
-        let at = |(hours, revision)| Backup { revision, ..backup(hours, 1, true) };
+        let at = |(hours, revision)| Backup { revision, born: Some(2), ..backup(hours, 1, true) };
         let backups = [(0, 17), (1, 13), (2, 9), (3, 11)].map(at);
         let none = Retention { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0 };
         assert_eq!(none.expired(&backups, NOW.parse().unwrap()), [&backups[1]]);

@@ -41,6 +41,8 @@ impl Client {
     /// The digest is checked, and written last. After an error, `output` is incomplete, and not shut down. Keep a
     /// snapshot only if [`verify`](crate::snapshot::verify) accepts the stored file.
     ///
+    /// Give a fast `output`, such as a local file. If the member is defragmented meanwhile, it does not answer until the stream ends.
+    ///
     /// # Errors
     /// [`ApiError`] if no member can be used, the stream breaks off, or `output` fails.
     pub async fn save_snapshot(
