@@ -103,11 +103,15 @@ pub(super) async fn merge(
     let inputs: Vec<Bytes> = inputs.into_iter().map(terminated).collect();
     let (mut index, mut conflicts, mut duplicates) = (Index::default(), 0, 0);
     for text in &inputs {
+        let mut previous = None;
         for line in Lines::new(text, format) {
             let (line, place) = line.map_err(ScrapeError::Malformed)?;
             if let Line::Metadata(Keyword::Type(kind), name) = line {
                 index.copied += copied(&name);
-                conflicts += u64::from(*index.kinds.entry(name).or_insert(kind) != kind);
+                // OpenMetrics gives a gauge `a` and a counter `a_total` the same name. Go's usual metrics have such a pair.
+                let is_pair = previous.replace(name.clone()).is_some_and(|it| it == name);
+                conflicts +=
+                    u64::from(*index.kinds.entry(name).or_insert(kind) != kind && !is_pair);
             }
             index.pause(&place, budget, deadline).await?;
         }

@@ -36,7 +36,8 @@
 //! - If a target fails, the response has the samples of the others and a [`FailureSeries`].
 //!
 //! The targets of an endpoint share its timeout, its limit of samples and the types of its families. So a hostile target can disturb the
-//! others of that endpoint. Give targets that do not trust each other endpoints of their own.
+//! others of that endpoint. Give targets that do not trust each other endpoints of their own. Also lower
+//! [`Limits::line_bytes`] for them, because a scrape cannot yield within a line.
 //!
 //! # Formats
 //!

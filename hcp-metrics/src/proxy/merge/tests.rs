@@ -265,3 +265,9 @@ async fn names_with_escapes_count_as_memory() {
         assert_eq!(merged.is_ok(), fits);
     }
 }
+
+#[test]
+fn a_gauge_and_the_counter_of_its_total_do_not_conflict() {
+    let text = "# TYPE a gauge\na 1\n# TYPE a counter\na_total 2\n# EOF\n";
+    assert_eq!(merged(&[text], Format::OpenMetrics).1, 0);
+}
