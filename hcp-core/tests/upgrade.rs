@@ -287,6 +287,11 @@ fn a_control_plane_without_nodes_can_be_upgraded() {
         assert!(findings(&check(objects, "4.17.12")).contains(&"refusal rollout-failed".into()));
     }
 
+    // The operator would refuse the new release for pools, and they could get no nodes any more.
+    let mut history = json!([entry("4.17.12", "Partial"), installed]);
+    history[1]["completionTime"] = "2026-02-02T09:00:00Z".into();
+    assert_eq!(steps(&check(without_nodes(json!({}), history), "4.17.12")), [""; 0]);
+
     // The nodes were stopped for the night.
     let objects = without_nodes(json!({}), sample()[1]["status"]["version"]["history"].clone());
     let night = check(objects.clone(), "4.17.12");

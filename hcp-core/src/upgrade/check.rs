@@ -189,6 +189,9 @@ fn update_pools(
     steps: &mut Vec<Step>,
 ) {
     let (to, image) = (state.release.version(), state.release.image());
+    if state.is_present && !judge.pools_may_have(to) {
+        return;
+    }
     for (pool, version) in judge.cluster.node_pools.iter().zip(&mut state.pools) {
         let is_old = |version: &ReleaseVersion| !fits(version) && *version < *to;
         if let Some(version) = version.as_mut().filter(|version| is_old(version))

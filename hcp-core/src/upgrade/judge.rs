@@ -779,6 +779,16 @@ impl<'a> Judge<'a> {
         }
     }
 
+    /// Returns `true` if the operator accepts this version for node pools now. It goes by the last rollout that has ended inside the cluster.
+    ///
+    /// Source: `HyperShift`, `getHostedClusterVersion`.
+    pub(super) fn pools_may_have(&self, version: &ReleaseVersion) -> bool {
+        let mut history = self.version().into_iter().flat_map(ClusterVersionStatus::history);
+        let ended = history.find(|entry| entry.completion_time.value().is_some());
+        let limit = ended.and_then(|entry| entry.version().parse::<ReleaseVersion>().ok());
+        limit.is_none_or(|limit| version.minor() <= limit.minor())
+    }
+
     /// Returns `true` if the image can be written into the node pool now.
     pub(super) fn can_update(&self, pool: &NodePool, image: &str) -> bool {
         let paused = pool.spec.paused_until.as_deref();

@@ -128,7 +128,7 @@ crate::rules! {
         /// The operators inside the cluster wait for nodes.
         NoNodes = "no-nodes",
             "the cluster has no nodes: its control plane works, but the operators inside the cluster cannot finish an upgrade",
-            "add nodes when an upgrade must be finished";
+            "to finish an upgrade, add nodes with the earlier release; upgrade their pools afterwards";
 
         /// The image already runs, but with another version.
         WrongImage {

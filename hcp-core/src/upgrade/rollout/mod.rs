@@ -99,6 +99,9 @@ pub fn cluster_rollout(
 /// The controller updates the conditions of a `NodePool` one after the other and stops at a problem. Later conditions are then outdated,
 /// and are ignored here.
 ///
+/// If you take a rollout back before its end, only `status.nodesInfo` shows the nodes that must change again. With operators that do
+/// not write it, the pool counts as finished whenever all machines are ready.
+///
 /// `expected` is the version that you are waiting for. Without it, the version in the tag of `spec.release.image` counts.
 ///
 /// Source: `HyperShift`, `nodepool_controller.go`.

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 
 use super::state::{Check, Evidence, Outcome, Rollout, RolloutState};
 use super::{Conditions, RolloutPolicy, has_own_nodes, node_versions, written_at};
-use crate::api::NodePool;
+use crate::api::{NodePool, UpgradeType};
 use crate::conditions::names::hosted_cluster_conditions::{
     RECONCILIATION_ACTIVE, VALID_RELEASE_IMAGE,
 };
@@ -65,10 +65,15 @@ impl<'a> Facts<'a> {
         self.conditions.round?.stopped_by()
     }
 
-    /// Returns the version of a node that has another minor version than its pool reports.
+    /// Returns the version of a node that differs from its pool. `status.version` does not show a rollout that was taken back.
     fn other_node(&self) -> Option<ReleaseVersion> {
-        let of_pool = || self.pool.version().parse::<ReleaseVersion>();
-        node_versions(self.pool).find(|node| of_pool().is_ok_and(|it| it.minor() != node.minor()))
+        let nodes = &self.pool.status.as_ref()?.nodes_info.as_ref()?.node_versions;
+        let of_pool: ReleaseVersion = self.pool.version().parse().ok()?;
+        // After an upgrade in place, only the kubelets show that a patch version is really another one.
+        let is_exact = self.pool.spec.management.upgrade_type != UpgradeType::InPlace
+            || nodes.windows(2).any(|pair| pair[0].kubelet_version != pair[1].kubelet_version);
+        node_versions(self.pool)
+            .find(|node| node.minor() != of_pool.minor() || is_exact && *node > of_pool)
     }
 
     fn outcome(&self, check: Check) -> Outcome {
@@ -219,7 +224,7 @@ impl<'a> Facts<'a> {
                     .map_or_else(|| "unknown".to_owned(), ToString::to_string);
                 let version = self.pool.version();
                 let version = if version.is_empty() { "no version" } else { version };
-                let node = self.other_node().map(|it| format!("; a node has {}", it.minor()));
+                let node = self.other_node().map(|it| format!("; a node has {it}"));
                 format!("{version}, expected {expected}{}", node.unwrap_or_default())
             }
             Check::VersionSettled => condition(self.version_kind()),

@@ -821,3 +821,9 @@
     conditions: {ClusterVersionUpgradeable: {status: "False", reason: AdminAckRequired, message: Kubernetes 1.30 removes APIs}}
   finds: [refusal control-plane-pinned, refusal not-upgradeable]
   steps: []
+
+- name: a patch of a pool that was taken back
+  workers: {status: {nodesInfo: {nodeVersions: [{ocpVersion: 4.16.30, kubeletVersion: v1.29.10, readyNodeCount: 3, unreadyNodeCount: 0}]}}}
+  target: 4.16.20
+  finds: [warning rollout-failed NodePool clusters/prod-workers]
+  steps: []
