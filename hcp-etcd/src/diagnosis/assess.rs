@@ -61,8 +61,17 @@ pub fn diagnose(
     let membership = membership(observation, &identity);
     let listed = membership.as_ref().map_or(&[][..], |m| &m.members);
     let matches = match_listed(listed, observation);
-    let comparison = compare_stores(observation, history, &identity, &matches, listed);
+    let mut comparison = compare_stores(observation, history, &identity, &matches, listed);
     let proved = membership.as_ref().is_some_and(|m| m.proved);
+    // The silence of one side does not settle a difference. That member may have the only good store.
+    let is_missed = |(seen, listed): (&MemberObservation, Option<&ListedMember>)| {
+        let has_data = seen.process.as_ref().is_none_or(|it| it.data != DataState::Absent);
+        let is_disputed = history.member(&seen.name).is_some_and(|past| past.disputed);
+        is_disputed && has_data && listed.is_some() && seen.status.is_err()
+    };
+    if proved && observation.members.iter().zip(matches.iter().copied()).any(is_missed) {
+        comparison.stores = Stores::NoMajority;
+    }
 
     // A member that was removed and added again counts as another one.
     let is_same = |(seen, listed): &(&MemberObservation, Option<&ListedMember>)| {
@@ -363,6 +372,10 @@ impl Facts<'_> {
         let is_away = seen.read.is_err() && seen.status.as_ref().map_or(true, is_behind);
         let may_get_copy = record.joining.is_some() || is_away && self.proved;
         record.copied = may_get_copy || record.copied && !all_agree;
+        let is_split = self.comparison.stores == Stores::NoMajority;
+        record.disputed &= !all_agree && self.comparison.stores != Stores::MinorityDiffers;
+        record.disputed |=
+            is_split && self.comparison.different.iter().any(|(other, _)| *other == index);
         if has_joined || self.quorum_is_back() {
             // The member is not to blame for a failure of the whole cluster, or for one of its earlier id.
             record.failing_since = None;
@@ -417,8 +430,11 @@ impl Facts<'_> {
         }
         let fault_is_ours = only_we_cannot || is_fault_ours(seen);
         let keeps_exiting = matches!(state, MemberState::CrashLooping { .. });
-        let is_excused =
-            fault_is_ours || keeps_exiting || only_lacks_leader || seen.process.is_none();
+        let is_excused = fault_is_ours
+            || is_split
+            || keeps_exiting
+            || only_lacks_leader
+            || seen.process.is_none();
         record.see_excuse(!serves && is_excused, self.observation.at);
         MemberDiagnosis {
             name: seen.name.clone(),
@@ -856,5 +872,39 @@ mod tests {
         assert!(
             seen.at.duration_since(history.members[&name].failing_since.unwrap()).as_secs() < 60
         );
+    }
+
+    #[test]
+    fn a_split_lasts_while_one_side_is_silent() {
+        let (mut seen, policy) = (look(&[(9, 9); 3], None), DiagnosisPolicy::default());
+        for (member, hash) in seen.members.iter_mut().zip([8, 8, 7]) {
+            member.hash = Some(Ok(HashKv::new(hash, 80, -1)));
+        }
+        let mut history = History::default();
+        history.members.entry(seen.members[1].name.clone()).or_default().copied = true;
+        let history = diagnose(&seen, &history, &policy, seen.at).history();
+        let error = ProbeError::new(ProbeErrorKind::ConnectionRefused, "");
+        seen.members[2] = MemberObservation::unanswered(seen.members[2].name.clone(), &error);
+        let silent = diagnose(&seen, &history, &policy, seen.at);
+        assert_eq!(silent.cluster, ClusterState::Split);
+        assert_eq!(
+            diagnose(&seen, &silent.accepted().unwrap(), &policy, seen.at).cluster,
+            ClusterState::AtRisk
+        );
+    }
+
+    #[test]
+    fn other_data_are_remembered_while_no_supervisor_reports() {
+        let (mut seen, mut history) = (look(&[(9, 9); 3], None), History::default());
+        let runs = ProcessState::Running { since: seen.at };
+        for data in [Some("first"), Some("other"), None, Some("other")] {
+            for member in &mut seen.members {
+                member.process =
+                    data.map(|id| ProcessObservation::new(runs, DataState::Present, "1", id));
+            }
+            let found = diagnose(&seen, &history, &DiagnosisPolicy::default(), seen.at);
+            assert_eq!(found.lost_history.is_none(), data == Some("first"));
+            history = found.history();
+        }
     }
 }

@@ -100,6 +100,9 @@ pub struct MemberHistory {
     /// may then be a copy of a bad one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub copied: bool,
+    /// `true` if the member's store differed from others, and no majority has shown since which one is good.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub disputed: bool,
     /// `true` if the data may contain something that the cluster lacks. Either they appeared while the quorum was lost,
     /// or the member has served without most of the others, or so many other members have returned with other data that
     /// the cluster may have forgotten something.
@@ -220,6 +223,10 @@ impl History {
             }
             return;
         };
+        if self.high_water.is_none() && own.high_water.is_some() {
+            // Somebody has deleted the logbook.
+            return self.clone_from(own);
+        }
         (self.seen_at, self.quorum_lost_since) = (Some(seen_at), own.quorum_lost_since);
         // The other writer may not have seen how far the cluster had come, or that it fell back.
         if let (Some(mark), Some(own)) = (&mut self.high_water, own.high_water)
@@ -235,6 +242,7 @@ impl History {
             if doubts_count && member.data_id == own.data_id {
                 member.may_hold_more |= own.may_hold_more;
                 member.copied |= own.copied;
+                member.disputed |= own.disputed;
             }
             member.failing_since = own.failing_since;
             member.excused_since = own.excused_since;
@@ -331,7 +339,7 @@ impl MemberHistory {
             // New data contain nothing else if a recovery has set the old data aside, or if the other members had the
             // quorum.
             self.may_hold_more = !kept_quorum && self.condemned.is_none();
-            self.copied = true;
+            (self.copied, self.disputed) = (true, false);
         } else if exited_at > self.exited_at
             && process.last_exit.as_ref().is_some_and(|exit| exit.cause != ExitCause::Stopped)
         {

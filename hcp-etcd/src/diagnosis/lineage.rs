@@ -9,7 +9,7 @@ use crate::quorum::quorum_size;
 use crate::topology::{ClusterId, MemberName};
 
 use super::Membership;
-use super::history::{HighWater, History, MemberHistory};
+use super::history::{HighWater, History};
 use super::identity::Identity;
 
 /// The evidence that another cluster answers than before, or that the cluster lacks a part of its data.
@@ -83,8 +83,7 @@ pub(super) fn may_have_forgotten(
         let Some(past) = history.member(&member.name).filter(|_| member.read.is_ok()) else {
             continue;
         };
-        let data = member.process.as_ref().map(|process| &process.data_id);
-        let is_same = past.served_data().is_none_or(|with| data.is_none_or(|d| d == with));
+        let is_same = !has_other_data(member, history);
         let joined = past.condemned.is_some() || past.id != listed.map(|listed| listed.id);
         if is_same || joined { keep += 1 } else { changed += 1 }
     }
@@ -123,11 +122,7 @@ pub(super) fn lost_history(
             return Some(LostHistory::WentBack { was, is });
         }
     }
-    let has_other_data = |member: &&MemberObservation| {
-        let before = history.member(&member.name).and_then(MemberHistory::served_data);
-        matches!((before, &member.process), (Some(data), Some(process)) if *data != process.data_id)
-    };
-    let members = observation.members.iter().filter(has_other_data).count();
+    let members = observation.members.iter().filter(|it| has_other_data(it, history)).count();
     if members >= quorum_size(declared) {
         return Some(LostHistory::OtherData { members });
     }
@@ -142,6 +137,13 @@ pub(super) fn lost_history(
         revision,
         cluster: is.revision,
     })
+}
+
+/// Returns `true` if the member has other data than when it last served. Without a report of the supervisor, its last one counts.
+fn has_other_data(member: &MemberObservation, history: &History) -> bool {
+    let Some(past) = history.member(&member.name) else { return false };
+    let data = member.process.as_ref().map(|process| &process.data_id).or(past.data_id.as_ref());
+    past.served_data().zip(data).is_some_and(|(before, now)| before != now)
 }
 
 impl Position {

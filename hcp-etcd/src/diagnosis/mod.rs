@@ -289,7 +289,7 @@ impl Diagnosis {
             past.id = member.id.filter(|_| serves);
             past.served_with = serves.then(|| data.clone().unwrap_or_default());
             past.condemned = data.filter(|_| !serves);
-            (past.may_hold_more, past.copied) = (false, false);
+            (past.may_hold_more, past.copied, past.disputed) = (false, false, false);
         }
         Some(history)
     }

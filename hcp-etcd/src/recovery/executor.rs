@@ -346,7 +346,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
                 turn.problem.get_or_insert_with(|| error.into());
             }
             let Turn { observation, diagnosis, plan, .. } = &turn;
-            if plan.is_refusal() || !turn.is_replacing() {
+            if plan.is_refusal() || !turn.is_replacing() || self.hands_off().is_some() {
                 self.permit = None;
             }
             progress(&Progress::Decided { observation, diagnosis, plan });
@@ -522,7 +522,9 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
     /// healthy, and so would a look after the last comparison has expired.
     fn needed_depth(&self, depth: Depth) -> Depth {
         let mut members = self.logbook.history.members.values();
-        let is_suspect = members.any(|it| it.failing_since.is_some() && it.silent_since.is_none());
+        let is_suspect = members.any(|it| {
+            (it.failing_since.is_some() || it.copied || it.disputed) && it.silent_since.is_none()
+        });
         let expires = |at| self.clock.now() >= after(at, COMPARISON_MAX_AGE * 9 / 10);
         match depth {
             Depth::Followers if is_suspect => Depth::Everyone,
@@ -827,6 +829,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
 
     /// Lets other replicas act at once. If this replica is killed instead, they wait for a minute.
     pub(crate) async fn release(&mut self) {
+        self.permit = None;
         let is_ours = self.logbook.holder.as_ref().is_some_and(|h| h.replica == self.replica);
         if is_ours {
             self.logbook.holder = None;

@@ -351,7 +351,8 @@ impl fmt::Display for Reason {
             ),
             Self::StoresDiffer => f.write_str(
                 "members hold different data, and no majority can be believed: stop all writers, keep every \
-                 data directory, find out which store is the good one",
+                 data directory, find out which store is the good one; then stop the other members, and \
+                 call `accept_cluster` if the good ones are a quorum, or else restore",
             ),
             Self::SeveralClusters => f.write_str(
                 "the members form several clusters that all accept writes: stop all writers, keep \
