@@ -137,9 +137,6 @@ trait Runbook {
     fn turn(&self, _: Self::Step) -> Duration {
         TURN
     }
-
-    /// Returns `true` for the step in which the members of etcd download a backup. The step before makes its URL, which expires.
-    fn downloads(&self, step: Self::Step) -> bool;
 }
 
 /// Runs the steps that are not done yet. After a failure, the next process can continue at once.
@@ -149,20 +146,11 @@ async fn run<R: Runbook>(
     mut journal: Journal<R::Work>,
     progress: impl FnMut(&Progress<'_>),
 ) -> Result<Journal<R::Work>, RunbookError> {
-    match work(runbook, steps, &mut journal, progress).await {
-        Ok(()) => Ok(journal),
-        Err(error) => {
-            let step = steps.get(journal.record.done);
-            if matches!(error, RunbookError::Stuck { .. })
-                && step.is_some_and(|(step, _)| runbook.downloads(*step))
-            {
-                // The next process makes a new URL.
-                journal.record.done -= 1;
-            }
-            journal.release().await;
-            Err(error)
-        }
+    if let Err(error) = work(runbook, steps, &mut journal, progress).await {
+        journal.release().await;
+        return Err(error);
     }
+    Ok(journal)
 }
 
 async fn work<R: Runbook>(
@@ -253,7 +241,10 @@ impl RunbookError {
     /// Returns `true` if another attempt cannot help.
     fn is_final(&self) -> bool {
         match self {
-            Self::Refused(_) | Self::Taken { .. } | Self::Stuck { .. } => true,
+            Self::Refused(_)
+            | Self::Taken { .. }
+            | Self::Stuck { .. }
+            | Self::Backup(BackupError::Config(_)) => true,
             Self::Pause(error) => !error.is_retryable(),
             Self::Api { .. } | Self::Backup(_) | Self::Etcd(_) => false,
         }

@@ -5,6 +5,7 @@ mod steps;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::atomic::AtomicBool;
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, try_join_all};
@@ -123,6 +124,7 @@ pub struct MoveCluster {
     namespace: String,
     store: BackupStore,
     ca: Option<String>,
+    has_written_url: AtomicBool,
     bundle: Option<Bundle>,
     record: Record<Move>,
 }
@@ -186,6 +188,7 @@ impl MoveCluster {
             namespace,
             store: store.clone(),
             ca: None,
+            has_written_url: false.into(),
             bundle: None,
             record: Record::new(String::new(), BTreeMap::new(), work),
         };

@@ -1,5 +1,6 @@
 //! Gives all members of an etcd the data of one backup, or their old data back.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use hcp_core::jiff::Timestamp;
@@ -30,6 +31,8 @@ pub(super) struct Refill<'a> {
     pub(super) store: &'a BackupStore,
     /// The certificate authority of the store, in PEM.
     pub(super) ca: Option<&'a str>,
+    /// `true` if this process has written the URL. That of an earlier one may have expired, or have had wrong settings.
+    pub(super) has_written: &'a AtomicBool,
 }
 
 /// The data that the members get.
@@ -80,18 +83,7 @@ impl Refill<'_> {
             return Ok(Some(missing));
         }
         if !data.undo {
-            let url = self.store.presigned_url(data.backup, URL_LIFE).await?;
-            let trust = self.ca.map_or("", |_| "cacert = \"/etc/restore/ca.crt\"\n");
-            let config = format!("url = \"{}\"\n{trust}", url.reveal());
-            let secret = json!({
-                "apiVersion": "v1",
-                "kind": "Secret",
-                "metadata": { "name": RESTORE },
-                "stringData": { "curl": config, "ca.crt": self.ca.unwrap_or_default() },
-            });
-            let ours = PatchParams::apply("hcp").force();
-            let written = self.secrets().patch(RESTORE, &ours, &Patch::Apply(secret)).await;
-            written.map_err(RunbookError::api(format!("write Secret {RESTORE}")))?;
+            self.write_secret(data).await?;
         }
         let template = with_restore(&set, data).ok_or_else(|| {
             let namespace = self.namespace;
@@ -101,8 +93,32 @@ impl Refill<'_> {
         Ok(None)
     }
 
+    /// Tells the pods where they get the backup.
+    async fn write_secret(&self, data: &Data<'_>) -> Result<(), RunbookError> {
+        let url = self.store.presigned_url(data.backup, URL_LIFE).await?;
+        let trust = self.ca.map_or("", |_| "cacert = \"/etc/restore/ca.crt\"\n");
+        let config = format!("url = \"{}\"\n{trust}", url.reveal());
+        let secret = json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": { "name": RESTORE },
+            "stringData": { "curl": config, "ca.crt": self.ca.unwrap_or_default() },
+        });
+        let ours = PatchParams::apply("hcp").force();
+        let written = self.secrets().patch(RESTORE, &ours, &Patch::Apply(secret)).await;
+        written.map_err(RunbookError::api(format!("write Secret {RESTORE}")))?;
+        self.has_written.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+
     /// Starts all members, and waits until they hold the same data. With their old data, only the pods must be ready.
     pub(super) async fn start(&self, data: &Data<'_>) -> Result<Option<String>, RunbookError> {
+        if !data.undo
+            && !self.has_written.load(Ordering::Relaxed)
+            && has_restore(&self.set().await?)
+        {
+            self.write_secret(data).await?;
+        }
         let missing = self.etcd().start(data.replicas, data.ready).await?;
         if missing.is_some() {
             return Ok(missing);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
@@ -70,6 +71,7 @@ pub struct RestoreInPlace {
     namespace: String,
     store: BackupStore,
     ca: Option<String>,
+    has_written_url: AtomicBool,
     record: Record<Restore>,
 }
 
@@ -149,6 +151,7 @@ impl RestoreInPlace {
             namespace,
             store: store.clone(),
             ca: None,
+            has_written_url: false.into(),
             record,
         })
     }
@@ -293,7 +296,7 @@ impl RestoreInPlace {
 
     fn refill(&self) -> Refill<'_> {
         let Self { client, namespace, store, ca, .. } = self;
-        Refill { client, namespace, store, ca: ca.as_deref() }
+        Refill { client, namespace, store, ca: ca.as_deref(), has_written: &self.has_written_url }
     }
 }
 
@@ -312,10 +315,6 @@ impl Runbook for RestoreInPlace {
     fn turn(&self, step: Step) -> Duration {
         // This may defragment etcd.
         if step == Step::RemoveRestore { LONGEST } else { TURN }
-    }
-
-    fn downloads(&self, step: Step) -> bool {
-        step == Step::StartEtcd
     }
 }
 
@@ -447,7 +446,8 @@ async fn lost_key(
     let config = secret.data.unwrap_or_default().remove("config.yaml").unwrap_or_default();
     let config = String::from_utf8_lossy(&config.0);
     let mut needed = backup.encryption_keys.iter().map(|key| &key.name);
-    Ok(needed.find(|name| !config.contains(name.as_str())).cloned())
+    let words = || config.split(|it: char| it.is_whitespace() || "\"',{}".contains(it));
+    Ok(needed.find(|name| words().all(|word| word != *name)).cloned())
 }
 
 /// Notes how the cluster is now.

@@ -215,6 +215,13 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         let nothing = world.plan(&client).await.unwrap().undo(|_| ()).await;
         assert!(nothing.unwrap_err().to_string().contains("nothing to undo"));
 
+        // The next process must replace a URL that does not work.
+        drop(world.stalled_after_step("add the restore to etcd's pods").await);
+        let wrong = Patch::Merge(json!({ "stringData": { "curl": "" } }));
+        Api::<Secret>::namespaced(client.clone(), NAMESPACE)
+            .patch("hcp-restore", &PatchParams::default(), &wrong)
+            .await
+            .unwrap();
         drop(world.stalled_after_step("start etcd").await);
         assert_eq!(keys(&world.etcd).await, ["before"]);
 

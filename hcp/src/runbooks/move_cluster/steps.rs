@@ -57,10 +57,6 @@ impl Runbook for MoveCluster {
             _ => TURN,
         }
     }
-
-    fn downloads(&self, step: Step) -> bool {
-        step == Step::StartEtcd
-    }
 }
 
 impl MoveCluster {
@@ -573,7 +569,7 @@ impl MoveCluster {
 
     pub(super) fn refill<'a>(&'a self, client: &'a Client) -> Refill<'a> {
         let Self { namespace, store, ca, .. } = self;
-        Refill { client, namespace, store, ca: ca.as_deref() }
+        Refill { client, namespace, store, ca: ca.as_deref(), has_written: &self.has_written_url }
     }
 }
 
