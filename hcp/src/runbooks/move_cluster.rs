@@ -27,7 +27,7 @@ use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
 use self::steps::remove_namespace;
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
-use super::workload::{Workload, replicas_of};
+use super::workload::{Workload, ready_of, replicas_of};
 use super::{ANSWER, Bundle, Progress, RunbookError, locate, objects, refused, write_steps};
 
 const HYPERSHIFT: &str = "hypershift.openshift.io/v1beta1";
@@ -264,7 +264,8 @@ impl MoveCluster {
     }
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
-    /// the `HostedCluster` and its node pools on the destination do not come back.
+    /// the `HostedCluster` and its node pools on the destination do not come back. From step 10 on, all pods of etcd on the source
+    /// must be ready.
     ///
     /// If the destination does not answer, this depends on how far the move has come. Before step 10, the cluster works on the source
     /// again at once, and only the last step waits for the destination. Later, the destination may own the machines, so the source must
@@ -314,6 +315,15 @@ impl MoveCluster {
         }
         record.work.has_begun = record.done >= Step::StartCluster as usize;
         record.work.has_served = record.work.has_begun && !self.has_returned(record).await?;
+        if record.work.has_served && self.generation(&self.destination).await?.is_some() {
+            let ready = self.refill(&self.source).etcd().get().await?.as_ref().map_or(0, ready_of);
+            if ready < record.replicas_of(ETCD) {
+                return Err(refused(format!(
+                    "only {ready} pods of etcd in {} on the source are ready, and all must get the data back; repair the others first, or continue the move",
+                    self.namespace
+                )));
+            }
+        }
         (record.undo, record.done) = (true, 0);
         Ok(())
     }
@@ -332,6 +342,7 @@ impl MoveCluster {
             return Err(refused(format!("{target} cannot move: {obstacle}")));
         }
         Workload::refuse_shards(source, namespace).await?;
+        self.refuse_others(source, |_| true).await?;
         let roots = self.roots(source).await?;
         if let Some((kind, paused)) = roots.iter().find(|(_, root)| was_paused(root)) {
             let (kind, name) = (&kind.resource.kind, paused.name_any());

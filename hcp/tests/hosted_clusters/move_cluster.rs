@@ -413,6 +413,14 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let test = async {
         world.is_ready().await;
+        let guests = world.source.objects("hypershift.openshift.io/v1beta1", "HostedCluster");
+        let mut guest = stranger();
+        (guest["apiVersion"], guest["kind"]) =
+            ("hypershift.openshift.io/v1beta1".into(), "HostedCluster".into());
+        guests.create(&PostParams::default(), &from_value(guest).unwrap()).await.unwrap();
+        let refused = world.plan(&source, &destination).await.unwrap_err().to_string();
+        assert!(refused.contains("contains HostedCluster prod"), "{refused}");
+        guests.delete("prod", &DeleteParams::default()).await.unwrap();
         let pool = world.source.operator.api("NodePool").get("workers").await.unwrap();
         let mut pool = json!({ "metadata": { "name": "workers" }, "spec": pool.data["spec"] });
         pool["spec"]["clusterName"] = "neighbour".into();

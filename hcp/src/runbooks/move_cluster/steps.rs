@@ -388,6 +388,7 @@ impl MoveCluster {
     async fn is_available(&self) -> Result<Option<String>, RunbookError> {
         let cluster = self.clusters(&self.destination).get(&self.target.name).await?;
         let cluster = cluster
+            .filter(|it| it.metadata.deletion_timestamp.is_none())
             .ok_or_else(|| refused(format!("{} on the destination is gone", self.target)))?;
         let conditions = cluster.data["status"]["conditions"].as_array().into_iter().flatten();
         let available = conditions.into_iter().find(|condition| condition["type"] == "Available");
@@ -447,13 +448,21 @@ impl MoveCluster {
         Ok(None)
     }
 
-    /// Refuses if somebody has created another cluster of this name on one side since. It uses the control-plane namespace that the move
-    /// would remove.
+    /// Refuses if another cluster depends on the control-plane namespace that the move would remove. Either its `HostedCluster` is there,
+    /// or somebody has created a cluster of our name since.
     pub(super) async fn refuse_others(
         &self,
         side: &Client,
         is_ours: impl Fn(&DynamicObject) -> bool,
     ) -> Result<(), RunbookError> {
+        if let Some(guest) =
+            Objects::new(side, &self.namespace, HYPERSHIFT, "HostedCluster").list().await?.first()
+        {
+            let (namespace, name) = (&self.namespace, guest.name_any());
+            return Err(refused(format!(
+                "the move would delete namespace {namespace}, which contains HostedCluster {name}; take that cluster away first"
+            )));
+        }
         let found = self.clusters(side).get(&self.target.name).await?;
         let Some(other) = found.filter(|cluster| !is_ours(cluster)) else { return Ok(()) };
         let Self { target, namespace, .. } = self;
