@@ -24,7 +24,7 @@ pub enum Effect {
     OnDelete,
     /// All machines are replaced.
     Rolls,
-    /// The pool is removed with all its nodes.
+    /// All nodes are removed at once, usually with their pool.
     Deletes,
 }
 
@@ -138,6 +138,19 @@ fn changes(
     }
     for object in &come {
         add(format!("{} added", object.key), object, JsonPath::root(), object.reach());
+    }
+    if new.annotations().contains_key(REPLICAS)
+        && new.spec.replicas == Some(0)
+        && (old.spec.replicas > Some(0) || old.spec.auto_scaling.is_some())
+    {
+        changes.push(Change {
+            effect: Effect::Deletes,
+            what: "Cluster API removes all its machines at once, because spec.replicas is 0"
+                .to_owned(),
+            object: format!("NodePool {}", new.name_any()),
+            path: JsonPath::root().field("spec").field("replicas"),
+            why: None,
+        });
     }
     Ok(changes)
 }

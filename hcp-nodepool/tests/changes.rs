@@ -89,7 +89,7 @@ fn every_change_has_the_effect_that_hypershift_gives_it() {
         }
 
         let hash = |manifests: &Manifests| config_hash(manifests, &manifests.pools[0]).unwrap();
-        let differs = preview.effect() > Effect::Scales;
+        let differs = (Effect::InPlace..=Effect::Rolls).contains(&preview.effect());
         assert_eq!(hash(&before) != hash(&after), differs, "{}: hash", case.name);
     }
     assert!(

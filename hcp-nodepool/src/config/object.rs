@@ -128,7 +128,14 @@ fn child(path: &JsonPath, key: &str) -> JsonPath {
 fn prune(value: &mut Value) {
     let is_empty = match value {
         Value::Object(map) => {
-            map.values_mut().for_each(prune);
+            for (name, value) in map.iter_mut() {
+                // A label with an empty value is still a label.
+                let is_map =
+                    matches!(&**name, "nodeSelector" | "matchLabels" | "labels" | "annotations");
+                if !is_map || value.as_object().is_none_or(|it| it.values().all(Value::is_null)) {
+                    prune(value);
+                }
+            }
             map.retain(|_, value| !value.is_null());
             map.is_empty()
         }

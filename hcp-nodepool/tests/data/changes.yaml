@@ -277,3 +277,10 @@ cases:
     both: {spec: {replicas: null, autoScaling: {min: 1, max: 5}}, status: {replicas: 1}}
     cluster: {spec: {pullSecret: {name: pull-2}}}
     expect: "rolls 1 node of workers: spec.pullSecret.name changed in HostedCluster prod"
+  - name: a label without a value
+    both: {spec: {platform: {type: Agent, aws: null, agent: {agentLabelSelector: {matchLabels: {rack: a}}}}}}
+    pool: {spec: {platform: {agent: {agentLabelSelector: {matchLabels: {infra: ""}}}}}}
+    expect: "rolls 12 nodes of workers: spec.platform.agent.agentLabelSelector.matchLabels.infra changed in NodePool workers"
+  - name: a pool with nodes gets its own number
+    pool: {metadata: {annotations: {hcp-nodepool/replicas: "12"}}, spec: {replicas: 0}}
+    expect: "deletes 12 nodes of workers: Cluster API removes all its machines at once, because spec.replicas is 0 in NodePool workers; also scales to 12 nodes"
