@@ -449,7 +449,7 @@ fn the_strategy_of_a_pool_comes_from_its_spec_and_its_annotation() {
         let pool = serde_json::json!({
             "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "NodePool",
             "metadata": { "name": "workers", "annotations": {
-                STRATEGY: annotation, "hypershift.openshift.io/machine-health-check-node-startup-timeout": "90m",
+                STRATEGY: annotation, "hypershift.openshift.io/machine-health-check-node-startup-timeout": "120m",
             } },
             "spec": {
                 "clusterName": "prod", "release": { "image": "r" }, "platform": { "type": "None" },
@@ -592,6 +592,12 @@ fn no_other_node_goes_instead_of_the_chosen_one() {
     let (mut cordoned, mut chosen) = (node("a", "new", true), node("b", "new", true));
     (cordoned.cordoned, chosen.delete_first) = (true, true);
     assert_eq!(does(&plan(&Strategy::default(), 1, vec![cordoned, chosen])), [""; 0]);
+    let mut chosen = draining("b", "new");
+    chosen.delete_first = true;
+    assert_eq!(
+        does(&plan(&Strategy::default(), 1, vec![node("a", "new", false), chosen])),
+        ["uncordon b"]
+    );
 }
 
 #[test]

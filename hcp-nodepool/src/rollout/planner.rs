@@ -483,11 +483,6 @@ impl<'a> Pass<'a> {
         if most == 0 {
             return;
         }
-        // Nodes that return to service in this plan or would in the next one, or are being updated, stay.
-        nodes.retain(|node| {
-            let returns = !self.is_fresh(node) && self.returns(node, self.in_service);
-            node.drain.is_none() && node.updating.is_none() && !returns
-        });
         nodes.sort_by_cached_key(|node| {
             let order = (!node.delete_first, self.is_fresh(node), self.serves(node), node.ready);
             // The nodes of an abandoned revision have not proved themselves.
@@ -497,7 +492,11 @@ impl<'a> Pass<'a> {
         for node in nodes {
             let serves = self.serves(node);
             let would_return = node.ready && self.up < self.needed(node) + usize::from(is_up(node));
-            let is_needed = serves && self.in_service <= floor || would_return;
+            // Nodes that return to service in this plan or would in the next one, or are being updated, stay.
+            let is_busy = node.drain.is_some() || node.updating.is_some();
+            let returns = !self.is_fresh(node) && self.returns(node, self.in_service);
+            let is_needed =
+                serves && self.in_service <= floor || would_return || is_busy || returns;
             if drained.len() == most {
                 break;
             } else if is_needed || !self.may_drain(&node.zone) {

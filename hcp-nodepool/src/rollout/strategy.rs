@@ -35,6 +35,8 @@ pub struct Strategy {
     #[serde(deserialize_with = "duration")]
     pub soak: SignedDuration,
     /// The time in which a new or updated node must become ready. If a node is late, the rollout stops and reports the node.
+    ///
+    /// If the health check of Cluster API repairs the pool, the default is three quarters of the time that it gives a new machine.
     #[serde(deserialize_with = "duration")]
     pub deadline: SignedDuration,
     /// The time after which a node that is not ready is replaced. `None` turns automatic repair off.
@@ -200,7 +202,13 @@ impl Strategy {
                 given.map(|time| time.filter(SignedDuration::is_positive))
             };
             strategy.repair_after = Some(given(REPAIR_TIMEOUT)?.unwrap_or(usual));
-            strategy.deadline = given(STARTUP_TIMEOUT)?.unwrap_or(strategy.deadline);
+            let startup = given(STARTUP_TIMEOUT)?;
+            strategy.deadline = if pool.annotations().contains_key(crate::scale::REPLICAS) {
+                startup.unwrap_or(strategy.deadline)
+            } else {
+                // A machine that does not join must be reported before the health check of Cluster API replaces it.
+                startup.unwrap_or(SignedDuration::from_mins(20)) / 4 * 3
+            };
         }
         Ok(strategy)
     }
