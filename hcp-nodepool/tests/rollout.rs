@@ -585,6 +585,8 @@ fn a_pool_shrinks_while_its_rollout_waits_for_a_window() {
     let with = |first| does(&plan(&closed, 1, vec![first, node("b", "old", true)]));
     assert_eq!(with(node("a", "old", true)).len(), 1);
     assert_eq!(with(drained("a", "old")), ["delete a"]);
+    // The extra node of a revision that was given up is no reason to shrink.
+    assert_eq!(with(Node::new("a", "bad", now()).ready_since(now())), [""; 0]);
 }
 
 #[test]
@@ -612,4 +614,26 @@ fn a_third_revision_does_not_cost_the_proved_nodes() {
     assert_eq!(does(&plan(&strategy, 1, vec![first.clone(), second()])), ["delete a"]);
     first.drain.as_mut().unwrap().ended = Some(now());
     assert_eq!(does(&plan(&strategy, 1, vec![first, second()])), [""; 0]);
+}
+
+#[test]
+fn an_update_in_place_goes_on_if_another_node_is_chosen_to_go() {
+    let mut chosen = node("b", "old", true);
+    chosen.delete_first = true;
+    let done =
+        does(&plan(&Strategy::new(Update::in_place(1)), 1, vec![drained("a", "old"), chosen]));
+    assert_eq!(done[0], "update a");
+}
+
+#[test]
+fn nodes_that_fail_again_and_again_are_reported() {
+    let mut strategy = Strategy::new(Update::in_place(1));
+    strategy.repair_after = Some(MINUTE * 8);
+    let mut flaps = node("a", "new", false);
+    flaps.since = now();
+    for (failing, revision) in [(flaps, "old"), (Node::new("a", "new", now() - MINUTE * 25), "new")]
+    {
+        let plan = plan(&strategy, 2, vec![failing, node("b", revision, true)]);
+        assert_eq!(plan.findings[0].severity, hcp_core::Severity::Warning, "{plan}");
+    }
 }

@@ -74,6 +74,12 @@ struct Pass<'a> {
     up: usize,
     /// The number of nodes in service that run the revision.
     fresh_in_service: usize,
+    /// The revision of the oldest node.
+    first: Option<&'a String>,
+    /// The number of nodes that rollouts have added since, and that are not being drained.
+    added: usize,
+    /// The number of nodes that are to go first, and are not being drained.
+    marked: usize,
     /// `true` if a node has come up with the revision.
     proven: bool,
     /// `true` if a node has not come up with the revision in time.
@@ -104,6 +110,14 @@ impl<'a> Pass<'a> {
             in_service: 0,
             up: 0,
             fresh_in_service: 0,
+            first: observed
+                .nodes
+                .iter()
+                .filter(|it| it.deleting.is_none())
+                .min_by_key(|it| it.created)
+                .map(|it| &it.revision),
+            added: 0,
+            marked: 0,
             proven: false,
             halted: false,
             opens: strategy.opens(now),
@@ -134,6 +148,10 @@ impl<'a> Pass<'a> {
             self.proven |= node.ready;
         } else {
             self.old.push(node);
+        }
+        if node.drain.is_none() {
+            self.added += usize::from(is_fresh || self.first != Some(&node.revision));
+            self.marked += usize::from(node.delete_first);
         }
         self.up += usize::from(is_up(node));
         self.in_service += usize::from(serves);
@@ -194,14 +212,14 @@ impl<'a> Pass<'a> {
     /// Continues, ends or undoes what earlier plans have begun.
     fn continue_drains(&mut self) {
         let mut busy = std::mem::take(&mut self.busy);
-        busy.sort_by_key(|node| (!self.is_fresh(node), !node.ready, &node.name));
+        busy.sort_by_key(|node| {
+            (node.delete_first && self.is_in_place(), !self.is_fresh(node), !node.ready, &node.name)
+        });
         // A blue-green rollout keeps this many drained nodes, to go back to them.
         let mut kept = if self.old_set_can_go(&busy) { 0 } else { self.wanted };
         kept = kept.saturating_sub(self.old.len());
         // A rollback in two edits leads through a third revision. The first set must outlast it.
-        let first =
-            self.old.iter().chain(&busy).min_by_key(|node| node.created).map(|node| &node.revision);
-        let first = first.filter(|first| self.old.iter().any(|node| node.revision != **first));
+        let first = self.first.filter(|first| self.old.iter().any(|node| node.revision != **first));
         let has_outage = self.outage().is_some();
         // If the new nodes are down too, the revision is not the remedy.
         let is_futile = self.halted || has_outage && !self.fresh.is_empty() && !self.proven;
@@ -233,7 +251,7 @@ impl<'a> Pass<'a> {
                 if is_kept && node.drain.as_ref().is_some_and(|drain| drain.ended.is_none()) {
                     self.go_on_draining(node);
                 }
-            } else if self.is_in_place() && self.alive() < self.wanted && !is_broken {
+            } else if self.is_in_place() && self.stays_in_place(node) && !is_broken {
                 self.update(node, over);
                 self.fresh.push(node);
             } else if may_recover && self.has_place(node) {
@@ -301,11 +319,15 @@ impl<'a> Pass<'a> {
     /// Returns `true` if a drained node is neither surplus, nor one that the strategy renews.
     fn has_place(&self, node: &Node) -> bool {
         match (self.is_fresh(node), self.strategy.update) {
-            (true, Update::InPlace { .. }) | (false, Update::OnDelete) => {
-                self.alive() < self.wanted
-            }
+            (true, Update::InPlace { .. }) => self.stays_in_place(node),
+            (false, Update::OnDelete) => self.alive() < self.wanted,
             (is_fresh, _) => is_fresh && self.fresh.len() < self.wanted,
         }
+    }
+
+    /// Returns `true` if a pool that is updated in place needs a drained node. Marked nodes go before it.
+    fn stays_in_place(&self, node: &Node) -> bool {
+        self.alive() < self.wanted + if node.delete_first { 0 } else { self.marked }
     }
 
     /// Returns the number of other nodes that must be ready while this one is drained. Only a rollout may leave fewer than wanted.
@@ -324,7 +346,7 @@ impl<'a> Pass<'a> {
     /// Returns the number of extra nodes that the rollout may have now. While no window is open, it gets no further ones.
     fn extra(&self) -> usize {
         let most = self.surge.min(self.wanted);
-        if self.opens.is_some() { most.min(self.fresh.len()) } else { most }
+        if self.opens.is_some() { most.min(self.added.max(self.fresh.len())) } else { most }
     }
 
     /// Takes the next step of an update in place.
@@ -610,12 +632,17 @@ impl<'a> Pass<'a> {
         };
         let Strategy { deadline, soak, .. } = *self.strategy;
         // A new node that fails again and again is never late in one state.
-        let is_awaited = self.is_fresh(node)
-            && node.deleting.is_none()
-            && !self.old.is_empty()
-            && !self.is_in_place();
-        let is_late = self.has_passed(first.2, deadline)
-            || is_awaited && self.has_passed(node.created, deadline.saturating_add(soak));
+        let is_awaited = self.is_fresh(node) && node.deleting.is_none() && !self.old.is_empty();
+        let flaps = if self.is_in_place() {
+            !node.ready && node.has_been_ready() && node.drain.is_none() && node.updating.is_none()
+        } else {
+            self.has_passed(node.created, deadline.saturating_add(soak))
+        };
+        // At the deadline, a repair replaces a machine that has not joined. The next one may fail in the same way.
+        let is_replaced = !node.has_been_ready() && self.is_repairable(node);
+        let is_late = self
+            .has_passed(first.2, if is_replaced { deadline / 4 * 3 } else { deadline })
+            || is_awaited && flaps;
         self.find(if is_late { Severity::Warning } else { Severity::Notice }, rule);
     }
 
