@@ -135,7 +135,7 @@ fn plan(
         if !in_progress {
             let is_patch = to.minor() == state.release.version().minor();
             update_pools(judge, &mut state, |pool| is_patch || fits(&to, pool), &mut steps);
-            // The operator could begin with another release that the spec asks for. If it has begun, there is no way back.
+            // The operator could begin with another release that the spec asks for. A release that has begun must not be undone.
             let can_return = state.begun.as_ref() <= Some(state.release.version());
             if state.is_present
                 && can_return
@@ -196,6 +196,7 @@ fn update_pools(
         let is_old = |version: &ReleaseVersion| !fits(version) && *version < *to;
         if let Some(version) = version.as_mut().filter(|version| is_old(version))
             && judge.can_update(pool, image)
+            && judge.rolls_to(pool, &state.release).is_none_or(|next| next <= *to)
         {
             steps.push(Step {
                 node_pool: pool.metadata.name.clone(),

@@ -23,6 +23,7 @@ use crate::conditions::names::hosted_cluster_conditions::{
     CLUSTER_VERSION_UPGRADEABLE, DEGRADED, ETCD_AVAILABLE, PROGRESSING, RECONCILIATION_ACTIVE,
     RECONCILIATION_SUCCEEDED, VALID_RELEASE_IMAGE,
 };
+use crate::conditions::names::node_pool_conditions::UPDATING_VERSION;
 use crate::conditions::{Condition, ConditionStatus, find, has_status};
 use crate::features::FeatureSet;
 use crate::pause::upstream::{self, UpstreamMeaning};
@@ -307,7 +308,7 @@ impl<'a> Judge<'a> {
                 let path = JsonPath::fields("spec.management.replace.strategy");
                 self.add_to_pool(pool, Severity::Notice, path, UpgradeRule::OnDelete);
             }
-            if pool.spec.platform.kind == PlatformType::None {
+            if matches!(pool.spec.platform.kind, PlatformType::None | PlatformType::IbmCloud) {
                 let path = JsonPath::fields("status.version");
                 self.add_to_pool(pool, Severity::Warning, path, UpgradeRule::NodesUnknown);
             }
@@ -746,14 +747,22 @@ impl<'a> Judge<'a> {
                 self.add_to_pool(pool, severity, path, UpgradeRule::BeingDeleted);
                 continue;
             }
-            // `HyperShift` reports the version of the spec, however old these nodes are.
-            if has_own_nodes(pool)
-                && !pool_state(pool, &self.policy.rollout, self.now).is_finished()
+            // The version is that of the spec, however old these nodes are.
+            let has_unknown_nodes = pool.version().is_empty()
+                && pool
+                    .status
+                    .as_ref()
+                    .is_some_and(|it| it.replicas > Some(0) && it.nodes_info.is_none());
+            if has_unknown_nodes
+                || has_own_nodes(pool)
+                    && !pool_state(pool, &self.policy.rollout, self.now).is_finished()
             {
                 let rule = UpgradeRule::PoolVersionUnknown { version: pool.version().to_owned() };
                 self.add_to_pool(pool, serious, JsonPath::fields("status.version"), rule);
             }
             let Some(version) = version.clone() else { continue };
+            let version =
+                self.rolls_to(pool, to).filter(|next| next > cluster && fits).unwrap_or(version);
             let (minor, cluster) = (version.minor(), cluster.clone());
             let (severity, rule) = if version > cluster {
                 let is_patch = minor == cluster.minor();
@@ -777,6 +786,12 @@ impl<'a> Judge<'a> {
             };
             self.add_to_pool(pool, severity, JsonPath::fields("status.version"), rule);
         }
+    }
+
+    /// Returns the version that some nodes of a pool already have, if the pool is being updated.
+    pub(super) fn rolls_to(&self, pool: &NodePool, known: &Release) -> Option<ReleaseVersion> {
+        let rolls = has_status(pool.conditions(), UPDATING_VERSION, ConditionStatus::True);
+        rolls.then(|| self.version_of(&pool.spec.release.image, known))?
     }
 
     /// Returns `true` if the operator accepts this version for node pools now. It goes by the last rollout that has ended inside the cluster.

@@ -286,7 +286,7 @@ crate::rules! {
         OnDelete = "on-delete",
             "the nodes keep their release until somebody deletes their machines",
             "delete the machines one by one after the step of this pool, or use the strategy RollingUpdate";
-        /// On the platform `None`, `HyperShift` reports the version in the spec, and never looks at the nodes.
+        /// On the platforms `None` and `IBMCloud`, `HyperShift` reports the version in the spec, and never looks at the nodes.
         NodesUnknown = "nodes-unknown",
             "HyperShift does not upgrade these nodes, and reports their version without looking at them",
             "run oc get nodes in the hosted cluster, and first upgrade the nodes that are too old";

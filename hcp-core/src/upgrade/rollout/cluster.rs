@@ -37,7 +37,7 @@ pub(super) struct Facts<'a> {
     cluster: &'a HostedCluster,
     /// The version that the caller waits for.
     asked: Option<ReleaseVersion>,
-    /// The same, or else the version in the tag of the spec.
+    /// The version in the tag of the spec, or else the one that the caller waits for.
     expected: Option<ReleaseVersion>,
     version: Option<&'a ClusterVersionStatus>,
     conditions: Conditions<'a>,
@@ -51,7 +51,7 @@ impl<'a> Facts<'a> {
         Self {
             cluster,
             asked: expected.cloned(),
-            expected: expected.cloned().or_else(in_tag),
+            expected: in_tag().or_else(|| expected.cloned()),
             version: status.and_then(|status| status.version.as_ref()),
             conditions: Conditions { all, generation, round: None },
         }

@@ -66,7 +66,8 @@ impl RolloutPolicy {
 /// Determines the progress of a hosted cluster's rollout, with the evidence.
 ///
 /// The rollout is finished only if everything proves it: the conditions belong to this generation of the spec, `status.version` reports
-/// the release of the spec as desired and completed, and the cluster is available and healthy.
+/// the release of the spec as desired and completed, and the cluster is available and healthy. Operators before 4.20 do not
+/// report the control plane by itself. With them, the rollout of a new `spec.controlPlaneRelease` cannot be seen.
 ///
 /// `expected` is the version that you are waiting for. Without it, the version in the tag of `spec.release.image` counts.
 ///

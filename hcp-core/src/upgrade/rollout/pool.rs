@@ -73,7 +73,7 @@ impl<'a> Facts<'a> {
         let is_exact = self.pool.spec.management.upgrade_type != UpgradeType::InPlace
             || nodes.windows(2).any(|pair| pair[0].kubelet_version != pair[1].kubelet_version);
         node_versions(self.pool)
-            .find(|node| node.minor() != of_pool.minor() || is_exact && *node > of_pool)
+            .find(|node| node.minor() != of_pool.minor() || is_exact && *node != of_pool)
     }
 
     fn outcome(&self, check: Check) -> Outcome {

@@ -344,7 +344,7 @@
     - node pool prod-workers 4.16.20 -> 4.17.12
 
 - name: the last node of an upgrade in place, whose ocpVersion HyperShift did not update
-  workers: {status: {nodesInfo: {nodeVersions: [{ocpVersion: 4.13.50, kubeletVersion: v1.29.8, readyNodeCount: 3, unreadyNodeCount: 0}]}}}
+  workers: {spec: {management: {upgradeType: InPlace, replace: null}}, status: {nodesInfo: {nodeVersions: [{ocpVersion: 4.13.50, kubeletVersion: v1.29.8, readyNodeCount: 3, unreadyNodeCount: 0}]}}}
   finds: []
   steps:
     - hosted cluster 4.16.20 -> 4.17.12
@@ -826,4 +826,21 @@
   workers: {status: {nodesInfo: {nodeVersions: [{ocpVersion: 4.16.30, kubeletVersion: v1.29.10, readyNodeCount: 3, unreadyNodeCount: 0}]}}}
   target: 4.16.20
   finds: [warning rollout-failed NodePool clusters/prod-workers]
+  steps: []
+
+- name: a pool that is on its way to a newer patch than the target
+  workers:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.16.30-x86_64"}}
+    conditions: {ValidReleaseImage: {message: valid}, UpdatingVersion: {status: "True", lastTransitionTime: "2026-03-01T11:50:00Z"}}
+  target: 4.16.25
+  finds: [warning pool-ahead NodePool clusters/prod-workers]
+  steps:
+    - hosted cluster 4.16.20 -> 4.16.25
+    - node pool prod-metal 4.16.20 -> 4.16.25
+
+- name: a pool that has nodes, but has never been complete
+  workers:
+    status: {version: null, replicas: 2}
+    conditions: {UpdatingVersion: {status: "True", lastTransitionTime: "2026-03-01T11:50:00Z"}}
+  finds: [refusal pool-version-unknown NodePool clusters/prod-workers]
   steps: []
