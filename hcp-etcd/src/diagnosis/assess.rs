@@ -435,7 +435,9 @@ impl Facts<'_> {
             || keeps_exiting
             || only_lacks_leader
             || seen.process.is_none();
-        record.see_excuse(!serves && is_excused, self.observation.at);
+        // The time between two excused failures does not count either.
+        let settles = record.excused_since.is_some() && record.failing_since.is_some();
+        record.see_excuse(if serves { settles } else { is_excused }, self.observation.at);
         MemberDiagnosis {
             name: seen.name.clone(),
             id,
@@ -906,5 +908,28 @@ mod tests {
             assert_eq!(found.lost_history.is_none(), data == Some("first"));
             history = found.history();
         }
+    }
+
+    #[test]
+    fn the_time_of_a_flaky_network_does_not_count_against_a_restart() {
+        let (mut seen, mut history) = (look(&[(9, 9); 3], None), History::default());
+        let (good, error) = (seen.members[2].clone(), ProbeError::new(ProbeErrorKind::Timeout, ""));
+        for turn in 0..=100 {
+            seen.at = after(seen.at, Duration::from_secs(10));
+            seen.members[2] = good.clone();
+            if turn == 100 {
+                seen.members[2] = MemberObservation::unanswered(good.name.clone(), &error);
+            } else if turn % 2 == 0 {
+                seen.members[2].read = Err(error.clone());
+            }
+            seen.members[2].process = Some(ProcessObservation::new(
+                ProcessState::Restarting,
+                DataState::Unknown,
+                "1",
+                "data",
+            ));
+            history = diagnose(&seen, &history, &DiagnosisPolicy::default(), seen.at).history();
+        }
+        assert_eq!(history.members[&good.name].failing_since, Some(seen.at));
     }
 }

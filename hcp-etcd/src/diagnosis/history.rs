@@ -336,6 +336,10 @@ impl MemberHistory {
         self.copied |= self.data_id.is_some() && exited_at > self.exited_at;
         if !same_data {
             self.exits = 0;
+            if self.condemned.is_some() {
+                // The new data get their own time.
+                (self.failing_since, self.excused_since) = (None, None);
+            }
             // New data contain nothing else if a recovery has set the old data aside, or if the other members had the
             // quorum.
             self.may_hold_more = !kept_quorum && self.condemned.is_none();

@@ -501,7 +501,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         // The client may have another clock. This observation also comes after the time that was left out.
         let began_at = self.logbook.history.seen_at.map_or(began_at, |seen| seen.max(began_at));
         observation.at = observation.at.max(began_at).min(now);
-        let mut problem = logbook.err().map(RecoveryError::from);
+        let mut problem = None;
         for (name, process) in names.iter().zip(processes) {
             let seen = observation.members.iter_mut().find(|member| member.name == *name);
             match (seen, process) {
@@ -515,6 +515,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         let diagnosis = diagnose(&observation, &self.logbook.history, &self.diagnosis_policy, now);
         self.logbook.history = diagnosis.history();
         let plan = plan(&diagnosis, self.shelf.latest(), &self.policy, now);
+        let problem = logbook.err().map(RecoveryError::from).or(problem);
         Turn { observation, diagnosis, plan, acted: false, problem }
     }
 
@@ -1487,7 +1488,7 @@ mod tests {
             member.hash = Some(Ok(HashKv::new(7, 80, -1)));
         }
         let mut executor =
-            Executor::watching(Played::new(seen), Reports::default()).with_logbook(Arc::new(Hangs));
+            Executor::watching(Played::new(seen), NoControl).with_logbook(Arc::new(Hangs));
         executor.run(&CancellationToken::new(), |_: &Progress<'_>| {}).await.unwrap_err();
     }
 }

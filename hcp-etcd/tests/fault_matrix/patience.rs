@@ -198,9 +198,14 @@ pub(crate) async fn cannot_act() -> Result<Shown, Failure> {
     let hangs = Fails { members: cluster.control().clone(), of, how: Failing::Hangs };
     let file = cluster.dir().join("not-a-directory");
     fs::write(&file, "")?;
-    let mut executor = Executor::new(client, hangs, file).with_policy(policy());
+    let mut executor = Executor::new(client, hangs, &file).with_policy(policy());
     let turn = executor.turn(Depth::Status, |_| {}).await;
-    let problem = turn.problem.ok_or("no problem was reported")?;
+    if !matches!(turn.problem, Some(hcp_etcd::recovery::RecoveryError::Logbook(_))) {
+        return Err("the directory was not reported".into());
+    }
+    fs::remove_file(file)?;
+    let problem =
+        executor.look(Depth::Status).await.problem.ok_or("the supervisor was not reported")?;
     arena.shown.diagnosis = vec![("wait-until", summary(&turn.diagnosis))];
     drop(executor);
     let outcome = arena.recover().await?;
