@@ -137,6 +137,8 @@ pub(super) struct Move {
     backup: Option<Backup>,
     /// The generation of the source's `kube-apiserver` at the time of the backup. It changes when somebody starts the API server.
     generation: Option<i64>,
+    /// The same for the destination, at the time of its backup on the way back.
+    generation_back: Option<i64>,
     /// The reason for which somebody had forbidden automatic repairs of etcd before the run. It stays, wherever the cluster is.
     hands_off: Option<String>,
     /// `true` if the destination may have had a `HostedCluster` when the way back began.
@@ -177,6 +179,7 @@ impl MoveCluster {
             destination: to,
             backup: None,
             generation: None,
+            generation_back: None,
             hands_off: None,
             has_begun: false,
             has_served: false,
@@ -219,7 +222,8 @@ impl MoveCluster {
     }
 
     /// Also saves the objects of the cluster with each backup of the source, for a person who must rebuild the cluster later. The move
-    /// itself copies the objects directly. Call this again when you continue a move.
+    /// itself copies the objects directly. The backups are steps 2 and 5, so call this again when you continue a move before
+    /// step 6. Later, it has no effect.
     ///
     /// ```no_run
     /// # async fn example(plan: hcp::runbooks::MoveCluster, public_key: &str) -> Result<(), hcp::runbooks::RunbookError> {
@@ -302,6 +306,14 @@ impl MoveCluster {
             // The destination has stopped. A person gives up its data by deleting its API server.
             if record.work.has_served && record.done == 1 {
                 record.work.has_served = self.generation(&self.destination).await?.is_some();
+            } else if record.work.has_served
+                && steps_back(record)
+                    .get(record.done)
+                    .is_some_and(|(step, _)| *step <= Step::StartSource)
+                && self.has_served_again(record).await.unwrap_or(false)
+            {
+                // The backup lacks writes.
+                record.done = 0;
             } else if record.may_replace_source() && self.has_returned(record).await? {
                 self.refill(&self.source).forbid_repairs(record.work.hands_off.as_deref()).await?;
                 (record.work.has_served, record.done) = (false, 1);
@@ -341,7 +353,7 @@ impl MoveCluster {
         if let Some(obstacle) = obstacle(&cluster).or_else(|| unsupported(&cluster, old, new)) {
             return Err(refused(format!("{target} cannot move: {obstacle}")));
         }
-        Workload::refuse_shards(source, namespace).await?;
+        Workload::refuse_unfit(source, namespace).await?;
         self.refuse_others(source, |_| true).await?;
         let roots = self.roots(source).await?;
         if let Some((kind, paused)) = roots.iter().find(|(_, root)| was_paused(root)) {

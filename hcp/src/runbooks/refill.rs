@@ -142,14 +142,18 @@ impl Refill<'_> {
         Ok(Some("an alarm was raised when the backup was taken, and must end".to_owned()))
     }
 
-    /// Refuses if etcd has lost the data since it got them. Returns the diagnosis as long as no member can tell.
-    pub(super) async fn still_has(&self, data: &Data<'_>) -> Result<Option<String>, RunbookError> {
+    /// Refuses if etcd has lost the restored data. Returns the diagnosis while etcd does not serve.
+    pub(super) async fn still_has(
+        &self,
+        data: &Data<'_>,
+        remedy: &str,
+    ) -> Result<Option<String>, RunbookError> {
         let (_, diagnosis) = self.diagnose(Depth::Status).await?;
         match diagnosis.position {
             None => Ok(Some(format!("etcd does not serve\n{diagnosis}"))),
             Some(read) if read.position.revision >= data.revision() => Ok(None),
             Some(_) => Err(RunbookError::Refused(format!(
-                "etcd in {} on the destination has lost its data; undo the move",
+                "etcd in {} has lost its data since this run restored them; {remedy}",
                 self.namespace
             ))),
         }

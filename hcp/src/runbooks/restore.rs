@@ -127,7 +127,7 @@ impl RestoreInPlace {
                     )));
                 }
                 // These fail now rather than when the cluster is down.
-                Workload::refuse_shards(client, &namespace).await?;
+                Workload::refuse_unfit(client, &namespace).await?;
                 if let Some(problem) = small_volume(client, &namespace, needed_space(&backup)).await
                 {
                     return Err(refused(problem));
@@ -236,6 +236,13 @@ impl RestoreInPlace {
         }
         if (Step::StopServers..Step::AllowRepairs).contains(&step)
             && let Some(missing) = self.stop_servers().await?
+        {
+            return Ok(Some(missing));
+        }
+        let remedy = "undo this restore, and begin a new one";
+        if !record.undo
+            && step >= Step::AllowRepairs
+            && let Some(missing) = self.refill().still_has(&record.data(), remedy).await?
         {
             return Ok(Some(missing));
         }

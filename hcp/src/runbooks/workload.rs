@@ -43,12 +43,10 @@ impl Workload {
         Ok(all)
     }
 
-    /// Refuses if a part of the data is in another etcd. Backups do not contain it.
-    pub(super) async fn refuse_shards(
-        client: &Client,
-        namespace: &str,
-    ) -> Result<(), RunbookError> {
+    /// Refuses if a part of the data is in another etcd, which backups do not contain, or if a stop would delete volumes.
+    pub(super) async fn refuse_unfit(client: &Client, namespace: &str) -> Result<(), RunbookError> {
         let sets = Objects::new(client, namespace, "apps/v1", "StatefulSet").list().await?;
+        sets.iter().try_for_each(keeps_volumes)?;
         let Some(shard) = sets.iter().map(ResourceExt::name_any).find(|it| it.starts_with("etcd-"))
         else {
             return Ok(());
@@ -87,6 +85,7 @@ impl Workload {
     /// Stops the workload. Returns the pods that are still there.
     pub(super) async fn stop(&self) -> Result<Option<String>, RunbookError> {
         let Some(object) = self.get().await? else { return Ok(None) };
+        keeps_volumes(&object)?;
         self.scale(&object, 0).await?;
         let pods = self.pods(&object).await?;
         // An evicted pod has ended, but nobody deletes it.
@@ -165,6 +164,18 @@ impl Workload {
     }
 }
 
+/// Refuses if Kubernetes would delete the volumes of a workload when its pods are stopped.
+fn keeps_volumes(object: &DynamicObject) -> Result<(), RunbookError> {
+    if object.data["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] != "Delete" {
+        return Ok(());
+    }
+    Err(RunbookError::Refused(format!(
+        "StatefulSet {}/{} deletes its volumes when it is stopped; set spec.persistentVolumeClaimRetentionPolicy.whenScaled to Retain",
+        object.namespace().unwrap_or_default(),
+        object.name_any()
+    )))
+}
+
 /// Returns the number of pods that an object asks for.
 pub(super) fn replicas_of(object: &DynamicObject) -> i32 {
     let replicas = object.data.pointer("/spec/replicas").and_then(Value::as_i64);
@@ -212,9 +223,9 @@ mod tests {
         let pod = json!({ "metadata": metadata, "spec": { "containers": [{ "name": "etcd", "image": "etcd" }] } });
         let spec = json!({ "selector": { "matchLabels": metadata["labels"] }, "template": pod });
         let set = json!({ "metadata": metadata, "spec": spec });
-        Workload::refuse_shards(&client, "prod").await.unwrap();
+        Workload::refuse_unfit(&client, "prod").await.unwrap();
         shard.objects.create("test", from_value(set).unwrap()).await.unwrap();
-        Workload::refuse_shards(&client, "prod").await.unwrap_err();
+        Workload::refuse_unfit(&client, "prod").await.unwrap_err();
 
         Objects::new(&client, "prod", "v1", "Pod")
             .create("test", from_value(pod).unwrap())
@@ -224,5 +235,9 @@ mod tests {
         let evicted = Patch::Merge(json!({ "status": { "phase": "Failed" } }));
         shard.pods.patch_status(&shard.name, &PatchParams::default(), &evicted).await.unwrap();
         assert_eq!(shard.stop().await.unwrap(), None);
+
+        let deletes = json!({ "persistentVolumeClaimRetentionPolicy": { "whenScaled": "Delete" } });
+        shard.objects.merge(&shard.name, json!({ "spec": deletes })).await.unwrap();
+        shard.stop().await.unwrap_err();
     }
 }

@@ -30,6 +30,8 @@ const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
 const PAUSED: &str = "2100-01-01T00:00:00Z";
 /// The finalizer of the control-plane operator, which stands still when its cluster is removed.
 const STOPPED: &str = "hypershift.openshift.io/control-plane-operator-finalizer";
+/// The remedy if the destination has lost its data.
+const LOST: &str = "undo the move; in its last step, delete the Lease hcp-runbook on the destination and restore the newest backup there instead";
 
 impl Runbook for MoveCluster {
     type Step = Step;
@@ -89,7 +91,7 @@ impl MoveCluster {
         // The side that gets the data of the other one.
         let new = self.refill(if record.undo { source } else { destination });
         if (Step::StartCluster..=Step::RemoveSource).contains(&step)
-            && let Some(missing) = new.still_has(&record.data()?).await?
+            && let Some(missing) = new.still_has(&record.data()?, LOST).await?
         {
             return Ok(Some(missing));
         }
@@ -171,6 +173,17 @@ impl MoveCluster {
         } else if record.undo && is_far && self.created_namespace(record).await?.is_some() {
             self.refuse_others(destination, |it| objects::is_of(it, &record.run)).await?;
         }
+        let lacks_writes = match step {
+            Step::StartSource => self.has_served_again(record).await.unwrap_or(false),
+            Step::RemoveDestination => self.has_served_again(record).await?,
+            _ => false,
+        };
+        if lacks_writes {
+            return Err(refused(format!(
+                "somebody has started the API server on the destination since its backup; undo again; if the source serves already, first save the new writes, and delete Deployment {}/{API_SERVER} on the destination",
+                self.namespace
+            )));
+        }
         if (!record.undo && step >= Step::AddData || record.may_replace_source())
             && self.has_returned(record).await?
         {
@@ -198,7 +211,12 @@ impl MoveCluster {
                 return Workload::stop_all(destination, namespace).await;
             }
             Step::BackUpDestination => {
+                if let Some(missing) = Workload::stop_all(destination, namespace).await? {
+                    return Ok(Some(missing));
+                }
+                let generation = self.generation(destination).await?;
                 record.work.backup = Some(self.back_up_destination(record).await?);
+                record.work.generation_back = generation;
             }
             Step::StopEtcd => {
                 let old = self.refill(source);
@@ -372,10 +390,25 @@ impl MoveCluster {
         )))
     }
 
+    /// Returns `true` if somebody has started the API server on the destination since its backup.
+    pub(super) async fn has_served_again(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<bool, RunbookError> {
+        let Some(then) = record.work.generation_back else { return Ok(false) };
+        Ok(self.generation(&self.destination).await?.is_some_and(|now| now != then))
+    }
+
     /// Backs up the destination for the way back. Refuses if the backup would replace data of the source that it lacks.
     async fn back_up_destination(&self, record: &Record<Move>) -> Result<Backup, RunbookError> {
         let backup = self.back_up(&self.destination).await?;
-        if self.has_returned(record).await? || backup.revision < record.data()?.revision() {
+        let data = record.data()?;
+        let least = if record.work.generation_back.is_some() {
+            data.backup.revision
+        } else {
+            data.revision()
+        };
+        if self.has_returned(record).await? || backup.revision < least {
             return Err(refused(format!(
                 "etcd on the destination lacks data that the source has; to go back to the data of the source, delete Deployment {}/{API_SERVER} on the destination, and undo again",
                 self.namespace
@@ -593,7 +626,11 @@ impl Record<Move> {
     fn data(&self) -> Result<Data<'_>, RunbookError> {
         let backup = self.work.backup.as_ref().ok_or_else(|| refused("the run has no backup"))?;
         // The volumes keep replaced data under this name, so each way has its own.
-        let run = if self.undo { format!("{}-back", self.run) } else { self.run.clone() };
+        let run = if self.undo {
+            format!("{}-back-{}", self.run, backup.revision)
+        } else {
+            self.run.clone()
+        };
         let members = self.replicas_of(ETCD);
         Ok(Data { run, backup, since: backup.time, undo: false, replicas: members, ready: members })
     }
