@@ -430,3 +430,19 @@ fn configuration_files_lose_their_passwords() {
         assert!(!map.to_string().contains(PLANTED), "{map}");
     }
 }
+
+#[test]
+fn commands_in_lists_lose_their_passwords() {
+    for line in [
+        "mysqladmin ping -uroot -p@ stays",
+        "redis-cli -a @ stays",
+        "redis-server --requirepass @ stays",
+    ] {
+        let mut command = json!(line.replace('@', "short").split(' ').collect::<Vec<_>>());
+        object(&mut command);
+        assert!(
+            !command.to_string().contains("short") && command.to_string().contains("stays"),
+            "{command}"
+        );
+    }
+}

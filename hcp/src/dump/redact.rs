@@ -34,11 +34,11 @@ type Rule = (Regex, fn(&Captures<'_>) -> String);
 
 /// The end of a name that stands for a secret.
 const KEY: &str = r#"(?:
-    passw(?:or)?ds?(?:[-_.]?hash)? | passphrase | pwd | bindpw | psk | authtok | pgpass
+    passw(?:or)?ds?(?:[-_.]?hash)? | passphrase | pwd | bindpw | psk | authtok | (?:db|pg|require)pass | masterauth
     | (?-i: (?:PASSWORD|PASSWD|SECRET|TOKEN|API_KEY) _[A-Z0-9_]+ )
     | [-_.]pass | secret | additionalsecrets | token | credentials?
     | signature | sig | cookie | (?:["':]|%22)_?auth | ["']pass\\*["'] | user-?data(?:base64)?
-    | (?:access|account|api|client|encryption|master|private|routing|secret|service|shared|signing)
+    | (?:access|account|api|client|encryption|license|master|private|routing|secret|service|shared|signing)
       [-_.]?keys?(?:[-_.]?(?:data|id|base))? )"#;
 
 /// A value: a text in quotes, which can be converted as in `string("…")`, a block of YAML, or a word.
@@ -66,9 +66,16 @@ static FLAG: LazyLock<Regex> = LazyLock::new(|| {
               (?: [\ \t]+ | \\*["'] [\ \t,]+ )
             | (?:-u|--user) (?: [\ \t]+ | = | \\*["'] [\ \t,]+ ) \\*["']? [^\s:"'+\\][^\s:"'\\]*:
             | (?:passw(?:or)?d|identified[\ \t]+by) [\ \t]+ \\*["']
-            | (?:requirepass|login\s+\S+\s+password) \s+ ) )
+            | (?:-*requirepass|-*masterauth|login\s+\S+\s+password) \s+ ) )
         ( \\*["'] [^"'\\]+ \\*["']? | [^\s"'\\:=-][^\s"'\\]* )"#,
     )
+});
+
+/// A command with a short flag for a secret. In other commands, these flags have other meanings.
+static SHORT_FLAG: LazyLock<Regex> = LazyLock::new(|| {
+    regex(&format!(
+        r"(?x) ( \b (?: (?:login|mysql\w*|sshpass) (?: \s (?: [^\n;|&] | \\\n )*? )? \s -p | redis-cli [^\n;|&]*? \s -a ) [\ =]* ) ( {VALUE} )"
+    ))
 });
 
 /// The type of a `Secret` in JSON, and its data. Clients write whole requests into the log if somebody has asked for more details.
@@ -84,7 +91,7 @@ static RULES: LazyLock<[Rule; 13]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
     let known_tokens = r#"(?x)
-        \beyJ[\w-]{8,}\.[\w.-]+ | \bA[KS]IA[0-9A-Z]{16}\b | sha256~[\w-]{20,}
+        \beyJ[\w-]{8,}\.[\w.-]+ | \bA[KS]IA[0-9A-Z]{16}\b | sha256~[\w-]{20,} | AGE-SECRET-KEY-[\w-]+
         | \bgh[a-z]_\w{20,} | \bgithub_pat_\w{20,} | \bglpat-[\w-]{16,} | \bxox[a-z]-[\w-]{10,}
         | \bAIza[\w-]{30,} | \bhooks\.slack\.com/services/[\w/]+ | \bdiscord\.com/api/webhooks/[\w/-]+
         | \$(?:2[aby]|[156y]|apr1)\$[^\s"':]{20,}"#;
@@ -94,10 +101,6 @@ static RULES: LazyLock<[Rule; 13]> = LazyLock::new(|| {
     let header = r#"(?ix)
         \b( bearer | basic | authorization \\*["']? \s* [:=] \s* \[? \\*["']? [\w-]+ )
         ( (?:\s|%20)+ ) ( [\w.~+/=-]{8,} )"#;
-    // In other commands, these flags have other meanings.
-    let short_flag = format!(
-        r"(?x) ( \b (?: (?:login|mysql\w*|sshpass) (?: \s (?: [^\n;|&] | \\\n )*? )? \s -p | redis-cli [^\n;|&]*? \s -a ) [\ =]* ) ( {VALUE} )"
-    );
     // A line of a configuration file that has only a name and a value.
     let setting = r"(?imx) ( ^[\ \t]* [\w.-]* (?: passw(?:or)?d | bindpw | _(?:pass|token|secret|key) ) [\ \t]+ ) ( \S+ ) $";
     // An environment variable, in JSON, in YAML, in XML, or as Go prints it.
@@ -114,7 +117,7 @@ static RULES: LazyLock<[Rule; 13]> = LazyLock::new(|| {
         // The address of a database as MySQL's drivers write it.
         (regex(r#":[^\s:"']+@(tcp|unix)\("#), |found| format!(":{REDACTED}@{}(", &found[1])),
         (FLAG.clone(), second),
-        (regex(&short_flag), second),
+        (SHORT_FLAG.clone(), second),
         // The password of `kubeadmin`.
         (regex(r"\b[[:alnum:]]{5}(?:-[[:alnum:]]{5}){3}\b"), |found| {
             let is_name = !found[0].bytes().any(|byte| byte.is_ascii_uppercase());
@@ -133,6 +136,7 @@ pub fn object(object: &mut Value) {
     match object {
         Value::Object(fields) => redact_fields(fields),
         Value::Array(items) => {
+            hide_in_command(items);
             // A flag and its value can be separate arguments.
             for place in 1..items.len() {
                 let [flag, value] = [place - 1, place].map(|at| items[at].as_str().unwrap_or("-"));
@@ -152,6 +156,24 @@ pub fn object(object: &mut Value) {
             }
         }
         _ => {}
+    }
+}
+
+/// Replaces arguments that are secrets because of an earlier word of their command, as in `["redis-cli", "-a", "…"]`.
+fn hide_in_command(items: &mut [Value]) {
+    let Some(words) = items.iter().map(Value::as_str).collect::<Option<Vec<_>>>() else { return };
+    let command = words.join(" ");
+    let mut matches =
+        SHORT_FLAG.captures_iter(&command).filter_map(|it| Some(it.get(1)?.range())).peekable();
+    let mut start = 0;
+    for item in items {
+        let end = start + item.as_str().map_or(0, str::len);
+        while let Some(before_secret) = matches.next_if(|it| it.end < end) {
+            if before_secret.start < start {
+                hide(item);
+            }
+        }
+        start = end + 1;
     }
 }
 
