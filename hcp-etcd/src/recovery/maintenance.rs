@@ -29,7 +29,8 @@ const COMPACT_EVERY: Duration = Duration::from_secs(60 * 60);
 /// The limits for freeing space. See [`RecoveryPolicy::maintenance`](super::RecoveryPolicy::maintenance).
 ///
 /// If the NOSPACE alarm is raised, the executor removes the history of all keys, defragments each member, and disarms
-/// the alarm. The current values stay.
+/// the alarm. The current values stay. It removes the history at most once an hour; if the space is full again
+/// before, a person must find the cause.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -113,9 +114,19 @@ fn relieve(diagnosis: &Diagnosis, alarm: Alarm, now: Timestamp) -> Option<Plan> 
         settled && m.history.defragmented_at.is_none_or(|at| at < compacted_at)
     };
     if let Some(plan) = defragment(diagnosis, |m, space| {
-        !space.has_room(space.size) && (space.has_room(space.in_use) || may_shrink(m))
+        // A file always has a few free pages.
+        let helps = space.has_room(space.in_use) && space.free() > space.size / 100;
+        !space.has_room(space.size) && (helps || may_shrink(m))
     }) {
         return Some(plan);
+    }
+    if diagnosis
+        .members
+        .iter()
+        .all(|it| it.is_learner() || it.space.is_none_or(|space| space.has_room(space.size)))
+    {
+        // The learner must become a voter first.
+        return None;
     }
     let takes = if settled { COMPACTION_TAKES } else { SMALL_COMPACTION_TAKES };
     let until = after(compacted_at, takes);
@@ -140,7 +151,8 @@ fn defragment(
     diagnosis: &Diagnosis,
     needs_it: impl Fn(&MemberDiagnosis, &Space) -> bool,
 ) -> Option<Plan> {
-    let members = diagnosis.members.iter();
+    // A learner refuses the call.
+    let members = diagnosis.members.iter().filter(|member| !member.is_learner());
     let members = members.filter(|m| m.space.as_ref().is_some_and(|space| needs_it(m, space)));
     let next = members.min_by_key(|m| diagnosis.leader.as_ref() == Some(&m.name));
     maintain(next?, Maintenance::Defragment)
@@ -193,8 +205,8 @@ impl fmt::Display for Maintenance {
 pub(super) mod tests {
     use super::*;
     use crate::health::{
-        LinearizableRead, ListedMember, MemberObservation, Observation, Position, ProbeError,
-        ProbeErrorKind, Status,
+        DataState, LinearizableRead, ListedMember, MemberObservation, Observation, Position,
+        ProbeError, ProbeErrorKind, ProcessObservation, ProcessState, Status,
     };
     use crate::recovery::{RecoveryPolicy, plan};
     use crate::topology::{ClusterId, MemberId, Topology, TopologyMember};
@@ -321,5 +333,17 @@ pub(super) mod tests {
         };
         let actions: Vec<_> = (0..4).map(|_| planned()).collect();
         assert_eq!(actions, ["maintain", "maintain", "maintain", "needs-human"]);
+    }
+
+    #[test]
+    fn a_full_learner_is_promoted_before_it_is_defragmented() {
+        let mut seen = look(&[(100, 100), (100, 100), (999, 100)], Some(AlarmKind::NoSpace));
+        let runs = ProcessState::Running { since: NOW };
+        for member in &mut seen.members {
+            member.member_list.as_mut().unwrap()[2].is_learner = true;
+            member.process = Some(ProcessObservation::new(runs, DataState::Present, "1", "data"));
+        }
+        seen.members[2].status.as_mut().unwrap().is_learner = true;
+        assert_eq!(planned(&seen, Some(10)), "replace");
     }
 }
