@@ -26,7 +26,7 @@ use super::{RunbookError, refused};
 /// ```
 #[derive(Clone, Debug)]
 pub struct Bundle {
-    directory: PathBuf,
+    pub(super) directory: PathBuf,
     recipient: String,
     program: PathBuf,
 }
@@ -35,7 +35,7 @@ impl Bundle {
     /// Writes bundles below `directory`. `recipient` is a public key, such as `age1…` or `ssh-ed25519 …`.
     ///
     /// # Errors
-    /// [`RunbookError::Refused`] if `recipient` is not a public key.
+    /// [`RunbookError::Refused`] if `recipient` does not begin like a public key.
     pub fn new(directory: impl Into<PathBuf>, recipient: &str) -> Result<Self, RunbookError> {
         let recipient = recipient.trim().to_owned();
         if !(recipient.starts_with("age1") || recipient.starts_with("ssh-"))
@@ -78,7 +78,7 @@ impl Bundle {
             tokio::task::spawn_blocking(move || this.store(&place, &list, &manifest)).await;
         written.unwrap_or_else(|panic| Err(panic.into())).map_err(|error| {
             refused(format!(
-                "cannot write a bundle to {}: {error}; check the directory, the recipient and the program {}, and run again",
+                "cannot write a bundle to {}: {error}; check the directory, the recipient and the program {}, and run again or undo; the cluster is paused",
                 self.directory.display(),
                 self.program.display()
             ))

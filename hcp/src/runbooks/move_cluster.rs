@@ -514,6 +514,15 @@ impl fmt::Display for MoveCluster {
             }
             _ => None,
         })?;
+        if let Some(bundle) =
+            self.bundle.as_ref().filter(|_| !undo && done <= Step::BackUp as usize)
+        {
+            writeln!(
+                f,
+                "Steps 2 and 5 write bundles to {}; keep the newest.",
+                bundle.directory.display()
+            )?;
+        }
         f.write_str(if undo {
             "This move is being undone."
         } else {
