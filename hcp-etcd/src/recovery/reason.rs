@@ -365,18 +365,18 @@ impl fmt::Display for Reason {
             ),
             Self::HistoryLost { how } => write!(
                 f,
-                "{how}: keep every data directory; if this is an intended restore, accept the cluster"
+                "{how}: keep every data directory; if this is an intended restore, call `accept_cluster`"
             ),
             Self::HoldsMore { member } => write!(
                 f,
                 "the data of {member} may hold something that the cluster lacks: find out what. If the \
-                 cluster can do without, accept the cluster, or delete data that are set aside by hand"
+                 cluster can do without, call `accept_cluster`, or delete data that are set aside by hand"
             ),
             Self::NeverSeen { member } => write!(
                 f,
                 "{member} was never seen to serve in this cluster, and its data were not read: \
                  start it by hand if you know that the data are of this cluster. If not, and if the serving members are the \
-                 right ones, accept the cluster"
+                 right ones, call `accept_cluster`"
             ),
             Self::ForeignMember { member } => write!(
                 f,
