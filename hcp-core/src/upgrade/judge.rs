@@ -844,5 +844,7 @@ fn downgrade(from: ReleaseVersion, to: ReleaseVersion) -> UpgradeRule {
 /// Returns `true` if both texts name the same image. Mirrors keep the digest.
 fn is_same(one: &str, other: &str) -> bool {
     let has = |digest: &str| one.strip_suffix(digest).is_some_and(|name| name.ends_with('@'));
-    one == other || other.split_once('@').is_some_and(|(_, digest)| has(digest))
+    // Most images differ in their last bytes, and this is cheaper than a search for the digest.
+    one.as_bytes().last_chunk::<4>() == other.as_bytes().last_chunk()
+        && (one == other || other.split_once('@').is_some_and(|(_, digest)| has(digest)))
 }
