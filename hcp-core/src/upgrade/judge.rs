@@ -29,7 +29,7 @@ use crate::features::FeatureSet;
 use crate::pause::upstream::{self, UpstreamMeaning};
 use crate::platform::{Architecture, NetworkType, PlatformType};
 use crate::version::{Minor, ReleaseVersion, SkewPolicy};
-use crate::{Finding, JsonPath, Rule as _, Severity};
+use crate::{Finding, JsonPath, Rule as _, Severity, Time};
 
 /// The versions at one point of an upgrade.
 #[derive(Clone, Debug)]
@@ -135,8 +135,11 @@ impl<'a> Judge<'a> {
             self.annotation(SKIP_RELEASE_IMAGE_VALIDATION).is_none()
                 && self.is(CLUSTER_VERSION_UPGRADEABLE, ConditionStatus::True)
         };
+        // If a release is blocked from the start, `Progressing` stays `False` and keeps its time.
+        let completed = || self.completed()?.completion_time.value().map(Time::timestamp);
+        let had_begun = |by: &Condition| completed().is_some_and(|at| by.since() > Some(at));
         let is_handed_over = match rollout {
-            RolloutState::Refused(by) if by.kind == PROGRESSING => was_valid(),
+            RolloutState::Refused(by) if by.kind == PROGRESSING => was_valid() || had_begun(by),
             RolloutState::Refused(by) if by.reason() == "PayloadArchNotFound" => {
                 self.is(PROGRESSING, ConditionStatus::True)
             }
@@ -293,7 +296,9 @@ impl<'a> Judge<'a> {
                     .filter(|it| it.minor() < version.minor())
                     .unwrap_or(version)
             });
-            versions.push(version);
+            versions.push(
+                version.and_then(|it| self.rolls_to(pool, target).into_iter().chain([it]).min()),
+            );
             if pool.metadata.deletion_timestamp.is_some() {
                 continue;
             }
@@ -400,19 +405,15 @@ impl<'a> Judge<'a> {
                 let missing = rollout.missing();
                 (Severity::Refusal, UpgradeRule::RolloutUnproven { missing })
             }
-            RolloutState::Refused(by) => {
-                let about_release =
-                    [VALID_RELEASE_IMAGE, PROGRESSING, CLUSTER_VERSION_RELEASE_ACCEPTED];
-                let condition = by.to_string();
-                let is_target = is_same(&self.object.spec.release.image, target.image());
-                // If even the running release is refused, the registry or the pull secret is the cause.
-                let is_running = wanted.is_some_and(|wanted| wanted.version() == running);
-                let is_about_release = about_release.contains(&&*by.kind) && !is_running;
-                if is_settled && !is_target && is_about_release {
-                    (Severity::Warning, UpgradeRule::ReleaseRefused { condition })
-                } else {
-                    (Severity::Refusal, UpgradeRule::SpecRefused { condition })
+            RolloutState::Refused(by) if self.cures(&by, present, target) => {
+                if !is_settled && present.begun.as_ref() != Some(target.version()) {
+                    let rule = UpgradeRule::RolloutUnfinished { state: "interrupted".to_owned() };
+                    self.add(Severity::Refusal, JsonPath::fields("status.version.history"), rule);
                 }
+                (Severity::Warning, UpgradeRule::ReleaseRefused { condition: by.to_string() })
+            }
+            RolloutState::Refused(by) => {
+                (Severity::Refusal, UpgradeRule::SpecRefused { condition: by.to_string() })
             }
             state if state.is_under_way() => {
                 // The spec was just changed to the target, while another release is still being rolled out.
@@ -433,6 +434,22 @@ impl<'a> Judge<'a> {
         };
         self.add(severity, JsonPath::fields("status.conditions"), rule);
         None
+    }
+
+    /// Returns `true` if the target may end the operator's refusal of the spec.
+    fn cures(&self, refusal: &Condition, present: &State, target: &Release) -> bool {
+        let (running, spec) = (present.release.version(), &self.object.spec);
+        let is_too_old = present.begun.as_ref() > Some(running)
+            || self
+                .cluster
+                .operator
+                .is_some_and(|it| running.minor() < it.oldest(&spec.platform.kind));
+        // If the running release is refused for another reason, the registry or the pull secret is the cause.
+        let is_running = self.release_of_spec(target).is_some_and(|it| it.version() == running);
+        [VALID_RELEASE_IMAGE, PROGRESSING, CLUSTER_VERSION_RELEASE_ACCEPTED]
+            .contains(&&*refusal.kind)
+            && !is_same(&spec.release.image, target.image())
+            && (is_too_old || !is_running)
     }
 
     /// Judges the health of the control plane before a rollout. Later, the state of the rollout includes it.
@@ -496,7 +513,16 @@ impl<'a> Judge<'a> {
         let control_plane = self.control_plane().and_then(|version| version.desired.as_ref());
         let reported = desired.chain(control_plane);
         let mut reported = reported.filter(|release| is_same(release.image(), image));
-        ReleaseVersion::of_image(image).or_else(|| reported.find_map(version_in))
+        let earlier = || {
+            self.version()?
+                .history()
+                .iter()
+                .find(|it| is_same(it.image(), image))?
+                .version()
+                .parse()
+                .ok()
+        };
+        ReleaseVersion::of_image(image).or_else(|| reported.find_map(version_in)).or_else(earlier)
     }
 
     /// Judges the step from a state to the next release of the control plane.

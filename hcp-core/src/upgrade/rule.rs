@@ -247,7 +247,7 @@ crate::rules! {
             image: String,
         } = "control-plane-pinned",
             "the control plane would stay at {image}",
-            "when nothing else is refused, remove spec.controlPlaneRelease in the same write that sets spec.release";
+            "if it is older than the target and nothing else is refused, remove spec.controlPlaneRelease in the same write that sets spec.release";
         /// An annotation sets images of the control plane, which the upgrade would not change.
         ImagesPinned {
             /// The images in the annotation.

@@ -708,7 +708,7 @@
     spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64"}}
     generation: 5
     conditions:
-      Progressing: {status: "False", reason: Blocked, message: cluster version is not upgradeable, lastTransitionTime: "2026-03-01T11:50:00Z"}
+      Progressing: {status: "False", reason: Blocked, message: cluster version is not upgradeable}
       ClusterVersionUpgradeable: {status: "False", reason: AdminAckRequired, message: Kubernetes 1.30 removes APIs}
   target: 4.16.30
   finds: [warning release-refused]
@@ -844,3 +844,23 @@
     conditions: {UpdatingVersion: {status: "True", lastTransitionTime: "2026-03-01T11:50:00Z"}}
   finds: [refusal pool-version-unknown NodePool clusters/prod-workers]
   steps: []
+
+- name: the way back from a release that was blocked after the control plane had got it
+  cluster:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64"}}
+    conditions:
+      Progressing: {status: "False", reason: Blocked, lastTransitionTime: "2026-03-01T11:50:00Z"}
+      ClusterVersionUpgradeable: {status: "False", reason: AdminAckRequired}
+  target: 4.16.30
+  finds: [refusal minor-downgrade, warning release-refused]
+  steps: []
+
+- name: a cluster that has become too old for its operator
+  running: 4.13.50
+  cluster: {conditions: {ValidReleaseImage: {status: "False", reason: InvalidImage, message: the minimum version supported is 4.14.0}}}
+  target: 4.14.40
+  finds: [warning release-refused]
+  steps:
+    - hosted cluster 4.13.50 -> 4.14.40
+    - node pool prod-metal 4.13.50 -> 4.14.40
+    - node pool prod-workers 4.13.50 -> 4.14.40
