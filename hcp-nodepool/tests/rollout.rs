@@ -514,7 +514,9 @@ fn drained_nodes_return_if_too_few_others_are_left() {
 fn a_node_that_serves_after_a_failed_update_is_drained_before_the_next_one() {
     let mut failed = node("a", "old", true);
     failed.updating = Some(Updating::new("bad", START));
-    let plan = plan(&Strategy::new(Update::in_place(1)), 1, vec![failed]);
+    let mut other = failed.clone();
+    other.name = "b".to_owned();
+    let plan = plan(&Strategy::new(Update::in_place(1)), 2, vec![failed, other]);
     assert_eq!(does(&plan), ["drain a (outdated: old)"]);
 }
 
@@ -585,7 +587,7 @@ fn a_pool_shrinks_while_its_rollout_waits_for_a_window() {
     let with = |first| does(&plan(&closed, 1, vec![first, node("b", "old", true)]));
     assert_eq!(with(node("a", "old", true)).len(), 1);
     assert_eq!(with(drained("a", "old")), ["delete a"]);
-    // The extra node of a revision that was given up is no reason to shrink.
+    // The extra node of an abandoned revision does not count as surplus.
     assert_eq!(with(Node::new("a", "bad", now()).ready_since(now())), [""; 0]);
 }
 
@@ -635,5 +637,17 @@ fn nodes_that_fail_again_and_again_are_reported() {
     {
         let plan = plan(&strategy, 2, vec![failing, node("b", revision, true)]);
         assert_eq!(plan.findings[0].severity, hcp_core::Severity::Warning, "{plan}");
+    }
+}
+
+#[test]
+fn the_last_nodes_get_time_to_return_after_an_outage() {
+    let mut strategy = Strategy::default();
+    strategy.repair_after = Some(MINUTE * 8);
+    let mut late = node("a", "new", false);
+    late.since = now() - MINUTE * 25;
+    for (minutes, waits) in [(0, true), (3, false)] {
+        let back = node("b", "new", true).ready_since(now() - MINUTE * minutes);
+        assert_eq!(plan(&strategy, 2, vec![late.clone(), back]).actions.is_empty(), waits);
     }
 }

@@ -80,7 +80,10 @@ impl Nodes {
             let started = time(node, DRAIN_STARTED).zip(time(node, DRAIN_CONTINUED));
             // The time begins when the first pod is asked to leave.
             let started = started.map_or(now, |(started, continued)| {
-                drain::without_gap(started, continued, ended.unwrap_or(now).min(now))
+                let until = ended.unwrap_or(now).min(now);
+                // The time stands still after the end. Pods may have come back since.
+                let took = until.duration_since(drain::without_gap(started, continued, until));
+                now.saturating_sub(took).unwrap_or(now)
             });
             let timeout = timeout.filter(|_| is_ours(&name));
             let drain = match pods {

@@ -12,6 +12,8 @@ use crate::drain::{Drain, DrainState, PodStep, Step};
 
 /// The time that a drain may take before a person should know.
 const USUAL_DRAIN: SignedDuration = SignedDuration::from_mins(5);
+/// The time in which all healthy nodes return after an outage.
+const RETURNING: SignedDuration = SignedDuration::from_mins(3);
 
 /// Plans the next actions of a rollout.
 ///
@@ -141,7 +143,7 @@ impl<'a> Pass<'a> {
 
     fn sort_in(&mut self, node: &'a Node) {
         let (is_fresh, serves) = (self.is_fresh(node), self.serves(node));
-        if node.drain.is_some() || node.updating.is_some() {
+        if self.is_busy(node) {
             self.busy.push(node);
         } else if is_fresh {
             self.fresh.push(node);
@@ -153,7 +155,7 @@ impl<'a> Pass<'a> {
             self.added += usize::from(is_fresh || self.first != Some(&node.revision));
             self.marked += usize::from(node.delete_first);
         }
-        self.up += usize::from(is_up(node));
+        self.up += usize::from(self.is_up(node));
         self.in_service += usize::from(serves);
         self.fresh_in_service += usize::from(serves && is_fresh);
     }
@@ -163,10 +165,22 @@ impl<'a> Pass<'a> {
         node.revision == *target && node.updating.as_ref().is_none_or(|it| it.to == *target)
     }
 
+    /// Returns `true` if the node is being drained or updated. One that serves after the failed update to another revision must wait for
+    /// its turn like every old node.
+    fn is_busy(&self, node: &Node) -> bool {
+        let is_out =
+            |it: &Updating| !node.ready || node.cordoned || it.to == self.observed.revision;
+        node.drain.is_some() || node.updating.as_ref().is_some_and(is_out)
+    }
+
+    fn is_up(&self, node: &Node) -> bool {
+        node.ready && !node.cordoned && !self.is_busy(node) && node.deleting.is_none()
+    }
+
     /// Returns `true` if the node counts as in service.
     fn serves(&self, node: &Node) -> bool {
         let soaked = !self.is_fresh(node) || self.has_passed(node.since, self.strategy.soak);
-        is_up(node) && soaked
+        self.is_up(node) && soaked
     }
 
     fn has_passed(&self, since: Timestamp, duration: SignedDuration) -> bool {
@@ -425,6 +439,16 @@ impl<'a> Pass<'a> {
             return;
         }
         let count = broken.len();
+        // At the end of an outage, the nodes return one after the other.
+        let is_back = |it: &&Node| {
+            it.ready
+                && self.now.duration_since(it.since).abs() < RETURNING
+                && it.since.duration_since(it.created) > self.strategy.deadline
+        };
+        let back = self.observed.nodes.iter().filter(is_back).count();
+        if back > 0 && (back + count) * 2 > self.observed.nodes.len() {
+            return;
+        }
         // A person may keep a node out of service for weeks.
         let by_hand = self
             .observed
@@ -513,9 +537,10 @@ impl<'a> Pass<'a> {
         let (mut drained, mut limited, allowed) = (HashSet::new(), false, most);
         for node in nodes {
             let serves = self.serves(node);
-            let would_return = node.ready && self.up < self.needed(node) + usize::from(is_up(node));
+            let would_return =
+                node.ready && self.up < self.needed(node) + usize::from(self.is_up(node));
             // Nodes that return to service in this plan or would in the next one, or are being updated, stay.
-            let is_busy = node.drain.is_some() || node.updating.is_some();
+            let is_busy = self.is_busy(node);
             let returns = !self.is_fresh(node) && self.returns(node, self.in_service);
             let is_needed =
                 serves && self.in_service <= floor || would_return || is_busy || returns;
@@ -528,7 +553,7 @@ impl<'a> Pass<'a> {
                 continue;
             }
             *self.drains.entry(&node.zone).or_default() += 1;
-            self.up -= usize::from(is_up(node));
+            self.up -= usize::from(self.is_up(node));
             self.in_service -= usize::from(serves);
             self.fresh_in_service -= usize::from(serves && self.is_fresh(node));
             self.plan.actions.push(Action::Drain { node: node.name.clone(), why: why(node) });
@@ -658,7 +683,10 @@ impl<'a> Pass<'a> {
             let ready = node.ready.then_some((node.since, *soak));
             let late = (!node.ready).then_some((node.since, *deadline));
             let broken = repair_after.filter(|_| !node.ready).map(|after| (node.since, after));
-            [deletion, update, drain, end, ready, late, broken].into_iter().flatten()
+            let back = repair_after
+                .filter(|_| node.ready && !self.plan.finished)
+                .map(|_| (node.since, RETURNING));
+            [back, deletion, update, drain, end, ready, late, broken].into_iter().flatten()
         });
         let times = times.filter_map(|(since, duration)| since.checked_add(duration).ok());
         let window = self.strategy.next_change(self.now).filter(|_| !self.plan.finished);
@@ -677,12 +705,4 @@ fn was_dead(node: &Node, update: &Updating) -> bool {
 
 fn is_cordoned_by_hand(node: &Node) -> bool {
     node.cordoned && node.drain.is_none() && node.deleting.is_none()
-}
-
-fn is_up(node: &Node) -> bool {
-    node.ready
-        && !node.cordoned
-        && node.drain.is_none()
-        && node.updating.is_none()
-        && node.deleting.is_none()
 }
