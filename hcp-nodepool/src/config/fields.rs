@@ -243,11 +243,12 @@ fn to_json(object: &impl Serialize) -> Value {
     serde_json::to_value(object).unwrap_or_default()
 }
 
-/// The digest or the tag of a release image: a mirror has the same release under another name.
+/// The digest or the tag of a release image: a mirror has the same release under another name. A tag such as `latest` names no release.
 fn release(image: &str) -> String {
     let parsed = image.parse::<ImageRef>().ok();
-    let version =
-        parsed.as_ref().map(|image| image.digest().or_else(|| image.tag()).unwrap_or("latest"));
+    let version = parsed
+        .as_ref()
+        .and_then(|it| it.digest().or_else(|| it.tag().filter(|tag| tag.contains('.'))));
     version.unwrap_or(image).to_owned()
 }
 
