@@ -63,6 +63,9 @@ impl Retention {
             kept |= newest_first.get(index + 1).is_some_and(|older| {
                 older.revision > backup.revision && older.cluster_id == backup.cluster_id
             });
+            kept |= newest_first[..index]
+                .last()
+                .is_some_and(|newer| newer.cluster_id != backup.cluster_id);
             born = backup.born.or(born);
             kept |= spared.insert((backup.cluster_id, born, backup.unsaved_keys.is_empty()));
             for ((wanted, seen), period) in periods.iter_mut().zip(periods_of(backup)) {
@@ -201,5 +204,11 @@ pub(super) mod tests {
         let backups = [(0, 17), (1, 13), (2, 9), (3, 11)].map(at);
         let none = Retention { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0 };
         assert_eq!(none.expired(&backups, NOW.parse().unwrap()), [&backups[1]]);
+    }
+
+    #[test]
+    fn the_backup_before_a_restore_stays_after_the_restore_is_undone() {
+        let backups = [backup(0, 1, true), backup(1, 2, true), backup(2, 1, true)];
+        assert_eq!(kept(&none(), &backups), backups);
     }
 }
