@@ -374,8 +374,9 @@ impl Facts<'_> {
         record.copied = may_get_copy || record.copied && !all_agree;
         let is_split = self.comparison.stores == Stores::NoMajority;
         record.disputed &= !all_agree && self.comparison.stores != Stores::MinorityDiffers;
-        record.disputed |=
-            is_split && self.comparison.different.iter().any(|(other, _)| *other == index);
+        let differs = self.comparison.different.iter().any(|(other, _)| *other == index);
+        record.disputed |= differs && is_split;
+        record.outvoted = differs && !is_split || record.outvoted && !all_agree;
         if has_joined || self.quorum_is_back() {
             // The member is not to blame for a failure of the whole cluster, or for one of its earlier id.
             record.failing_since = None;

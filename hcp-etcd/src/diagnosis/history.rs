@@ -65,6 +65,7 @@ pub struct HighWater {
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent doubts")]
 pub struct MemberHistory {
     /// The id that the member had in the member list when it last served.
     pub id: Option<MemberId>,
@@ -103,6 +104,9 @@ pub struct MemberHistory {
     /// `true` if the member's store differed from others, and no majority has shown since which one is good.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub disputed: bool,
+    /// `true` if the member's store differed from that of a majority, and not all have agreed since.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub outvoted: bool,
     /// `true` if the data may contain something that the cluster lacks. Either they appeared while the quorum was lost,
     /// or the member has served without most of the others, or so many other members have returned with other data that
     /// the cluster may have forgotten something.
@@ -343,7 +347,7 @@ impl MemberHistory {
             // New data contain nothing else if a recovery has set the old data aside, or if the other members had the
             // quorum.
             self.may_hold_more = !kept_quorum && self.condemned.is_none();
-            (self.copied, self.disputed) = (true, false);
+            (self.copied, self.disputed, self.outvoted) = (true, false, false);
         } else if exited_at > self.exited_at
             && process.last_exit.as_ref().is_some_and(|exit| exit.cause != ExitCause::Stopped)
         {

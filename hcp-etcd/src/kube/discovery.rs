@@ -177,7 +177,7 @@ impl HostedEtcd {
     /// share. Snapshots go to a directory below `directory`.
     ///
     /// A member is replaced only after it has failed for half an hour ([`RecoveryPolicy::replace_after`]), because its
-    /// node may be restarting.
+    /// node may be restarting. So one [`Executor::run`] may take an hour.
     ///
     /// # Errors
     /// [`ClientError`] if URLs and certificates do not fit.
@@ -190,7 +190,10 @@ impl HostedEtcd {
         let executor = Executor::new(self.client()?, self.members(), directory);
         let replace_after = Duration::from_secs(30 * 60);
         let policy = RecoveryPolicy { replace_after, ..RecoveryPolicy::default() };
-        Ok(executor.with_logbook(Arc::new(logbook)).with_policy(policy))
+        Ok(executor
+            .with_logbook(Arc::new(logbook))
+            .with_policy(policy)
+            .with_deadline(replace_after * 2))
     }
 }
 

@@ -678,8 +678,9 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         step: &Step,
         turn: &Turn,
     ) -> Result<(), RecoveryError> {
-        let has_begun = matches!(step, Step::CatchUp | Step::Promote | Step::Verify)
-            || turn.diagnosis.member(member).is_some_and(|m| m.history.condemned.is_some());
+        let has_begun =
+            matches!(step, Step::MoveLeader { .. } | Step::CatchUp | Step::Promote | Step::Verify)
+                || turn.diagnosis.member(member).is_some_and(|m| m.history.condemned.is_some());
         if let Some(permits) = self.permits.as_ref().filter(|_| !has_begun && self.permit.is_none())
         {
             let permit = Arc::clone(permits).try_acquire_owned();
@@ -956,7 +957,13 @@ impl Turn {
         };
         let is_known =
             self.diagnosis.all_stores_agree() || self.diagnosis.stores.minority_is_known();
-        !waits && !is_known
+        // A member that has differed must not look healthy only because nobody has compared it since.
+        let is_unchecked = |it: &MemberDiagnosis| {
+            (it.history.outvoted || it.history.disputed)
+                && it.is_healthy_voter()
+                && self.observation.member(&it.name).is_some_and(|seen| seen.hash.is_none())
+        };
+        !waits && !is_known || self.diagnosis.members.iter().any(is_unchecked)
     }
 
     /// Returns `true` if the next step of a repair is due at once, and not only after another replica or cluster has finished
@@ -1490,5 +1497,27 @@ mod tests {
         let mut executor =
             Executor::watching(Played::new(seen), NoControl).with_logbook(Arc::new(Hangs));
         executor.run(&CancellationToken::new(), |_: &Progress<'_>| {}).await.unwrap_err();
+    }
+
+    #[tokio::test]
+    async fn a_corrupt_leader_steps_down_at_once_and_the_next_executor_remembers() {
+        let directory = tempfile::tempdir().unwrap();
+        let new = || {
+            Executor::new(
+                Played::new(look(&[(9, 9); 3], None)),
+                Reports::default(),
+                directory.path(),
+            )
+        };
+        let mut first = new();
+        for (member, hash) in first.api.seen.members.iter_mut().zip([8, 7, 7]) {
+            member.hash = Some(Ok(HashKv::new(hash, 80, -1)));
+        }
+        let plan = first.turn(Depth::Everyone, |_: &Progress<'_>| {}).await.plan;
+        assert!(
+            matches!(&plan.action, Action::Replace(it) if matches!(it.steps[..], [Step::MoveLeader { .. }])),
+            "{plan}"
+        );
+        assert!(new().look(Depth::Status).await.needs_comparison());
     }
 }

@@ -20,7 +20,7 @@ use crate::topology::MemberName;
 use super::plan::{Action, Plan, Replacement, SnapshotRecord, Step};
 use super::policy::RecoveryPolicy;
 use super::reason::Reason;
-use super::steps::{Stage, needs_snapshot, reading_store_takes, steps};
+use super::steps::{Stage, needs_snapshot, next_leader, reading_store_takes, steps};
 use super::{maintenance, proof};
 
 /// The number of attempts to start a member after which more of them are of no use. An added member can then be removed
@@ -393,6 +393,9 @@ impl<'a> Planner<'a> {
             }
             let due = self.patience_ends(member);
             if stage != Stage::Joins && !has_begun && self.now < due {
+                if let Some(plan) = self.step_down(member) {
+                    return plan;
+                }
                 self.wait(member, due);
                 continue;
             }
@@ -412,6 +415,9 @@ impl<'a> Planner<'a> {
                 Ok(plan) => return plan,
                 Err(objections) => self.calls.extend(objections),
             }
+            if let Some(plan) = self.step_down(member) {
+                return plan;
+            }
         }
         self.call();
         if self.waits.is_empty() && self.calls.is_empty() {
@@ -426,6 +432,16 @@ impl<'a> Planner<'a> {
             );
         }
         self.finish()
+    }
+
+    /// Takes the leadership from a member with a bad store, even if it cannot be replaced yet. A leader
+    /// sends its store to every member that falls behind.
+    fn step_down(&self, member: &MemberDiagnosis) -> Option<Plan> {
+        let is_bad = matches!(member.state, MemberState::Corrupt | MemberState::Divergent);
+        let leads = self.diagnosis.leader.as_ref() == Some(&member.name);
+        let to = next_leader(self.diagnosis, &member.name).filter(|_| is_bad && leads)?;
+        let replacement = Replacement::new(member.name.clone(), vec![Step::MoveLeader { to }]);
+        Some(Plan::new(Action::Replace(replacement), self.failures()))
     }
 
     /// Removes an added member that cannot be started, if another one could then be replaced, because members join one

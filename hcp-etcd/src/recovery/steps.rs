@@ -153,7 +153,7 @@ pub(super) fn reading_store_takes(diagnosis: &Diagnosis) -> Duration {
     reading_takes(sizes.max().unwrap_or(0))
 }
 
-fn next_leader(diagnosis: &Diagnosis, without: &MemberName) -> Option<MemberName> {
+pub(super) fn next_leader(diagnosis: &Diagnosis, without: &MemberName) -> Option<MemberName> {
     healthy_others(diagnosis, without).max_by_key(|m| m.applied_index).map(|m| m.name.clone())
 }
 
