@@ -97,7 +97,9 @@ impl<'a> Judge<'a> {
     ///
     /// A cluster that never had nodes completes only its control plane. Operators before 4.20 do not report that, so the newest entry counts.
     fn completed(&self) -> Option<&'a UpdateHistory> {
-        let control_plane = self.control_plane().map_or(&[][..], |version| version.history());
+        let follows = self.object.spec.control_plane_release.is_none();
+        let control_plane =
+            self.control_plane().filter(|_| follows).map_or(&[][..], |version| version.history());
         let history = self.version()?.history();
         let completed = history.iter().chain(control_plane).find(|entry| entry.is_completed());
         completed.or_else(|| history.first().filter(|_| self.has_no_nodes()))
@@ -116,7 +118,18 @@ impl<'a> Judge<'a> {
         let partial = histories.into_iter().flatten().flat_map(|history| {
             history.iter().take_while(|entry| !entry.is_completed()).map(UpdateHistory::version)
         });
-        desired.chain(partial).filter_map(|text| text.parse().ok())
+        desired
+            .chain(partial)
+            .filter_map(|text| text.parse().ok())
+            .chain(self.ahead().filter(|_| follows))
+    }
+
+    /// Returns the version that the control plane has last completed, if the rest of the cluster is a minor version behind it.
+    fn ahead(&self) -> Option<ReleaseVersion> {
+        let last = self.control_plane()?.history().iter().find(|entry| entry.is_completed())?;
+        let [last, rest] =
+            [last, self.completed()?].map(|it| it.version().parse::<ReleaseVersion>().ok());
+        last.filter(|last| rest.is_some_and(|rest| rest.minor() < last.minor()))
     }
 
     /// Returns the newest version that a component begins to run because of `spec.release`.
@@ -139,7 +152,9 @@ impl<'a> Judge<'a> {
         let completed = || self.completed()?.completion_time.value().map(Time::timestamp);
         let had_begun = |by: &Condition| completed().is_some_and(|at| by.since() > Some(at));
         let is_handed_over = match rollout {
-            RolloutState::Refused(by) if by.kind == PROGRESSING => was_valid() || had_begun(by),
+            RolloutState::Refused(by) if by.kind == PROGRESSING => {
+                was_valid() || self.control_plane().is_none() && had_begun(by)
+            }
             RolloutState::Refused(by) if by.reason() == "PayloadArchNotFound" => {
                 self.is(PROGRESSING, ConditionStatus::True)
             }
@@ -682,7 +697,7 @@ impl<'a> Judge<'a> {
                 self.add(Severity::Refusal, path(), rule);
             }
             let running = self.control_plane().and_then(|version| version.desired.as_ref());
-            let running = running.and_then(version_in);
+            let running = running.and_then(version_in).max(self.ahead());
             if let (Some(from), Some(to)) = (running, version)
                 && to < from
             {

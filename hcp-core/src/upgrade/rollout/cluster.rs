@@ -116,7 +116,10 @@ impl<'a> Facts<'a> {
         let is_other = |asked: &ReleaseVersion| {
             version.and_then(|it| it.parse().ok()).is_some_and(|found| *asked != found)
         };
-        if self.asked.as_ref().is_some_and(is_other) || self.becomes_multi() {
+        if self.asked.as_ref().is_some_and(is_other)
+            || self.becomes_multi()
+            || self.is_replaced(image)
+        {
             return Outcome::No;
         }
         let told =
@@ -126,6 +129,15 @@ impl<'a> Facts<'a> {
             Outcome::Unknown if is_desired() && self.is_at_expected_version() => Outcome::Yes,
             told => told,
         }
+    }
+
+    /// Returns `true` if the operator has begun to replace this image since it was rolled out. The new one may have the same version.
+    fn is_replaced(&self, image: &str) -> bool {
+        let begun =
+            self.conditions.current(PROGRESSING).filter(|it| it.status == ConditionStatus::True);
+        let completed = || self.newest().filter(|it| it.image() == image)?.completion_time.value();
+        begun.is_some_and(|it| completed().is_some_and(|at| it.since() > Some(at.timestamp())))
+            && image != self.cluster.spec.release.image
     }
 
     /// Returns `true` if an image for all architectures replaces one for a single one. Their versions can be equal.

@@ -864,3 +864,28 @@
     - hosted cluster 4.13.50 -> 4.14.40
     - node pool prod-metal 4.13.50 -> 4.14.40
     - node pool prod-workers 4.13.50 -> 4.14.40
+
+- name: a control plane that has lost its own, newer release
+  cluster:
+    status:
+      controlPlaneVersion:
+        observedGeneration: 4
+        desired: {version: 4.16.20, image: "quay.io/openshift-release-dev/ocp-release:4.16.20-x86_64"}
+        history:
+          - {state: Partial, startedTime: "2026-03-01T11:55:00Z", completionTime: null, version: 4.16.20, image: "quay.io/openshift-release-dev/ocp-release:4.16.20-x86_64"}
+          - {state: Completed, startedTime: "2026-02-20T09:00:00Z", completionTime: "2026-02-20T10:00:00Z", version: 4.17.12, image: "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64"}
+  target: 4.16.20
+  finds: [refusal minor-downgrade]
+  steps: []
+
+- name: another image of the same version is being rolled out
+  cluster:
+    spec: {release: {image: "registry.example/hotfix:4.16.20-x86_64"}}
+    conditions: {Progressing: {status: "True", reason: Progressing, lastTransitionTime: "2026-03-01T11:50:00Z"}}
+  target: 4.16.30
+  finds: [refusal rollout-unfinished]
+  steps:
+    - hosted cluster 4.16.20 -> 4.16.20 (in progress)
+    - hosted cluster 4.16.20 -> 4.16.30
+    - node pool prod-metal 4.16.20 -> 4.16.30
+    - node pool prod-workers 4.16.20 -> 4.16.30
