@@ -86,7 +86,7 @@ pub fn preview(before: &Manifests, after: &Manifests) -> Result<Vec<Preview>, Co
         let reported = old.status.as_ref().and_then(|status| status.replicas);
         let number = |pool: &NodePool| {
             let ours = pool.annotations().get(REPLICAS).and_then(|number| number.parse().ok());
-            ours.or(pool.spec.replicas)
+            ours.or(pool.spec.replicas).or_else(|| pool.spec.auto_scaling.is_none().then_some(0))
         };
         let (nodes, wanted) = (number(old).or(reported), new.and_then(number));
         Ok(Preview { pool: old.name_any(), nodes, wanted, changes })
@@ -140,7 +140,8 @@ fn changes(
         add(format!("{} added", object.key), object, JsonPath::root(), object.reach());
     }
     if new.annotations().contains_key(REPLICAS)
-        && new.spec.replicas == Some(0)
+        && new.spec.replicas.unwrap_or(0) == 0
+        && new.spec.auto_scaling.is_none()
         && (old.spec.replicas > Some(0) || old.spec.auto_scaling.is_some())
     {
         changes.push(Change {
@@ -220,6 +221,7 @@ impl fmt::Display for Preview {
             && self.changes.iter().any(|it| it.effect == Effect::Scales);
         match self.wanted.filter(|_| scales) {
             Some(wanted) => write!(f, "; also scales to {wanted} nodes"),
+            None if scales => f.write_str("; also scales"),
             None => Ok(()),
         }
     }

@@ -95,7 +95,8 @@ pub enum ConfigError {
 }
 
 impl Manifests {
-    /// Reads the objects of a YAML stream, as `oc get -o yaml` prints them, and ignores those of other kinds.
+    /// Reads the objects of a YAML stream, as `oc get -o yaml` prints them, and ignores those of other kinds. Of two copies of an
+    /// object, the later one counts, so you can append a change to the present state.
     ///
     /// # Errors
     ///
@@ -120,7 +121,7 @@ impl Manifests {
 
     /// The hosted cluster that the pool belongs to, if it is among the objects.
     pub(crate) fn cluster_of(&self, pool: &NodePool) -> Option<&HostedCluster> {
-        self.clusters.iter().find(|cluster| {
+        self.clusters.iter().rfind(|cluster| {
             cluster.metadata.namespace == pool.metadata.namespace
                 && cluster.metadata.name.as_ref() == Some(&pool.spec.cluster_name)
         })
@@ -174,7 +175,7 @@ impl Manifests {
                 map.metadata.namespace == pool.metadata.namespace
                     && map.metadata.name.as_deref() == Some(reference.name())
             };
-            self.config_maps.iter().find(is_meant).ok_or_else(|| {
+            self.config_maps.iter().rfind(is_meant).ok_or_else(|| {
                 let namespace = pool.metadata.namespace.as_deref().unwrap_or_default();
                 ConfigError::Missing {
                     pool: pool.metadata.name.clone().unwrap_or_default(),

@@ -284,3 +284,6 @@ cases:
   - name: a pool with nodes gets its own number
     pool: {metadata: {annotations: {hcp-nodepool/replicas: "12"}}, spec: {replicas: 0}}
     expect: "deletes 12 nodes of workers: Cluster API removes all its machines at once, because spec.replicas is 0 in NodePool workers; also scales to 12 nodes"
+  - name: neither replicas nor autoscaling
+    pool: {spec: {replicas: null}}
+    expect: "scales workers from 12 to 0 nodes: spec.replicas changed in NodePool workers"
