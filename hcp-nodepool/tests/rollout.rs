@@ -651,3 +651,13 @@ fn the_last_nodes_get_time_to_return_after_an_outage() {
         assert_eq!(plan(&strategy, 2, vec![late.clone(), back]).actions.is_empty(), waits);
     }
 }
+
+#[test]
+fn on_delete_the_chosen_node_goes_even_if_it_is_new() {
+    let with = |mut chosen: Node| {
+        chosen.delete_first = true;
+        does(&plan(&Strategy::new(Update::OnDelete), 1, vec![node("a", "old", true), chosen]))
+    };
+    assert_eq!(with(node("b", "new", true)), ["drain b (more nodes than wanted)"]);
+    assert_eq!(with(drained("b", "new")), ["delete b"]);
+}

@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::error::unless_gone;
+use super::nodes::is_ready;
 use super::{ControllerError, Machine, MachineProvider, Machines};
 use crate::rollout::{Node, STRATEGY, Strategy, Update, Updating};
 use crate::scale::REPLICAS;
@@ -443,7 +444,9 @@ fn node_of<'a>(machine: &DynamicObject, nodes: &'a [KubeNode]) -> Option<&'a Kub
             && (id.is_none() || provider_id(node).is_none())
             && created(node.creation_timestamp()) >= created(machine.creation_timestamp())
     };
-    let by_id = nodes.iter().find(|node| id.is_some() && provider_id(node) == id);
+    // A computer may have registered again under another name.
+    let by_id = nodes.iter().filter(|node| id.is_some() && provider_id(node) == id);
+    let by_id = by_id.max_by_key(|node| (is_ready(node), node.metadata.name.as_deref() == name));
     by_id.or_else(|| nodes.iter().find(is_named))
 }
 

@@ -19,8 +19,8 @@ use futures_util::future::{BoxFuture, Either, select};
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::conditions::Condition;
 use hcp_core::conditions::names::reasons::INVALID_PAUSED_UNTIL_VALUE;
+use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::pause::{PausedKind, effective_state};
 use hcp_core::upgrade::rollout::{
     Check, Evidence, Outcome, RolloutPolicy, RolloutState, pool_rollout,
@@ -319,6 +319,12 @@ impl Controller {
             let rule = RolloutRule::NotAccepted { why };
             plan.findings.push(Finding::new(Severity::Warning, JsonPath::root(), rule));
         }
+        if machines.kept.is_some()
+            && let Some(rule) =
+                not_created(pool, &plan, &observed, now.saturating_sub(strategy.deadline).ok())
+        {
+            plan.findings.push(Finding::new(Severity::Warning, JsonPath::root(), rule));
+        }
         let next = now.saturating_add(wait(&plan, &observed, now)).unwrap_or(now);
         plan.look_again = Some(plan.look_again.map_or(next, |time| time.min(next)));
         Ok(Pass { plan, machines, nodes })
@@ -451,6 +457,25 @@ fn objection(pool: &NodePool, is_finished: bool, now: Timestamp) -> Option<Strin
     let is_unread =
         |it: &Evidence| it.check == Check::GenerationObserved && it.outcome == Outcome::No;
     rollout.evidence.into_iter().find(is_unread).filter(|_| is_finished).map(|it| it.seen)
+}
+
+/// Returns a finding if machines are missing, and Cluster API has created none since the time `late`.
+fn not_created(
+    pool: &NodePool,
+    plan: &Plan,
+    observed: &Observed,
+    late: Option<Timestamp>,
+) -> Option<RolloutRule> {
+    let unfinished =
+        find(pool.conditions(), PROGRESSING).filter(|it| it.status == ConditionStatus::True)?;
+    let last = observed.nodes.iter().map(|node| node.created).chain(unfinished.since()).max();
+    let is_missing = plan.actions.iter().any(|action| matches!(action, Action::Create { .. }));
+    (is_missing && last < late).then(|| RolloutRule::WaitsFor {
+        node: "a machine".to_owned(),
+        state: "is not created",
+        count: plan.wanted.saturating_sub(observed.nodes.len()),
+        problem: Some("check that Cluster API runs".to_owned()),
+    })
 }
 
 /// The plan of a pass, and the objects that it is about.

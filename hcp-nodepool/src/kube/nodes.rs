@@ -315,9 +315,12 @@ impl Nodes {
 /// Changes when the node goes out of service, returns, or is deleted. Unlike the rest of a node's status, this concerns the rollout.
 #[expect(clippy::unnecessary_wraps, reason = "kube asks for an option")]
 pub(super) fn service(node: &KubeNode) -> Option<u64> {
-    let ready = ready(node).is_some_and(|ready| ready.status == "True");
     let is_deleted = node.metadata.deletion_timestamp.is_some();
-    Some(u64::from(ready) + 2 * u64::from(is_cordoned(node)) + 4 * u64::from(is_deleted))
+    Some(u64::from(is_ready(node)) + 2 * u64::from(is_cordoned(node)) + 4 * u64::from(is_deleted))
+}
+
+pub(super) fn is_ready(node: &KubeNode) -> bool {
+    ready(node).is_some_and(|ready| ready.status == "True")
 }
 
 fn ready(node: &KubeNode) -> Option<&NodeCondition> {

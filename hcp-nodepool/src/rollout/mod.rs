@@ -67,7 +67,7 @@ pub struct Node {
     pub updating: Option<Updating>,
     /// The time at which the deletion of the machine began, whoever caused this.
     pub deleting: Option<Timestamp>,
-    /// `true` if the machine is to go first when the pool shrinks. Machines of another revision may go before it, as in Cluster API.
+    /// `true` if the machine is to go first when the pool shrinks. Machines that a rollout replaces may go before it, as in Cluster API.
     ///
     /// Source: Cluster API, annotation `cluster.x-k8s.io/delete-machine`. The cluster autoscaler sets it.
     pub delete_first: bool,

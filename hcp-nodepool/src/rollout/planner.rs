@@ -334,7 +334,9 @@ impl<'a> Pass<'a> {
     fn has_place(&self, node: &Node) -> bool {
         match (self.is_fresh(node), self.strategy.update) {
             (true, Update::InPlace { .. }) => self.stays_in_place(node),
-            (false, Update::OnDelete) => self.alive() < self.wanted,
+            (is_fresh, Update::OnDelete) if !is_fresh || node.delete_first => {
+                self.alive() < self.wanted
+            }
             (is_fresh, _) => is_fresh && self.fresh.len() < self.wanted,
         }
     }
@@ -412,7 +414,7 @@ impl<'a> Pass<'a> {
         let surge = if replaces && !self.old.is_empty() { self.extra() } else { 0 };
         let excess = self.alive().saturating_sub(self.wanted + surge);
         // As long as others soak, the old nodes serve and stay. New ones would be created again.
-        let new = if self.is_in_place() { &self.fresh[..] } else { &[] };
+        let new = self.fresh.iter().filter(|it| self.is_in_place() || !replaces && it.delete_first);
         let nodes = self.old.iter().chain(new).copied().collect();
         self.drain(nodes, excess, self.wanted, |_| Why::Surplus);
         let excess = self.fresh.len().saturating_sub(self.wanted);

@@ -528,6 +528,10 @@ async fn cluster_api_may_keep_the_machines(client: &Client) -> Result {
     let pool = Pool::create(client, "empty", 0, Some(0)).await?;
     pool.patch(&json!({ "spec": { "replicas": 3 } })).await?;
     assert_eq!(pool.pass(now()).await?.actions, []);
+    // Cluster API is asked for the machines, but does not run.
+    pool.nodes.set_release("4.15.9", 3).await?;
+    assert!(!finds(&pool.pass(now()).await?, "waits-for"));
+    assert!(finds(&pool.pass(now() + SignedDuration::from_hours(1)).await?, "waits-for"));
     // HyperShift updates this one by itself.
     let pools = Api::<NodePool>::namespaced(client.clone(), "clusters");
     let mut in_place = pools.get("empty").await?;
