@@ -116,6 +116,8 @@ impl Runtime {
     }
 
     /// Backs up the etcd of each cluster, as [`Backups`] does. The name of a cluster in the store is such as `clusters/prod`.
+    ///
+    /// No backups are taken while a runbook has paused the cluster. The source of a move has outdated data then.
     #[must_use]
     pub fn with_backups(mut self, store: BackupStore, schedule: Schedule) -> Self {
         self.backups = Some((store, schedule));
@@ -285,8 +287,15 @@ impl Runtime {
                         .with_schedule(schedule)
                         .with_metrics(&metrics);
                     board.watch_backups(&cluster.id, &backups);
-                    backups.run(stop).await;
-                    Ok(())
+                    let stop = stop.child_token();
+                    let mut run = Box::pin(backups.run(stop.clone()));
+                    tokio::select! {
+                        biased;
+                        () = board.runbook_begins(&cluster.object) => stop.cancel(),
+                        () = &mut run => return Ok(()),
+                    }
+                    run.await;
+                    Err("none are taken during a runbook; finish it, or undo it".into())
                 })
             });
             all.push(("backups", work));

@@ -9,6 +9,7 @@ use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::jiff::Timestamp;
 use hcp_core::kube::runtime::reflector::{ObjectRef, Store};
 use hcp_core::kube::runtime::watcher::Event;
+use hcp_core::pause::{MARKER_ANNOTATION, Marker};
 use hcp_etcd::Report;
 use hcp_etcd::backup::{Backup, BackupError, Backups, Schedule};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
@@ -103,6 +104,21 @@ impl Board {
             // The watch has begun again, and may have missed changes.
             Event::InitDone => self.pools.state().iter().for_each(|pool| tell(pool)),
             Event::Delete(_) | Event::Init | Event::InitApply(_) => {}
+        }
+    }
+
+    /// Waits until a runbook has paused the cluster.
+    pub(super) async fn runbook_begins(&self, cluster: &HostedCluster) {
+        let is_paused = || {
+            let cluster = self.clusters.get(&ObjectRef::from_obj(cluster))?;
+            let marker =
+                Marker::parse(cluster.metadata.annotations.as_ref()?.get(MARKER_ANNOTATION)?)
+                    .ok()?;
+            let run = marker.owner.as_str().strip_prefix("hcp-")?;
+            Some(cluster.spec.paused_until.is_some() && u32::from_str_radix(run, 16).is_ok())
+        };
+        while is_paused() != Some(true) {
+            tokio::time::sleep(std::time::Duration::from_secs(5)).await;
         }
     }
 

@@ -459,6 +459,8 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         machines.create(&PostParams::default(), &from_value(machine).unwrap()).await.unwrap();
         let refused = undo().await.unwrap_err().to_string();
         assert!(refused.contains("knows Machine clusters-prod/new"), "{refused}");
+        let services = world.destination.objects("v1", "Service");
+        assert!(services.get_opt("kube-apiserver").await.unwrap().is_none(), "DNS cannot go back");
     };
     world.with_operators(test).await;
 }

@@ -8,6 +8,7 @@ use futures_util::future::{BoxFuture, try_join_all};
 use hcp_core::pause::unpause;
 use hcp_etcd::backup::Backup;
 use hcp_etcd::kube::HostedEtcd;
+use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, DeleteParams, DynamicObject, PostParams, Preconditions};
 use kube::{Client, ResourceExt as _};
@@ -30,6 +31,8 @@ const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
 const PAUSED: &str = "2100-01-01T00:00:00Z";
 /// The finalizer of the control-plane operator, which stands still when its cluster is removed.
 const STOPPED: &str = "hypershift.openshift.io/control-plane-operator-finalizer";
+/// The time after which a new control plane has marked the nodes that do not reach it, and their pools show this.
+const NODES_REPORT: Duration = Duration::from_secs(2 * 60);
 /// The remedy if the destination has lost its data.
 const LOST: &str = "undo the move; in its last step, delete the Lease hcp-runbook on the destination and restore the newest backup there instead";
 
@@ -126,21 +129,10 @@ impl MoveCluster {
                 objects::copy_machines(&machines, destination, &record.run).await?;
             }
             Step::StartCluster => return self.start_cluster(record).await,
-            Step::RemoveNames => {
-                for (api_version, kind) in [("route.openshift.io/v1", "Route"), ("v1", "Service")] {
-                    let kind = Objects::new(source, namespace, api_version, kind);
-                    for object in kind.list().await? {
-                        if kind.resource.kind == "Route"
-                            || object.data["spec"]["type"] == "LoadBalancer"
-                        {
-                            kind.delete(&object).await?;
-                        }
-                    }
-                }
-            }
+            Step::RemoveNames => self.remove_names(source).await?,
             Step::StartPools => return self.start_pools().await,
             Step::RemoveSource => {
-                if let Some(missing) = self.is_available().await? {
+                if let Some(missing) = self.is_available(Duration::ZERO).await? {
                     return Ok(Some(missing));
                 }
                 self.remove_from(source, &self.roots(source).await?).await?;
@@ -208,7 +200,10 @@ impl MoveCluster {
                 }
                 // Without these, nobody starts the control plane again.
                 objects::forget(&self.copied_roots(record).await?).await?;
-                return Workload::stop_all(destination, namespace).await;
+                if let Some(missing) = Workload::stop_all(destination, namespace).await? {
+                    return Ok(Some(missing));
+                }
+                self.remove_names(destination).await?;
             }
             Step::BackUpDestination => {
                 if let Some(missing) = Workload::stop_all(destination, namespace).await? {
@@ -362,7 +357,7 @@ impl MoveCluster {
             let start = json!({ "metadata": this, "spec": { "pausedUntil": null } });
             clusters.merge(name, start).await?;
         }
-        self.is_available().await
+        self.is_available(Duration::ZERO).await
     }
 
     /// Returns the generation of the API server on one side, or `None` if there is no API server.
@@ -417,8 +412,8 @@ impl MoveCluster {
         Ok(backup)
     }
 
-    /// Returns what is missing until the API of the hosted cluster serves from the destination.
-    async fn is_available(&self) -> Result<Option<String>, RunbookError> {
+    /// Returns what is missing until the API of the hosted cluster has served from the destination for this time.
+    async fn is_available(&self, at_least: Duration) -> Result<Option<String>, RunbookError> {
         let cluster = self.clusters(&self.destination).get(&self.target.name).await?;
         let cluster = cluster
             .filter(|it| it.metadata.deletion_timestamp.is_none())
@@ -426,7 +421,13 @@ impl MoveCluster {
         let conditions = cluster.data["status"]["conditions"].as_array().into_iter().flatten();
         let available = conditions.into_iter().find(|condition| condition["type"] == "Available");
         Ok(match available {
-            Some(available) if available["status"] == "True" => None,
+            Some(available) if available["status"] == "True" => {
+                let since = available["lastTransitionTime"].as_str().and_then(|it| it.parse().ok());
+                let is_new = since.is_some_and(|since| {
+                    SystemClock.now().duration_since(since).unsigned_abs() < at_least
+                });
+                is_new.then(|| "the nodes may only be ready in the restored data; waiting for their reports".to_owned())
+            }
             _ if was_paused(&cluster) => Some(why_paused(&cluster)),
             Some(available) => {
                 let why = available["message"].as_str().unwrap_or_default();
@@ -477,6 +478,11 @@ impl MoveCluster {
                 return Ok(Some(if is_paused { why_paused(&copy) } else { nodes }));
             }
         }
+        if !before.is_empty()
+            && let Some(missing) = self.is_available(NODES_REPORT).await?
+        {
+            return Ok(Some(missing));
+        }
         objects::pause_machines(&checks, false).await?;
         Ok(None)
     }
@@ -504,6 +510,19 @@ impl MoveCluster {
             "somebody has created another {target} (UID {uid}) in namespace {namespace}, which this run would remove; delete that cluster to continue, or delete Lease {namespace}/{} on the source to end the run",
             journal::NAME
         )))
+    }
+
+    /// Deletes the routes and load balancers of one side, so that DNS can follow the other one.
+    async fn remove_names(&self, side: &Client) -> Result<(), RunbookError> {
+        for (api_version, kind) in [("route.openshift.io/v1", "Route"), ("v1", "Service")] {
+            let kind = Objects::new(side, &self.namespace, api_version, kind);
+            for object in kind.list().await? {
+                if kind.resource.kind == "Route" || object.data["spec"]["type"] == "LoadBalancer" {
+                    kind.delete(&object).await?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Refuses if the destination has created machines. Without their objects, nobody would ever end their computers.
