@@ -350,6 +350,10 @@ impl Page {
         if self.is_branch() && self.count == 0 {
             return Err(self.fault(Rule::BranchEmpty));
         }
+        // Only a page below a branch has a lower bound.
+        if self.count == 0 && !self.key.is_empty() {
+            return Err(self.fault(Rule::LeafEmpty));
+        }
         if self.floor > self.end {
             return Err(self.fault(Rule::ElementTable { count: self.count }));
         }

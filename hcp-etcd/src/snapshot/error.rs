@@ -236,6 +236,9 @@ pub enum Rule {
     /// A branch page must have children.
     #[error("branch page without elements")]
     BranchEmpty,
+    /// Only the root of a bucket may be empty. bbolt removes other empty pages.
+    #[error("leaf page without elements")]
+    LeafEmpty,
     /// The depth of a tree is limited. No valid tree reaches the limit.
     #[error("tree is more than {limit} levels deep")]
     TreeTooDeep {

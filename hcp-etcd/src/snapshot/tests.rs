@@ -160,6 +160,8 @@ fn page_references_are_checked() {
     assert_eq!(rule, Rule::PageReferencedTwice, "overflow of page 4 is page 5");
     let (rule, _) = damage_after(|pages| patch(&mut pages[1], 10, &[0]));
     assert_eq!(rule, Rule::BranchEmpty);
+    let (rule, _) = damage_after(|pages| patch(&mut pages[3], 10, &[0]));
+    assert_eq!(rule, Rule::LeafEmpty);
 }
 
 #[test]
