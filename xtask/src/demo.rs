@@ -12,8 +12,8 @@ pub(crate) fn run() -> Result<()> {
     examples::QUICKSTART.run(&assets)?;
     println!("\nAll members lose their data. Is there a good backup?\n");
     examples::BACKUP_RESTORE.run(&assets)?;
-    println!("\nIs this upgrade allowed? Two hosted clusters, from 4.15 to 4.16\n");
+    println!("\nIs this upgrade allowed? Two hosted clusters, from 4.16 to 4.17\n");
     examples::PREFLIGHT.run(&assets)?;
-    println!("\nFive ways to update these nodes to 4.16, simulated\n");
+    println!("\nFive ways to update a node pool, simulated\n");
     examples::SIMULATE_ROLLOUT.run(&assets)
 }
