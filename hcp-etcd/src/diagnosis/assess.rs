@@ -82,6 +82,9 @@ pub fn diagnose(
     let position = lineage::position(observation, &identity, membership.as_ref(), in_list);
     let mark = history.high_water.as_ref();
     let lost_history = position.and_then(|now| lineage::lost_history(history, &now, observation));
+    let agree = proved && matches!(comparison.stores, Stores::Agree { .. });
+    let overwritten = lineage::overwritten(observation, history).filter(|_| agree);
+    let lost_history = lost_history.or(overwritten);
     let split = identity.split || comparison.stores == Stores::NoMajority;
     let is_known_cluster = proved && !split && lost_history.is_none();
 
@@ -223,7 +226,7 @@ fn compare_stores(
     matches: &[Option<&ListedMember>],
     listed: &[ListedMember],
 ) -> Comparison {
-    let stores: Vec<_> = observation
+    let mut stores: Vec<_> = observation
         .members
         .iter()
         .enumerate()
@@ -232,10 +235,13 @@ fn compare_stores(
         .filter_map(|(index, member)| {
             let status = member.status.as_ref().ok()?;
             let hash: Option<HashKv> = member.hash.as_ref().and_then(|h| h.as_ref().ok()).copied();
-            let vouches = history.member(&member.name).is_none_or(|past| !past.copied);
-            Some(Store { index, status, hash, vouches })
+            let past = history.member(&member.name);
+            let outvoted = past.is_some_and(|past| past.is_outvoted(member));
+            let vouches = !outvoted && past.is_none_or(|past| !past.copied);
+            Some(Store { index, status, hash, vouches, outvoted })
         })
         .collect();
+    stores.sort_by_key(|store| store.outvoted);
     compare(&stores, listed.iter().filter(|m| !m.is_learner).count())
 }
 
@@ -365,8 +371,8 @@ impl Facts<'_> {
         record.joining = listed.and_then(|entry| self.joining(seen, entry, was_joining));
         let has_joined = record.joining.is_none() && was_joining.is_some_and(|j| Some(j.id) == id);
         let voters = self.listed.iter().filter(|m| !m.is_learner).count();
-        let all_agree =
-            matches!(self.comparison.stores, Stores::Agree { members } if members >= voters);
+        let all_agree = self.is_known_cluster
+            && matches!(self.comparison.stores, Stores::Agree { members } if members >= voters);
         // After a while without a member, the leader may send it the whole store.
         let is_behind = |it: &Status| self.committed.saturating_sub(it.applied_index) > LEFT_BEHIND;
         let is_away = seen.read.is_err() && seen.status.as_ref().map_or(true, is_behind);
@@ -376,7 +382,7 @@ impl Facts<'_> {
         record.disputed &= !all_agree && self.comparison.stores != Stores::MinorityDiffers;
         let differs = self.comparison.different.iter().any(|(other, _)| *other == index);
         record.disputed |= differs && is_split;
-        record.outvoted = differs && !is_split || record.outvoted && !all_agree;
+        record.outvoted = differs && !is_split || record.is_outvoted(seen) && !all_agree;
         if has_joined || self.quorum_is_back() {
             // The member is not to blame for a failure of the whole cluster, or for one of its earlier id.
             record.failing_since = None;
@@ -932,5 +938,48 @@ mod tests {
             history = diagnose(&seen, &history, &DiagnosisPolicy::default(), seen.at).history();
         }
         assert_eq!(history.members[&good.name].failing_since, Some(seen.at));
+    }
+
+    /// Diagnoses three members once for each row of hashes. A member with the hash 0 is silent.
+    fn after_hashes(rows: &[[u32; 3]]) -> (Observation, Diagnosis) {
+        let (mut history, mut last) = (History::default(), None);
+        for hashes in rows {
+            let mut seen = look(&[(9, 9); 3], None);
+            for (member, hash) in seen.members.iter_mut().zip(*hashes) {
+                member.hash = Some(Ok(HashKv::new(hash, 80, -1)));
+                if hash == 0 {
+                    let error = ProbeError::new(ProbeErrorKind::ConnectionRefused, "");
+                    *member = MemberObservation::unanswered(member.name.clone(), &error);
+                }
+            }
+            let found = diagnose(&seen, &history, &DiagnosisPolicy::default(), seen.at);
+            history = found.history();
+            last = Some((seen, found));
+        }
+        last.unwrap()
+    }
+
+    #[test]
+    fn a_verdict_stands_while_good_members_restart() {
+        let rows = [[7, 8, 8], [7, 0, 8], [7, 8, 8], [7, 8, 0], [7, 8, 8]];
+        for count in 1..=rows.len() {
+            let (_, found) = after_hashes(&rows[..count]);
+            assert_eq!(found.cluster, ClusterState::AtRisk, "{found}");
+            assert!(found.members.iter().map(|it| it.state.is_data_bad()).eq([true, false, false]));
+        }
+    }
+
+    #[test]
+    fn copies_of_a_bad_store_do_not_make_it_good() {
+        let (seen, found) = after_hashes(&[[7, 8, 8], [7, 0, 8], [7, 7, 0], [7, 7, 7], [7, 7, 7]]);
+        assert_eq!(found.cluster, ClusterState::HistoryLost);
+        let accepted =
+            diagnose(&seen, &found.accepted().unwrap(), &DiagnosisPolicy::default(), seen.at);
+        assert_eq!(accepted.cluster, ClusterState::Healthy);
+        assert_eq!(after_hashes(&[[7, 8, 8], [7, 7, 8]]).1.cluster, ClusterState::Split);
+        assert_eq!(
+            after_hashes(&[[7, 8, 8], [0, 8, 8], [8, 8, 8]]).1.cluster,
+            ClusterState::Healthy
+        );
     }
 }

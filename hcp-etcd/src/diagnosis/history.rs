@@ -7,7 +7,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::health::{ExitCause, Position, ProcessObservation};
+use crate::health::{ExitCause, MemberObservation, Position, ProcessObservation};
 use crate::time::after;
 use crate::topology::{ClusterId, MemberId, MemberName};
 
@@ -247,6 +247,7 @@ impl History {
                 member.may_hold_more |= own.may_hold_more;
                 member.copied |= own.copied;
                 member.disputed |= own.disputed;
+                member.outvoted |= own.outvoted;
             }
             member.failing_since = own.failing_since;
             member.excused_since = own.excused_since;
@@ -322,6 +323,15 @@ impl MemberHistory {
     /// Returns `true` if the cluster contained all data of this member when the member last served.
     pub(crate) fn is_known(&self) -> bool {
         self.served_with.is_some() && !self.may_hold_more
+    }
+
+    /// Returns `true` if the member was outvoted, and has not been replaced since.
+    pub(super) fn is_outvoted(&self, seen: &MemberObservation) -> bool {
+        let ids = seen.status.as_ref().ok().zip(self.id);
+        let data = seen.process.as_ref().zip(self.data_id.as_ref());
+        self.outvoted
+            && ids.is_none_or(|(status, id)| status.member_id == id)
+            && data.is_none_or(|(process, id)| process.data_id == *id)
     }
 
     /// Returns the data with which the member last served, if a supervisor has reported them.

@@ -43,6 +43,11 @@ pub enum LostHistory {
         /// The number of these members.
         members: usize,
     },
+    /// The stores agree with one that was corrupt, and all others may be copies of it.
+    Overwritten {
+        /// The member whose store was corrupt.
+        by: MemberName,
+    },
     /// The database of a stopped member has revisions that the cluster lacks.
     Incomplete {
         /// The stopped member.
@@ -139,6 +144,15 @@ pub(super) fn lost_history(
     })
 }
 
+/// Checks stores that agree. A store that was corrupt is good again only if it equals one that cannot be its copy.
+pub(super) fn overwritten(observation: &Observation, history: &History) -> Option<LostHistory> {
+    let hashed = observation.members.iter().filter(|it| matches!(it.hash, Some(Ok(_))));
+    let mut members = hashed.filter_map(|it| Some((it, history.member(&it.name)?)));
+    let (bad, _) = members.clone().find(|(seen, past)| past.is_outvoted(seen))?;
+    let is_unproved = members.all(|(_, past)| past.outvoted || past.copied);
+    is_unproved.then(|| LostHistory::Overwritten { by: bad.name.clone() })
+}
+
 /// Returns `true` if the member has other data than when it last served. Without a report of the supervisor, its last one counts.
 fn has_other_data(member: &MemberObservation, history: &History) -> bool {
     let Some(past) = history.member(&member.name) else { return false };
@@ -175,6 +189,9 @@ impl fmt::Display for LostHistory {
             }
             Self::OtherData { members } => {
                 write!(f, "{members} members serve with other data than before")
+            }
+            Self::Overwritten { by } => {
+                write!(f, "the store of {by} was corrupt, and the others may have copied it")
             }
             Self::Incomplete { member, revision, cluster } => write!(
                 f,

@@ -16,6 +16,8 @@ pub(super) struct Store<'a> {
     pub(super) hash: Option<HashKv>,
     /// `false` if the store may be a copy of another one. The two then agree, even if they are bad.
     pub(super) vouches: bool,
+    /// `true` if a majority has contradicted the store before.
+    pub(super) outvoted: bool,
 }
 
 /// A difference between a store and another one.
@@ -60,15 +62,17 @@ pub(super) fn compare(stores: &[Store<'_>], voters: usize) -> Comparison {
     let vouching = majority.iter().copied().filter(|i| stores[*i].vouches).collect::<Vec<_>>();
     let vouching =
         if by_contents { largest_hashed_alike(stores, &vouching) } else { vouching.len() };
-    if ahead || vouching < quorum_size(voters) {
+    // An earlier verdict stands while the same stores differ, even if good members restart or are silent.
+    let is_upheld = stores.iter().enumerate().all(|(i, it)| it.outvoted != majority.contains(&i));
+    if ahead || vouching < quorum_size(voters) && !is_upheld {
         let everyone: Vec<_> = (0..stores.len()).collect();
         return Comparison {
             stores: Stores::NoMajority,
             different: differences(stores, &everyone, &everyone),
         };
     }
-    let outcome =
-        if alike == majority.len() { Stores::MinorityDiffers } else { Stores::PartlyCompared };
+    let is_complete = alike >= majority.len().max(quorum_size(voters));
+    let outcome = if is_complete { Stores::MinorityDiffers } else { Stores::PartlyCompared };
     Comparison { stores: outcome, different: differences(stores, &others, &majority) }
 }
 
@@ -109,7 +113,7 @@ fn conflict(a: &Store<'_>, b: &Store<'_>) -> bool {
 }
 
 /// Returns the largest set of stores that do not contradict each other. Starts with each store in turn, as clusters are
-/// small.
+/// small. Of equal sets, the first one wins.
 fn largest_agreeing_group(stores: &[Store<'_>]) -> Vec<usize> {
     let mut largest = Vec::new();
     for seed in 0..stores.len() {
@@ -165,7 +169,13 @@ mod tests {
         let stores: Vec<_> = of
             .iter()
             .enumerate()
-            .map(|(index, (status, hash))| Store { index, status, hash: *hash, vouches: true })
+            .map(|(index, (status, hash))| Store {
+                index,
+                status,
+                hash: *hash,
+                vouches: true,
+                outvoted: false,
+            })
             .collect();
         let comparison = compare(&stores, of.len());
         (comparison.stores, comparison.different.iter().map(|(index, _)| *index).collect())
@@ -195,7 +205,7 @@ mod tests {
         let status = status(100, 90);
         let store = |index, hash, vouches| {
             let hash = Some(HashKv::new(hash, 90, -1));
-            Store { index, status: &status, hash, vouches }
+            Store { index, status: &status, hash, vouches, outvoted: false }
         };
         let copied = [store(0, 7, true), store(1, 7, false), store(2, 8, true)];
         assert_eq!(compare(&copied, 3).stores, Stores::NoMajority);
