@@ -74,6 +74,8 @@ struct State {
     cluster: Value,
     #[serde(default)]
     workers: Value,
+    #[serde(default)]
+    metal: Value,
     target: Option<String>,
     #[serde(default)]
     via: Vec<String>,
@@ -117,6 +119,7 @@ fn every_state_that_hypershift_writes_gets_the_right_answer() {
         }
         change(&mut objects[1], state.cluster);
         change(&mut objects[2], state.workers);
+        change(&mut objects[3], state.metal);
         let mut policy = UpgradePolicy::default();
         policy.via = state.via.iter().map(|tag| release(tag)).collect();
         policy.accepted = state.accepted.into_iter().collect();

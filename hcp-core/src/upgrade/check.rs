@@ -163,7 +163,9 @@ fn plan(
         (state.release, state.is_present) = (release, false);
     }
     update_pools(judge, &mut state, |pool| pool == target.version(), &mut steps);
-    Some(steps)
+    // A rollout that has begun was not judged above. The steps must leave no refusal behind.
+    let refuses = |all: &[Finding<_>]| all.iter().any(|it| it.severity == Severity::Refusal);
+    (!refuses(&judge.findings) || !refuses(&judge.preview(&state, target))).then_some(steps)
 }
 
 /// Returns the next release on the way to the target.
@@ -182,6 +184,8 @@ fn next_release<'a>(
 }
 
 /// Upgrades the node pools that do not fit to the version of the control plane. Pools that cannot be upgraded now stay behind.
+///
+/// Pools that have got the release already must finish first, because the release may have broken them.
 fn update_pools(
     judge: &Judge<'_>,
     state: &mut State,
@@ -189,23 +193,33 @@ fn update_pools(
     steps: &mut Vec<Step>,
 ) {
     let (to, image) = (state.release.version(), state.release.image());
-    if state.is_present && !judge.pools_may_have(to) {
+    if state.pools.iter().flatten().all(&fits) || state.is_present && !judge.pools_may_have(to) {
         return;
     }
+    let (first, mut unproved) = (steps.len(), Vec::new());
     for (pool, version) in judge.cluster.node_pools.iter().zip(&mut state.pools) {
-        let is_old = |version: &ReleaseVersion| !fits(version) && *version < *to;
-        if let Some(version) = version.as_mut().filter(|version| is_old(version))
+        let Some(version) = version else { continue };
+        let step = |from, image: &str| Step {
+            node_pool: pool.metadata.name.clone(),
+            from,
+            to: to.clone(),
+            image: image.to_owned(),
+            in_progress: pool.spec.release.image == image,
+        };
+        let is_trying = state.is_present && judge.is_trying(pool, version, &state.release);
+        if !fits(version)
+            && *version < *to
             && judge.can_update(pool, image)
             && judge.rolls_to(pool, &state.release).is_none_or(|next| next <= *to)
         {
-            steps.push(Step {
-                node_pool: pool.metadata.name.clone(),
-                from: std::mem::replace(version, to.clone()),
-                to: to.clone(),
-                image: image.to_owned(),
-                in_progress: pool.spec.release.image == image,
-            });
+            let step = step(std::mem::replace(version, to.clone()), image);
+            steps.insert(if is_trying { first } else { steps.len() }, step);
+        } else if is_trying {
+            unproved.push(step(version.clone(), &pool.spec.release.image));
         }
+    }
+    if steps.len() > first {
+        steps.splice(first..first, unproved);
     }
 }
 
@@ -232,6 +246,8 @@ impl UpgradeCheck {
     ///
     /// The list can have steps although [`Self::is_allowed`] is `false`, for example if a node pool or another release must come first. The list is
     /// empty if the upgrade is impossible, or if the cluster already has the target.
+    ///
+    /// If a node pool has got a release and is not healthy with it, other pools wait. Accept `rollout-failed` to let them go on.
     #[must_use]
     pub fn steps(&self) -> &[Step] {
         &self.steps

@@ -518,6 +518,11 @@ impl<'a> Judge<'a> {
         Some(Release::reported(self.version_of(image, target)?, image.clone()))
     }
 
+    /// Returns the version in `spec.controlPlaneRelease`, if it is set and known.
+    fn pinned_version(&self, target: &Release) -> Option<ReleaseVersion> {
+        self.version_of(&self.object.spec.control_plane_release.as_ref()?.image, target)
+    }
+
     /// Returns the version of an image that the cluster or the policy knows.
     fn version_of(&self, image: &str, target: &Release) -> Option<ReleaseVersion> {
         let mut known = std::iter::once(target).chain(&self.policy.via);
@@ -584,8 +589,7 @@ impl<'a> Judge<'a> {
         let Some(operator) = self.cluster.operator else { return };
         let path = || JsonPath::fields("spec.release.image");
         // The operator validates the release of the control plane.
-        let pinned = self.object.spec.control_plane_release.as_ref();
-        let pinned = pinned.and_then(|release| self.version_of(&release.image, to));
+        let pinned = self.pinned_version(to);
         let version = pinned.unwrap_or_else(|| to.version().clone());
         let platform = &self.object.spec.platform.kind;
         // The annotation lifts the special limit of KubeVirt.
@@ -762,7 +766,7 @@ impl<'a> Judge<'a> {
                 let condition = blocking.to_string();
                 // The operator does not look at the condition if the control plane has its own release.
                 // The condition still matters until that release has the new minor version.
-                let pinned = pinned.and_then(|release| self.version_of(&release.image, to));
+                let pinned = self.pinned_version(to);
                 let is_there = pinned.is_some_and(|it| it.minor() >= to.version().minor());
                 let severity = if is_there { Severity::Warning } else { Severity::Refusal };
                 (severity, UpgradeRule::NotUpgradeable { condition })
@@ -778,8 +782,7 @@ impl<'a> Judge<'a> {
         let serious = if is_patch { Severity::Warning } else { Severity::Refusal };
         let supported =
             self.cluster.operator.map_or(SkewPolicy::Kubernetes, |operator| operator.skew_policy());
-        let pinned = self.object.spec.control_plane_release.as_ref();
-        let pinned = pinned.and_then(|release| self.version_of(&release.image, to));
+        let pinned = self.pinned_version(to);
         for (pool, version) in self.cluster.node_pools.iter().zip(&state.pools) {
             let fits = version.as_ref().is_some_and(|version| fits(cluster, version));
             if pool.metadata.deletion_timestamp.is_some() {
@@ -831,8 +834,28 @@ impl<'a> Judge<'a> {
 
     /// Returns the version that some nodes of a pool already have, if the pool is being updated.
     pub(super) fn rolls_to(&self, pool: &NodePool, known: &Release) -> Option<ReleaseVersion> {
-        let rolls = has_status(pool.conditions(), UPDATING_VERSION, ConditionStatus::True);
-        rolls.then(|| self.version_of(&pool.spec.release.image, known))?
+        let update = find(pool.conditions(), UPDATING_VERSION)
+            .filter(|it| it.status == ConditionStatus::True)?;
+        let told = || update.message.as_ref()?.split_once("Target version: ")?.1.parse().ok();
+        self.version_of(&pool.spec.release.image, known).or_else(told)
+    }
+
+    /// Returns `true` if a pool has got the release, but does not show yet that the release works.
+    pub(super) fn is_trying(
+        &self,
+        pool: &NodePool,
+        runs: &ReleaseVersion,
+        release: &Release,
+    ) -> bool {
+        let is_unfinished = || match pool_state(pool, &self.policy.rollout, self.now) {
+            RolloutState::Finished | RolloutState::Deleting => false,
+            RolloutState::Refused(_) | RolloutState::Unproven => runs < release.version(),
+            _ => true,
+        };
+        !self.policy.accepted.contains("rollout-failed")
+            && self.version_of(&pool.spec.release.image, release).as_ref()
+                == Some(release.version())
+            && is_unfinished()
     }
 
     /// Returns `true` if the operator accepts this version for node pools now. It goes by the last rollout that has ended inside the cluster.

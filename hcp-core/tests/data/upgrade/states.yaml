@@ -1,5 +1,5 @@
 # States that HyperShift's controllers write, and the check of an upgrade from each. The base is the healthy cluster `prod` of
-# examples/data/preflight.yaml, which runs 4.16.20, or else `running`. `operator` lists the versions that the operator supports. `cluster` and
+# examples/data/preflight.yaml, which runs 4.16.20, or else `running`. `operator` lists the versions that the operator supports. `cluster`, `metal` and
 # `workers` are merge patches. In `conditions` they change conditions by type. The target is 4.17.12, or else `target`; `via` and `accepted` are the
 # policy. `finds` lists severity, rule and object of each finding without notices, `steps` the steps, and `images` their tags or digests. `says` is a
 # part of the printed check.
@@ -889,3 +889,33 @@
     - hosted cluster 4.16.20 -> 4.16.30
     - node pool prod-metal 4.16.20 -> 4.16.30
     - node pool prod-workers 4.16.20 -> 4.16.30
+
+- name: a forgotten release of the control plane is older than the release for the pools
+  running: 4.17.12
+  cluster: {spec: {controlPlaneRelease: {image: "quay.io/openshift-release-dev/ocp-release:4.16.21-x86_64"}}}
+  workers: &behind
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.16.20-x86_64"}}
+    status: {version: 4.16.20}
+    conditions: {ValidReleaseImage: {message: valid}}
+  finds: [refusal control-plane-pinned]
+  steps: []
+
+- name: the release has failed on one pool
+  running: 4.17.12
+  metal: *behind
+  workers:
+    status: {version: 4.16.20}
+    conditions: {UpdatingVersion: {status: "False", reason: InplaceUpgradeFailed}}
+  finds: [warning rollout-failed NodePool clusters/prod-workers]
+  steps:
+    - node pool prod-workers 4.16.20 -> 4.17.12 (in progress)
+    - node pool prod-metal 4.16.20 -> 4.17.12
+
+- name: one pool has the release, and is not healthy with it
+  running: 4.17.12
+  metal: *behind
+  workers: {conditions: {AllNodesHealthy: {status: "False", reason: NodeConditionsFailed}}}
+  finds: [warning rollout-failed NodePool clusters/prod-workers]
+  steps:
+    - node pool prod-workers 4.17.12 -> 4.17.12 (in progress)
+    - node pool prod-metal 4.16.20 -> 4.17.12
