@@ -23,6 +23,9 @@ const VIRTUAL_MACHINE: (&str, &str) = ("kubevirt.io", "virt-launcher");
 /// Pods of this priority and above are system pods, such as DNS. They leave a node last.
 const SYSTEM_PRIORITY: i32 = 2_000_000_000;
 
+/// The longest time for which system pods wait for the others.
+const SYSTEM_WAIT: SignedDuration = SignedDuration::from_mins(15);
+
 /// A pod that still exists this long after its grace period is lost if the node does not respond.
 const GONE_AFTER: SignedDuration = SignedDuration::from_mins(5);
 
@@ -149,8 +152,9 @@ pub fn plan<'a>(
         (is_system(pod), created, pod.metadata.name.clone())
     });
     let timeout = timeout.filter(SignedDuration::is_positive);
-    // System pods must get their turn before the timeout ends them.
-    let has_time = timeout.is_none_or(|timeout| now.duration_since(started) < timeout / 2);
+    // System pods must get their turn before the timeout ends them. Other pods may also wait for them, such as those that serve volumes.
+    let has_time =
+        now.duration_since(started) < timeout.map_or(SYSTEM_WAIT, |it| SYSTEM_WAIT.min(it / 2));
     let mut others_left = false;
     let mut steps = Vec::with_capacity(pods.len());
     for pod in pods {
@@ -182,12 +186,23 @@ pub fn plan<'a>(
 ///
 /// Such time does not count towards the timeout: pods could not leave while the pool was paused or no controller ran. A clock that
 /// jumps looks the same, and must not end pods either. `continued` is the time at which the drain was last continued. At most a
-/// minute counts from then until `now`, so record the time more often.
+/// minute, or a quarter of the `timeout`, counts from then until `now`. So record the time more often.
 #[must_use]
-pub fn without_gap(started: Timestamp, continued: Timestamp, now: Timestamp) -> Timestamp {
+pub fn without_gap(
+    started: Timestamp,
+    continued: Timestamp,
+    timeout: Option<SignedDuration>,
+    now: Timestamp,
+) -> Timestamp {
     let passed = now.duration_since(continued);
-    let counts = passed.clamp(SignedDuration::ZERO, SignedDuration::from_mins(1));
+    let counts = passed.clamp(SignedDuration::ZERO, longest_gap(timeout));
     started.saturating_add(passed - counts).unwrap_or(started)
+}
+
+/// Returns the longest time that counts for a drain without a record that it was continued.
+pub(crate) fn longest_gap(timeout: Option<SignedDuration>) -> SignedDuration {
+    let minute = SignedDuration::from_mins(1);
+    timeout.filter(SignedDuration::is_positive).map_or(minute, |timeout| minute.min(timeout / 4))
 }
 
 impl Drain {

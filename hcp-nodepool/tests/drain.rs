@@ -130,7 +130,10 @@ fn a_timeout_of_zero_is_no_limit() {
 #[test]
 fn only_the_time_in_which_a_drain_goes_on_counts() {
     let at = |minutes| START + SignedDuration::from_mins(minutes);
-    let begins = |continued, now| drain::without_gap(START, at(continued), at(now));
+    let minute = SignedDuration::from_mins(1);
+    let paused = START + minute * 10;
+    assert_eq!(drain::without_gap(START, START, Some(minute), paused), paused - minute / 4);
+    let begins = |continued, now| drain::without_gap(START, at(continued), None, at(now));
     assert_eq!(begins(29, 30), START);
     // A pause, or a clock that jumps forward and back.
     assert_eq!(begins(5, 65), at(59));

@@ -2,7 +2,8 @@
 
 use hcp_nodepool::drain;
 use hcp_nodepool::rollout::{
-    self, Action, Node, Observed, Plan, STRATEGY, Strategy, Update, Updating, Why, Window,
+    self, Action, Node, Observed, OtherDrain, Plan, STRATEGY, Strategy, Update, Updating, Why,
+    Window,
 };
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Pod;
@@ -153,7 +154,7 @@ fn limits_only_reduce_what_happens() {
     strategy.max_drains_per_zone = Some(1);
     assert_eq!(drains(&strategy, &nodes()), (3, 1));
     let mut elsewhere = nodes();
-    elsewhere.other_drains = vec!["2".to_owned()];
+    elsewhere.other_drains = vec![OtherDrain::new("x", "2", now())];
     assert_eq!(drains(&strategy, &elsewhere), (2, 1));
     strategy.max_drains = Some(2);
     assert_eq!(drains(&strategy, &elsewhere), (1, 1));
@@ -660,4 +661,19 @@ fn on_delete_the_chosen_node_goes_even_if_it_is_new() {
     };
     assert_eq!(with(node("b", "new", true)), ["drain b (more nodes than wanted)"]);
     assert_eq!(with(drained("b", "new")), ["delete b"]);
+}
+
+#[test]
+fn a_drain_of_another_pool_that_does_not_end_is_reported() {
+    let mut strategy = Strategy::new(Update::rolling(0, 1));
+    strategy.max_drains = Some(1);
+    let mut pool = Observed::new("workers", 1, "new", vec![node("a", "old", true)]);
+    for (started, severity) in [(now(), "notice"), (START, "warning")] {
+        pool.other_drains = vec![OtherDrain::new("gpu-1", "", started)];
+        let text = rollout::plan(&pool, &strategy, now()).to_string();
+        assert!(
+            text.contains(&format!("{severity} drain-limit")) && text.contains("gpu-1"),
+            "{text}"
+        );
+    }
 }

@@ -102,7 +102,7 @@ impl Random {
     fn event(&mut self) -> Event {
         let revision = ["4.15.9", "4.16.2", "4.16.3"][self.below(3) as usize];
         let number = self.below(20) as usize;
-        match self.below(14) {
+        match self.below(16) {
             0 | 1 => Event::Revision(revision.to_owned()),
             2 => Event::Replicas(self.number(0, 9)),
             3 => Event::Paused(self.one_in(2)),
@@ -114,6 +114,8 @@ impl Random {
             10 => Event::Recover,
             11 => Event::Killed(number % 5),
             12 => Event::Clock(self.minutes(0, 600) - SignedDuration::from_hours(5)),
+            13 => Event::Update(self.strategy().update),
+            14 => Event::Marked(number),
             _ => Event::Stale(number % 8),
         }
     }
@@ -190,8 +192,10 @@ fn broken_promise(
             let empty = node.drain.as_ref().is_some_and(Drain::is_over) || node.updating.is_some();
             let idle =
                 |it: &&Node| it.drain.is_none() && it.updating.is_none() && it.deleting.is_none();
-            let new =
-                pool.nodes.iter().filter(idle).filter(|it| it.revision == pool.revision).count();
+            let alive = pool.nodes.iter().filter(|it| it.deleting.is_none());
+            let first = &alive.clone().min_by_key(|it| it.created)?.revision;
+            let is_new = |it: &&Node| it.revision == pool.revision || it.revision != *first;
+            let new = pool.nodes.iter().filter(idle).filter(is_new).count();
             let idle = pool.nodes.iter().filter(idle).count();
             let most = wanted[0] + limits(strategy, wanted[0]).0.min(wanted[0]).min(new);
             if is_closed
@@ -202,7 +206,10 @@ fn broken_promise(
             {
                 return Some("no window is open".to_owned());
             }
-            let is_needed = node.revision == pool.revision && idle < wanted[0];
+            // Nodes that are drained for an update in place stay in the pool.
+            let is_in_place = matches!(strategy.update, Update::InPlace { .. });
+            let others = if is_in_place { alive.count() - 1 } else { idle };
+            let is_needed = node.revision == pool.revision && others < wanted[0];
             if matches!(action, Action::Delete { .. })
                 && is_needed
                 && strategy.repair_after.is_none()
@@ -235,6 +242,7 @@ fn is_settled(pool: &Observed, strategy: &Strategy) -> bool {
 /// Runs a scenario, up to the promise that it breaks.
 fn run(scenario: &Scenario, strategy: &Strategy) -> Result<(), (String, Timeline)> {
     let mut world = World::new(scenario, strategy.clone());
+    let strategy = &mut strategy.clone();
     let mut timeline = Timeline::default();
     let (mut wanted, mut happened, mut returned) = (Vec::new(), 0, BTreeMap::new());
     let mut ahead = SignedDuration::ZERO;
@@ -246,6 +254,9 @@ fn run(scenario: &Scenario, strategy: &Strategy) -> Result<(), (String, Timeline
         let events = scenario.events.get(&minute).map(Vec::as_slice).unwrap_or_default();
         for event in events {
             world.happen(event);
+            if let Event::Update(update) = event {
+                strategy.update = *update;
+            }
         }
         happened += events.len();
         let stale = events.iter().find_map(|event| match event {
@@ -278,7 +289,8 @@ fn run(scenario: &Scenario, strategy: &Strategy) -> Result<(), (String, Timeline
                 Action::Uncordon { node } => {
                     continued.remove(node);
                     let times: &mut usize = returned.entry(node.clone()).or_default();
-                    *times += 1;
+                    // To such a clock, each new machine is late, and stops the rollout.
+                    *times += usize::from(ahead < strategy.deadline);
                     if *times > happened + closings + 1 {
                         broken = Some(format!("{action}: for the {times}th time"));
                     }

@@ -10,7 +10,7 @@ use ::kube::api::{
 use ::kube::{Client, ResourceExt as _};
 use hcp_core::api::{NodePool, UpgradeType};
 use hcp_core::{CAPI_PAUSED, NODE_POOL};
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::{Value, json};
@@ -179,11 +179,11 @@ impl MachineProvider for ClusterApi {
             self.pause_of_cluster(&object).await?.or_else(|| pause("MachineDeployment", &object));
         let (ours, others): (Vec<_>, Vec<_>) =
             machines.iter().partition(|it| it.annotations().get(NODE_POOL) == Some(&key));
-        let is_drained = |it: &&&DynamicObject| {
-            it.metadata.deletion_timestamp.is_some() && !it.annotations().contains_key(NO_DRAIN)
-        };
         let name_of = |it: &&DynamicObject| node_of(it, &nodes).map(KubeNode::name_any);
-        let leaving = others.iter().filter(is_drained).filter_map(name_of).collect();
+        let drained = others.iter().filter(|it| !it.annotations().contains_key(NO_DRAIN));
+        let deleted =
+            drained.filter_map(|it| Some((it, it.metadata.deletion_timestamp.as_ref()?.0)));
+        let leaving = deleted.filter_map(|(it, since)| Some((name_of(it)?, since))).collect();
         let taken: BTreeSet<_> = ours.iter().filter_map(name_of).collect();
         let is_free = |it: &KubeNode| {
             it.labels().get(NODE_POOL) == Some(&pool.name_any()) && !taken.contains(&it.name_any())
@@ -204,6 +204,7 @@ impl MachineProvider for ClusterApi {
                 machine.node = Some(node.name_any());
                 read_update(&mut machine.state, node);
             } else {
+                machine.state.since = vanished(object).unwrap_or(machine.state.since);
                 let has_id = object.data["spec"]["providerID"].is_string();
                 let may_be = |it: &&KubeNode| is_free(it) && !(has_id && provider_id(it).is_some());
                 machine.possible_nodes =
@@ -431,6 +432,24 @@ fn machine(object: &DynamicObject, of_set: Option<&String>) -> Machine {
         text(&status["failureMessage"]).or_else(|| unready.and_then(|it| text(&it["message"])));
     let resource_version = object.resource_version().unwrap_or_default();
     Machine { resource_version, ..Machine::new(state) }
+}
+
+/// Returns the time since which a `Machine` lacks the node that it had, or `None` if it never had one.
+///
+/// Source: Cluster API, `reconcileNode`.
+fn vanished(machine: &DynamicObject) -> Option<Timestamp> {
+    let status = Some(&machine.data["status"]).filter(|status| status["nodeRef"].is_object())?;
+    let health = status["conditions"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .find(|it| it["type"] == "NodeHealthy");
+    match health {
+        // Cluster API has not noticed yet.
+        Some(health) if health["status"] == "True" => Some(Timestamp::MAX),
+        Some(health) => health["lastTransitionTime"].as_str()?.parse().ok(),
+        None => machine.creation_timestamp()?.0.checked_add(SignedDuration::from_secs(1)).ok(),
+    }
 }
 
 /// Finds the node of a `Machine`: by its `providerID`, which a restore from a backup keeps, or else by the name in the status. A node with

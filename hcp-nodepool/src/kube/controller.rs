@@ -358,7 +358,7 @@ impl Controller {
             let paused = state.paused || state.reason == INVALID_PAUSED_UNTIL_VALUE;
             paused.then(|| format!("spec.pausedUntil of {object}"))
         };
-        let states = machines.all.iter().map(|machine| nodes.complete(machine)).collect();
+        let states = machines.all.iter().map(|machine| nodes.complete(machine, now)).collect();
         let wanted = match (machines.kept, pool.annotations().get(REPLICAS)) {
             // Cluster API also removes surplus machines. The rollout must not do it a second time.
             (Some(kept), _) => {
@@ -499,7 +499,10 @@ fn wait(plan: &Plan, observed: &Observed, now: Timestamp) -> SignedDuration {
     });
     // The watches tell of every change of such a pool, unless it waits for the drains of another one.
     let is_at_rest = [plan.in_service, observed.nodes.len()] == [plan.wanted; 2]
-        && plan.findings.iter().all(|finding| finding.rule != RolloutRule::DrainLimit);
+        && plan
+            .findings
+            .iter()
+            .all(|finding| !matches!(finding.rule, RolloutRule::DrainLimit { .. }));
     let idle = SignedDuration::from_secs(if is_at_rest { 300 } else { 10 });
     waits.min().unwrap_or(idle).clamp(SECOND, idle)
 }

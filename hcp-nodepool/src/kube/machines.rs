@@ -1,5 +1,6 @@
 //! [`MachineProvider`]: the machines of a pool, on any infrastructure.
 
+use std::collections::BTreeMap;
 use std::future::Future;
 
 use futures_util::future::BoxFuture;
@@ -81,8 +82,9 @@ pub struct Machines {
     /// The number of machines that somebody else keeps, by creating one for each that is deleted. A rollout can then add no extra
     /// machines. `None` if the controller creates machines.
     pub kept: Option<u32>,
-    /// The nodes of other pools that somebody else drains, because their machines are being deleted. They count for the limits on drains.
-    pub leaving: Vec<String>,
+    /// The nodes of other pools that somebody else drains, because their machines are being deleted since this time. They
+    /// count for the limits on drains.
+    pub leaving: BTreeMap<String, Timestamp>,
 }
 
 /// A machine.
@@ -91,6 +93,7 @@ pub struct Machines {
 pub struct Machine {
     /// The state of the machine. The controller itself reads what the cluster knows about the node: `ready`, `since`, `cordoned` and `drain`.
     /// If a node may stay ready during an update in place, set `since` to the start of its last update. The soak time then begins there.
+    /// If the node has vanished, set `since` to that time, or to `Timestamp::MAX` until the time is known.
     pub state: Node,
     /// The name of the node, or `None` if the machine has not joined the cluster.
     pub node: Option<String>,

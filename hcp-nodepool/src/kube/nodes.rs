@@ -1,6 +1,6 @@
 //! The nodes of the hosted cluster: reads them, cordons and drains them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ::kube::api::{Api, ListParams, Patch, PatchParams, PostParams};
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::error::unless_gone;
 use super::{ControllerError, Machine, Machines};
 use crate::drain::{self, Drain, DrainState, PodStep};
-use crate::rollout::Node;
+use crate::rollout::{Node, OtherDrain};
 
 /// On a node that the controller drains: the start of the drain.
 const DRAIN_STARTED: &str = "hcp-nodepool/drain-started";
@@ -34,8 +34,6 @@ const LOST: SignedDuration = SignedDuration::from_mins(15);
 
 /// The longest time that the evictions of one node may take in a pass.
 const EVICTIONS: Duration = Duration::from_secs(5);
-/// The interval at which the controller records that it is still draining a node.
-const RECORD_AFTER: SignedDuration = SignedDuration::from_secs(30);
 /// The number of nodes that are read or changed at the same time.
 pub(super) const PARALLEL: usize = 10;
 
@@ -76,16 +74,17 @@ impl Nodes {
         let mut lists = stream::iter(lists).buffer_unordered(PARALLEL);
         while let Some((pods, name)) = lists.next().await {
             let Some(node) = nodes.all.get(&name) else { continue };
+            let timeout = timeout.filter(|_| is_ours(&name));
             let ended = time(node, DRAIN_ENDED);
             let started = time(node, DRAIN_STARTED).zip(time(node, DRAIN_CONTINUED));
             // The time begins when the first pod is asked to leave.
             let started = started.map_or(now, |(started, continued)| {
                 let until = ended.unwrap_or(now).min(now);
                 // The time stands still after the end. Pods may have come back since.
-                let took = until.duration_since(drain::without_gap(started, continued, until));
+                let took =
+                    until.duration_since(drain::without_gap(started, continued, timeout, until));
                 now.saturating_sub(took).unwrap_or(now)
             });
-            let timeout = timeout.filter(|_| is_ours(&name));
             let drain = match pods {
                 Ok(pods) => {
                     let responds = ready(node).is_none_or(|ready| ready.status != "Unknown");
@@ -123,11 +122,13 @@ impl Nodes {
     }
 
     /// The state of a machine, completed with the state of its node.
-    pub(super) fn complete(&self, machine: &Machine) -> Node {
+    pub(super) fn complete(&self, machine: &Machine, now: Timestamp) -> Node {
         let mut state = machine.state.clone();
-        let Some((_, node)) = self.of(machine) else { return state };
+        let Some((_, node)) = self.of(machine) else {
+            return Node { since: state.since.min(now.max(state.created)), ..state };
+        };
         let ready = ready(node);
-        state.ready = ready.is_some_and(|condition| condition.status == "True");
+        state.ready = is_ready(node);
         let joined = node.creation_timestamp().map_or(state.created, |time| time.0);
         let since =
             ready.and_then(|it| it.last_transition_time.as_ref()).map_or(joined, |time| time.0);
@@ -146,14 +147,18 @@ impl Nodes {
         state
     }
 
-    /// The zone of each node that is being drained and is not one of these machines.
-    pub(super) fn other_drains(&self, machines: &Machines) -> Vec<String> {
-        let is_other =
-            |name: &&String| machines.all.iter().all(|it| it.node.as_ref() != Some(name));
-        let drains = self.drains.iter().filter(|(_, drain)| !drain.is_over()).map(|(name, _)| name);
-        let names: BTreeSet<_> = drains.chain(&machines.leaving).filter(is_other).collect();
-        let zone = |name| self.all.get(name)?.labels().get("topology.kubernetes.io/zone").cloned();
-        names.into_iter().map(|name| zone(name).unwrap_or_default()).collect()
+    /// The drains of nodes that do not belong to these machines.
+    pub(super) fn other_drains(&self, machines: &Machines) -> Vec<OtherDrain> {
+        let other = |(name, node): (&String, &KubeNode)| {
+            let drain = self.drains.get(name).filter(|drain| !drain.is_over());
+            let started = drain.map(|drain| time(node, DRAIN_STARTED).unwrap_or(drain.started));
+            let started = started.or_else(|| machines.leaving.get(name).copied())?;
+            let zone =
+                node.labels().get("topology.kubernetes.io/zone").cloned().unwrap_or_default();
+            let is_other = machines.all.iter().all(|it| it.node.as_ref() != Some(name));
+            is_other.then(|| OtherDrain::new(name, zone, started))
+        };
+        self.all.iter().filter_map(other).collect()
     }
 
     /// The drain of a machine's node, if it has begun.
@@ -195,7 +200,9 @@ impl Nodes {
                 // Clients of kube repeat a refused eviction for minutes. The next pass is early enough.
                 let result = tokio::time::timeout(EVICTIONS, self.evict(drain, now)).await;
                 evicted = result.unwrap_or(Ok(()));
-                let is_recent = |it: Timestamp| now.duration_since(it).abs() < RECORD_AFTER;
+                let gap =
+                    drain::longest_gap(drain.ends.map(|end| end.duration_since(drain.started)));
+                let is_recent = |it: Timestamp| now.duration_since(it).abs() < gap / 2;
                 if drain.pods.is_empty() || time(node, DRAIN_CONTINUED).is_some_and(is_recent) {
                     return evicted.map(|()| true);
                 }

@@ -38,8 +38,20 @@ pub struct Observed {
     /// The pause that applies to the pool, such as `spec.pausedUntil of HostedCluster prod`, or `None`. The plans of a paused pool have
     /// no actions.
     pub paused: Option<String>,
-    /// The zone of each node that is being drained in another pool of the cluster.
-    pub other_drains: Vec<String>,
+    /// The drains in other pools of the cluster. They count for the limits on drains.
+    pub other_drains: Vec<OtherDrain>,
+}
+
+/// A drain in another pool.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct OtherDrain {
+    /// The name of the node.
+    pub node: String,
+    /// The zone of the node.
+    pub zone: String,
+    /// The start of the drain.
+    pub started: Timestamp,
 }
 
 /// A node, or a machine that has not become a node yet.
@@ -148,6 +160,14 @@ impl Node {
     pub fn ready_since(mut self, since: Timestamp) -> Self {
         (self.ready, self.since) = (true, since);
         self
+    }
+}
+
+impl OtherDrain {
+    /// The drain of this node, which began at this time.
+    #[must_use]
+    pub fn new(node: impl Into<String>, zone: impl Into<String>, started: Timestamp) -> Self {
+        Self { node: node.into(), zone: zone.into(), started }
     }
 }
 

@@ -126,8 +126,8 @@ impl<'a> Pass<'a> {
             drains: BTreeMap::new(),
             plan,
         };
-        for zone in &observed.other_drains {
-            *pass.drains.entry(zone).or_default() += 1;
+        for other in &observed.other_drains {
+            *pass.drains.entry(&other.zone).or_default() += 1;
         }
         for node in &observed.nodes {
             if node.is_being_drained() {
@@ -227,7 +227,9 @@ impl<'a> Pass<'a> {
     fn continue_drains(&mut self) {
         let mut busy = std::mem::take(&mut self.busy);
         busy.sort_by_key(|node| {
-            (node.delete_first && self.is_in_place(), !self.is_fresh(node), !node.ready, &node.name)
+            let goes_first =
+                self.is_in_place().then(|| (node.delete_first, !node.has_been_ready()));
+            (goes_first, !self.is_fresh(node), !node.ready, &node.name)
         });
         // A blue-green rollout keeps this many drained nodes, to go back to them.
         let mut kept = if self.old_set_can_go(&busy) { 0 } else { self.wanted };
@@ -561,12 +563,23 @@ impl<'a> Pass<'a> {
             self.plan.actions.push(Action::Drain { node: node.name.clone(), why: why(node) });
             drained.insert(&node.name);
         }
-        let told = self.plan.findings.iter().any(|it| it.rule == RolloutRule::DrainLimit);
-        if limited && drained.len() < allowed && !told {
-            self.find(Severity::Notice, RolloutRule::DrainLimit);
+        if limited && drained.len() < allowed {
+            self.report_limit();
         }
         self.old.retain(|node| !drained.contains(&node.name));
         self.fresh.retain(|node| !drained.contains(&node.name));
+    }
+
+    /// Reports that nodes wait for other drains. A person must know if the drain of another pool does not end.
+    fn report_limit(&mut self) {
+        let oldest = self.observed.other_drains.iter().min_by_key(|it| (it.started, &it.node));
+        let rule =
+            RolloutRule::DrainLimit { other: oldest.map(|it| (it.node.clone(), it.started)) };
+        let is_late = self.plan.actions.is_empty()
+            && oldest.is_some_and(|it| self.has_passed(it.started, self.strategy.deadline));
+        if self.plan.findings.iter().all(|it| it.rule != rule) {
+            self.find(if is_late { Severity::Warning } else { Severity::Notice }, rule);
+        }
     }
 
     fn may_drain(&self, zone: &str) -> bool {
@@ -608,7 +621,7 @@ impl<'a> Pass<'a> {
         let is_stuck = nodes.iter().any(|node| node.deleting.is_some() || is_dead(node));
         let is_unexplained = self.plan.findings.iter().all(|it| {
             use RolloutRule::{Cordoned, DrainLimit, WindowClosed};
-            is_stuck && matches!(it.rule, DrainLimit | Cordoned { .. } | WindowClosed { .. })
+            is_stuck && matches!(it.rule, DrainLimit { .. } | Cordoned { .. } | WindowClosed { .. })
         });
         if !self.plan.finished && self.plan.actions.is_empty() && is_unexplained {
             self.explain_wait();
@@ -690,6 +703,8 @@ impl<'a> Pass<'a> {
                 .map(|_| (node.since, RETURNING));
             [back, deletion, update, drain, end, ready, late, broken].into_iter().flatten()
         });
+        let times =
+            times.chain(self.observed.other_drains.iter().map(|it| (it.started, *deadline)));
         let times = times.filter_map(|(since, duration)| since.checked_add(duration).ok());
         let window = self.strategy.next_change(self.now).filter(|_| !self.plan.finished);
         times.chain(window).filter(|time| *time > self.now).min()

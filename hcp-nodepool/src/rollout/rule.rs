@@ -86,7 +86,10 @@ pub enum RolloutRule {
         why: String,
     },
     /// As many nodes are being drained as the limits allow.
-    DrainLimit,
+    DrainLimit {
+        /// The node of another pool that has been draining for the longest time, and the start of its drain.
+        other: Option<(String, Timestamp)>,
+    },
     /// The rollout waits for nodes, and nothing else is to do.
     WaitsFor {
         /// The name of one such node.
@@ -113,7 +116,7 @@ impl Rule for RolloutRule {
             Self::TooManyBroken { .. } => "too-many-broken",
             Self::OldMachine { .. } => "old-machine",
             Self::NotAccepted { .. } => "not-accepted",
-            Self::DrainLimit => "drain-limit",
+            Self::DrainLimit { .. } => "drain-limit",
             Self::WaitsFor { .. } => "waits-for",
         }
     }
@@ -142,7 +145,7 @@ impl Rule for RolloutRule {
             }
             Self::OldMachine { .. } => "delete the machine to get a new one",
             Self::NotAccepted { .. } => "correct the NodePool if HyperShift does not accept it soon",
-            Self::DrainLimit => "wait, or raise the limits on drains; the drain of a paused pool counts until you uncordon its node",
+            Self::DrainLimit { .. } => "wait, or raise the limits on drains; the drain of a paused pool counts until you uncordon its node",
             Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete its machine when it may go",
             Self::WaitsFor { .. } => "look at the machine if this takes long",
         }
@@ -179,7 +182,12 @@ impl fmt::Display for RolloutRule {
             Self::NotAccepted { why } => {
                 write!(f, "HyperShift has not accepted the latest change: {why}")
             }
-            Self::DrainLimit => f.write_str("no more nodes may be drained at the same time"),
+            Self::DrainLimit { other } => {
+                f.write_str("no more nodes may be drained at the same time")?;
+                other.iter().try_for_each(|(node, since)| {
+                    write!(f, ", and {node} of another pool is being drained since {since:.0}")
+                })
+            }
         }
     }
 }

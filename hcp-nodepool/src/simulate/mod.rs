@@ -9,7 +9,7 @@ use std::fmt;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::rollout::{Strategy, duration};
+use crate::rollout::{Strategy, Update, duration};
 
 pub use world::World;
 
@@ -48,6 +48,10 @@ pub enum Event {
     Revision(String),
     /// The pool gets another number of nodes.
     Replicas(u32),
+    /// The pool gets another way to update its nodes.
+    Update(Update),
+    /// The machine with this number is marked to go first.
+    Marked(usize),
     /// The pool is paused, or continues.
     Paused(bool),
     /// From now on, nodes do not come up with this revision. An empty text ends this.

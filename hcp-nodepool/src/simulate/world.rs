@@ -127,7 +127,7 @@ impl World {
         let now = self.clock();
         let pods = self.pods.on(&machine.node.name);
         let until = machine.drained.unwrap_or(now).min(now);
-        let started = drain::without_gap(machine.draining?, machine.continued, until);
+        let started = drain::without_gap(machine.draining?, machine.continued, timeout, until);
         let drain = drain::plan(pods, budgets, !machine.dead, started, timeout, now);
         Some(Drain { ended: machine.drained, ..drain })
     }
@@ -139,6 +139,8 @@ impl World {
         match event {
             Event::Revision(revision) => self.pool.revision.clone_from(revision),
             Event::Replicas(replicas) => self.pool.replicas = *replicas,
+            Event::Update(update) => self.strategy.update = *update,
+            Event::Marked(number) => self.change(machine(number), |it| it.node.delete_first = true),
             Event::Paused(paused) => {
                 self.pool.paused = paused.then(|| "spec.pausedUntil".to_owned());
             }

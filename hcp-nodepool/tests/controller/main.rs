@@ -880,6 +880,8 @@ async fn rare_states_neither_hold_a_rollout_up_nor_speed_it_up() -> Result {
 
     env.create_namespace(&machines_of("guarded")).await?;
     respects_cluster_api(&client).await?;
+    env.create_namespace(&machines_of("vanished")).await?;
+    a_vanished_node_is_repaired_in_time(&client).await?;
 
     let pool = Pool::create(&client, "jumping", 3, None).await?;
     let plan = pool.pass(now()).await?;
@@ -927,5 +929,24 @@ async fn respects_cluster_api(client: &Client) -> Result {
     pool.nodes.capi("Machine").patch(&node, &parameters, &hook).await?;
     let plan = pool.pass(now()).await?.to_string();
     assert!(plan.contains("paused by annotation pre-drain"), "{plan}");
+    Ok(())
+}
+
+async fn a_vanished_node_is_repaired_in_time(client: &Client) -> Result {
+    let pool = Pool::create(client, "vanished", 3, None).await?;
+    let mut strategy = rolling(0, 1);
+    strategy["repairAfter"] = "2h".into();
+    pool.start(&strategy, "4.15.9").await?;
+    let node = pool.all_nodes().await?[0].name_any();
+    Api::<Node>::all(client.clone()).delete(&node, &DeleteParams::default()).await?;
+    let after = |hours| now() + SignedDuration::from_hours(hours);
+    for (status, hours, repairs) in [("True", 9, false), ("False", 10, false), ("False", 12, true)]
+    {
+        let health = json!({ "type": "NodeHealthy", "status": status, "lastTransitionTime": format!("{:.0}", after(9)) });
+        let health = Patch::Merge(json!({ "status": { "conditions": [health] } }));
+        pool.nodes.capi("Machine").patch_status(&node, &PatchParams::default(), &health).await?;
+        let plan = pool.pass(after(hours)).await?;
+        assert_eq!(!plan.actions.is_empty(), repairs, "{plan}");
+    }
     Ok(())
 }
