@@ -446,3 +446,16 @@ fn commands_in_lists_lose_their_passwords() {
         );
     }
 }
+
+#[test]
+fn files_in_config_maps_keep_no_secrets() {
+    for file in [
+        "[db]\npassword = my hunter2 horse\nport = 5432",
+        "HTTPS_PROXY=alice:hunter2@proxy.example:3128",
+        "{{- if .Values.db }}\nkind: Secret\nstringData:\n  dsn: hunter2\n{{- end }}",
+    ] {
+        let mut map = json!({ "kind": "ConfigMap", "data": { "file": file } });
+        hcp::dump::redact::object(&mut map);
+        assert!(!map.to_string().contains("hunter2"), "{map}");
+    }
+}

@@ -86,8 +86,14 @@ static SECRET: LazyLock<[Regex; 2]> = LazyLock::new(|| {
     ]
 });
 
+/// The type and the data of a `Secret` in YAML.
+static TEMPLATE: LazyLock<Regex> = LazyLock::new(|| {
+    let (kind, data) = (r#"\bkind: *["']?Secret\b"#, r"\b(?:data|stringData):");
+    regex(&format!("(?s){kind}.*{data}|{data}.*{kind}"))
+});
+
 /// The forms of secrets in a text, in the order in which they are looked for.
-static RULES: LazyLock<[Rule; 13]> = LazyLock::new(|| {
+static RULES: LazyLock<[Rule; 15]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
     let known_tokens = r#"(?x)
@@ -116,6 +122,15 @@ static RULES: LazyLock<[Rule; 13]> = LazyLock::new(|| {
         (regex(user), |_| format!("://{REDACTED}@")),
         // The address of a database as MySQL's drivers write it.
         (regex(r#":[^\s:"']+@(tcp|unix)\("#), |found| format!(":{REDACTED}@{}(", &found[1])),
+        // The address of a proxy needs no scheme.
+        (regex(r#":[^\s:/"'<]+(@[\w.-]+:\d{2,5})\b"#), |found| format!(":{REDACTED}{}", &found[1])),
+        // In a configuration file, a password ends with its line.
+        (
+            regex(
+                r#"(?im)(^[ \t]*[\w.-]*pass(?:w(?:or)?d|phrase)[ \t]*[:=][ \t]*)([^\s"'\\|><]\S* [^\n]+)"#,
+            ),
+            second,
+        ),
         (FLAG.clone(), second),
         (SHORT_FLAG.clone(), second),
         // The password of `kubeadmin`.
@@ -233,6 +248,10 @@ fn document(value: &str) -> Option<String> {
             };
             return Some(written.map_or_else(|| REDACTED.to_owned(), |it| text(&it).into_owned()));
         }
+    }
+    // The template of a `Secret` is no valid YAML, so its data cannot be told from the rest.
+    if TEMPLATE.is_match(value) {
+        return Some(REDACTED.to_owned());
     }
     let clean = text(value);
     (clean != value).then(|| clean.into_owned())
