@@ -455,7 +455,15 @@ fn files_in_config_maps_keep_no_secrets() {
         "{{- if .Values.db }}\nkind: Secret\nstringData:\n  dsn: hunter2\n{{- end }}",
     ] {
         let mut map = json!({ "kind": "ConfigMap", "data": { "file": file } });
-        hcp::dump::redact::object(&mut map);
+        object(&mut map);
         assert!(!map.to_string().contains("hunter2"), "{map}");
+    }
+}
+
+#[test]
+fn a_log_keeps_no_secret_in_yaml_or_in_bytes() {
+    let mut log = LogRedactor::default();
+    for line in ["- name: DB_PASSWORD", "  value: 75", "got password: [76 69 65 75]"] {
+        assert!(!log.line(line).contains("75"), "{line}");
     }
 }

@@ -41,10 +41,11 @@ const KEY: &str = r#"(?:
     | (?:access|account|api|client|encryption|license|master|private|routing|secret|service|shared|signing)
       [-_.]?keys?(?:[-_.]?(?:data|id|base))? )"#;
 
-/// A value: a text in quotes, which can be converted as in `string("…")`, a block of YAML, or a word.
+/// A value: a text in quotes, which can be converted as in `string("…")`, a block of YAML, bytes as Go prints them, or a word.
 const VALUE: &str = r#"(?:
     (?: [bru] | [\w.*\[\]]+\( )? (?: \\+" .*? (?: \\+" | $ ) | " (?: \\. | [^"\\] )* "? | ' (?: [^'] | '' )* '? )
     | [|>][-+0-9]* [\ \t]* (?: \n[\ \t]+[^\n]* )+
+    | \[ \d [\d\ ]* \]
     | [^\s"'\\]+ )"#;
 
 /// A name that ends like the name of a secret, a separator, and a value. Logs contain JSON in JSON, and URLs in URLs: quotes can have
@@ -276,6 +277,8 @@ pub struct LogRedactor {
     started: bool,
     /// The number of lines that may still belong to a private key.
     inside: u8,
+    /// The last line has named a secret variable in YAML.
+    value_follows: bool,
 }
 
 impl LogRedactor {
@@ -291,7 +294,9 @@ impl LogRedactor {
         let is_base64 = |it: u8| b"+/".contains(&it) || it.is_ascii_alphanumeric();
         let can_be_first = || word.bytes().all(is_base64) && (!self.started || text(word) != word);
         let is_body = BODY.is_match(line) && (self.inside > 0 || can_be_first());
-        let is_inside = self.inside > 0 || is_body;
+        let is_inside = self.inside > 0 || is_body || self.value_follows && line.contains("value:");
+        self.value_follows =
+            line.split_once("- name: ").is_some_and(|(_, name)| is_secret_name(name.trim()));
         self.started = true;
         self.inside = match self.inside {
             _ if begins || is_body => PATIENCE,

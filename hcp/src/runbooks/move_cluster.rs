@@ -24,7 +24,7 @@ use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
 use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
-use self::steps::remove_namespace;
+use self::steps::{nodes, remove_namespace};
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
 use super::workload::{Workload, ready_of, replicas_of};
@@ -53,6 +53,7 @@ pub(super) enum Step {
     StopEtcd,
     StartSource,
     Unpause,
+    StartChecks,
     RemoveDestination,
 }
 
@@ -88,7 +89,7 @@ const CREATED: [(&str, &str); 7] = [
 /// The index of the last step. From its begin on, a move cannot be undone.
 const LAST: usize = STEPS.len() - 1;
 
-const STEPS_BACK: [(Step, &str); 9] = [
+const STEPS_BACK: [(Step, &str); 10] = [
     (Step::StopDestination, "stop the control plane on the destination, except for etcd"),
     (Step::BackUpDestination, "back up the destination's etcd"),
     (Step::StopEtcd, "stop etcd on the source"),
@@ -97,6 +98,7 @@ const STEPS_BACK: [(Step, &str); 9] = [
     (Step::RemoveRestore, "start etcd again, without the backup"),
     (Step::StartSource, "start the control plane on the source"),
     (Step::Unpause, "unpause the cluster"),
+    (Step::StartChecks, "let the source repair machines again"),
     (Step::RemoveDestination, "remove the cluster from the destination"),
 ];
 
@@ -134,6 +136,8 @@ pub struct MoveCluster {
 pub(super) struct Move {
     /// The UID of the destination's namespace `kube-system`, which no other cluster has.
     destination: String,
+    /// The number of ready nodes before the move.
+    nodes: i64,
     backup: Option<Backup>,
     /// The generation of the source's `kube-apiserver` at the time of the backup. It changes when somebody starts the API server.
     generation: Option<i64>,
@@ -177,6 +181,7 @@ impl MoveCluster {
         }
         let work = Move {
             destination: to,
+            nodes: 0,
             backup: None,
             generation: None,
             generation_back: None,
@@ -291,10 +296,12 @@ impl MoveCluster {
             return Err(refused(format!("no move of {} is unfinished", self.target)));
         }
         let mut journal = self.journal().await?;
-        if let Err(error) = self.turn_back(&mut journal.record).await {
+        let mut record = journal.record.clone();
+        if let Err(error) = journal.hold(self.turn_back(&mut record).boxed()).await? {
             journal.release().await;
             return Err(error);
         }
+        journal.record = record;
         journal.save().await?;
         let steps = steps_back(&journal.record);
         super::run(&self, &steps, journal, progress).await?.close().await
@@ -335,6 +342,7 @@ impl MoveCluster {
                     self.namespace
                 )));
             }
+            self.try_way_back().await?;
         }
         (record.undo, record.done) = (true, 0);
         Ok(())
@@ -420,7 +428,8 @@ impl MoveCluster {
         let uid = cluster.uid().unwrap_or_default();
         let logbook = LeaseLogbook::new(source.clone(), namespace).load().await;
         let hands_off = logbook.map_err(RunbookError::etcd)?.hands_off;
-        Ok(Record::new(uid, replicas, Move { hands_off, ..self.record.work.clone() }))
+        let nodes = roots.iter().map(|(_, root)| nodes(root)).sum();
+        Ok(Record::new(uid, replicas, Move { nodes, hands_off, ..self.record.work.clone() }))
     }
 
     /// Refuses if the client of the destination must not create what the move creates there.
@@ -459,12 +468,17 @@ impl MoveCluster {
 
 /// Returns the steps that lead back from where the move has stopped.
 fn steps_back(record: &Record<Move>) -> Vec<(Step, &'static str)> {
-    let [stop, data @ .., start, unpause, remove] = STEPS_BACK;
+    let [stop, data @ .., start, unpause, checks, remove] = STEPS_BACK;
     // Without a HostedCluster, the destination has only etcd.
     let stop = record.work.has_begun.then_some(stop);
     // Until the API serves from the destination, the source's etcd has all writes.
     let data = data.into_iter().filter(|_| record.work.has_served);
-    stop.into_iter().chain(data).chain([start, unpause, remove]).collect()
+    stop.into_iter()
+        .chain(data)
+        .chain([start, unpause])
+        .chain(stop.and(Some(checks)))
+        .chain([remove])
+        .collect()
 }
 
 /// Returns the UID that no other management cluster has.
@@ -512,6 +526,7 @@ impl fmt::Display for MoveCluster {
             Step::StartPools => {
                 Some("the machines are the same, and all nodes have found the destination")
             }
+            Step::StartChecks => Some("all nodes have found the source"),
             _ => None,
         })?;
         if let Some(bundle) =

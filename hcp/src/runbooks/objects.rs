@@ -203,9 +203,8 @@ pub(super) fn computers(graph: &Graph) -> BTreeMap<String, Option<String>> {
     machines.map(|(_, machine)| (machine.name_any(), id(machine))).collect()
 }
 
-/// Pauses the machines and everything that leads to them, or releases them, the machines first.
-pub(super) async fn pause_machines(graph: &Graph, paused: bool) -> Result<(), RunbookError> {
-    let value = paused.then_some("true");
+/// Sets the pause annotation of these objects to a value, or removes it. Machines come before their owners.
+pub(super) async fn pause_machines(graph: &Graph, value: Option<&str>) -> Result<(), RunbookError> {
     let patch = json!({ "metadata": { "annotations": { PAUSED: value } } });
     for (kind, object) in leaves_first(graph) {
         if object.annotations().get(PAUSED).map(String::as_str) != value {
@@ -213,6 +212,15 @@ pub(super) async fn pause_machines(graph: &Graph, paused: bool) -> Result<(), Ru
         }
     }
     Ok(())
+}
+
+/// Returns the health checks that have this value in their pause annotation.
+pub(super) fn health_checks(mut graph: Graph, pause: Option<&str>) -> Graph {
+    graph.retain(|(kind, it)| {
+        kind.resource.kind == "MachineHealthCheck"
+            && it.annotations().get(PAUSED).map(String::as_str) == pause
+    });
+    graph
 }
 
 /// Leaves out the copies of machines and health checks that a person has paused. `HyperShift` only pauses other kinds.

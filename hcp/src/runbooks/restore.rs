@@ -183,6 +183,16 @@ impl RestoreInPlace {
             journal.release().await;
             return Err(refused("this restore is being undone; finish that with `undo`"));
         }
+        // A process may have ended after the last step. A much later caller wants a new restore.
+        let since = journal.record.work.since;
+        if journal.record.done == STEPS.len()
+            && SystemClock.now().duration_since(since).unsigned_abs() > LONGEST
+        {
+            journal.close().await?;
+            return Err(refused(format!(
+                "the restore of {since:.0} was complete, and is closed now; for a new restore, plan again"
+            )));
+        }
         super::run(&self, &STEPS, journal, progress).await?.close().await
     }
 
@@ -445,7 +455,7 @@ async fn lost_key(
     let mut volumes = volumes.and_then(Value::as_array).into_iter().flatten();
     let config = volumes.find(|volume| volume["name"] == "kas-secret-encryption-config");
     let Some(name) = config.and_then(|volume| volume["secret"]["secretName"].as_str()) else {
-        return Ok(None);
+        return Ok(backup.encryption_keys.first().map(|key| key.name.clone()));
     };
     let secrets = Api::<Secret>::namespaced(client.clone(), namespace);
     let secret = secrets.get(name).await;

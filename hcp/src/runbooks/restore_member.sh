@@ -5,6 +5,8 @@ old=$ETCD_DATA_DIR.before-$RESTORE_RUN
 new=$ETCD_DATA_DIR.restored-$RESTORE_RUN
 
 if [ "$RESTORE_UNDO" = true ]; then
+  # These may have filled the volume. No member has ever used them.
+  rm -rf "$new" "$new.part" "$new.snapshot"
   if [ -e "$old" ]; then
     if [ -e "$ETCD_DATA_DIR" ]; then mv "$ETCD_DATA_DIR" "$new.undone"; fi
     mv "$old" "$ETCD_DATA_DIR"

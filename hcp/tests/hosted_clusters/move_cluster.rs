@@ -3,9 +3,10 @@
 use std::process::Command;
 use std::sync::Arc;
 
+use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::LeaseLogbook;
 use hcp::etcd::recovery::{LogbookStore as _, hands_off};
-use hcp::runbooks::Bundle;
+use hcp::runbooks::{Bundle, MoveCluster};
 use hcp_testkit::{Harm, KubeFault, eventually, faulty_client, find_asset, killed_after_write};
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Namespace, Pod, Secret};
@@ -93,10 +94,43 @@ impl World {
         deployments.create(&PostParams::default(), &from_value(broken).unwrap()).await.unwrap();
     }
 
+    /// Undoes a move whose destination serves. The store must work first, and repairs of machines begin last.
+    async fn undoes_with_care(&self) {
+        let (source, destination) = (self.source.env.client(), self.destination.env.client());
+        let directory = tempfile::tempdir().unwrap();
+        let unfit = BackupStore::directory(directory.path()).unwrap();
+        let plan = MoveCluster::plan(&source, &destination, "clusters/prod", &unfit).await.unwrap();
+        plan.undo(|_| {}).await.unwrap_err();
+        assert!(self.destination.serves().await);
+
+        let unpaused = tokio::sync::Notify::new();
+        let undoing = self.plan(&source, &destination).await.unwrap().undo(|progress| {
+            if progress.step == "unpause the cluster" {
+                unpaused.notify_one();
+            }
+        });
+        tokio::select! {
+            biased;
+            () = unpaused.notified() => {}
+            ended = undoing => panic!("{ended:?}"),
+        }
+        assert!(!checks_machines(&self.source).await);
+        forget_the_dead(&self.source.env).await;
+        self.plan(&source, &destination).await.unwrap().undo(|_| {}).await.unwrap();
+        assert!(checks_machines(&self.source).await);
+    }
+
     /// Moves the cluster with a process that dies before it has removed the old namespace.
     async fn ends_late(&self) {
-        // Before the process continues, somebody creates a cluster of the same name on the source.
+        // The cluster owns a Secret that its neighbour uses.
+        let uid = self.source.operator.api("HostedCluster").get("prod").await.unwrap().uid();
+        let owner = json!({ "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "HostedCluster", "name": "prod", "uid": uid });
+        let patch = Patch::Merge(json!({ "metadata": { "ownerReferences": [owner] } }));
+        let secrets = Api::<Secret>::namespaced(self.source.env.client(), "clusters");
+        secrets.patch("pull-secret", &PatchParams::default(), &patch).await.unwrap();
         self.killed_at("remove the cluster from the source", true).await;
+        assert_eq!(secrets.get("pull-secret").await.unwrap().owner_references(), []);
+        // Before the process continues, somebody creates a cluster of the same name on the source.
         let (source, destination) = (self.source.env.client(), self.destination.env.client());
         self.source.operator.create("HostedCluster", stranger()).await.unwrap();
         let plan = self.plan(&source, &destination).await.unwrap();
@@ -301,7 +335,7 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
         eventually("writes", PATIENCE, async || world.destination.serves().await.then_some(()))
             .await
             .unwrap();
-        undo().await;
+        world.undoes_with_care().await;
         world.is_ready().await;
         let found = repairs.load().await.unwrap().hands_off;
         assert_eq!(found.as_deref(), Some("a person looks at etcd"));

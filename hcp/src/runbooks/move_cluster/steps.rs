@@ -77,8 +77,10 @@ impl MoveCluster {
         }
         self.check_sides(record, step).await?;
         // Somebody may have undone what an earlier step did.
-        if !matches!(step, Step::RemoveSource | Step::Unpause | Step::RemoveDestination)
-            && let Some(missing) = pause(source, target, record).await?
+        if !matches!(
+            step,
+            Step::RemoveSource | Step::Unpause | Step::StartChecks | Step::RemoveDestination
+        ) && let Some(missing) = pause(source, target, record).await?
         {
             return Ok(Some(missing));
         }
@@ -132,7 +134,7 @@ impl MoveCluster {
             Step::RemoveNames => self.remove_names(source).await?,
             Step::StartPools => return self.start_pools().await,
             Step::RemoveSource => {
-                if let Some(missing) = self.is_available(Duration::ZERO).await? {
+                if let Some(missing) = self.is_available(&self.destination, Duration::ZERO).await? {
                     return Ok(Some(missing));
                 }
                 self.remove_from(source, &self.roots(source).await?).await?;
@@ -199,7 +201,7 @@ impl MoveCluster {
                     return Ok(None);
                 }
                 // Without these, nobody starts the control plane again.
-                objects::forget(&self.copied_roots(record).await?).await?;
+                self.forget_roots(destination, &self.copied_roots(record).await?).await?;
                 if let Some(missing) = Workload::stop_all(destination, namespace).await? {
                     return Ok(Some(missing));
                 }
@@ -225,13 +227,7 @@ impl MoveCluster {
                     self.remove_from(destination, &self.copied_roots(record).await?).await?;
                 }
                 // Another cluster may have begun to use a copy.
-                let mut used = BTreeSet::new();
-                for kind in ["HostedCluster", "NodePool"] {
-                    let others = Objects::new(destination, &target.namespace, HYPERSHIFT, kind)
-                        .list()
-                        .await?;
-                    used.extend(others.iter().flat_map(|it| objects::references(&it.data["spec"])));
-                }
+                let used = self.used_on(destination, &[]).await?;
                 for kind in ["Secret", "ConfigMap"] {
                     let kind = Objects::new(destination, &target.namespace, "v1", kind);
                     for object in kind.list().await? {
@@ -246,7 +242,14 @@ impl MoveCluster {
                     remove_namespace(destination, &created).await?;
                 }
             }
+            Step::StartChecks => return self.start_checks(record).await,
             Step::StartSource => {
+                if record.work.has_begun {
+                    // Until DNS leads back, healthy nodes look dead to the source.
+                    let checks =
+                        objects::health_checks(objects::machines(source, namespace).await?, None);
+                    objects::pause_machines(&checks, Some(&record.run)).await?;
+                }
                 let all = Workload::all(source, namespace).await?;
                 let started = all.iter().map(|(it, _)| {
                     let replicas = record.replicas_of(&it.name);
@@ -261,6 +264,73 @@ impl MoveCluster {
             }
         }
         Ok(None)
+    }
+
+    /// Backs up a destination that serves. The way back must not stop it and then find that the store fails.
+    pub(super) async fn try_way_back(&self) -> Result<(), RunbookError> {
+        if matches!(self.is_available(&self.destination, Duration::ZERO).await, Ok(None)) {
+            let backup = self.back_up(&self.destination).await?;
+            self.store.presigned_url(&backup, URL_LIFE).await?;
+        }
+        Ok(())
+    }
+
+    /// Releases the health checks that the way back has paused, when the source sees its nodes again.
+    async fn start_checks(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
+        let Self { source, namespace, .. } = self;
+        let checks =
+            objects::health_checks(objects::machines(source, namespace).await?, Some(&record.run));
+        if checks.is_empty() {
+            return Ok(None);
+        }
+        if let Some(missing) = self.is_available(source, NODES_REPORT).await? {
+            return Ok(Some(missing));
+        }
+        let now: i64 = self.roots(source).await?.iter().map(|(_, root)| nodes(root)).sum();
+        if now < record.work.nodes {
+            return Ok(Some(format!(
+                "{now} of {} nodes have found the source; if the others are gone, remove the annotation cluster.x-k8s.io/paused from the MachineHealthChecks in {namespace}",
+                record.work.nodes
+            )));
+        }
+        objects::pause_machines(&checks, None).await.map(|()| None)
+    }
+
+    /// Returns the names to which the clusters and node pools of one side refer, except for those with these UIDs.
+    async fn used_on(
+        &self,
+        side: &Client,
+        except: &[String],
+    ) -> Result<BTreeSet<String>, RunbookError> {
+        let mut used = BTreeSet::new();
+        for kind in ["HostedCluster", "NodePool"] {
+            let all = Objects::new(side, &self.target.namespace, HYPERSHIFT, kind).list().await?;
+            let others = all.iter().filter(|it| !except.contains(&it.uid().unwrap_or_default()));
+            used.extend(others.flat_map(|it| objects::references(&it.data["spec"])));
+        }
+        Ok(used)
+    }
+
+    /// Removes the cluster and its node pools. The garbage collector must leave their Secrets and `ConfigMaps` if others use them.
+    async fn forget_roots(
+        &self,
+        side: &Client,
+        roots: &objects::Graph,
+    ) -> Result<(), RunbookError> {
+        let uids: Vec<_> = roots.iter().filter_map(|(_, root)| root.uid()).collect();
+        let used = self.used_on(side, &uids).await?;
+        for kind in ["Secret", "ConfigMap"] {
+            let kind = Objects::new(side, &self.target.namespace, "v1", kind);
+            for object in kind.list().await?.iter().filter(|it| used.contains(&it.name_any())) {
+                let (ours, others): (Vec<_>, Vec<_>) =
+                    object.owner_references().iter().partition(|it| uids.contains(&it.uid));
+                if !ours.is_empty() {
+                    let metadata = json!({ "ownerReferences": others, "resourceVersion": object.resource_version() });
+                    kind.merge(&object.name_any(), json!({ "metadata": metadata })).await?;
+                }
+            }
+        }
+        objects::forget(roots).await
     }
 
     /// Returns the Secrets and `ConfigMaps` to which the cluster and its node pools refer.
@@ -357,7 +427,7 @@ impl MoveCluster {
             let start = json!({ "metadata": this, "spec": { "pausedUntil": null } });
             clusters.merge(name, start).await?;
         }
-        self.is_available(Duration::ZERO).await
+        self.is_available(&self.destination, Duration::ZERO).await
     }
 
     /// Returns the generation of the API server on one side, or `None` if there is no API server.
@@ -412,12 +482,17 @@ impl MoveCluster {
         Ok(backup)
     }
 
-    /// Returns what is missing until the API of the hosted cluster has served from the destination for this time.
-    async fn is_available(&self, at_least: Duration) -> Result<Option<String>, RunbookError> {
-        let cluster = self.clusters(&self.destination).get(&self.target.name).await?;
-        let cluster = cluster
-            .filter(|it| it.metadata.deletion_timestamp.is_none())
-            .ok_or_else(|| refused(format!("{} on the destination is gone", self.target)))?;
+    /// Returns what is missing until the API of the hosted cluster has served from one side for this time.
+    async fn is_available(
+        &self,
+        side: &Client,
+        at_least: Duration,
+    ) -> Result<Option<String>, RunbookError> {
+        let cluster = self.clusters(side).get(&self.target.name).await?;
+        let cluster =
+            cluster.filter(|it| it.metadata.deletion_timestamp.is_none()).ok_or_else(|| {
+                refused(format!("{} is gone from the side that should serve it", self.target))
+            })?;
         let conditions = cluster.data["status"]["conditions"].as_array().into_iter().flatten();
         let available = conditions.into_iter().find(|condition| condition["type"] == "Available");
         Ok(match available {
@@ -431,9 +506,9 @@ impl MoveCluster {
             _ if was_paused(&cluster) => Some(why_paused(&cluster)),
             Some(available) => {
                 let why = available["message"].as_str().unwrap_or_default();
-                Some(format!("the cluster is not available on the destination: {why}"))
+                Some(format!("the cluster is not available: {why}"))
             }
-            None => Some("the destination has not looked at the cluster yet".to_owned()),
+            None => Some("the operator has not looked at the cluster yet".to_owned()),
         })
     }
 
@@ -444,7 +519,7 @@ impl MoveCluster {
         let new = objects::machines(destination, namespace).await?;
         let (before, now) = (objects::computers(&old), objects::computers(&new));
         if before != now {
-            objects::pause_machines(&new, true).await?;
+            objects::pause_machines(&new, Some("true")).await?;
             let changed = |(name, _): &(&String, _)| before.get(*name) != now.get(*name);
             let changed = before.iter().chain(&now).filter(changed).map(|(name, _)| name.as_str());
             return Err(refused(format!(
@@ -456,8 +531,7 @@ impl MoveCluster {
         let is_check = |(kind, _): &(Objects, _)| kind.resource.kind == "MachineHealthCheck";
         let (checks, machines): (Vec<_>, Vec<_>) =
             objects::without_held(new, &old).into_iter().partition(is_check);
-        objects::pause_machines(&machines, false).await?;
-        let nodes = |pool: &DynamicObject| pool.data["status"]["replicas"].as_i64().unwrap_or(0);
+        objects::pause_machines(&machines, None).await?;
         for (kind, pool) in self.roots(source).await? {
             let name = pool.name_any();
             let Some(copy) = kind.at(destination).get(&name).await? else {
@@ -479,11 +553,11 @@ impl MoveCluster {
             }
         }
         if !before.is_empty()
-            && let Some(missing) = self.is_available(NODES_REPORT).await?
+            && let Some(missing) = self.is_available(&self.destination, NODES_REPORT).await?
         {
             return Ok(Some(missing));
         }
-        objects::pause_machines(&checks, false).await?;
+        objects::pause_machines(&checks, None).await?;
         Ok(None)
     }
 
@@ -545,7 +619,7 @@ impl MoveCluster {
         let planes = Objects::new(side, &self.namespace, HYPERSHIFT, "HostedControlPlane");
         let found = planes.list().await?.into_iter().map(|plane| (planes.clone(), plane));
         objects::forget(&found.collect()).await?;
-        objects::forget(roots).await?;
+        self.forget_roots(side, roots).await?;
         // The operator on the other side replaces the endpoints in the network of the nodes. What belongs to this side goes with the
         // namespace.
         let endpoints = Objects::new(side, &self.namespace, HYPERSHIFT, "AWSEndpointService");
@@ -653,6 +727,11 @@ impl Record<Move> {
         let members = self.replicas_of(ETCD);
         Ok(Data { run, backup, since: backup.time, undo: false, replicas: members, ready: members })
     }
+}
+
+/// Returns the number of ready nodes of a pool.
+pub(super) fn nodes(pool: &DynamicObject) -> i64 {
+    pool.data["status"]["replicas"].as_i64().unwrap_or(0)
 }
 
 /// Says that a person has paused an object on the destination.
