@@ -92,7 +92,7 @@ async fn a_dead_target_is_missing_and_the_answer_says_so() {
     proxy.service.set_config(config.with_failure_series(FailureSeries::HyperShift)).unwrap();
     let answer = scrape(&proxy, &[]).await;
     let line = "metrics_aggregator_pod_scrape_errors_total{component=\"c\",pod=\"t1\"} 1\n";
-    assert!(answer.good().contains(line), "{answer:?}");
+    assert!(answer.good().ends_with(&format!("{line}a{{pod=\"t2\"}} 1\n")), "{answer:?}");
 }
 
 #[tokio::test]
