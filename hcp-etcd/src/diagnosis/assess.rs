@@ -437,11 +437,12 @@ impl Facts<'_> {
         }
         let fault_is_ours = only_we_cannot || is_fault_ours(seen);
         let keeps_exiting = matches!(state, MemberState::CrashLooping { .. });
-        let is_excused = fault_is_ours
-            || is_split
-            || keeps_exiting
-            || only_lacks_leader
-            || seen.process.is_none();
+        // A silent process may serve unseen. This excuse ends with the process, so the next one gets the whole waiting time.
+        let may_serve = matches!(state, MemberState::Unreachable { .. })
+            && seen.process.as_ref().is_some_and(|it| it.running_since().is_some())
+            && (fault_is_ours || connected != Some(false));
+        let is_excused =
+            may_serve || is_split || keeps_exiting || only_lacks_leader || seen.process.is_none();
         // The time between two excused failures does not count either.
         let settles = record.excused_since.is_some() && record.failing_since.is_some();
         record.see_excuse(if serves { settles } else { is_excused }, self.observation.at);
@@ -863,7 +864,7 @@ mod tests {
     fn the_time_of_a_crash_loop_does_not_count_against_the_next_pod() {
         let (mut seen, mut history) = (look(&[(9, 9); 3], None), History::default());
         let (name, error) =
-            (seen.members[2].name.clone(), ProbeError::new(ProbeErrorKind::ConnectionRefused, ""));
+            (seen.members[2].name.clone(), ProbeError::new(ProbeErrorKind::UnknownHost, ""));
         seen.members[2] = MemberObservation::unanswered(name.clone(), &error);
         for turn in 0..=100 {
             seen.at = after(seen.at, Duration::from_secs(10));
@@ -976,6 +977,8 @@ mod tests {
         let accepted =
             diagnose(&seen, &found.accepted().unwrap(), &DiagnosisPolicy::default(), seen.at);
         assert_eq!(accepted.cluster, ClusterState::Healthy);
+        let undecided = [[7, 0, 8], [7, 7, 8], [7, 7, 0], [7, 7, 7], [7, 7, 7]];
+        assert_eq!(after_hashes(&undecided).1.cluster, ClusterState::HistoryLost);
         assert_eq!(after_hashes(&[[7, 8, 8], [7, 7, 8]]).1.cluster, ClusterState::Split);
         assert_eq!(
             after_hashes(&[[7, 8, 8], [0, 8, 8], [8, 8, 8]]).1.cluster,

@@ -327,10 +327,14 @@ impl MemberHistory {
 
     /// Returns `true` if the member was outvoted, and has not been replaced since.
     pub(super) fn is_outvoted(&self, seen: &MemberObservation) -> bool {
+        self.outvoted && self.is_about(seen)
+    }
+
+    /// Returns `true` if the member still has the id and the data that this history describes.
+    pub(super) fn is_about(&self, seen: &MemberObservation) -> bool {
         let ids = seen.status.as_ref().ok().zip(self.id);
         let data = seen.process.as_ref().zip(self.data_id.as_ref());
-        self.outvoted
-            && ids.is_none_or(|(status, id)| status.member_id == id)
+        ids.is_none_or(|(status, id)| status.member_id == id)
             && data.is_none_or(|(process, id)| process.data_id == *id)
     }
 

@@ -43,9 +43,9 @@ pub enum LostHistory {
         /// The number of these members.
         members: usize,
     },
-    /// The stores agree with one that was corrupt, and all others may be copies of it.
+    /// The stores agree with one that may be corrupt. The others differed before, and may be copies of it now.
     Overwritten {
-        /// The member whose store was corrupt.
+        /// The member whose store may be corrupt.
         by: MemberName,
     },
     /// The database of a stopped member has revisions that the cluster lacks.
@@ -148,9 +148,16 @@ pub(super) fn lost_history(
 pub(super) fn overwritten(observation: &Observation, history: &History) -> Option<LostHistory> {
     let hashed = observation.members.iter().filter(|it| matches!(it.hash, Some(Ok(_))));
     let mut members = hashed.filter_map(|it| Some((it, history.member(&it.name)?)));
-    let (bad, _) = members.clone().find(|(seen, past)| past.is_outvoted(seen))?;
-    let is_unproved = members.all(|(_, past)| past.outvoted || past.copied);
-    is_unproved.then(|| LostHistory::Overwritten { by: bad.name.clone() })
+    let all = observation.members.len();
+    let disputed = members.clone().filter(|(seen, past)| past.disputed && past.is_about(seen));
+    let originals = members.clone().filter(|(_, past)| !past.outvoted && !past.copied).count();
+    let by = if disputed.count() == all && originals < quorum_size(all) {
+        // No majority has decided, and no person has replaced a member. The leader's store has won.
+        members.min_by_key(|(_, past)| past.copied)
+    } else {
+        members.find(|(seen, past)| originals == 0 && past.is_outvoted(seen))
+    };
+    Some(LostHistory::Overwritten { by: by?.0.name.clone() })
 }
 
 /// Returns `true` if the member has other data than when it last served. Without a report of the supervisor, its last one counts.
@@ -191,7 +198,10 @@ impl fmt::Display for LostHistory {
                 write!(f, "{members} members serve with other data than before")
             }
             Self::Overwritten { by } => {
-                write!(f, "the store of {by} was corrupt, and the others may have copied it")
+                write!(
+                    f,
+                    "the store of {by} may be corrupt, and the members that differed may have copied it"
+                )
             }
             Self::Incomplete { member, revision, cluster } => write!(
                 f,
