@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::obstacle::{ETCD_RECOVERY_FAILED, obstacle};
 use super::rollout::{
     Phase, RolloutState, Stuck, cluster_rollout, cluster_state, has_no_nodes, has_own_nodes,
-    node_versions, pool_rollout, pool_state, waits_for_nodes,
+    is_same, node_versions, pool_rollout, pool_state, waits_for_nodes, was_healthy,
 };
 use super::{Cluster, Release, Source, UpgradePolicy, UpgradeRule};
 use crate::api::annotations::{
@@ -231,7 +231,14 @@ impl<'a> Judge<'a> {
         let Some(from) = state.begun.clone() else { return };
         let to = target.version().clone();
         if from > *state.release.version() && to < from {
-            self.add(Severity::Refusal, JsonPath::fields("status.version"), downgrade(from, to));
+            let is_guessed = matches!(rollout, RolloutState::Refused(by) if by.kind != CLUSTER_VERSION_RELEASE_ACCEPTED)
+                && self.begun().all(|begun| begun <= to);
+            let rule = if is_guessed {
+                UpgradeRule::MayHaveBegun { version: from }
+            } else {
+                downgrade(from, to)
+            };
+            self.add(Severity::Refusal, JsonPath::fields("status.version"), rule);
         }
     }
 
@@ -809,8 +816,14 @@ impl<'a> Judge<'a> {
                 self.rolls_to(pool, to).filter(|next| next > cluster && fits).unwrap_or(version);
             let (minor, cluster) = (version.minor(), cluster.clone());
             let (severity, rule) = if version > cluster {
-                let is_patch = minor == cluster.minor();
-                let severity = if is_patch { Severity::Warning } else { Severity::Refusal };
+                // The operator has refused the release of this new pool, so no node has it.
+                let is_refused = pool.version().is_empty()
+                    && has_status(pool.conditions(), VALID_RELEASE_IMAGE, ConditionStatus::False);
+                let severity = if minor == cluster.minor() || is_refused {
+                    Severity::Warning
+                } else {
+                    Severity::Refusal
+                };
                 (severity, UpgradeRule::PoolAhead { pool: version, cluster })
             } else if !fits {
                 let oldest = SkewPolicy::Kubernetes.oldest(cluster.minor());
@@ -849,7 +862,9 @@ impl<'a> Judge<'a> {
     ) -> bool {
         let is_unfinished = || match pool_state(pool, &self.policy.rollout, self.now) {
             RolloutState::Finished | RolloutState::Deleting => false,
-            RolloutState::Refused(_) | RolloutState::Unproven => runs < release.version(),
+            RolloutState::Refused(_) | RolloutState::Unproven => {
+                runs < release.version() || !was_healthy(pool)
+            }
             _ => true,
         };
         !self.policy.accepted.contains("rollout-failed")
@@ -903,12 +918,4 @@ fn downgrade(from: ReleaseVersion, to: ReleaseVersion) -> UpgradeRule {
     } else {
         UpgradeRule::PatchDowngrade { from, to }
     }
-}
-
-/// Returns `true` if both texts name the same image. Mirrors keep the digest.
-fn is_same(one: &str, other: &str) -> bool {
-    let has = |digest: &str| one.strip_suffix(digest).is_some_and(|name| name.ends_with('@'));
-    // Most images differ in their last bytes, and this is cheaper than a search for the digest.
-    one.as_bytes().last_chunk::<4>() == other.as_bytes().last_chunk()
-        && (one == other || other.split_once('@').is_some_and(|(_, digest)| has(digest)))
 }

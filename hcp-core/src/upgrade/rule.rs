@@ -106,6 +106,13 @@ crate::rules! {
         } = "release-unknown",
             "the control plane may already run {image}, whose version is not known, so the target could be older",
             "add this release with its version to UpgradePolicy::via";
+        /// The operator refuses the release in the spec, but may have begun with it before. The target is older.
+        MayHaveBegun {
+            /// The version in the spec.
+            version: ReleaseVersion,
+        } = "may-have-begun",
+            "the control plane may already run {version}, and must not go back then",
+            "read spec.releaseImage of the HostedControlPlane; if that is not {version}, accept this rule";
         /// The last rollout is not finished.
         RolloutUnfinished {
             /// The state of the rollout.

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use super::state::{Check, Evidence, Outcome, Rollout, RolloutState};
-use super::{Conditions, RolloutPolicy, written_at};
+use super::{Conditions, RolloutPolicy, is_same, written_at};
 use crate::Time;
 use crate::api::{ClusterVersionStatus, HostedCluster, ReportedRelease, UpdateHistory};
 use crate::conditions::names::hosted_cluster_conditions::{
@@ -132,12 +132,19 @@ impl<'a> Facts<'a> {
     }
 
     /// Returns `true` if the operator has begun to replace this image since it was rolled out. The new one may have the same version.
+    ///
+    /// Some operators report progress for ever if the spec has a tag (OCPBUGS-51339). So the image must also have another name.
     fn is_replaced(&self, image: &str) -> bool {
+        fn name(image: &str) -> Option<&str> {
+            image.rsplit('/').next()?.split([':', '@']).next()
+        }
+        let spec = &self.cluster.spec.release.image;
         let begun =
             self.conditions.current(PROGRESSING).filter(|it| it.status == ConditionStatus::True);
         let completed = || self.newest().filter(|it| it.image() == image)?.completion_time.value();
         begun.is_some_and(|it| completed().is_some_and(|at| it.since() > Some(at.timestamp())))
-            && image != self.cluster.spec.release.image
+            && !is_same(image, spec)
+            && (name(image) != name(spec) || ReleaseVersion::of_image(spec).is_none())
     }
 
     /// Returns `true` if an image for all architectures replaces one for a single one. Their versions can be equal.
@@ -149,7 +156,10 @@ impl<'a> Facts<'a> {
                 .split_once("architecture=")
         };
         self.cluster.spec.release.image.ends_with("-multi")
-            && self.conditions.is(PROGRESSING, ConditionStatus::True) == Outcome::Yes
+            && self
+                .conditions
+                .current(PROGRESSING)
+                .is_some_and(|it| it.status == ConditionStatus::True || it.reason() == BLOCKED)
             && loaded().is_some_and(|(_, name)| !name.eq_ignore_ascii_case("\"multi\""))
     }
 

@@ -18,6 +18,7 @@ use crate::version::ReleaseVersion;
 
 pub use nodes::waits_for_nodes;
 pub(super) use nodes::{has_no_nodes, has_own_nodes, node_versions};
+pub(super) use pool::was_healthy;
 pub use state::{Check, Evidence, Outcome, Phase, Rollout, RolloutState, Stuck};
 
 /// The time that each phase of a rollout may take before the rollout counts as stuck.
@@ -220,4 +221,12 @@ fn written_at(
         })
     });
     entries.filter_map(|entry| entry.time.as_ref()).map(|time| time.0).max()
+}
+
+/// Returns `true` if both texts name the same image. Mirrors keep the digest.
+pub(super) fn is_same(one: &str, other: &str) -> bool {
+    let has = |digest: &str| one.strip_suffix(digest).is_some_and(|name| name.ends_with('@'));
+    // Most images differ in their last bytes, and this is cheaper than a search for the digest.
+    one.as_bytes().last_chunk::<4>() == other.as_bytes().last_chunk()
+        && (one == other || other.split_once('@').is_some_and(|(_, digest)| has(digest)))
 }

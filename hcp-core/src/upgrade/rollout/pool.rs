@@ -235,3 +235,12 @@ impl<'a> Facts<'a> {
         }
     }
 }
+
+/// Returns `true` if the last reports about a pool show a complete version and no bad node, even if they are outdated.
+pub(in crate::upgrade) fn was_healthy(pool: &NodePool) -> bool {
+    let conditions = Conditions { all: pool.conditions(), generation: None, round: None };
+    let facts = Facts { pool, expected: None, conditions };
+    (!pool.version().is_empty() || pool.spec.replicas == Some(0))
+        && facts.unhealthy().is_none()
+        && facts.failed().is_none()
+}

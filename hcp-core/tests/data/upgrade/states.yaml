@@ -699,7 +699,7 @@
     conditions:
       Progressing: {status: "False", reason: Blocked, message: "failed to lookup release image: i/o timeout", lastTransitionTime: "2026-03-01T11:50:00Z"}
   target: 4.16.30
-  finds: [refusal minor-downgrade, warning release-refused]
+  finds: [refusal may-have-begun, warning release-refused]
   steps: []
 
 - name: the way back from a release that the cluster is not ready for
@@ -768,7 +768,7 @@
       Progressing: {status: "True", reason: Progressing}
       ValidReleaseImage: {status: "False", reason: PayloadArchNotFound}
   target: 4.16.20
-  finds: [refusal minor-downgrade, warning release-refused]
+  finds: [refusal may-have-begun, warning release-refused]
   steps: []
 
 - name: hcp-nodepool still replaces nodes of an unknown version
@@ -852,7 +852,7 @@
       Progressing: {status: "False", reason: Blocked, lastTransitionTime: "2026-03-01T11:50:00Z"}
       ClusterVersionUpgradeable: {status: "False", reason: AdminAckRequired}
   target: 4.16.30
-  finds: [refusal minor-downgrade, warning release-refused]
+  finds: [refusal may-have-begun, warning release-refused]
   steps: []
 
 - name: a cluster that has become too old for its operator
@@ -919,3 +919,22 @@
   steps:
     - node pool prod-workers 4.17.12 -> 4.17.12 (in progress)
     - node pool prod-metal 4.16.20 -> 4.17.12
+
+- name: somebody has paused the pool that the release has broken
+  running: 4.17.12
+  metal: *behind
+  workers:
+    spec: {pausedUntil: "true"}
+    conditions:
+      ReconciliationActive: {status: "False", reason: ReconciliationPaused}
+      AllNodesHealthy: {status: "False", reason: NodeConditionsFailed}
+  finds: [warning paused NodePool clusters/prod-workers]
+  steps:
+    - node pool prod-workers 4.17.12 -> 4.17.12 (in progress)
+    - node pool prod-metal 4.16.20 -> 4.17.12
+
+- name: an operator that reports progress for ever, after a pause
+  cluster: {conditions: {Progressing: {status: "True", reason: Progressing, lastTransitionTime: "2026-02-20T08:00:00Z"}}}
+  target: 4.16.20
+  finds: []
+  steps: []
