@@ -677,3 +677,33 @@ fn a_drain_of_another_pool_that_does_not_end_is_reported() {
         );
     }
 }
+
+#[test]
+fn no_node_goes_in_favour_of_one_that_refuses_pods() {
+    let mut nodes = vec![node("a", "old", true), node("b", "new", true)];
+    let strategy = Strategy::new(Update::rolling(1, 0));
+    nodes[0].refuses_pods = true;
+    assert_eq!(does(&plan(&strategy, 1, nodes.clone())), ["drain a (outdated: old)"]);
+    nodes[1].refuses_pods = true;
+    let plan = plan(&strategy, 1, nodes);
+    assert_eq!(plan.actions, []);
+    assert!(
+        plan.to_string().contains("warning waits-for: b is ready, but accepts no pods"),
+        "{plan}"
+    );
+}
+
+#[test]
+fn a_node_that_is_being_updated_may_also_return_late_from_an_outage() {
+    let mut strategy = Strategy::new(Update::in_place(1));
+    strategy.repair_after = Some(MINUTE * 8);
+    let mut late = drained("a", "old");
+    (late.ready, late.since) = (false, START + MINUTE);
+    late.updating = Some(Updating::new("new", START + MINUTE * 2));
+    for (minutes, goes) in [(1, false), (5, true)] {
+        let back =
+            ["b", "c"].map(|name| node(name, "old", true).ready_since(now() - MINUTE * minutes));
+        let plan = plan(&strategy, 3, [back.into(), vec![late.clone()]].concat());
+        assert_eq!(does(&plan).contains(&"delete a".to_owned()), goes, "{plan}");
+    }
+}

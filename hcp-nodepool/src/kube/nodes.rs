@@ -141,6 +141,9 @@ impl Nodes {
         let zone = node.labels().get("topology.kubernetes.io/zone");
         state.zone = zone.cloned().unwrap_or(state.zone);
         state.cordoned = is_cordoned(node);
+        if let Some(why) = refusal(node).filter(|_| state.ready) {
+            (state.refuses_pods, state.problem) = (true, Some(why.clone()));
+        }
         state.deleting =
             state.deleting.or_else(|| node.metadata.deletion_timestamp.as_ref().map(|it| it.0));
         state.drain = self.drain_of(machine).cloned();
@@ -150,7 +153,8 @@ impl Nodes {
     /// The drains of nodes that do not belong to these machines.
     pub(super) fn other_drains(&self, machines: &Machines) -> Vec<OtherDrain> {
         let other = |(name, node): (&String, &KubeNode)| {
-            let drain = self.drains.get(name).filter(|drain| !drain.is_over());
+            let drain =
+                self.drains.get(name).filter(|drain| !drain.is_over() && drain.ended.is_none());
             let started = drain.map(|drain| time(node, DRAIN_STARTED).unwrap_or(drain.started));
             let started = started.or_else(|| machines.leaving.get(name).copied())?;
             let zone =
@@ -323,7 +327,19 @@ impl Nodes {
 #[expect(clippy::unnecessary_wraps, reason = "kube asks for an option")]
 pub(super) fn service(node: &KubeNode) -> Option<u64> {
     let is_deleted = node.metadata.deletion_timestamp.is_some();
-    Some(u64::from(is_ready(node)) + 2 * u64::from(is_cordoned(node)) + 4 * u64::from(is_deleted))
+    let flags = [is_ready(node), is_cordoned(node), refusal(node).is_some(), is_deleted];
+    Some(flags.into_iter().fold(0, |bits, flag| bits * 2 + u64::from(flag)))
+}
+
+/// Returns the condition or the taint with which a node keeps new pods away because of a problem.
+fn refusal(node: &KubeNode) -> Option<&String> {
+    const BAD: [&str; 4] = ["DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"];
+    let mut conditions = node.status.iter().flat_map(|it| &it.conditions).flatten();
+    let bad = conditions.find(|it| it.status == "True" && BAD.contains(&&*it.type_));
+    let mut taints = node.spec.iter().flat_map(|it| &it.taints).flatten().map(|it| &it.key);
+    let starts =
+        |key: &&String| key.ends_with("/uninitialized") || key.ends_with("/agent-not-ready");
+    bad.map(|it| &it.type_).or_else(|| taints.find(starts))
 }
 
 pub(super) fn is_ready(node: &KubeNode) -> bool {

@@ -71,8 +71,10 @@ pub struct Node {
     pub ready: bool,
     /// The time at which `ready` last changed. Equal to `created` if the node has never been ready.
     pub since: Timestamp,
-    /// `true` if the node accepts no new pods, whoever caused this.
+    /// `true` if the node is cordoned, whoever did this.
     pub cordoned: bool,
+    /// `true` if the node refuses new pods because of a problem, such as a full disk. No old node is drained in favour of such a node.
+    pub refuses_pods: bool,
     /// The drain that an [`Action::Drain`] started, or `None` if there was none since the last [`Action::Uncordon`].
     pub drain: Option<Drain>,
     /// The update in place that an [`Action::Update`] started and that has not finished.
@@ -129,6 +131,7 @@ impl Node {
             ready: false,
             since: created,
             cordoned: false,
+            refuses_pods: false,
             drain: None,
             updating: None,
             deleting: None,

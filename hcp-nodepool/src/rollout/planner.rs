@@ -179,8 +179,8 @@ impl<'a> Pass<'a> {
 
     /// Returns `true` if the node counts as in service.
     fn serves(&self, node: &Node) -> bool {
-        let soaked = !self.is_fresh(node) || self.has_passed(node.since, self.strategy.soak);
-        self.is_up(node) && soaked
+        let is_proved = || !node.refuses_pods && self.has_passed(node.since, self.strategy.soak);
+        self.is_up(node) && (!self.is_fresh(node) || is_proved())
     }
 
     fn has_passed(&self, since: Timestamp, duration: SignedDuration) -> bool {
@@ -236,7 +236,7 @@ impl<'a> Pass<'a> {
         kept = kept.saturating_sub(self.old.len());
         // A rollback in two edits leads through a third revision. The first set must outlast it.
         let first = self.first.filter(|first| self.old.iter().any(|node| node.revision != **first));
-        let has_outage = self.outage().is_some();
+        let has_outage = self.outage().is_some() || self.are_returning();
         // If the new nodes are down too, the revision is not the remedy.
         let is_futile = self.halted || has_outage && !self.fresh.is_empty() && !self.proven;
         let is_unsettled = has_outage || self.fresh.iter().any(|node| !node.has_been_ready());
@@ -443,33 +443,47 @@ impl<'a> Pass<'a> {
             return;
         }
         let count = broken.len();
-        // At the end of an outage, the nodes return one after the other.
-        let is_back = |it: &&Node| {
-            it.ready
-                && self.now.duration_since(it.since).abs() < RETURNING
-                && it.since.duration_since(it.created) > self.strategy.deadline
-        };
-        let back = self.observed.nodes.iter().filter(is_back).count();
-        if back > 0 && (back + count) * 2 > self.observed.nodes.len() {
+        if self.are_returning() {
             return;
         }
-        // A person may keep a node out of service for weeks.
+        // A person or a full disk may keep a node out of service for weeks.
         let by_hand = self
             .observed
             .nodes
             .iter()
-            .filter(|it| if it.ready { is_cordoned_by_hand(it) } else { it.skip_repair })
+            .filter(|it| {
+                if it.ready {
+                    is_cordoned_by_hand(it) || it.refuses_pods && self.is_fresh(it)
+                } else {
+                    it.skip_repair
+                }
+            })
             .count();
         let others_out = self.wanted.saturating_sub(self.in_service + count + by_hand);
         let slots = (self.wanted - self.floor).max(1).saturating_sub(others_out);
         self.drain(broken, slots, self.floor, |node| Why::Broken(node.since));
     }
 
+    /// Returns `true` at the end of an outage, while the nodes return one after the other.
+    fn are_returning(&self) -> bool {
+        let is_back = |it: &&Node| {
+            it.ready
+                && self.now.duration_since(it.since).abs() < RETURNING
+                && it.since.duration_since(it.created) > self.strategy.deadline
+        };
+        let nodes = &self.observed.nodes;
+        let broken =
+            || nodes.iter().filter(|it| it.deleting.is_none() && self.is_broken(it)).count();
+        let back = nodes.iter().filter(is_back).count();
+        back > 0 && (back + broken()) * 2 > nodes.len()
+    }
+
     /// The number of nodes that are down, and of all nodes, if most are down. New machines would not help then.
     fn outage(&self) -> Option<(usize, usize)> {
         // The time of one node is over before that of the others.
         let is_down = |node: &&Node| {
-            let was_up = node.has_been_ready() && node.updating.is_none();
+            let was_up =
+                node.has_been_ready() && node.updating.as_ref().is_none_or(|it| was_dead(node, it));
             !node.ready && node.deleting.is_none() && (was_up || self.is_broken(node))
         };
         // A machine that is still starting proves nothing.
@@ -647,15 +661,17 @@ impl<'a> Pass<'a> {
                 let state = ["is not ready yet", "is not ready any more"];
                 let before = usize::from(node.has_been_ready());
                 Some((2 + before, state[before], node.since))
+            } else if self.is_fresh(node) && node.refuses_pods {
+                Some((4, "is ready, but accepts no pods", node.since))
             } else if self.is_fresh(node) && node.drain.is_none() {
                 let soaks = !self.serves(node);
-                soaks.then_some((4, "is ready, but not for long enough", self.now))
+                soaks.then_some((5, "is ready, but not for long enough", self.now))
             } else if node.drain.is_some() {
                 let state = "is drained, and kept until the new nodes have proved themselves";
-                Some((5, state, self.now))
+                Some((6, state, self.now))
             } else {
                 let on_delete = self.strategy.update == Update::OnDelete;
-                on_delete.then_some((6, FOR_A_PERSON, self.now))
+                on_delete.then_some((7, FOR_A_PERSON, self.now))
             }
         };
         let nodes = self.observed.nodes.iter().filter_map(|node| Some((state(node)?, node)));
@@ -696,7 +712,7 @@ impl<'a> Pass<'a> {
             let end = node.drain.as_ref().and_then(|drain| drain.ends);
             let end = end.map(|end| (end, SignedDuration::ZERO));
             let ready = node.ready.then_some((node.since, *soak));
-            let late = (!node.ready).then_some((node.since, *deadline));
+            let late = (!node.ready || node.refuses_pods).then_some((node.since, *deadline));
             let broken = repair_after.filter(|_| !node.ready).map(|after| (node.since, after));
             let back = repair_after
                 .filter(|_| node.ready && !self.plan.finished)

@@ -938,7 +938,12 @@ async fn a_vanished_node_is_repaired_in_time(client: &Client) -> Result {
     strategy["repairAfter"] = "2h".into();
     pool.start(&strategy, "4.15.9").await?;
     let node = pool.all_nodes().await?[0].name_any();
-    Api::<Node>::all(client.clone()).delete(&node, &DeleteParams::default()).await?;
+    let nodes = Api::<Node>::all(client.clone());
+    let full =
+        json!({ "status": { "conditions": [{ "type": "DiskPressure", "status": "True" }] } });
+    nodes.patch_status(&node, &PatchParams::default(), &Patch::Strategic(full)).await?;
+    assert!(pool.pass(now()).await?.to_string().contains("accepts no pods: DiskPressure"));
+    nodes.delete(&node, &DeleteParams::default()).await?;
     let after = |hours| now() + SignedDuration::from_hours(hours);
     for (status, hours, repairs) in [("True", 9, false), ("False", 10, false), ("False", 12, true)]
     {
