@@ -32,12 +32,13 @@ mod task;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::future::ready;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use futures_util::stream::select;
+use futures_util::stream::{BoxStream, select};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::{control_plane_namespace, kube, with_time_limit};
@@ -47,9 +48,12 @@ use hcp_etcd::{EtcdMetrics, Monitor};
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::Api;
 use kube::config::{Config, KubeConfigOptions, Kubeconfig};
+use kube::core::DeserializeGuard;
+use kube::runtime::watcher::Event;
 use kube::runtime::{WatchStreamExt as _, reflector, watcher};
-use kube::{Client, ResourceExt as _};
+use kube::{Client, Resource, ResourceExt as _};
 use prometheus_client::registry::Registry;
+use serde::de::DeserializeOwned;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -172,12 +176,9 @@ impl Runtime {
         let schedule = self.backups.as_ref().map(|(_, schedule)| *schedule);
         let board = Arc::new(Board::new(clusters.clone(), pools, schedule));
 
-        let all = Api::<HostedCluster>::all(self.client.clone());
         let all =
-            watcher(all, watcher::Config::default()).default_backoff().reflect(cluster_writer);
-        let pools = Api::<NodePool>::all(self.client.clone());
-        let pools =
-            watcher(pools, watcher::Config::default()).default_backoff().reflect(pool_writer);
+            watch::<HostedCluster>(self.client.clone(), Arc::clone(&board)).reflect(cluster_writer);
+        let pools = watch::<NodePool>(self.client.clone(), Arc::clone(&board)).reflect(pool_writer);
         let listener = Arc::clone(&board);
         let pools = pools.inspect_ok(move |event| listener.pass_on(event));
         let mut changes = select(
@@ -313,6 +314,39 @@ impl Runtime {
         }
         all
     }
+}
+
+/// Watches all objects of a kind. An object that cannot be read is reported, and does not hide the others.
+fn watch<K>(client: Client, board: Arc<Board>) -> BoxStream<'static, watcher::Result<Event<K>>>
+where
+    K: Resource<DynamicType = ()> + Clone + DeserializeOwned + fmt::Debug + Send + 'static,
+{
+    let read = move |object: DeserializeGuard<K>, exists: bool| {
+        let name = format!(
+            "{} {}/{}",
+            K::kind(&()),
+            object.namespace().unwrap_or_default(),
+            object.name_any()
+        );
+        let error = object.0.as_ref().err().filter(|_| exists);
+        board.report(
+            "",
+            &name,
+            error.map(|it| format!("cannot be read: {}; correct the object", it.error)),
+        );
+        object.0.ok()
+    };
+    let events = watcher(Api::all(client), watcher::Config::default()).default_backoff();
+    let events = events.try_filter_map(move |event| {
+        ready(Ok(match event {
+            Event::Init => Some(Event::Init),
+            Event::InitDone => Some(Event::InitDone),
+            Event::InitApply(object) => read(object, true).map(Event::InitApply),
+            Event::Apply(object) => read(object, true).map(Event::Apply),
+            Event::Delete(object) => read(object, false).map(Event::Delete),
+        }))
+    });
+    events.boxed()
 }
 
 /// Ends with an error when the Kubernetes API does not answer. A watch does not notice that.

@@ -53,6 +53,14 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
     let now = "2026-01-01T00:00:00Z".parse::<Timestamp>().unwrap();
     let operator = |name| PlayedOperator::new(env.client(), "clusters", name, now);
     operator("prod").create_cluster(&Specs::full(), &["workers"]).await.unwrap();
+    // The API server accepts this duration, but Go and we do not.
+    let mut spec =
+        operator("prod").api("NodePool").get("workers").await.unwrap().data["spec"].take();
+    spec["nodeDrainTimeout"] = "1d".into();
+    operator("prod")
+        .create("NodePool", json!({ "metadata": { "name": "odd" }, "spec": spec }))
+        .await
+        .unwrap();
 
     let directory = tempfile::tempdir().unwrap();
     let store = BackupStore::directory(directory.path().join("backups")).unwrap();
@@ -86,7 +94,11 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
 
     let test = async {
         shows(port, &["task: has panicked", "<td>healthy, 1 may fail<td>now"]).await;
-        shows(port, &["metrics proxy rules: No such file"]).await;
+        shows(
+            port,
+            &["metrics proxy rules: No such file", "NodePool clusters/odd: cannot be read"],
+        )
+        .await;
         for (dropped, kept) in [("hcp_etcd_.*", "hcp_metrics_"), ("hcp_metrics_.*", "hcp_etcd_")] {
             let rule = format!("[{{action: drop, source_labels: [__name__], regex: '{dropped}'}}]");
             std::fs::write(&rules, rule).unwrap();
