@@ -77,7 +77,8 @@ impl Cluster<'_> {
 
     /// Checks an upgrade of the hosted cluster and its node pools.
     ///
-    /// The check only looks at the objects. It cannot tell whether the image exists and whether the pull secret is valid.
+    /// The check only looks at the objects. It cannot tell whether the image exists and whether the pull secret is valid. It knows
+    /// the architecture of the target only from a tag, and not from a digest.
     pub fn check_upgrade(
         &self,
         target: &Release,
@@ -199,23 +200,24 @@ fn update_pools(
     let (first, mut unproved) = (steps.len(), Vec::new());
     for (pool, version) in judge.cluster.node_pools.iter().zip(&mut state.pools) {
         let Some(version) = version else { continue };
-        let step = |from, image: &str| Step {
+        let step = |to, image: &str| Step {
             node_pool: pool.metadata.name.clone(),
-            from,
-            to: to.clone(),
+            from: version.clone(),
+            to,
             image: image.to_owned(),
             in_progress: pool.spec.release.image == image,
         };
-        let is_trying = state.is_present && judge.is_trying(pool, version, &state.release);
-        if !fits(version)
+        let is_due = !fits(version)
             && *version < *to
             && judge.can_update(pool, image)
-            && judge.rolls_to(pool, &state.release).is_none_or(|next| next <= *to)
-        {
-            let step = step(std::mem::replace(version, to.clone()), image);
-            steps.insert(if is_trying { first } else { steps.len() }, step);
-        } else if is_trying {
-            unproved.push(step(version.clone(), &pool.spec.release.image));
+            && judge.rolls_to(pool, &state.release).is_none_or(|next| next <= *to);
+        let mut trial =
+            state.is_present.then(|| judge.trial(pool, version, &state.release)).flatten();
+        let goes_on = trial.take_if(|wanted| is_due && wanted == to).is_some();
+        unproved.extend(trial.map(|wanted| step(wanted, &pool.spec.release.image)));
+        if is_due {
+            steps.insert(if goes_on { first } else { steps.len() }, step(to.clone(), image));
+            version.clone_from(to);
         }
     }
     if steps.len() > first {
@@ -248,6 +250,7 @@ impl UpgradeCheck {
     /// empty if the upgrade is impossible, or if the cluster already has the target.
     ///
     /// If a node pool has got a release and is not healthy with it, other pools wait. Accept `rollout-failed` to let them go on.
+    /// The objects do not remember a release that was taken back completely, so stop asking for a release that has failed.
     #[must_use]
     pub fn steps(&self) -> &[Step] {
         &self.steps

@@ -6,7 +6,8 @@ use serde_json::Value;
 use super::obstacle::{ETCD_RECOVERY_FAILED, obstacle};
 use super::rollout::{
     Phase, RolloutState, Stuck, cluster_rollout, cluster_state, has_no_nodes, has_own_nodes,
-    is_same, node_versions, pool_rollout, pool_state, waits_for_nodes, was_healthy,
+    is_same, loaded_architecture, node_versions, pool_rollout, pool_state, waits_for_nodes,
+    was_healthy,
 };
 use super::{Cluster, Release, Source, UpgradePolicy, UpgradeRule};
 use crate::api::annotations::{
@@ -24,6 +25,7 @@ use crate::conditions::names::hosted_cluster_conditions::{
     RECONCILIATION_SUCCEEDED, VALID_RELEASE_IMAGE,
 };
 use crate::conditions::names::node_pool_conditions::UPDATING_VERSION;
+use crate::conditions::names::reasons::INPLACE_UPGRADE_FAILED;
 use crate::conditions::{Condition, ConditionStatus, find, has_status};
 use crate::features::FeatureSet;
 use crate::pause::upstream::{self, UpstreamMeaning};
@@ -468,10 +470,12 @@ impl<'a> Judge<'a> {
                 .is_some_and(|it| running.minor() < it.oldest(&spec.platform.kind));
         // If the running release is refused for another reason, the registry or the pull secret is the cause.
         let is_running = self.release_of_spec(target).is_some_and(|it| it.version() == running);
+        let is_forced = refusal.kind == PROGRESSING
+            && self.annotation(FORCE_UPGRADE_TO) == Some(target.image());
         [VALID_RELEASE_IMAGE, PROGRESSING, CLUSTER_VERSION_RELEASE_ACCEPTED]
             .contains(&&*refusal.kind)
             && !is_same(&spec.release.image, target.image())
-            && (is_too_old || !is_running)
+            && (is_too_old || !is_running || is_forced)
     }
 
     /// Judges the health of the control plane before a rollout. Later, the state of the rollout includes it.
@@ -619,18 +623,19 @@ impl<'a> Judge<'a> {
         }
     }
 
+    /// Returns the architecture of the running release, or `multi`. Older operators do not write `payloadArch`.
+    fn architecture(&self) -> Option<String> {
+        let reported = self.object.status.as_ref()?.payload_arch.as_ref();
+        let in_tag = self.object.spec.release.image.ends_with("-multi").then_some("multi");
+        let loaded = || loaded_architecture(self.object).or(in_tag).map(str::to_lowercase);
+        reported.map(|it| it.as_str().to_lowercase()).or_else(loaded)
+    }
+
     /// Judges what the cluster and its update service know about the image.
     fn image(&mut self, to: &Release) {
         if let Some(image) = Architecture::of_image(to.image()) {
-            let running =
-                self.object.status.as_ref().and_then(|status| status.payload_arch.as_ref());
-            if let Some(running) =
-                running.filter(|it| !it.as_str().eq_ignore_ascii_case(image.as_str()))
-            {
-                let rule = UpgradeRule::ArchitectureChanges {
-                    image: image.clone(),
-                    running: running.as_str().to_lowercase(),
-                };
+            if let Some(running) = self.architecture().filter(|it| it != image.as_str()) {
+                let rule = UpgradeRule::ArchitectureChanges { image: image.clone(), running };
                 self.add(Severity::Refusal, JsonPath::fields("status.payloadArch"), rule);
             }
             for pool in &self.cluster.node_pools {
@@ -847,19 +852,22 @@ impl<'a> Judge<'a> {
 
     /// Returns the version that some nodes of a pool already have, if the pool is being updated.
     pub(super) fn rolls_to(&self, pool: &NodePool, known: &Release) -> Option<ReleaseVersion> {
-        let update = find(pool.conditions(), UPDATING_VERSION)
-            .filter(|it| it.status == ConditionStatus::True)?;
+        let update = find(pool.conditions(), UPDATING_VERSION).filter(|it| {
+            it.status == ConditionStatus::True || it.reason() == INPLACE_UPGRADE_FAILED
+        })?;
         let told = || update.message.as_ref()?.split_once("Target version: ")?.1.parse().ok();
         self.version_of(&pool.spec.release.image, known).or_else(told)
     }
 
-    /// Returns `true` if a pool has got the release, but does not show yet that the release works.
-    pub(super) fn is_trying(
+    /// Returns the version in the spec of a pool that has got the release, but does not show yet that the release works.
+    ///
+    /// Somebody may have taken the release back, while nodes still have it.
+    pub(super) fn trial(
         &self,
         pool: &NodePool,
         runs: &ReleaseVersion,
         release: &Release,
-    ) -> bool {
+    ) -> Option<ReleaseVersion> {
         let is_unfinished = || match pool_state(pool, &self.policy.rollout, self.now) {
             RolloutState::Finished | RolloutState::Deleting => false,
             RolloutState::Refused(_) | RolloutState::Unproven => {
@@ -867,10 +875,14 @@ impl<'a> Judge<'a> {
             }
             _ => true,
         };
-        !self.policy.accepted.contains("rollout-failed")
-            && self.version_of(&pool.spec.release.image, release).as_ref()
-                == Some(release.version())
-            && is_unfinished()
+        let wanted = self
+            .version_of(&pool.spec.release.image, release)
+            .or_else(|| self.rolls_to(pool, release));
+        let wanted = wanted.unwrap_or_else(|| runs.clone());
+        let has_got =
+            wanted == *release.version() || node_versions(pool).any(|it| it == *release.version());
+        (has_got && !self.policy.accepted.contains("rollout-failed") && is_unfinished())
+            .then_some(wanted)
     }
 
     /// Returns `true` if the operator accepts this version for node pools now. It goes by the last rollout that has ended inside the cluster.

@@ -13,7 +13,7 @@ use crate::conditions::names::hosted_cluster_conditions::{
     VALID_CONFIGURATION, VALID_RELEASE_IMAGE,
 };
 use crate::conditions::names::reasons::{AS_EXPECTED, BLOCKED, SECRET_NOT_FOUND};
-use crate::conditions::{Condition, ConditionStatus};
+use crate::conditions::{Condition, ConditionStatus, find};
 use crate::version::ReleaseVersion;
 
 const CHECKS: [Check; 11] = [
@@ -149,18 +149,13 @@ impl<'a> Facts<'a> {
 
     /// Returns `true` if an image for all architectures replaces one for a single one. Their versions can be equal.
     fn becomes_multi(&self) -> bool {
-        let loaded = || {
-            self.conditions
-                .find(CLUSTER_VERSION_RELEASE_ACCEPTED)?
-                .message()
-                .split_once("architecture=")
-        };
         self.cluster.spec.release.image.ends_with("-multi")
             && self
                 .conditions
                 .current(PROGRESSING)
                 .is_some_and(|it| it.status == ConditionStatus::True || it.reason() == BLOCKED)
-            && loaded().is_some_and(|(_, name)| !name.eq_ignore_ascii_case("\"multi\""))
+            && loaded_architecture(self.cluster)
+                .is_some_and(|name| !name.eq_ignore_ascii_case("multi"))
     }
 
     /// Returns `true` if the operator reports that the desired release is the release of this spec.
@@ -415,4 +410,10 @@ fn payload(message: &str) -> Option<(&str, &str)> {
         rest.strip_prefix("=\"")?.split_once('"').map(|(value, _)| value)
     };
     Some((quoted("version")?, quoted("image")?))
+}
+
+/// Returns the architecture in the same message, such as `amd64` or `Multi`.
+pub(in crate::upgrade) fn loaded_architecture(cluster: &HostedCluster) -> Option<&str> {
+    let message = find(cluster.conditions(), CLUSTER_VERSION_RELEASE_ACCEPTED)?.message();
+    message.rsplit_once("architecture=\"")?.1.split('"').next().filter(|name| !name.is_empty())
 }

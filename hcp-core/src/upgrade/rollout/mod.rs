@@ -16,6 +16,7 @@ use crate::api::{HostedCluster, NodePool};
 use crate::conditions::{Condition, ConditionStatus, Round, find};
 use crate::version::ReleaseVersion;
 
+pub(super) use cluster::loaded_architecture;
 pub use nodes::waits_for_nodes;
 pub(super) use nodes::{has_no_nodes, has_own_nodes, node_versions};
 pub(super) use pool::was_healthy;

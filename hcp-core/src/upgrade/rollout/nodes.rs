@@ -63,7 +63,9 @@ pub(in crate::upgrade) fn node_versions(pool: &NodePool) -> impl Iterator<Item =
         let kubelet: u16 = node.kubelet_version.split('.').nth(1)?.parse().ok()?;
         let minor = kubelet.checked_sub(KUBERNETES_AHEAD)?;
         let told = node.ocp_version.parse::<ReleaseVersion>().ok();
-        let told = told.filter(|told| told.minor().number() == minor || told.is_prerelease());
+        let told = told.filter(|told| {
+            told.minor().number() == minor || told.is_prerelease() && told.minor().number() > minor
+        });
         told.or_else(|| format!("4.{minor}.0").parse().ok())
     })
 }

@@ -69,11 +69,12 @@ impl<'a> Facts<'a> {
     fn other_node(&self) -> Option<ReleaseVersion> {
         let nodes = &self.pool.status.as_ref()?.nodes_info.as_ref()?.node_versions;
         let of_pool: ReleaseVersion = self.pool.version().parse().ok()?;
-        // After an upgrade in place, only the kubelets show that a patch version is really another one.
+        // After an upgrade in place, only the kubelets show that a patch version is really an older one.
         let is_exact = self.pool.spec.management.upgrade_type != UpgradeType::InPlace
             || nodes.windows(2).any(|pair| pair[0].kubelet_version != pair[1].kubelet_version);
-        node_versions(self.pool)
-            .find(|node| node.minor() != of_pool.minor() || is_exact && *node != of_pool)
+        node_versions(self.pool).find(|node| {
+            node.minor() != of_pool.minor() || *node > of_pool || is_exact && *node != of_pool
+        })
     }
 
     fn outcome(&self, check: Check) -> Outcome {

@@ -938,3 +938,26 @@
   target: 4.16.20
   finds: []
   steps: []
+
+- name: a patch was taken back from a pool, and a node still has it
+  running: 4.16.30
+  target: 4.16.30
+  metal: *behind
+  workers:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.16.20-x86_64"}, management: {upgradeType: InPlace}}
+    status:
+      version: 4.16.20
+      nodesInfo: {nodeVersions: [{ocpVersion: 4.16.30, kubeletVersion: v1.29.9, readyNodeCount: 0, unreadyNodeCount: 1}]}
+    conditions: {ValidReleaseImage: {message: valid}}
+  finds: [warning rollout-failed NodePool clusters/prod-workers]
+  steps:
+    - node pool prod-workers 4.16.20 -> 4.16.20 (in progress)
+    - node pool prod-metal 4.16.20 -> 4.16.30
+    - node pool prod-workers 4.16.20 -> 4.16.30
+
+- name: an operator without payloadArch runs an image for all architectures
+  cluster:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.16.20-multi"}}
+    conditions: {ClusterVersionReleaseAccepted: {message: 'Payload loaded architecture="Multi"'}}
+  finds: [refusal architecture-changes]
+  steps: []
