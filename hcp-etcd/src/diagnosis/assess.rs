@@ -237,7 +237,8 @@ fn compare_stores(
             let hash: Option<HashKv> = member.hash.as_ref().and_then(|h| h.as_ref().ok()).copied();
             let past = history.member(&member.name);
             let outvoted = past.is_some_and(|past| past.is_outvoted(member));
-            let vouches = !outvoted && past.is_none_or(|past| !past.copied);
+            let vouches =
+                !outvoted && past.is_none_or(|past| !past.may_be_copy(member.process.as_ref()));
             Some(Store { index, status, hash, vouches, outvoted })
         })
         .collect();
@@ -381,7 +382,7 @@ impl Facts<'_> {
         let is_split = self.comparison.stores == Stores::NoMajority;
         record.disputed &= !all_agree && self.comparison.stores != Stores::MinorityDiffers;
         let differs = self.comparison.different.iter().any(|(other, _)| *other == index);
-        record.disputed |= differs && is_split;
+        record.disputed |= is_split && seen.status.is_ok() && !self.comparison.different.is_empty();
         record.outvoted = differs && !is_split || record.is_outvoted(seen) && !all_agree;
         if has_joined || self.quorum_is_back() {
             // The member is not to blame for a failure of the whole cluster, or for one of its earlier id.
@@ -941,13 +942,13 @@ mod tests {
         assert_eq!(history.members[&good.name].failing_since, Some(seen.at));
     }
 
-    /// Diagnoses three members once for each row of hashes. A member with the hash 0 is silent.
+    /// Diagnoses three members once for each row of hashes. A member with the hash 0 is silent, and one with 1 is not hashed.
     fn after_hashes(rows: &[[u32; 3]]) -> (Observation, Diagnosis) {
         let (mut history, mut last) = (History::default(), None);
         for hashes in rows {
             let mut seen = look(&[(9, 9); 3], None);
             for (member, hash) in seen.members.iter_mut().zip(*hashes) {
-                member.hash = Some(Ok(HashKv::new(hash, 80, -1)));
+                member.hash = (hash > 1).then(|| Ok(HashKv::new(hash, 80, -1)));
                 if hash == 0 {
                     let error = ProbeError::new(ProbeErrorKind::ConnectionRefused, "");
                     *member = MemberObservation::unanswered(member.name.clone(), &error);
@@ -977,12 +978,29 @@ mod tests {
         let accepted =
             diagnose(&seen, &found.accepted().unwrap(), &DiagnosisPolicy::default(), seen.at);
         assert_eq!(accepted.cluster, ClusterState::Healthy);
-        let undecided = [[7, 0, 8], [7, 7, 8], [7, 7, 0], [7, 7, 7], [7, 7, 7]];
+        let undecided = [[7, 0, 8], [7, 1, 8], [7, 7, 0], [7, 7, 7], [7, 7, 7]];
         assert_eq!(after_hashes(&undecided).1.cluster, ClusterState::HistoryLost);
         assert_eq!(after_hashes(&[[7, 8, 8], [7, 7, 8]]).1.cluster, ClusterState::Split);
         assert_eq!(
             after_hashes(&[[7, 8, 8], [0, 8, 8], [8, 8, 8]]).1.cluster,
             ClusterState::Healthy
         );
+    }
+
+    #[test]
+    fn a_member_that_has_restarted_unseen_does_not_confirm_its_leader() {
+        let (mut seen, policy) = (look(&[(9, 9); 3], None), DiagnosisPolicy::default());
+        let runs = ProcessState::Running { since: seen.at };
+        let process = |id| Some(ProcessObservation::new(runs, DataState::Present, id, "data"));
+        for member in &mut seen.members {
+            member.process = process("first");
+        }
+        let history = diagnose(&seen, &History::default(), &policy, seen.at).history();
+        for (member, hash) in seen.members.iter_mut().zip([7, 7, 8]) {
+            member.hash = Some(Ok(HashKv::new(hash, 80, -1)));
+        }
+        assert_eq!(diagnose(&seen, &history, &policy, seen.at).stores, Stores::MinorityDiffers);
+        seen.members[1].process = process("second");
+        assert_eq!(diagnose(&seen, &history, &policy, seen.at).stores, Stores::NoMajority);
     }
 }

@@ -101,7 +101,7 @@ pub struct MemberHistory {
     /// may then be a copy of a bad one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub copied: bool,
-    /// `true` if the member's store differed from others, and no majority has shown since which one is good.
+    /// `true` if the member answered while stores differed, and no majority has shown since which one is good.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub disputed: bool,
     /// `true` if the member's store differed from that of a majority, and not all have agreed since.
@@ -115,6 +115,9 @@ pub struct MemberHistory {
     /// The data that the member had at the last observation ([`ProcessObservation::data_id`]).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub data_id: Option<String>,
+    /// The process at the last observation ([`ProcessObservation::process_id`]).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub process_id: Option<String>,
     /// The number of exits with these data since the member last served. Exits that somebody has caused do not count.
     pub exits: u32,
     /// The time of the last exit.
@@ -325,6 +328,12 @@ impl MemberHistory {
         self.served_with.is_some() && !self.may_hold_more
     }
 
+    /// Returns `true` if the store may be a copy. After a restart that nobody has seen, a leader may have sent its own.
+    pub(super) fn may_be_copy(&self, process: Option<&ProcessObservation>) -> bool {
+        let known = process.zip(self.process_id.as_ref());
+        self.copied || known.is_some_and(|(process, id)| process.process_id != *id)
+    }
+
     /// Returns `true` if the member was outvoted, and has not been replaced since.
     pub(super) fn is_outvoted(&self, seen: &MemberObservation) -> bool {
         self.outvoted && self.is_about(seen)
@@ -350,8 +359,8 @@ impl MemberHistory {
         let Some(process) = process else { return };
         let exited_at = process.last_exit.as_ref().map(|exit| exit.at);
         let same_data = self.data_id.as_ref().is_none_or(|data| *data == process.data_id);
-        // After an exit, the member may have copied the whole store of a leader.
-        self.copied |= self.data_id.is_some() && exited_at > self.exited_at;
+        self.copied = self.may_be_copy(Some(process));
+        self.process_id = Some(process.process_id.clone());
         if !same_data {
             self.exits = 0;
             if self.condemned.is_some() {

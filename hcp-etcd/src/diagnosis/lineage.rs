@@ -150,7 +150,10 @@ pub(super) fn overwritten(observation: &Observation, history: &History) -> Optio
     let mut members = hashed.filter_map(|it| Some((it, history.member(&it.name)?)));
     let all = observation.members.len();
     let disputed = members.clone().filter(|(seen, past)| past.disputed && past.is_about(seen));
-    let originals = members.clone().filter(|(_, past)| !past.outvoted && !past.copied).count();
+    let originals = members
+        .clone()
+        .filter(|(seen, past)| !past.outvoted && !past.may_be_copy(seen.process.as_ref()))
+        .count();
     let by = if disputed.count() == all && originals < quorum_size(all) {
         // No majority has decided, and no person has replaced a member. The leader's store has won.
         members.min_by_key(|(_, past)| past.copied)

@@ -72,6 +72,10 @@ const REWRITE: Duration = Duration::from_secs(30);
 
 /// Carries out recoveries on one cluster.
 ///
+/// If stores differ, the majority decides. A member has no vote if it may have copied the leader's store since all last agreed.
+/// The executor knows this only from restarts, and from absences that it has seen. So keep a [`Monitor`](crate::Monitor) running, and
+/// keep backups: etcd can copy a corrupt store to all members between two comparisons.
+///
 /// ```no_run
 /// use hcp_etcd::recovery::{Executor, MemberControl, Outcome};
 /// use hcp_etcd::{Client, ClientOptions, Topology};
@@ -360,6 +364,12 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
                 Ok(acted) => turn.acted = acted,
                 Err(problem) => {
                     warn!(error = &problem as &dyn std::error::Error, "a step did not work");
+                    // Other clusters must not wait for a replacement that this host cannot begin.
+                    if !matches!(problem, RecoveryError::Api { .. })
+                        && self.logbook.history.members.values().all(|it| it.condemned.is_none())
+                    {
+                        self.permit = None;
+                    }
                     turn.problem = Some(problem);
                 }
             }
