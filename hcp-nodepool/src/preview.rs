@@ -71,7 +71,7 @@ pub struct Preview {
 pub fn preview(before: &Manifests, after: &Manifests) -> Result<Vec<Preview>, ConfigError> {
     let of_pool = |old: &NodePool| {
         let id = |pool: &NodePool| (pool.metadata.namespace.clone(), pool.metadata.name.clone());
-        let new = after.pools.iter().rfind(|new| id(new) == id(old));
+        let new = after.pools.iter().find(|new| id(new) == id(old));
         let mut changes = match new {
             Some(new) => changes(before, old, after, new)?,
             None => vec![Change {

@@ -684,7 +684,7 @@ fn no_node_goes_in_favour_of_one_that_refuses_pods() {
     let strategy = Strategy::new(Update::rolling(1, 0));
     nodes[0].refuses_pods = true;
     assert_eq!(does(&plan(&strategy, 1, nodes.clone())), ["drain a (outdated: old)"]);
-    nodes[1].refuses_pods = true;
+    (nodes[0].refuses_pods, nodes[1].refuses_pods) = (false, true);
     let plan = plan(&strategy, 1, nodes);
     assert_eq!(plan.actions, []);
     assert!(
@@ -706,4 +706,12 @@ fn a_node_that_is_being_updated_may_also_return_late_from_an_outage() {
         let plan = plan(&strategy, 3, [back.into(), vec![late.clone()]].concat());
         assert_eq!(does(&plan).contains(&"delete a".to_owned()), goes, "{plan}");
     }
+}
+
+#[test]
+fn a_window_has_no_offset() {
+    let read = |start| {
+        serde_json::from_value::<Window>(serde_json::json!({ "start": start, "length": "1h" }))
+    };
+    assert!(read("22:00").is_ok() && read("22:00-05:00").is_err());
 }

@@ -102,7 +102,7 @@ impl Random {
     fn event(&mut self) -> Event {
         let revision = ["4.15.9", "4.16.2", "4.16.3"][self.below(3) as usize];
         let number = self.below(20) as usize;
-        match self.below(16) {
+        match self.below(18) {
             0 | 1 => Event::Revision(revision.to_owned()),
             2 => Event::Replicas(self.number(0, 9)),
             3 => Event::Paused(self.one_in(2)),
@@ -115,6 +115,7 @@ impl Random {
             11 => Event::Killed(number % 5),
             12 => Event::Clock(self.minutes(0, 600) - SignedDuration::from_hours(5)),
             13 => Event::Update(self.strategy().update),
+            15 | 16 => Event::Full(number),
             14 => Event::Marked(number),
             _ => Event::Stale(number % 8),
         }
@@ -123,7 +124,7 @@ impl Random {
 
 fn serves(node: &Node) -> bool {
     let idle = node.drain.is_none() && node.updating.is_none() && node.deleting.is_none();
-    node.ready && !node.cordoned && idle
+    node.ready && !node.cordoned && !node.refuses_pods && idle
 }
 
 /// The number of extra nodes and of missing nodes that a strategy allows.
@@ -209,7 +210,9 @@ fn broken_promise(
             // Nodes that are drained for an update in place stay in the pool.
             let is_in_place = matches!(strategy.update, Update::InPlace { .. });
             let others = if is_in_place { alive.count() - 1 } else { idle };
-            let is_needed = node.revision == pool.revision && others < wanted[0];
+            let is_needed = node.revision == pool.revision
+                && (is_in_place || node.updating.is_none())
+                && others < wanted[0];
             if matches!(action, Action::Delete { .. })
                 && is_needed
                 && strategy.repair_after.is_none()
@@ -217,6 +220,12 @@ fn broken_promise(
                 return Some(
                     "the node is neither outdated nor surplus, and repairs are off".to_owned(),
                 );
+            }
+            let serving = pool.nodes.iter().filter(|it| serves(it)).count();
+            let is_good = node.ready && !node.refuses_pods && node.updating.is_none();
+            let has_cordon = pool.nodes.iter().any(|it| it.cordoned && it.drain.is_none());
+            if is_good && !has_cordon && serving + limits(strategy, wanted[0]).1 < wanted[0] {
+                return Some(format!("only {serving} other nodes are in service"));
             }
             (!empty).then(|| format!("{} is not drained", node.name))
         }

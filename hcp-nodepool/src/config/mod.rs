@@ -116,12 +116,15 @@ impl Manifests {
                 _ => {}
             }
         }
+        keep_last(&mut manifests.clusters);
+        keep_last(&mut manifests.pools);
+        keep_last(&mut manifests.config_maps);
         Ok(manifests)
     }
 
     /// The hosted cluster that the pool belongs to, if it is among the objects.
     pub(crate) fn cluster_of(&self, pool: &NodePool) -> Option<&HostedCluster> {
-        self.clusters.iter().rfind(|cluster| {
+        self.clusters.iter().find(|cluster| {
             cluster.metadata.namespace == pool.metadata.namespace
                 && cluster.metadata.name.as_ref() == Some(&pool.spec.cluster_name)
         })
@@ -175,7 +178,7 @@ impl Manifests {
                 map.metadata.namespace == pool.metadata.namespace
                     && map.metadata.name.as_deref() == Some(reference.name())
             };
-            self.config_maps.iter().rfind(is_meant).ok_or_else(|| {
+            self.config_maps.iter().find(is_meant).ok_or_else(|| {
                 let namespace = pool.metadata.namespace.as_deref().unwrap_or_default();
                 ConfigError::Missing {
                     pool: pool.metadata.name.clone().unwrap_or_default(),
@@ -186,4 +189,12 @@ impl Manifests {
         };
         references.unwrap_or_default().iter().enumerate().map(find).collect()
     }
+}
+
+/// Removes all copies of an object except for the last one.
+fn keep_last(objects: &mut Vec<impl kube_core::Resource>) {
+    let mut seen = std::collections::BTreeSet::new();
+    objects.reverse();
+    objects.retain(|it| seen.insert((it.meta().namespace.clone(), it.meta().name.clone())));
+    objects.reverse();
 }

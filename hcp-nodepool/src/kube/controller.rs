@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::kube::api::{Api, Patch, PatchParams};
+use ::kube::core::DeserializeGuard;
 use ::kube::runtime::controller::{
     Action as Requeue, Config, Error as RuntimeError, ReconcileRequest, trigger_with,
 };
@@ -83,18 +84,31 @@ impl Controller {
     #[must_use]
     pub fn run(self) -> BoxFuture<'static, ()> {
         let management = with_time_limit(&self.management, LONGEST);
-        let pools = Api::<NodePool>::namespaced(management, &self.namespace);
+        let pools = Api::<DeserializeGuard<NodePool>>::namespaced(management, &self.namespace);
         let cluster = self.cluster.clone();
         // The pools of other hosted clusters may be thousands. They do not have to be in memory.
-        let is_ours = move |event: &Event<NodePool>| match event {
-            Event::Apply(pool) | Event::InitApply(pool) | Event::Delete(pool) => {
-                ready(pool.spec.cluster_name == cluster)
-            }
-            Event::Init | Event::InitDone => ready(true),
+        let ours = move |pool: DeserializeGuard<NodePool>| {
+            let pool = pool.0.inspect_err(|it| {
+                tracing::warn!(
+                    node_pool = it.metadata.name,
+                    error = it.error,
+                    "cannot read a NodePool"
+                );
+            });
+            pool.ok().filter(|pool| pool.spec.cluster_name == cluster)
+        };
+        let ours = move |event| {
+            ready(Ok(match event {
+                Event::Init => Some(Event::Init),
+                Event::InitDone => Some(Event::InitDone),
+                Event::InitApply(pool) => ours(pool).map(Event::InitApply),
+                Event::Apply(pool) => ours(pool).map(Event::Apply),
+                Event::Delete(pool) => ours(pool).map(Event::Delete),
+            }))
         };
         let (store, writer) = reflector::store();
         let pools = watcher(pools, watcher::Config::default()).default_backoff();
-        let pools = pools.try_filter(is_ours).reflect(writer).applied_objects();
+        let pools = pools.try_filter_map(ours).reflect(writer).applied_objects();
         let changes = pools.map_ok(|pool| ObjectRef::from_obj(&pool));
         Box::pin(self.watch(store, changes.boxed()))
     }
@@ -305,7 +319,11 @@ impl Controller {
         let mut plan = rollout::plan(&observed, &strategy, now);
         if observed.paused.is_none() {
             // Such a record must not count if a person cordons the node later.
-            let done = |it: &&Machine| it.state.deleting.is_none() && nodes.has_old_drain(it);
+            let done = |it: &&Machine| {
+                it.state.deleting.is_none()
+                    && it.state.updating.is_none()
+                    && nodes.has_old_drain(it)
+            };
             for Machine { state, .. } in machines.all.iter().filter(done) {
                 if plan.actions.iter().all(|action| action.node() != Some(&*state.name)) {
                     plan.actions.push(Action::Uncordon { node: state.name.clone() });

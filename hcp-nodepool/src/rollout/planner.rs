@@ -72,8 +72,10 @@ struct Pass<'a> {
     busy: Vec<&'a Node>,
     /// The number of nodes in service.
     in_service: usize,
-    /// The number of nodes that accept pods: those in service, and those that soak.
+    /// The number of nodes that are ready and not cordoned.
     up: usize,
+    /// The number of these that refuse pods.
+    refusing: usize,
     /// The number of nodes in service that run the revision.
     fresh_in_service: usize,
     /// The revision of the oldest node.
@@ -111,6 +113,7 @@ impl<'a> Pass<'a> {
             busy,
             in_service: 0,
             up: 0,
+            refusing: 0,
             fresh_in_service: 0,
             first: observed
                 .nodes
@@ -156,6 +159,7 @@ impl<'a> Pass<'a> {
             self.marked += usize::from(node.delete_first);
         }
         self.up += usize::from(self.is_up(node));
+        self.refusing += usize::from(self.is_up(node) && node.refuses_pods);
         self.in_service += usize::from(serves);
         self.fresh_in_service += usize::from(serves && is_fresh);
     }
@@ -179,8 +183,13 @@ impl<'a> Pass<'a> {
 
     /// Returns `true` if the node counts as in service.
     fn serves(&self, node: &Node) -> bool {
-        let is_proved = || !node.refuses_pods && self.has_passed(node.since, self.strategy.soak);
-        self.is_up(node) && (!self.is_fresh(node) || is_proved())
+        let soaked = !self.is_fresh(node) || self.has_passed(node.since, self.strategy.soak);
+        self.is_up(node) && !node.refuses_pods && soaked
+    }
+
+    /// Returns the number of nodes that can stand in for this one. A node that refuses pods only stands in for its like.
+    const fn up_for(&self, node: &Node) -> usize {
+        if node.refuses_pods { self.up } else { self.up - self.refusing }
     }
 
     fn has_passed(&self, since: Timestamp, duration: SignedDuration) -> bool {
@@ -240,7 +249,7 @@ impl<'a> Pass<'a> {
         // If the new nodes are down too, the revision is not the remedy.
         let is_futile = self.halted || has_outage && !self.fresh.is_empty() && !self.proven;
         let is_unsettled = has_outage || self.fresh.iter().any(|node| !node.has_been_ready());
-        let mut returned = 0;
+        let (mut returned, before) = (0, (self.up, self.refusing));
         for node in busy {
             let over = node.drain.as_ref().is_some_and(Drain::is_over);
             let is_broken = !has_outage && self.is_broken(node);
@@ -261,6 +270,7 @@ impl<'a> Pass<'a> {
             if returns || self.returns(node, self.in_service + returned) {
                 returned += 1;
                 self.up += 1;
+                self.refusing += usize::from(node.refuses_pods);
                 self.uncordon(node);
             } else if waits {
                 self.old.push(node);
@@ -289,7 +299,7 @@ impl<'a> Pass<'a> {
             }
         }
         // A node that returns may keep a person's cordon, so no new drain relies on it.
-        self.up -= returned;
+        (self.up, self.refusing) = before;
     }
 
     fn uncordon(&mut self, node: &'a Node) {
@@ -329,7 +339,7 @@ impl<'a> Pass<'a> {
             (self.halted || self.has_place(node)) && in_service < self.wanted
         };
         // Other nodes may have failed or gone since the drain began.
-        is_missing || self.up < self.needed(node)
+        is_missing || self.up_for(node) < self.needed(node)
     }
 
     /// Returns `true` if a drained node is neither surplus, nor one that the strategy renews.
@@ -452,11 +462,7 @@ impl<'a> Pass<'a> {
             .nodes
             .iter()
             .filter(|it| {
-                if it.ready {
-                    is_cordoned_by_hand(it) || it.refuses_pods && self.is_fresh(it)
-                } else {
-                    it.skip_repair
-                }
+                if it.ready { is_cordoned_by_hand(it) || it.refuses_pods } else { it.skip_repair }
             })
             .count();
         let others_out = self.wanted.saturating_sub(self.in_service + count + by_hand);
@@ -548,7 +554,8 @@ impl<'a> Pass<'a> {
             return;
         }
         nodes.sort_by_cached_key(|node| {
-            let order = (!node.delete_first, self.is_fresh(node), self.serves(node), node.ready);
+            let health = (self.serves(node), node.ready, !node.refuses_pods && !node.cordoned);
+            let order = (!node.delete_first, self.is_fresh(node), health);
             // The nodes of an abandoned revision have not proved themselves.
             (order, self.has_passed(node.since, self.strategy.soak), node.created, &node.name)
         });
@@ -556,7 +563,7 @@ impl<'a> Pass<'a> {
         for node in nodes {
             let serves = self.serves(node);
             let would_return =
-                node.ready && self.up < self.needed(node) + usize::from(self.is_up(node));
+                node.ready && self.up_for(node) < self.needed(node) + usize::from(self.is_up(node));
             // Nodes that return to service in this plan or would in the next one, or are being updated, stay.
             let is_busy = self.is_busy(node);
             let returns = !self.is_fresh(node) && self.returns(node, self.in_service);
@@ -572,6 +579,7 @@ impl<'a> Pass<'a> {
             }
             *self.drains.entry(&node.zone).or_default() += 1;
             self.up -= usize::from(self.is_up(node));
+            self.refusing -= usize::from(self.is_up(node) && node.refuses_pods);
             self.in_service -= usize::from(serves);
             self.fresh_in_service -= usize::from(serves && self.is_fresh(node));
             self.plan.actions.push(Action::Drain { node: node.name.clone(), why: why(node) });
@@ -661,7 +669,7 @@ impl<'a> Pass<'a> {
                 let state = ["is not ready yet", "is not ready any more"];
                 let before = usize::from(node.has_been_ready());
                 Some((2 + before, state[before], node.since))
-            } else if self.is_fresh(node) && node.refuses_pods {
+            } else if node.refuses_pods && node.drain.is_none() {
                 Some((4, "is ready, but accepts no pods", node.since))
             } else if self.is_fresh(node) && node.drain.is_none() {
                 let soaks = !self.serves(node);

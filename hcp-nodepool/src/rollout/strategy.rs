@@ -117,6 +117,7 @@ pub struct Window {
     #[serde(default)]
     pub days: Vec<Day>,
     /// The time at which the window opens, in UTC.
+    #[serde(deserialize_with = "time_of_day")]
     pub start: Time,
     /// The time for which the window stays open, up to a week, such as `2h` or `36h`.
     #[serde(deserialize_with = "duration")]
@@ -371,6 +372,17 @@ pub(crate) fn duration<'de, D: Deserializer<'de>>(text: D) -> Result<SignedDurat
         let problem =
             format!("{text:?} is not a duration; write a number with its unit, such as 10m");
         serde::de::Error::custom(problem)
+    })
+}
+
+/// Reads a time without an offset. The usual parser would ignore one.
+fn time_of_day<'de, D: Deserializer<'de>>(text: D) -> Result<Time, D::Error> {
+    let text = String::deserialize(text)?;
+    let time = text.parse().ok().filter(|_| !text.contains(['+', '-', '[']));
+    time.ok_or_else(|| {
+        serde::de::Error::custom(format!(
+            "{text:?} is not a time of day; write it in UTC, such as 22:00"
+        ))
     })
 }
 

@@ -62,7 +62,9 @@ pub enum Event {
     DrainTimeout(SignedDuration),
     /// The node with this number stops responding.
     Fails(usize),
-    /// All nodes that stopped responding come back.
+    /// The disk of the node with this number is full, so that the node refuses pods.
+    Full(usize),
+    /// All nodes that stopped responding come back, and all disks have space again.
     Recover,
     /// A person deletes the machine with this number.
     Deleted(usize),

@@ -70,7 +70,9 @@ impl Pods {
             nodes.iter().map(|node| (node.name.as_str(), *node)).collect();
         let mut load: BTreeMap<&str, usize> = nodes
             .iter()
-            .filter(|node| node.ready && !node.cordoned && node.deleting.is_none())
+            .filter(|node| {
+                node.ready && !node.cordoned && !node.refuses_pods && node.deleting.is_none()
+            })
             .map(|node| (node.name.as_str(), 0))
             .collect();
         for pod in &mut self.all {

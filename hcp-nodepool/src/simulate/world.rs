@@ -158,7 +158,12 @@ impl World {
             Event::Cordoned(number) => {
                 self.change(machine(number), |it| it.node.cordoned = true);
             }
-            Event::Recover => self.machines.iter_mut().for_each(|it| it.dead = false),
+            Event::Full(number) => self.change(machine(number), |it| it.node.refuses_pods = true),
+            Event::Recover => {
+                for it in &mut self.machines {
+                    (it.dead, it.node.refuses_pods) = (false, false);
+                }
+            }
             Event::Uncordoned => {
                 for number in 0..self.machines.len() {
                     self.change(number, |it| {
@@ -246,7 +251,7 @@ impl World {
                 &mut minute.unavailable
             } else if node.deleting.is_some() || draining.is_some() {
                 &mut minute.draining
-            } else if node.cordoned {
+            } else if node.cordoned || node.refuses_pods {
                 &mut minute.unavailable
             } else if node.revision == self.pool.revision {
                 &mut minute.updated
