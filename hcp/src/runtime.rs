@@ -200,8 +200,7 @@ impl Runtime {
                     let problem = error.map(|error| format!("cannot be read: {error}"));
                     board.report("", what, problem);
                     // A node pool starts and ends no tasks. There are many, and they change often.
-                    let matters = what == "hosted clusters" || known.is_empty();
-                    if matters && board.is_complete() {
+                    if what == "hosted clusters" {
                         let clusters = clusters.state();
                         self.follow(&clusters, &mut known, &board, &metrics, &mut tasks, &stop);
                     }

@@ -463,7 +463,16 @@ fn files_in_config_maps_keep_no_secrets() {
 #[test]
 fn a_log_keeps_no_secret_in_yaml_or_in_bytes() {
     let mut log = LogRedactor::default();
-    for line in ["- name: DB_PASSWORD", "  value: 75", "got password: [76 69 65 75]"] {
-        assert!(!log.line(line).contains("75"), "{line}");
+    for line in [
+        "- name: DB_PASSWORD",
+        "  value: 75",
+        "got password: [76 69 65 75]",
+        "bindpw x75",
+        "password: |",
+        "  x75",
+        "stringData:",
+        "  dsn: x75",
+    ] {
+        assert!(!log.line(&format!("2026-03-01T12:00:00.1Z {line}")).contains("75"), "{line}");
     }
 }

@@ -3,6 +3,8 @@
 //! Three things give a secret away: the type of the object (`Secret`), the name of a field (`password`), and the form of a text
 //! (private keys, tokens, signed URLs, passwords in URLs). When in doubt, the value is removed.
 //!
+//! A secret with no such sign stays, for example a password in the middle of a sentence. So give a dump only to people whom you trust.
+//!
 //! ```
 //! use hcp::dump::redact;
 //!
@@ -109,7 +111,7 @@ static RULES: LazyLock<[Rule; 15]> = LazyLock::new(|| {
         \b( bearer | basic | authorization \\*["']? \s* [:=] \s* \[? \\*["']? [\w-]+ )
         ( (?:\s|%20)+ ) ( [\w.~+/=-]{8,} )"#;
     // A line of a configuration file that has only a name and a value.
-    let setting = r"(?imx) ( ^[\ \t]* [\w.-]* (?: passw(?:or)?d | bindpw | _(?:pass|token|secret|key) ) [\ \t]+ ) ( \S+ ) $";
+    let setting = r"(?imxR) ( ^[\ \t]* [\w.-]* (?: passw(?:or)?d | bindpw | _(?:pass|token|secret|key) ) [\ \t]+ ) ( \S+ ) $";
     // An environment variable, in JSON, in YAML, in XML, or as Go prints it.
     let pair = format!(
         r#"(?isx)
@@ -277,33 +279,59 @@ pub struct LogRedactor {
     started: bool,
     /// The number of lines that may still belong to a private key.
     inside: u8,
-    /// The last line has named a secret variable in YAML.
+    /// The last line has named a secret variable.
     value_follows: bool,
+    /// The indentation of a line that has opened a block with secrets, in YAML or JSON.
+    block: Option<usize>,
 }
 
 impl LogRedactor {
     /// Returns the next line without its secrets.
     pub fn line<'a>(&mut self, line: &'a str) -> Cow<'a, str> {
+        static TIME: LazyLock<Regex> = LazyLock::new(|| regex(r"^\d{4}-\d\d-\d\dT[\d:.Z+-]+ "));
+        let (time, message) = line.split_at(TIME.find(line).map_or(0, |time| time.end()));
+        let is_secret = [self.is_in_key(message), self.is_in_document(message)].contains(&true);
+        let clean = if is_secret { Cow::Borrowed(REDACTED) } else { text(message) };
+        if clean == message { Cow::Borrowed(line) } else { Cow::Owned(format!("{time}{clean}")) }
+    }
+
+    /// Returns `true` if earlier lines of YAML or JSON show that this one has a secret.
+    fn is_in_document(&mut self, line: &str) -> bool {
+        let indent = line.len() - line.trim_start().len();
+        if self.block.is_some_and(|block| indent > block || indent == line.len()) {
+            return true;
+        }
+        let (key, value) = line.split_once(':').unwrap_or_default();
+        let [key, value] =
+            [key, value].map(|it| it.trim().trim_matches(['-', ' ', '"', '\'', ',']));
+        let opens = matches!(value, "" | "|" | "|+" | ">" | "{" | "[")
+            && (matches!(key, "data" | "stringData") || is_secret_name(key));
+        self.block = opens.then_some(indent);
+        let is_value = self.value_follows && key == "value";
+        self.value_follows = key == "name" && is_secret_name(value);
+        is_value
+    }
+
+    /// Returns `true` if the line belongs to a private key.
+    fn is_in_key(&mut self, line: &str) -> bool {
         static BODY: LazyLock<Regex> = LazyLock::new(|| regex(r"[A-Za-z0-9+/]{40,}={0,2}\W*$"));
         let end = line.rfind("-----END");
         let begins = line.rfind("-----BEGIN").is_some_and(|begin| {
             line[begin..].contains("PRIVATE KEY") && end.is_none_or(|end| end < begin)
         });
-        // The first line has a timestamp, and then nothing but the key. `base64` writes a secret on many lines, too.
+        // The first line can be a part of a key. `base64` writes a secret on many lines, too.
         let word = line.rsplit(' ').next().unwrap_or_default().trim_end_matches('=');
         let is_base64 = |it: u8| b"+/".contains(&it) || it.is_ascii_alphanumeric();
         let can_be_first = || word.bytes().all(is_base64) && (!self.started || text(word) != word);
         let is_body = BODY.is_match(line) && (self.inside > 0 || can_be_first());
-        let is_inside = self.inside > 0 || is_body || self.value_follows && line.contains("value:");
-        self.value_follows =
-            line.split_once("- name: ").is_some_and(|(_, name)| is_secret_name(name.trim()));
+        let is_inside = self.inside > 0 || is_body;
         self.started = true;
         self.inside = match self.inside {
             _ if begins || is_body => PATIENCE,
             _ if end.is_some() => 0,
             inside => inside.saturating_sub(1),
         };
-        if is_inside { Cow::Borrowed(REDACTED) } else { text(line) }
+        is_inside
     }
 }
 

@@ -9,11 +9,13 @@ use std::sync::atomic::AtomicBool;
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, try_join_all};
+use hcp_core::jiff::Timestamp;
 use hcp_core::pause::Target;
 use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS, with_time_limit};
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::LeaseLogbook;
 use hcp_etcd::recovery::LogbookStore as _;
+use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
 };
@@ -114,7 +116,7 @@ const STEPS_BACK: [(Step, &str); 10] = [
 /// destination must support the version of the cluster, and must not be older than that of the source.
 ///
 /// If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
-/// cluster there again.
+/// cluster there again. From step 10 on, change the cluster only on the destination: later changes on the source are not copied.
 ///
 /// A cluster cannot move if its nodes depend on the source: virtual machines of `KubeVirt` on the source, and hosts of the platform
 /// `Agent`.
@@ -138,6 +140,8 @@ pub(super) struct Move {
     destination: String,
     /// The number of ready nodes before the move.
     nodes: i64,
+    /// The time at which the way back unpaused the source. Its status from before says nothing about the nodes.
+    unpaused: Option<Timestamp>,
     backup: Option<Backup>,
     /// The generation of the source's `kube-apiserver` at the time of the backup. It changes when somebody starts the API server.
     generation: Option<i64>,
@@ -182,6 +186,7 @@ impl MoveCluster {
         let work = Move {
             destination: to,
             nodes: 0,
+            unpaused: None,
             backup: None,
             generation: None,
             generation_back: None,
@@ -364,7 +369,9 @@ impl MoveCluster {
         Workload::refuse_unfit(source, namespace).await?;
         self.refuse_others(source, |_| true).await?;
         let roots = self.roots(source).await?;
-        if let Some((kind, paused)) = roots.iter().find(|(_, root)| was_paused(root)) {
+        if let Some((kind, paused)) =
+            roots.iter().find(|(_, root)| was_paused(root, SystemClock.now()))
+        {
             let (kind, name) = (&kind.resource.kind, paused.name_any());
             return Err(refused(format!(
                 "somebody has paused {kind} {name}; unpause {name} first"

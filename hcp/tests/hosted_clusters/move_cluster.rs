@@ -6,7 +6,7 @@ use std::sync::Arc;
 use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::LeaseLogbook;
 use hcp::etcd::recovery::{LogbookStore as _, hands_off};
-use hcp::runbooks::{Bundle, MoveCluster};
+use hcp::runbooks::{Bundle, MoveCluster, RunbookError};
 use hcp_testkit::{Harm, KubeFault, eventually, faulty_client, find_asset, killed_after_write};
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Namespace, Pod, Secret};
@@ -94,7 +94,7 @@ impl World {
         deployments.create(&PostParams::default(), &from_value(broken).unwrap()).await.unwrap();
     }
 
-    /// Undoes a move whose destination serves. The store must work first, and repairs of machines begin last.
+    /// Undoes a move whose destination serves. The store must work first.
     async fn undoes_with_care(&self) {
         let (source, destination) = (self.source.env.client(), self.destination.env.client());
         let directory = tempfile::tempdir().unwrap();
@@ -102,10 +102,15 @@ impl World {
         let plan = MoveCluster::plan(&source, &destination, "clusters/prod", &unfit).await.unwrap();
         plan.undo(|_| {}).await.unwrap_err();
         assert!(self.destination.serves().await);
+        self.undo_without_waiting().await.unwrap();
+    }
 
+    /// Undoes a move. Checks that repairs wait for the nodes, and skips that time.
+    async fn undo_without_waiting(&self) -> Result<(), RunbookError> {
+        let (source, destination) = (self.source.env.client(), self.destination.env.client());
         let unpaused = tokio::sync::Notify::new();
         let undoing = self.plan(&source, &destination).await.unwrap().undo(|progress| {
-            if progress.step == "unpause the cluster" {
+            if progress.missing == Some("the nodes need two minutes to report") {
                 unpaused.notify_one();
             }
         });
@@ -116,8 +121,15 @@ impl World {
         }
         assert!(!checks_machines(&self.source).await);
         forget_the_dead(&self.source.env).await;
-        self.plan(&source, &destination).await.unwrap().undo(|_| {}).await.unwrap();
+        let leases = Api::<Lease>::namespaced(source.clone(), NAMESPACE);
+        let lease = leases.get("hcp-runbook").await.unwrap();
+        let mut record: Value = serde_json::from_str(&lease.annotations()["hcp/runbook"]).unwrap();
+        record["work"]["unpaused"] = "2026-01-01T00:00:00Z".into();
+        let patch = json!({ "metadata": { "annotations": { "hcp/runbook": record.to_string() } } });
+        leases.patch("hcp-runbook", &PatchParams::default(), &Patch::Merge(patch)).await.unwrap();
+        let ended = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
         assert!(checks_machines(&self.source).await);
+        ended
     }
 
     /// Moves the cluster with a process that dies before it has removed the old namespace.
@@ -316,7 +328,7 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("started the API server on the source"), "{refused}");
-        undo().await;
+        world.undo_without_waiting().await.unwrap();
         let refused = late.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("ended since it was planned"), "{refused}");
         world.is_ready().await;
@@ -432,7 +444,7 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
             assert!(refused.contains("both sides may have new writes"), "{refused}");
         }
         deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
-        plan().await.undo(|progress| println!("{progress}")).await.unwrap();
+        world.undo_without_waiting().await.unwrap();
     };
     world.with_operators(test).await;
     assert!(keys(&world.old).await.contains(&"late".to_owned()));
@@ -491,7 +503,7 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         let machine = json!({ "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "Machine", "metadata": { "name": "new" } });
         let machines = world.destination.machines();
         machines.create(&PostParams::default(), &from_value(machine).unwrap()).await.unwrap();
-        let refused = undo().await.unwrap_err().to_string();
+        let refused = world.undo_without_waiting().await.unwrap_err().to_string();
         assert!(refused.contains("knows Machine clusters-prod/new"), "{refused}");
         let services = world.destination.objects("v1", "Service");
         assert!(services.get_opt("kube-apiserver").await.unwrap().is_none(), "DNS cannot go back");

@@ -1,6 +1,7 @@
 //! Decides whether a hosted cluster can move at all.
 
 use hcp_core::Operator;
+use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{MARKER_ANNOTATION, Marker};
 use hcp_core::platform::PlatformType;
 use hcp_core::version::ReleaseVersion;
@@ -86,8 +87,10 @@ pub(super) fn unsettled(machines: &Graph) -> Option<String> {
 }
 
 /// Returns `true` if somebody had paused the object before this run.
-pub(super) fn was_paused(object: &DynamicObject) -> bool {
-    paused_before(object).is_some_and(|until| until != "false")
+pub(super) fn was_paused(object: &DynamicObject, now: Timestamp) -> bool {
+    paused_before(object).is_some_and(|until| {
+        until != "false" && !until.parse().is_ok_and(|end: Timestamp| end <= now)
+    })
 }
 
 /// Returns `pausedUntil` as it was before this run.
@@ -178,7 +181,7 @@ mod tests {
         ] {
             let pool = json!({ "metadata": { "annotations": annotations }, "spec": { "pausedUntil": until } });
             assert_eq!(
-                was_paused(&serde_json::from_value(pool.clone()).unwrap()),
+                was_paused(&serde_json::from_value(pool.clone()).unwrap(), Timestamp::UNIX_EPOCH),
                 expected,
                 "{pool}"
             );

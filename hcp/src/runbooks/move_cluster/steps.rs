@@ -261,6 +261,7 @@ impl MoveCluster {
             }
             _ => {
                 unpause(source, target, &record.owner()?).await.map_err(Box::new)?;
+                record.work.unpaused = Some(SystemClock.now());
             }
         }
         Ok(None)
@@ -282,6 +283,13 @@ impl MoveCluster {
             objects::health_checks(objects::machines(source, namespace).await?, Some(&record.run));
         if checks.is_empty() {
             return Ok(None);
+        }
+        if record
+            .work
+            .unpaused
+            .is_some_and(|at| SystemClock.now().duration_since(at).unsigned_abs() < NODES_REPORT)
+        {
+            return Ok(Some("the nodes need two minutes to report".to_owned()));
         }
         if let Some(missing) = self.is_available(source, NODES_REPORT).await? {
             return Ok(Some(missing));
@@ -503,7 +511,7 @@ impl MoveCluster {
                 });
                 is_new.then(|| "the nodes may only be ready in the restored data; waiting for their reports".to_owned())
             }
-            _ if was_paused(&cluster) => Some(why_paused(&cluster)),
+            _ if was_paused(&cluster, SystemClock.now()) => Some(why_paused(&cluster)),
             Some(available) => {
                 let why = available["message"].as_str().unwrap_or_default();
                 Some(format!("the cluster is not available: {why}"))
@@ -548,7 +556,7 @@ impl MoveCluster {
             let (before, now) = (nodes(&pool), nodes(&copy));
             if now < before {
                 let nodes = format!("{now} of {before} nodes of {name} have found the destination");
-                let is_paused = !is_ours && was_paused(&copy);
+                let is_paused = !is_ours && was_paused(&copy, SystemClock.now());
                 return Ok(Some(if is_paused { why_paused(&copy) } else { nodes }));
             }
         }
