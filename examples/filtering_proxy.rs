@@ -78,7 +78,7 @@ async fn run(args: &[String]) -> Result<(), Box<dyn Error>> {
 
 /// Answers every request with the compressed payload.
 async fn serve_payload(listener: TcpListener) {
-    let answer = service_fn(async |_: Request<Incoming>| {
+    let answer = service_fn(|_: Request<Incoming>| async {
         let answer = Response::builder().header("content-type", "text/plain; version=0.0.4");
         let answer = answer.header("content-encoding", "gzip").body(Full::<Bytes>::from(PAYLOAD));
         Ok::<_, Infallible>(answer.unwrap_or_default())
