@@ -125,6 +125,7 @@ pub fn diagnose(
         (None, Some(now)) if is_known_cluster => Some(now),
         _ => mark.map(|mark| match lost_history {
             Some(LostHistory::WentBack { is, .. }) => HighWater { fell_to: Some(is), ..*mark },
+            Some(LostHistory::Overwritten) => HighWater { overwritten: true, ..*mark },
             _ => *mark,
         }),
     };
@@ -371,19 +372,7 @@ impl Facts<'_> {
         let was_joining = record.joining;
         record.joining = listed.and_then(|entry| self.joining(seen, entry, was_joining));
         let has_joined = record.joining.is_none() && was_joining.is_some_and(|j| Some(j.id) == id);
-        let voters = self.listed.iter().filter(|m| !m.is_learner).count();
-        let all_agree = self.is_known_cluster
-            && matches!(self.comparison.stores, Stores::Agree { members } if members >= voters);
-        // After a while without a member, the leader may send it the whole store.
-        let is_behind = |it: &Status| self.committed.saturating_sub(it.applied_index) > LEFT_BEHIND;
-        let is_away = seen.read.is_err() && seen.status.as_ref().map_or(true, is_behind);
-        let may_get_copy = record.joining.is_some() || is_away && self.proved;
-        record.copied = may_get_copy || record.copied && !all_agree;
-        let is_split = self.comparison.stores == Stores::NoMajority;
-        record.disputed &= !all_agree && self.comparison.stores != Stores::MinorityDiffers;
-        let differs = self.comparison.different.iter().any(|(other, _)| *other == index);
-        record.disputed |= is_split && seen.status.is_ok() && !self.comparison.different.is_empty();
-        record.outvoted = differs && !is_split || record.is_outvoted(seen) && !all_agree;
+        self.note_store(index, &mut record);
         if has_joined || self.quorum_is_back() {
             // The member is not to blame for a failure of the whole cluster, or for one of its earlier id.
             record.failing_since = None;
@@ -399,7 +388,14 @@ impl Facts<'_> {
             (is_silent || has_grown).then_some(!is_silent)
         });
         let mut evidence = Vec::new();
+        // Earlier exits say nothing about a process that works for others.
+        let runs = seen.process.as_ref().filter(|it| it.running_since().is_some());
+        let exits = record.exits;
+        if runs.is_some_and(|it| it.ready || connected == Some(true)) {
+            record.exits = 0;
+        }
         let state = self.state(index, seen, listed, &record, &mut evidence);
+        record.exits = exits;
         self.add_context(seen, state, &record, &mut evidence);
         self.add_connection(index, listed, &mut evidence);
         let serves_nobody_yet = record.joining.is_some();
@@ -440,10 +436,13 @@ impl Facts<'_> {
         let keeps_exiting = matches!(state, MemberState::CrashLooping { .. });
         // A silent process may serve unseen. This excuse ends with the process, so the next one gets the whole waiting time.
         let may_serve = matches!(state, MemberState::Unreachable { .. })
-            && seen.process.as_ref().is_some_and(|it| it.running_since().is_some())
+            && runs.is_some()
             && (fault_is_ours || connected != Some(false));
-        let is_excused =
-            may_serve || is_split || keeps_exiting || only_lacks_leader || seen.process.is_none();
+        let is_excused = may_serve
+            || self.comparison.stores == Stores::NoMajority
+            || keeps_exiting
+            || only_lacks_leader
+            || seen.process.is_none();
         // The time between two excused failures does not count either.
         let settles = record.excused_since.is_some() && record.failing_since.is_some();
         record.see_excuse(if serves { settles } else { is_excused }, self.observation.at);
@@ -462,6 +461,27 @@ impl Facts<'_> {
             process: seen.process.clone(),
             history: record,
         }
+    }
+
+    /// Updates the doubts about a member's store.
+    fn note_store(&self, index: usize, record: &mut MemberHistory) {
+        let seen = &self.observation.members[index];
+        let Comparison { stores, different } = self.comparison;
+        let voters = self.listed.iter().filter(|m| !m.is_learner).count();
+        let all_agree = self.is_known_cluster
+            && matches!(stores, Stores::Agree { members } if *members >= voters);
+        // After a while without a member, the leader may send it the whole store.
+        let is_behind = |it: &Status| self.committed.saturating_sub(it.applied_index) > LEFT_BEHIND;
+        let is_away = seen.read.is_err() && seen.status.as_ref().map_or(true, is_behind);
+        let may_get_copy = record.joining.is_some() || is_away && self.proved;
+        record.copied = may_get_copy || record.copied && !all_agree;
+        let is_split = *stores == Stores::NoMajority;
+        let is_open = !all_agree && *stores != Stores::MinorityDiffers;
+        let differs = different.iter().any(|(other, _)| *other == index);
+        record.disputed = is_split && differs || record.disputed && is_open;
+        record.undecided = is_split && !different.is_empty()
+            || record.undecided && is_open && record.is_about(seen);
+        record.outvoted = differs && !is_split || record.is_outvoted(seen) && !all_agree;
     }
 
     /// Returns the processes of the other members that serve.
@@ -978,7 +998,7 @@ mod tests {
         let accepted =
             diagnose(&seen, &found.accepted().unwrap(), &DiagnosisPolicy::default(), seen.at);
         assert_eq!(accepted.cluster, ClusterState::Healthy);
-        let undecided = [[7, 0, 8], [7, 1, 8], [7, 7, 0], [7, 7, 7], [7, 7, 7]];
+        let undecided = [[7, 0, 8], [7, 1, 0], [7, 7, 7], [7, 7, 7]];
         assert_eq!(after_hashes(&undecided).1.cluster, ClusterState::HistoryLost);
         assert_eq!(after_hashes(&[[7, 8, 8], [7, 7, 8]]).1.cluster, ClusterState::Split);
         assert_eq!(
@@ -1002,5 +1022,25 @@ mod tests {
         assert_eq!(diagnose(&seen, &history, &policy, seen.at).stores, Stores::MinorityDiffers);
         seen.members[1].process = process("second");
         assert_eq!(diagnose(&seen, &history, &policy, seen.at).stores, Stores::NoMajority);
+    }
+
+    #[test]
+    fn an_old_exit_says_nothing_about_a_ready_process() {
+        let mut seen = look(&[(9, 9); 3], None);
+        let error = ProbeError::new(ProbeErrorKind::UnknownHost, "");
+        seen.members[2] = MemberObservation::unanswered(seen.members[2].name.clone(), &error);
+        for ready in [false, true] {
+            let mut process = ProcessObservation::new(
+                ProcessState::Running { since: seen.at },
+                DataState::Unknown,
+                "1",
+                "data",
+            );
+            (process.ready, process.last_exit) =
+                (ready, Some(LastExit::new(ExitCause::BackendCorrupt, seen.at)));
+            seen.members[2].process = Some(process);
+            let found = diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
+            assert_eq!(found.members[2].state.is_data_bad(), !ready);
+        }
     }
 }

@@ -56,6 +56,9 @@ pub struct HighWater {
     /// writing, and the revision is soon higher than ever.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fell_to: Option<Position>,
+    /// `true` if a corrupt store may have replaced the good ones. This also stays until a person accepts the cluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub overwritten: bool,
     /// The time at which a person last accepted the cluster. Marks from before that do not count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accepted_at: Option<Timestamp>,
@@ -101,9 +104,12 @@ pub struct MemberHistory {
     /// may then be a copy of a bad one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub copied: bool,
-    /// `true` if the member answered while stores differed, and no majority has shown since which one is good.
+    /// `true` if the member's store differed from others, and no majority has shown since which one is good.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub disputed: bool,
+    /// `true` if the member had its present data during such a dispute, even if it was silent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub undecided: bool,
     /// `true` if the member's store differed from that of a majority, and not all have agreed since.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub outvoted: bool,
@@ -241,6 +247,7 @@ impl History {
         {
             mark.position = mark.position.furthest(own.position);
             mark.fell_to = mark.fell_to.or(own.fell_to);
+            mark.overwritten |= own.overwritten;
         }
         let accepted_at = |history: &Self| history.high_water?.accepted_at;
         let doubts_count = accepted_at(self) == accepted_at(own);
@@ -250,6 +257,7 @@ impl History {
                 member.may_hold_more |= own.may_hold_more;
                 member.copied |= own.copied;
                 member.disputed |= own.disputed;
+                member.undecided |= own.undecided;
                 member.outvoted |= own.outvoted;
             }
             member.failing_since = own.failing_since;
@@ -370,7 +378,8 @@ impl MemberHistory {
             // New data contain nothing else if a recovery has set the old data aside, or if the other members had the
             // quorum.
             self.may_hold_more = !kept_quorum && self.condemned.is_none();
-            (self.copied, self.disputed, self.outvoted) = (true, false, false);
+            (self.copied, self.disputed, self.undecided, self.outvoted) =
+                (true, false, false, false);
         } else if exited_at > self.exited_at
             && process.last_exit.as_ref().is_some_and(|exit| exit.cause != ExitCause::Stopped)
         {

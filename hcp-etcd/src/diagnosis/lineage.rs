@@ -44,10 +44,7 @@ pub enum LostHistory {
         members: usize,
     },
     /// The stores agree with one that may be corrupt. The others differed before, and may be copies of it now.
-    Overwritten {
-        /// The member whose store may be corrupt.
-        by: MemberName,
-    },
+    Overwritten,
     /// The database of a stopped member has revisions that the cluster lacks.
     Incomplete {
         /// The stopped member.
@@ -70,7 +67,14 @@ pub(super) fn position(
     let own = observation.members.iter().enumerate().filter(|(index, _)| identity.is_own(*index));
     let reads = own.filter_map(|(_, member)| member.read.as_ref().ok()?.position);
     let position = reads.reduce(Position::furthest).unwrap_or_default();
-    Some(HighWater { cluster_id, position, listed, fell_to: None, accepted_at: None })
+    Some(HighWater {
+        cluster_id,
+        position,
+        listed,
+        fell_to: None,
+        overwritten: false,
+        accepted_at: None,
+    })
 }
 
 /// Returns `true` if the members that serve may lack a write that was acknowledged before the last observation.
@@ -115,6 +119,9 @@ pub(super) fn lost_history(
         if mark.cluster_id != now.cluster_id {
             return Some(LostHistory::OtherCluster { was: mark.cluster_id, is: now.cluster_id });
         }
+        if mark.overwritten {
+            return Some(LostHistory::Overwritten);
+        }
         let was = mark.position;
         if let Some(is) = mark.fell_to {
             return Some(LostHistory::WentBack { was, is });
@@ -149,18 +156,17 @@ pub(super) fn overwritten(observation: &Observation, history: &History) -> Optio
     let hashed = observation.members.iter().filter(|it| matches!(it.hash, Some(Ok(_))));
     let mut members = hashed.filter_map(|it| Some((it, history.member(&it.name)?)));
     let all = observation.members.len();
-    let disputed = members.clone().filter(|(seen, past)| past.disputed && past.is_about(seen));
+    let disputed = members.clone().filter(|(seen, past)| past.undecided && past.is_about(seen));
     let originals = members
         .clone()
         .filter(|(seen, past)| !past.outvoted && !past.may_be_copy(seen.process.as_ref()))
         .count();
-    let by = if disputed.count() == all && originals < quorum_size(all) {
-        // No majority has decided, and no person has replaced a member. The leader's store has won.
-        members.min_by_key(|(_, past)| past.copied)
-    } else {
-        members.find(|(seen, past)| originals == 0 && past.is_outvoted(seen))
-    };
-    Some(LostHistory::Overwritten { by: by?.0.name.clone() })
+    // No majority has decided, and no person has replaced a member. The leader's store has won.
+    let is_undecided = disputed.count() == all && originals < quorum_size(all);
+    let has_spread = originals == 0
+        && members.clone().count() > 1
+        && members.any(|(seen, past)| past.is_outvoted(seen));
+    (is_undecided || has_spread).then_some(LostHistory::Overwritten)
 }
 
 /// Returns `true` if the member has other data than when it last served. Without a report of the supervisor, its last one counts.
@@ -200,12 +206,7 @@ impl fmt::Display for LostHistory {
             Self::OtherData { members } => {
                 write!(f, "{members} members serve with other data than before")
             }
-            Self::Overwritten { by } => {
-                write!(
-                    f,
-                    "the store of {by} may be corrupt, and the members that differed may have copied it"
-                )
-            }
+Self::Overwritten => f.write_str("the stores differed, and may only agree now because members have copied the corrupt one"),
             Self::Incomplete { member, revision, cluster } => write!(
                 f,
                 "stopped member {member} holds revision {revision}, and the cluster ends at {cluster}"

@@ -290,7 +290,7 @@ impl Diagnosis {
             past.served_with = serves.then(|| data.clone().unwrap_or_default());
             past.condemned = data.filter(|_| !serves);
             (past.may_hold_more, past.copied, past.disputed) = (false, false, false);
-            past.outvoted &= !serves;
+            (past.undecided, past.outvoted) = (false, past.outvoted && !serves);
         }
         Some(history)
     }

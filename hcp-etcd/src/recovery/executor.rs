@@ -873,6 +873,11 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         if self.read_at.is_none() || stored.version != self.logbook.version {
             let own = std::mem::replace(&mut self.logbook, stored);
             self.logbook.history.count_from(&own.history, now, self.diagnosis_policy.max_gap);
+            let mut members = self.logbook.history.members.values();
+            if !self.hashes.differ() && members.any(|it| it.outvoted || it.disputed) {
+                // Another replica has found a difference since our comparison.
+                self.hashes = Hashes::default();
+            }
             if self.logbook.holder != own.holder {
                 self.held_since = Instant::now();
             }
