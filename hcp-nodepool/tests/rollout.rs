@@ -715,3 +715,19 @@ fn a_window_has_no_offset() {
     };
     assert!(read("22:00").is_ok() && read("22:00-05:00").is_err());
 }
+
+#[test]
+fn blue_green_keeps_the_whole_first_set_but_no_dead_node() {
+    let mut strategy = Strategy::new(Update::BlueGreen);
+    strategy.repair_after = Some(MINUTE * 8);
+    let nodes = vec![
+        drained("a", "blue"),
+        draining("b", "blue"),
+        node("c", "green", true),
+        node("d", "green", true),
+    ];
+    assert!(!does(&plan(&strategy, 2, nodes)).contains(&"delete a".to_owned()));
+    let mut dead = drained("a", "blue");
+    (dead.ready, dead.since) = (false, START + MINUTE);
+    assert_eq!(does(&plan(&strategy, 2, vec![dead, node("b", "blue", true)]))[0], "delete a");
+}

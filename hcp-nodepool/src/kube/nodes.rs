@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::error::unless_gone;
 use super::{ControllerError, Machine, Machines};
-use crate::drain::{self, Drain, DrainState, PodStep};
+use crate::drain::{self, Drain, DrainState, PodStep, Step};
 use crate::rollout::{Node, OtherDrain};
 
 /// On a node that the controller drains: the start of the drain.
@@ -88,7 +88,11 @@ impl Nodes {
             let drain = match pods {
                 Ok(pods) => {
                     let responds = ready(node).is_none_or(|ready| ready.status != "Unknown");
-                    drain::plan(&pods.items, &budgets, responds, started, timeout, now)
+                    let plan = |started| {
+                        drain::plan(&pods.items, &budgets, responds, started, timeout, now)
+                    };
+                    let drain = plan(started);
+                    if has_unasked_pods(node, &drain, &pods.items, now) { plan(now) } else { drain }
                 }
                 // Other nodes go on. This one waits for a pass in which its pods can be read.
                 Err(error) => {
@@ -323,6 +327,25 @@ impl Nodes {
     }
 }
 
+/// Returns `true` if a drain has timed out after an interruption, with pods that have had no chance to leave. Either they have come
+/// since, or nothing blocks them any more. The time begins again then.
+fn has_unasked_pods(node: &KubeNode, drain: &Drain, pods: &[Pod], now: Timestamp) -> bool {
+    let gap = drain::longest_gap(drain.ends.map(|end| end.duration_since(drain.started))) * 2;
+    let is_later = |at: Timestamp| {
+        time(node, DRAIN_CONTINUED).is_some_and(|continued| at.duration_since(continued) > gap)
+    };
+    let is_unasked = |it: &PodStep| match it.step {
+        Step::Skip(_) => false,
+        Step::Evict if time(node, DRAIN_ENDED).is_none() => true,
+        _ => pods
+            .iter()
+            .filter(|pod| pod.metadata.uid.as_ref() == Some(&it.uid))
+            .filter_map(Pod::creation_timestamp)
+            .any(|at| is_later(at.0)),
+    };
+    drain.state == DrainState::TimedOut && is_later(now) && drain.pods.iter().any(is_unasked)
+}
+
 /// Changes when the node goes out of service, returns, or is deleted. Unlike the rest of a node's status, this concerns the rollout.
 #[expect(clippy::unnecessary_wraps, reason = "kube asks for an option")]
 pub(super) fn service(node: &KubeNode) -> Option<u64> {
@@ -368,4 +391,20 @@ fn is_cordoned_by_others(node: &KubeNode) -> bool {
 /// Reads the time in an annotation, or returns `None` if there is none.
 fn time(node: &KubeNode, annotation: &str) -> Option<Timestamp> {
     node.annotations().get(annotation)?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pod_that_may_leave_after_a_pause_is_asked_before_the_timeout_counts() {
+        let at = |minutes| Timestamp::UNIX_EPOCH + SignedDuration::from_mins(minutes);
+        let (pods, mut node) = ([Pod::default()], KubeNode::default());
+        node.annotations_mut().insert(DRAIN_CONTINUED.to_owned(), at(9).to_string());
+        let drain =
+            drain::plan(&pods, &[], true, at(0), Some(SignedDuration::from_mins(10)), at(10));
+        assert!(!has_unasked_pods(&node, &drain, &pods, at(10)));
+        assert!(has_unasked_pods(&node, &drain, &pods, at(60)));
+    }
 }

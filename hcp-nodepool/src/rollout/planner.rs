@@ -245,6 +245,9 @@ impl<'a> Pass<'a> {
         kept = kept.saturating_sub(self.old.len());
         // A rollback in two edits leads through a third revision. The first set must outlast it.
         let first = self.first.filter(|first| self.old.iter().any(|node| node.revision != **first));
+        let is_unrested =
+            |first: &&String| busy.iter().any(|it| it.revision == **first && !self.has_rested(it));
+        let first = first.filter(is_unrested);
         let has_outage = self.outage().is_some() || self.are_returning();
         // If the new nodes are down too, the revision is not the remedy.
         let is_futile = self.halted || has_outage && !self.fresh.is_empty() && !self.proven;
@@ -288,7 +291,8 @@ impl<'a> Pass<'a> {
                 self.go_on_draining(node);
             } else if is_kept
                 && is_outdated
-                && (kept > 0 || first == Some(&node.revision) && !self.has_rested(node))
+                && !is_broken
+                && (kept > 0 || first == Some(&node.revision))
             {
                 kept = kept.saturating_sub(1);
                 if node.drain.as_ref().is_some_and(|drain| drain.ended.is_none()) {
@@ -366,7 +370,11 @@ impl<'a> Pass<'a> {
     /// Returns `true` if the window has closed since the rollout began to drain a node. Surplus nodes do not wait, and
     /// neither does an update that has begun: its node is out of service until it ends.
     fn waits_for_window(&self, node: &Node) -> bool {
-        let is_surplus = self.alive() >= self.wanted + self.extra();
+        let is_surplus = if self.is_in_place() {
+            !self.stays_in_place(node)
+        } else {
+            self.alive() >= self.wanted + self.extra()
+        };
         let is_updating = self.is_in_place() && node.updating.is_some();
         self.opens.is_some() && !is_surplus && !is_updating && !self.is_fresh(node)
     }
@@ -638,8 +646,10 @@ impl<'a> Pass<'a> {
         self.plan.finished = self.plan.actions.is_empty()
             && [self.fresh.len(), self.fresh_in_service, nodes.len()] == [self.wanted; 3];
         // A limit, a window or a cordon must not hide a dead node, or a deletion that may never end.
-        let is_dead =
-            |node: &Node| !node.ready && self.has_passed(node.since, self.strategy.deadline);
+        let is_dead = |node: &Node| {
+            (!node.ready || node.refuses_pods)
+                && self.has_passed(node.since, self.strategy.deadline)
+        };
         let is_stuck = nodes.iter().any(|node| node.deleting.is_some() || is_dead(node));
         let is_unexplained = self.plan.findings.iter().all(|it| {
             use RolloutRule::{Cordoned, DrainLimit, WindowClosed};
