@@ -126,6 +126,9 @@ trait Runbook {
     /// The values that a later process needs.
     type Work: Clone + Serialize + DeserializeOwned;
 
+    /// Returns the steps with their names. A step may find that later ones are not necessary.
+    fn steps(record: &Record<Self::Work>) -> Vec<(Self::Step, &'static str)>;
+
     /// Works on one step. Returns the part of its goal that is missing.
     fn advance<'a>(
         &'a self,
@@ -142,11 +145,10 @@ trait Runbook {
 /// Runs the steps that are not done yet. After a failure, the next process can continue at once.
 async fn run<R: Runbook>(
     runbook: &R,
-    steps: &[(R::Step, &'static str)],
     mut journal: Journal<R::Work>,
     progress: impl FnMut(&Progress<'_>),
 ) -> Result<Journal<R::Work>, RunbookError> {
-    if let Err(error) = work(runbook, steps, &mut journal, progress).await {
+    if let Err(error) = work(runbook, &mut journal, progress).await {
         journal.release().await;
         return Err(error);
     }
@@ -155,12 +157,13 @@ async fn run<R: Runbook>(
 
 async fn work<R: Runbook>(
     runbook: &R,
-    steps: &[(R::Step, &'static str)],
     journal: &mut Journal<R::Work>,
     mut progress: impl FnMut(&Progress<'_>),
 ) -> Result<(), RunbookError> {
-    let of = steps.len();
-    while let Some(&(this, step)) = steps.get(journal.record.done) {
+    while let steps = R::steps(&journal.record)
+        && let Some(&(this, step)) = steps.get(journal.record.done)
+    {
+        let of = steps.len();
         let number = journal.record.done + 1;
         let begun = Instant::now();
         let (mut since, mut last) = (begun, String::new());

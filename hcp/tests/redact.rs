@@ -451,6 +451,10 @@ fn commands_in_lists_lose_their_passwords() {
 fn files_in_config_maps_keep_no_secrets() {
     for file in [
         "[db]\npassword = my hunter2 horse\nport = 5432",
+        "define('DB_PASSWORD', 'hunter2'); $c['password'] = 'hunter2';",
+        "<name>db.password</name><value>hunter2</value><password>\n hunter2\n</password>",
+        "PASS=hunter2\nauth_pass hunter2 # comment\nCookie: a=b; session=hunter2",
+        "\x1b[36mpassword\x1b[0m=hunter2",
         "HTTPS_PROXY=alice:hunter2@proxy.example:3128",
         "{{- if .Values.db }}\nkind: Secret\nstringData:\n  dsn: hunter2\n{{- end }}",
     ] {

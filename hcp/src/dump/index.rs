@@ -13,8 +13,8 @@ const MESSAGE: usize = 600;
 
 /// Parts of the types of conditions that should be `False`. All others should be `True`.
 const SHOULD_BE_FALSE: &str = "Degraded Deleting Disabled Disrupt Fail Invalid Limited NonStructural \
-    Paused Pending Pressure Progressing Recovery Remaining Resizing RollingOut Terminating \
-    Unavailable Unhealthy Updating";
+    Paused Pending Pressure Progressing Recovery Remaining Resizing RollingOut Stalled Terminating \
+    Unavailable Unhealthy Updating Dangling Deadlock Error Frequent Readonly Remediating ScalingDown ScalingUp";
 /// Types of conditions that say nothing about the health.
 const NEUTRAL: &str = "AutorepairEnabled AutoscalingEnabled DisruptionAllowed RetrievedUpdates \
     ValidAWSKMSConfig ValidAzureKMSConfig";

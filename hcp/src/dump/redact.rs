@@ -38,7 +38,7 @@ type Rule = (Regex, fn(&Captures<'_>) -> String);
 const KEY: &str = r#"(?:
     passw(?:or)?ds?(?:[-_.]?hash)? | passphrase | pwd | bindpw | psk | authtok | (?:db|pg|require)pass | masterauth
     | (?-i: (?:PASSWORD|PASSWD|SECRET|TOKEN|API_KEY) _[A-Z0-9_]+ )
-    | [-_.]pass | secret | additionalsecrets | token | credentials?
+    | [-_.]pass | (?-i:PASS) | secret | additionalsecrets | token | credentials?
     | signature | sig | cookie | (?:["':]|%22)_?auth | ["']pass\\*["'] | user-?data(?:base64)?
     | (?:access|account|api|client|encryption|license|master|private|routing|secret|service|shared|signing)
       [-_.]?keys?(?:[-_.]?(?:data|id|base))? )"#;
@@ -55,7 +55,7 @@ const VALUE: &str = r#"(?:
 static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
     regex(&format!(
         r#"(?isx) (?<key> {KEY} )
-        (?<sep> (?: \\*["'] | %22 | &quot; )? [\ \t]* (?: [:=]{{1,2}}>? | %3[AD] ) [\ \t]* | > )
+        (?<sep> (?: \\*["'] | %22 | &quot; | \x1b\[0m )? \]? [\ \t]* (?: [:=]{{1,2}}>? | %3[AD] ) [\ \t]* | > )
         (?<value> {VALUE} )"#
     ))
 });
@@ -96,7 +96,7 @@ static TEMPLATE: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// The forms of secrets in a text, in the order in which they are looked for.
-static RULES: LazyLock<[Rule; 15]> = LazyLock::new(|| {
+static RULES: LazyLock<[Rule; 17]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
     let known_tokens = r#"(?x)
@@ -111,7 +111,7 @@ static RULES: LazyLock<[Rule; 15]> = LazyLock::new(|| {
         \b( bearer | basic | authorization \\*["']? \s* [:=] \s* \[? \\*["']? [\w-]+ )
         ( (?:\s|%20)+ ) ( [\w.~+/=-]{8,} )"#;
     // A line of a configuration file that has only a name and a value.
-    let setting = r"(?imxR) ( ^[\ \t]* [\w.-]* (?: passw(?:or)?d | bindpw | _(?:pass|token|secret|key) ) [\ \t]+ ) ( \S+ ) $";
+    let setting = r"(?imxR) ( ^[\ \t]* [\w.-]* (?: passw(?:or)?d | bindpw | _(?:pass|token|secret|key) ) [\ \t]+ ) ( \S+ (?: [\ \t]+ \# .* )? ) $";
     // An environment variable, in JSON, in YAML, in XML, or as Go prints it.
     let pair = format!(
         r#"(?isx)
@@ -132,6 +132,13 @@ static RULES: LazyLock<[Rule; 15]> = LazyLock::new(|| {
             regex(
                 r#"(?im)(^[ \t]*[\w.-]*pass(?:w(?:or)?d|phrase)[ \t]*[:=][ \t]*)([^\s"'\\|><]\S* [^\n]+)"#,
             ),
+            second,
+        ),
+        (regex(r#"(?i)(\bcookie: )([^\n"\\]+)"#), second),
+        (
+            regex(&format!(
+                r"(?ix) ( {KEY} (?: </name> \s* <value> | > \s*\n\s* | ',\ ?' ) ) ( [^<'\s]+ )"
+            )),
             second,
         ),
         (FLAG.clone(), second),

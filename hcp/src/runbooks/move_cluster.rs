@@ -30,7 +30,9 @@ use self::steps::{nodes, remove_namespace};
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
 use super::workload::{Workload, ready_of, replicas_of};
-use super::{ANSWER, Bundle, Progress, RunbookError, locate, objects, refused, write_steps};
+use super::{
+    ANSWER, Bundle, Progress, Runbook as _, RunbookError, locate, objects, refused, write_steps,
+};
 
 const HYPERSHIFT: &str = "hypershift.openshift.io/v1beta1";
 
@@ -269,7 +271,7 @@ impl MoveCluster {
             journal.release().await;
             return Err(refused("this move is being undone; finish that with `undo`"));
         }
-        super::run(&self, &STEPS, journal, progress).await?;
+        super::run(&self, journal, progress).await?;
         let Some(old) = old else { return Ok(()) };
         // The last process may have ended here, long ago.
         self.refuse_others(&self.source, |_| false).await?;
@@ -308,8 +310,7 @@ impl MoveCluster {
         }
         journal.record = record;
         journal.save().await?;
-        let steps = steps_back(&journal.record);
-        super::run(&self, &steps, journal, progress).await?.close().await
+        super::run(&self, journal, progress).await?.close().await
     }
 
     /// Notes how far the move had come when the way back began.
@@ -348,6 +349,13 @@ impl MoveCluster {
                 )));
             }
             self.try_way_back().await?;
+        } else if let Some(backup) = &record.work.backup
+            && let Some(problem) =
+                self.refill(&self.source).still_has(backup.revision, "continue the move").await?
+        {
+            return Err(refused(format!(
+                "repair etcd on the source first, or continue the move: {problem}"
+            )));
         }
         (record.undo, record.done) = (true, 0);
         Ok(())
@@ -516,10 +524,8 @@ async fn operator(client: &Client) -> Result<Operator, RunbookError> {
 impl fmt::Display for MoveCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Record { done, undo, .. } = self.record;
-        let back = steps_back(&self.record);
-        let steps = if undo { &back[..] } else { &STEPS[..] };
         writeln!(f, "move {} to another management cluster", self.target)?;
-        write_steps(f, steps, done, |step| match step {
+        write_steps(f, &Self::steps(&self.record), done, |step| match step {
             Step::Pause => Some("the operators confirm the pause"),
             Step::TryStore | Step::BackUp | Step::BackUpDestination => {
                 Some("the backup is read back and verified")

@@ -142,18 +142,18 @@ impl Refill<'_> {
         Ok(Some("an alarm was raised when the backup was taken, and must end".to_owned()))
     }
 
-    /// Refuses if etcd has lost the restored data. Returns the diagnosis while etcd does not serve.
+    /// Refuses if etcd has fallen behind this revision. Returns the diagnosis while etcd does not serve.
     pub(super) async fn still_has(
         &self,
-        data: &Data<'_>,
+        revision: u64,
         remedy: &str,
     ) -> Result<Option<String>, RunbookError> {
         let (_, diagnosis) = self.diagnose(Depth::Status).await?;
         match diagnosis.position {
             None => Ok(Some(format!("etcd does not serve\n{diagnosis}"))),
-            Some(read) if read.position.revision >= data.revision() => Ok(None),
+            Some(read) if read.position.revision >= revision => Ok(None),
             Some(_) => Err(RunbookError::Refused(format!(
-                "etcd in {} has lost its data since this run restored them; {remedy}",
+                "etcd in {} has lost its data during this run; {remedy}",
                 self.namespace
             ))),
         }

@@ -193,7 +193,7 @@ impl RestoreInPlace {
                 "the restore of {since:.0} was complete, and is closed now; for a new restore, plan again"
             )));
         }
-        super::run(&self, &STEPS, journal, progress).await?.close().await
+        super::run(&self, journal, progress).await?.close().await
     }
 
     /// Gives all members of an unfinished restore the data back that they had before it, and starts the cluster again.
@@ -218,6 +218,12 @@ impl RestoreInPlace {
             )));
         }
         let mut journal = Journal::take(&self.client, &self.namespace, self.record.clone()).await?;
+        if !journal.record.undo && journal.record.done == STEPS.len() {
+            journal.close().await?;
+            return Err(refused(
+                "the restore is complete, and cannot be undone; restore another backup instead",
+            ));
+        }
         let record = &mut journal.record;
         if !record.undo {
             record.undo = true;
@@ -230,7 +236,7 @@ impl RestoreInPlace {
             } as usize;
             journal.save().await?;
         }
-        super::run(&self, &STEPS, journal, progress).await?.close().await
+        super::run(&self, journal, progress).await?.close().await
     }
 
     async fn advance(
@@ -252,7 +258,7 @@ impl RestoreInPlace {
         let remedy = "undo this restore, and begin a new one";
         if !record.undo
             && step >= Step::AllowRepairs
-            && let Some(missing) = self.refill().still_has(&record.data(), remedy).await?
+            && let Some(missing) = self.refill().still_has(record.data().revision(), remedy).await?
         {
             return Ok(Some(missing));
         }
@@ -320,6 +326,10 @@ impl RestoreInPlace {
 impl Runbook for RestoreInPlace {
     type Step = Step;
     type Work = Restore;
+
+    fn steps(_: &Record<Restore>) -> Vec<(Step, &'static str)> {
+        STEPS.into()
+    }
 
     fn advance<'a>(
         &'a self,

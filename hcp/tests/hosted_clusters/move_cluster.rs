@@ -7,7 +7,9 @@ use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::LeaseLogbook;
 use hcp::etcd::recovery::{LogbookStore as _, hands_off};
 use hcp::runbooks::{Bundle, MoveCluster, RunbookError};
-use hcp_testkit::{Harm, KubeFault, eventually, faulty_client, find_asset, killed_after_write};
+use hcp_testkit::{
+    Harm, HostedEtcd, KubeFault, eventually, faulty_client, find_asset, killed_after_write,
+};
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Namespace, Pod, Secret};
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding};
@@ -454,7 +456,6 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
-    const PODS: [&str; 3] = ["etcd-0", "etcd-1", "etcd-2"];
     let Some(world) = World::new().await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let test = async {
@@ -482,15 +483,7 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
             .unwrap();
 
         world.killed_at("start the control plane on the destination", true).await;
-        for pod in PODS {
-            world.new.fail_starts(pod, true).await.unwrap();
-            world.new.destroy_volume(pod).await.unwrap();
-        }
-        let pods = Api::<Pod>::namespaced(destination.clone(), NAMESPACE);
-        for pod in PODS {
-            pods.delete(pod, &DeleteParams::default()).await.unwrap();
-            world.new.fail_starts(pod, false).await.unwrap();
-        }
+        wipe(&world.new, &destination).await;
         let plan = async || world.plan(&source, &destination).await.unwrap();
         let undo = async || plan().await.undo(|step| println!("{step}")).await;
         let refused = plan().await.run(|step| println!("{step}")).await.unwrap_err().to_string();
@@ -509,4 +502,42 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         assert!(services.get_opt("kube-apiserver").await.unwrap().is_none(), "DNS cannot go back");
     };
     world.with_operators(test).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
+    let Some(world) = World::new().await else { return };
+    let (source, destination) = (world.source.env.client(), world.destination.env.client());
+    let test = async {
+        world.is_ready().await;
+        world.killed_at("copy the machines, paused", true).await;
+        world.old.fail_starts("etcd-2", true).await.unwrap();
+        Api::<Pod>::namespaced(source.clone(), NAMESPACE)
+            .delete("etcd-2", &DeleteParams::default())
+            .await
+            .unwrap();
+        world.undo_without_waiting().await.unwrap();
+        world.old.fail_starts("etcd-2", false).await.unwrap();
+
+        world.killed_at("back up etcd", true).await;
+        wipe(&world.old, &source).await;
+        let plan = world.plan(&source, &destination).await.unwrap();
+        let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("continue the move"), "{refused}");
+    };
+    world.with_operators(test).await;
+}
+
+/// Lets all members start again without data.
+async fn wipe(etcd: &HostedEtcd, client: &Client) {
+    const PODS: [&str; 3] = ["etcd-0", "etcd-1", "etcd-2"];
+    for pod in PODS {
+        etcd.fail_starts(pod, true).await.unwrap();
+        etcd.destroy_volume(pod).await.unwrap();
+    }
+    let pods = Api::<Pod>::namespaced(client.clone(), NAMESPACE);
+    for pod in PODS {
+        pods.delete(pod, &DeleteParams::default()).await.unwrap();
+        etcd.fail_starts(pod, false).await.unwrap();
+    }
 }

@@ -16,7 +16,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::obstacle::{paused_before, was_paused};
-use super::{HYPERSHIFT, Move, MoveCluster, Step, identity, steps_back};
+use super::{HYPERSHIFT, Move, MoveCluster, STEPS, Step, identity, steps_back};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{Data, ETCD, Refill, URL_LIFE};
@@ -35,10 +35,17 @@ const STOPPED: &str = "hypershift.openshift.io/control-plane-operator-finalizer"
 const NODES_REPORT: Duration = Duration::from_secs(2 * 60);
 /// The remedy if the destination has lost its data.
 const LOST: &str = "undo the move; in its last step, delete the Lease hcp-runbook on the destination and restore the newest backup there instead";
+/// The remedy if the source has lost its data on the way back.
+const LOST_BACK: &str =
+    "delete the Lease hcp-runbook on the source, and restore the newest backup there";
 
 impl Runbook for MoveCluster {
     type Step = Step;
     type Work = Move;
+
+    fn steps(record: &Record<Move>) -> Vec<(Step, &'static str)> {
+        if record.undo { steps_back(record) } else { STEPS.into() }
+    }
 
     fn advance<'a>(
         &'a self,
@@ -95,8 +102,9 @@ impl MoveCluster {
         }
         // The side that gets the data of the other one.
         let new = self.refill(if record.undo { source } else { destination });
-        if (Step::StartCluster..=Step::RemoveSource).contains(&step)
-            && let Some(missing) = new.still_has(&record.data()?, LOST).await?
+        if let Some(revision) = record.least_revision(step)
+            && let Some(missing) =
+                new.still_has(revision, if record.undo { LOST_BACK } else { LOST }).await?
         {
             return Ok(Some(missing));
         }
@@ -206,6 +214,7 @@ impl MoveCluster {
                     return Ok(Some(missing));
                 }
                 self.remove_names(destination).await?;
+                record.work.has_served &= self.generation(destination).await?.is_some();
             }
             Step::BackUpDestination => {
                 if let Some(missing) = Workload::stop_all(destination, namespace).await? {
@@ -721,6 +730,21 @@ impl Record<Move> {
     pub(super) fn may_replace_source(&self) -> bool {
         self.undo
             && matches!(steps_back(self).get(self.done), Some((Step::StopEtcd | Step::AddData, _)))
+    }
+
+    /// Returns the revision that the side that stays must have, if this step lets it serve or removes the other one.
+    fn least_revision(&self, step: Step) -> Option<u64> {
+        let data = self.data().ok()?;
+        match step {
+            Step::StartSource | Step::RemoveDestination if self.work.has_served => {
+                Some(data.revision())
+            }
+            // A person may have given up the destination after its backup.
+            Step::StartSource | Step::RemoveDestination => {
+                self.work.generation_back.is_none().then_some(data.backup.revision)
+            }
+            _ => (Step::StartCluster..=Step::RemoveSource).contains(&step).then(|| data.revision()),
+        }
     }
 
     /// Returns the data of the last backup.
