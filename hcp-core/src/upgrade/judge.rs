@@ -157,8 +157,10 @@ impl<'a> Judge<'a> {
             RolloutState::Refused(by) if by.kind == PROGRESSING => {
                 was_valid() || self.control_plane().is_none() && had_begun(by)
             }
-            RolloutState::Refused(by) if by.reason() == "PayloadArchNotFound" => {
-                self.is(PROGRESSING, ConditionStatus::True)
+            RolloutState::Refused(by) if by.kind == VALID_RELEASE_IMAGE => {
+                by.reason() == "PayloadArchNotFound" && self.is(PROGRESSING, ConditionStatus::True)
+                    || self.control_plane().is_none()
+                        && find(self.object.conditions(), PROGRESSING).is_some_and(had_begun)
             }
             RolloutState::Refused(by) => by.kind == CLUSTER_VERSION_RELEASE_ACCEPTED,
             RolloutState::Stuck(stuck) => stuck.phase != Phase::NotStarted,
@@ -311,7 +313,9 @@ impl<'a> Judge<'a> {
         let mut versions = Vec::with_capacity(self.cluster.node_pools.len());
         for pool in &self.cluster.node_pools {
             let version = match pool.version() {
-                "" => self.version_of(&pool.spec.release.image, target),
+                "" => self
+                    .version_of(&pool.spec.release.image, target)
+                    .or_else(|| self.rolls_to(pool, target)),
                 text => text.parse().ok(),
             };
             let version = version.map(|version| {
@@ -599,9 +603,10 @@ impl<'a> Judge<'a> {
     fn operator(&mut self, to: &Release) {
         let Some(operator) = self.cluster.operator else { return };
         let path = || JsonPath::fields("spec.release.image");
-        // The operator validates the release of the control plane.
+        // The operator validates the release of the control plane. An older one than the target must be removed.
         let pinned = self.pinned_version(to);
-        let version = pinned.unwrap_or_else(|| to.version().clone());
+        let version =
+            pinned.filter(|it| it >= to.version()).unwrap_or_else(|| to.version().clone());
         let platform = &self.object.spec.platform.kind;
         // The annotation lifts the special limit of KubeVirt.
         let any_image = self.annotation(ALLOW_UNSUPPORTED_KUBEVIRT_RHCOS_VARIANTS) == Some("true");
@@ -879,8 +884,8 @@ impl<'a> Judge<'a> {
             .version_of(&pool.spec.release.image, release)
             .or_else(|| self.rolls_to(pool, release));
         let wanted = wanted.unwrap_or_else(|| runs.clone());
-        let has_got =
-            wanted == *release.version() || node_versions(pool).any(|it| it == *release.version());
+        let has_got = wanted == *release.version()
+            || node_versions(pool).chain(pool.version().parse()).any(|it| it == *release.version());
         (has_got && !self.policy.accepted.contains("rollout-failed") && is_unfinished())
             .then_some(wanted)
     }

@@ -961,3 +961,26 @@
     conditions: {ClusterVersionReleaseAccepted: {message: 'Payload loaded architecture="Multi"'}}
   finds: [refusal architecture-changes]
   steps: []
+
+- name: the operator refuses to take the release back from the pool that it has broken
+  running: 4.17.12
+  metal: *behind
+  workers:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.16.20-x86_64"}}
+    conditions:
+      ValidReleaseImage: {status: "False", reason: ValidationFailed}
+      AllNodesHealthy: {status: "False", reason: NodeConditionsFailed}
+  finds: [warning rollout-failed NodePool clusters/prod-workers]
+  steps:
+    - node pool prod-workers 4.17.12 -> 4.16.20 (in progress)
+    - node pool prod-metal 4.16.20 -> 4.17.12
+
+- name: a failure of the registry blocks a rollout that had begun
+  cluster:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64"}}
+    conditions:
+      Progressing: {status: "False", reason: Blocked, lastTransitionTime: "2026-03-01T11:50:00Z"}
+      ValidReleaseImage: {status: "False", reason: PayloadArchNotFound}
+  target: 4.16.30
+  finds: [refusal may-have-begun, warning release-refused]
+  steps: []
