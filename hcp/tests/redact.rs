@@ -471,6 +471,8 @@ fn a_log_keeps_no_secret_in_yaml_or_in_bytes() {
         "- name: DB_PASSWORD",
         "  value: 75",
         "got password: [76 69 65 75]",
+        r#"got {"X-Api-Key":["x75"],"password":{"value":"x75"}} url.Values{"password":[]string{"x75"}}"#,
+        r#"set password = """x75""", adminPass=x75 DB_PASSWORD2=x75"#,
         "bindpw x75",
         "password: |",
         "  x75",

@@ -36,18 +36,19 @@ type Rule = (Regex, fn(&Captures<'_>) -> String);
 
 /// The end of a name that stands for a secret.
 const KEY: &str = r#"(?:
-    passw(?:or)?ds?(?:[-_.]?hash)? | passphrase | pwd | bindpw | psk | authtok | (?:db|pg|require)pass | masterauth
+    passw(?:or)?ds?\d*(?:[-_.]?hash)? | passphrase | pwd | bindpw | psk | authtok | (?:db|pg|require)pass | masterauth
     | (?-i: (?:PASSWORD|PASSWD|SECRET|TOKEN|API_KEY) _[A-Z0-9_]+ )
-    | [-_.]pass | (?-i:PASS) | secret | additionalsecrets | token | credentials?
+    | [-_.]pass | (?-i:PASS|[a-z]Pass|AUTHORIZATION) | secret | additionalsecrets | token | credentials?
     | signature | sig | cookie | (?:["':]|%22)_?auth | ["']pass\\*["'] | user-?data(?:base64)?
     | (?:access|account|api|client|encryption|license|master|private|routing|secret|service|shared|signing)
       [-_.]?keys?(?:[-_.]?(?:data|id|base))? )"#;
 
-/// A value: a text in quotes, which can be converted as in `string("…")`, a block of YAML, bytes as Go prints them, or a word.
+/// A value: a text in quotes, which can be converted as in `string("…")`, a block of YAML, a list, or a word.
 const VALUE: &str = r#"(?:
-    (?: [bru] | [\w.*\[\]]+\( )? (?: \\+" .*? (?: \\+" | $ ) | " (?: \\. | [^"\\] )* "? | ' (?: [^'] | '' )* '? )
+    """ .*? (?: """ | $ ) | ''' .*? (?: ''' | $ )
+    | (?: [bru] | [\w.*\[\]]+\( )? (?: \\+" .*? (?: \\+" | $ ) | " (?: \\. | [^"\\] )* "? | ' (?: [^'] | '' )* '? )
     | [|>][-+0-9]* [\ \t]* (?: \n[\ \t]+[^\n]* )+
-    | \[ \d [\d\ ]* \]
+    | \[\]\w+\{ [^}]* \} | \[ [^\]]+ \] [^\s"'\\,}]* | \{ \\*"value\\*" [^}]* \}
     | [^\s"'\\]+ )"#;
 
 /// A name that ends like the name of a secret, a separator, and a value. Logs contain JSON in JSON, and URLs in URLs: quotes can have

@@ -111,6 +111,19 @@ impl Refill<'_> {
         Ok(())
     }
 
+    /// Starts all members with the script. The operator removes the script if somebody unpauses the cluster.
+    pub(super) async fn start_with_script(
+        &self,
+        data: &Data<'_>,
+    ) -> Result<Option<String>, RunbookError> {
+        if !has_restore(&self.set().await?)
+            && let Some(missing) = self.add(data).await?
+        {
+            return Ok(Some(missing));
+        }
+        self.start(data).await
+    }
+
     /// Starts all members, and waits until they hold the same data. With their old data, only the pods must be ready.
     pub(super) async fn start(&self, data: &Data<'_>) -> Result<Option<String>, RunbookError> {
         if !data.undo

@@ -227,6 +227,7 @@ impl RestoreInPlace {
         let record = &mut journal.record;
         if !record.undo {
             record.undo = true;
+            record.work.is_untouched = record.done < Step::AddRestore as usize;
             record.done = match record.done {
                 // Until the restore is added to the pods, the members have their old data.
                 done if done >= Step::AddRestore as usize => Step::ForbidRepairs,
@@ -245,7 +246,8 @@ impl RestoreInPlace {
         step: Step,
     ) -> Result<Option<String>, RunbookError> {
         // Somebody may have undone what an earlier step did.
-        if step < Step::Unpause
+        let needs_no_pause = if record.undo { Step::AllowRepairs } else { Step::Unpause };
+        if step < needs_no_pause
             && let Some(missing) = super::pause(&self.client, &self.target, record).await?
         {
             return Ok(Some(missing));
@@ -275,7 +277,10 @@ impl RestoreInPlace {
                 self.refill().etcd().stop().await
             }
             Step::AddRestore => self.refill().add(&record.data()).await,
-            Step::StartEtcd => self.refill().start(&record.data()).await,
+            Step::StartEtcd if record.work.is_untouched => {
+                self.refill().start(&record.data()).await
+            }
+            Step::StartEtcd => self.refill().start_with_script(&record.data()).await,
             Step::RemoveRestore => self.refill().remove(&record.data()).await,
             Step::AllowRepairs => {
                 if record.undo {
@@ -353,6 +358,8 @@ pub(super) struct Restore {
     since: Timestamp,
     /// The number of members of etcd that were ready before the run.
     ready: i32,
+    /// `true` if the run is undone before any member could get other data.
+    is_untouched: bool,
     /// The reason for which somebody had forbidden automatic repairs before the run.
     hands_off: Option<String>,
     /// The history that the guard of etcd had before the run.
@@ -504,7 +511,14 @@ async fn begin(
     Ok(Record::new(
         uid,
         replicas,
-        Restore { backup, since: SystemClock.now(), ready, hands_off, history },
+        Restore {
+            backup,
+            since: SystemClock.now(),
+            ready,
+            is_untouched: false,
+            hands_off,
+            history,
+        },
     ))
 }
 

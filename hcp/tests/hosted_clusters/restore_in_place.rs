@@ -242,6 +242,11 @@ async fn a_volume_that_is_lost_meanwhile_does_not_end_a_restore_or_its_undoing()
     world.put("after").await;
     let client = world.env.client();
     let test = async {
+        // Somebody unpauses the cluster, so the operator writes the StatefulSet again.
+        let sets = Api::<StatefulSet>::namespaced(client.clone(), NAMESPACE);
+        let before = Patch::Merge(json!({ "spec": sets.get("etcd").await.unwrap().spec }));
+        drop(world.stalled_after_step("add the restore to etcd's pods").await);
+        sets.patch("etcd", &PatchParams::default(), &before).await.unwrap();
         drop(world.stalled_after_step("start etcd").await);
         world.etcd.destroy_volume("etcd-2").await.unwrap();
         let pods = Api::<Pod>::namespaced(client.clone(), NAMESPACE);

@@ -84,10 +84,9 @@ impl MoveCluster {
         }
         self.check_sides(record, step).await?;
         // Somebody may have undone what an earlier step did.
-        if !matches!(
-            step,
-            Step::RemoveSource | Step::Unpause | Step::StartChecks | Step::RemoveDestination
-        ) && let Some(missing) = pause(source, target, record).await?
+        if step != Step::RemoveSource
+            && step < Step::StartSource
+            && let Some(missing) = pause(source, target, record).await?
         {
             return Ok(Some(missing));
         }
@@ -123,7 +122,7 @@ impl MoveCluster {
                 record.work.backup = Some(self.back_up_source().await?);
             }
             Step::AddData => return new.add(&record.data()?).await,
-            Step::StartEtcd => return new.start(&record.data()?).await,
+            Step::StartEtcd => return new.start_with_script(&record.data()?).await,
             Step::RemoveRestore => {
                 let missing = new.remove(&record.data()?).await?;
                 if missing.is_some() {
@@ -726,10 +725,13 @@ impl MoveCluster {
 }
 
 impl Record<Move> {
-    /// Returns `true` if the way back has its backup, and the source still has its own data.
+    /// Returns `true` if the way back has its backup, and the source may still have its own data.
     pub(super) fn may_replace_source(&self) -> bool {
         self.undo
-            && matches!(steps_back(self).get(self.done), Some((Step::StopEtcd | Step::AddData, _)))
+            && matches!(
+                steps_back(self).get(self.done),
+                Some((Step::StopEtcd | Step::AddData | Step::StartEtcd, _))
+            )
     }
 
     /// Returns the revision that the side that stays must have, if this step lets it serve or removes the other one.
