@@ -508,7 +508,7 @@ fn drained_nodes_return_if_too_few_others_are_left() {
     }
     let nodes = vec![node("a", "old", true), drained("b", "old"), drained("c", "old")];
     let done = does(&plan(&Strategy::new(Update::rolling(0, 1)), 3, nodes));
-    assert_eq!(done, ["uncordon b", "delete c"]);
+    assert_eq!(done, ["uncordon b"], "c goes when b is seen in service");
 }
 
 #[test]

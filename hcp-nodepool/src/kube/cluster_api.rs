@@ -55,6 +55,7 @@ const DAEMON: &str = "machineconfiguration.openshift.io";
 /// `HyperShift` itself updates all other pools. The controller leaves them alone.
 ///
 /// If Cluster API creates the machines, `autoRepair` is left to its health check, unless the strategy sets another `repairAfter`.
+/// The health check works even then: only `autoRepair: false` turns it off.
 ///
 /// The controller drains a node before it deletes the machine, and does not read `MachineDrainRules`. A pre-drain hook needs the opposite
 /// order, so the pool counts as paused while a machine has one.

@@ -20,8 +20,8 @@ use futures_util::future::{BoxFuture, Either, select};
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use hcp_core::api::{HostedCluster, NodePool};
+use hcp_core::conditions::Condition;
 use hcp_core::conditions::names::reasons::INVALID_PAUSED_UNTIL_VALUE;
-use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::pause::{PausedKind, effective_state};
 use hcp_core::upgrade::rollout::{
     Check, Evidence, Outcome, RolloutPolicy, RolloutState, pool_rollout,
@@ -48,6 +48,8 @@ const LONGEST: Duration = Duration::from_secs(120);
 /// its machines are paused, the controller changes nothing but these conditions. Deadlines go on during a pause, except for the timeout of a
 /// drain: only the time counts in which the controller continues the drain. A paused drain keeps its place in the limits on drains,
 /// so other pools may wait for it. Uncordon its node to let them go on.
+///
+/// A third condition, `NewNodesPending`, records since when the pool waits for its next good node.
 ///
 /// If somebody gives a pool back to `HyperShift`, the controller uncordons the nodes that it has cordoned, and removes its conditions.
 ///
@@ -211,7 +213,7 @@ impl Controller {
         let has = |name| pool.annotations().contains_key(name);
         if has(STRATEGY) || has(REPLICAS) || status::is_reported(pool.conditions()) {
             let conditions = status::conditions(None, Some(&error));
-            let reported = self.report(pool, Some(conditions), self.now());
+            let reported = self.report(pool, Some(conditions.into()), self.now());
             // Without this permission, or without an answer, the log has to do.
             let _ = tokio::time::timeout(TERM, reported).await;
         }
@@ -260,7 +262,9 @@ impl Controller {
         let failure = planned.as_ref().err().or_else(|| acted.as_ref().err());
         if !failure.is_some_and(ControllerError::is_conflict) {
             let plan = planned.as_ref().ok().map(|pass| &pass.plan);
-            self.report(&pool, Some(status::conditions(plan, failure)), now).await?;
+            let pending = planned.as_ref().ok().map(|pass| pass.pending.clone());
+            let all = status::conditions(plan, failure).into_iter().chain(pending);
+            self.report(&pool, Some(all.collect()), now).await?;
         }
         acted?;
         planned.map(|pass| pass.plan)
@@ -270,12 +274,14 @@ impl Controller {
     async fn report(
         &self,
         pool: &NodePool,
-        conditions: Option<[Condition; 2]>,
+        conditions: Option<Vec<Condition>>,
         now: Timestamp,
     ) -> Result<(), ControllerError> {
         let mut all = pool.conditions().to_vec();
         if conditions.is_none() && status::is_reported(&all) {
-            all.retain(|condition| ![PROGRESSING, STALLED].contains(&&*condition.kind));
+            all.retain(|condition| {
+                ![PROGRESSING, STALLED, status::PENDING].contains(&&*condition.kind)
+            });
         }
         for mut condition in conditions.into_iter().flatten() {
             condition.observed_generation = pool.metadata.generation;
@@ -296,8 +302,8 @@ impl Controller {
 
     async fn plan(&self, pool: &NodePool, now: Timestamp) -> Result<Pass, ControllerError> {
         let refused = |error: &dyn fmt::Display| ControllerError::Refused(error.to_string());
-        let strategy = Strategy::of(pool).map_err(|error| refused(&error))?;
         let machines = self.machines.list(pool).await?;
+        let strategy = Strategy::of(pool).map_err(|error| refused(&error))?;
         if machines.kept.is_some() && strategy.update.adds_machines() {
             return Err(refused(
                 &"a rollout cannot add machines to this pool; use a rolling update with maxSurge 0",
@@ -337,15 +343,10 @@ impl Controller {
             let rule = RolloutRule::NotAccepted { why };
             plan.findings.push(Finding::new(Severity::Warning, JsonPath::root(), rule));
         }
-        if machines.kept.is_some()
-            && let Some(rule) =
-                not_created(pool, &plan, &observed, now.saturating_sub(strategy.deadline).ok())
-        {
-            plan.findings.push(Finding::new(Severity::Warning, JsonPath::root(), rule));
-        }
+        let pending = status::pending(pool.conditions(), &mut plan, &observed, &strategy, now);
         let next = now.saturating_add(wait(&plan, &observed, now)).unwrap_or(now);
         plan.look_again = Some(plan.look_again.map_or(next, |time| time.min(next)));
-        Ok(Pass { plan, machines, nodes })
+        Ok(Pass { plan, pending, machines, nodes })
     }
 
     /// Takes all steps of a plan, and returns the first failure. One node does not hold up the others, because no step relies on an
@@ -477,28 +478,10 @@ fn objection(pool: &NodePool, is_finished: bool, now: Timestamp) -> Option<Strin
     rollout.evidence.into_iter().find(is_unread).filter(|_| is_finished).map(|it| it.seen)
 }
 
-/// Returns a finding if machines are missing, and Cluster API has created none since the time `late`.
-fn not_created(
-    pool: &NodePool,
-    plan: &Plan,
-    observed: &Observed,
-    late: Option<Timestamp>,
-) -> Option<RolloutRule> {
-    let unfinished =
-        find(pool.conditions(), PROGRESSING).filter(|it| it.status == ConditionStatus::True)?;
-    let last = observed.nodes.iter().map(|node| node.created).chain(unfinished.since()).max();
-    let is_missing = plan.actions.iter().any(|action| matches!(action, Action::Create { .. }));
-    (is_missing && last < late).then(|| RolloutRule::WaitsFor {
-        node: "a machine".to_owned(),
-        state: "is not created",
-        count: plan.wanted.saturating_sub(observed.nodes.len()),
-        problem: Some("check that Cluster API runs".to_owned()),
-    })
-}
-
 /// The plan of a pass, and the objects that it is about.
 struct Pass {
     plan: Plan,
+    pending: Condition,
     machines: Machines,
     nodes: Nodes,
 }

@@ -330,7 +330,7 @@ impl Nodes {
 /// Returns `true` if a drain has timed out after an interruption, with pods that have had no chance to leave. Either they have come
 /// since, or nothing blocks them any more. The time begins again then.
 fn has_unasked_pods(node: &KubeNode, drain: &Drain, pods: &[Pod], now: Timestamp) -> bool {
-    let gap = drain::longest_gap(drain.ends.map(|end| end.duration_since(drain.started))) * 2;
+    let gap = drain::longest_gap(None) * 2;
     let is_later = |at: Timestamp| {
         time(node, DRAIN_CONTINUED).is_some_and(|continued| at.duration_since(continued) > gap)
     };

@@ -3,18 +3,21 @@
 use std::iter;
 
 use hcp_core::conditions::names::node_pool_conditions::ROLLOUT_PROGRESSING;
-use hcp_core::conditions::{Condition, ConditionStatus};
-use hcp_core::{Rule as _, Severity};
+use hcp_core::conditions::{Condition, ConditionStatus, find};
+use hcp_core::{Finding, JsonPath, Rule as _, Severity};
 use jiff::Timestamp;
 
 use super::ControllerError;
-use crate::rollout::Plan;
+use crate::rollout::{Action, Node, Observed, Plan, RolloutRule, Strategy};
 
 /// The condition of a `NodePool` that is `True` while nodes still have to change. Its message is the progress.
 pub const PROGRESSING: &str = ROLLOUT_PROGRESSING;
 /// The condition of a `NodePool` that is `True` while a rollout waits for a person, and `Unknown` while requests fail. Its message says
 /// what to do.
 pub const STALLED: &str = "RolloutStalled";
+
+/// The condition that is `True` while new nodes are missing or not in service. Its time begins again with each one that is.
+pub(super) const PENDING: &str = "NewNodesPending";
 
 /// The largest number of findings in a condition.
 const MOST: usize = 10;
@@ -53,12 +56,50 @@ pub(super) fn conditions(plan: Option<&Plan>, failure: Option<&ControllerError>)
     [progressing, condition(STALLED, status, reason, texts.collect::<Vec<_>>().join("\n"))]
 }
 
+/// Returns the condition [`PENDING`], and adds a finding if it lasts too long.
+///
+/// The planner goes by the age of machines. It cannot see that none is created, or that a health check replaces one after the other.
+pub(super) fn pending(
+    before: &[Condition],
+    plan: &mut Plan,
+    observed: &Observed,
+    strategy: &Strategy,
+    now: Timestamp,
+) -> Condition {
+    let new = observed.nodes.iter().filter(|it| it.revision == observed.revision);
+    let is_good = |it: &&Node| {
+        it.ready && it.deleting.is_none() && now.duration_since(it.since).abs() >= strategy.soak
+    };
+    let good = new.clone().filter(is_good).count();
+    let is_missing = plan.actions.iter().any(|action| matches!(action, Action::Create { .. }));
+    let waits =
+        observed.paused.is_none() && good < plan.wanted && (is_missing || good < new.count());
+    let mut pending =
+        Condition::new(PENDING, if waits { ConditionStatus::True } else { ConditionStatus::False });
+    pending.reason = Some("Counted".to_owned());
+    pending.message = Some(format!("{good} good nodes run {}", observed.revision));
+    let same = find(before, PENDING)
+        .filter(|it| (it.status, &it.message) == (pending.status, &pending.message));
+    let since = same.and_then(Condition::since).unwrap_or(now);
+    pending.last_transition_time = Some(since.into());
+    let is_late = now.duration_since(since)
+        > strategy.deadline.saturating_mul(2).saturating_add(strategy.soak);
+    if waits && is_late && plan.findings.iter().all(|it| it.severity < Severity::Warning) {
+        plan.findings.push(Finding::new(
+            Severity::Warning,
+            JsonPath::root(),
+            RolloutRule::NoProgress { since },
+        ));
+    }
+    pending
+}
+
 /// Sets a condition.
 pub(super) fn set(all: &mut Vec<Condition>, mut new: Condition, now: Timestamp) {
     let old = all.iter().position(|condition| condition.kind == new.kind);
     let since = old.map(|old| &all[old]).filter(|old| old.status == new.status);
-    new.last_transition_time =
-        since.and_then(|old| old.last_transition_time.clone()).or_else(|| Some(now.into()));
+    let since = since.and_then(|old| old.last_transition_time.clone());
+    new.last_transition_time.get_or_insert_with(|| since.unwrap_or_else(|| now.into()));
     match old {
         Some(old) => all[old] = new,
         None => all.push(new),
@@ -78,5 +119,28 @@ fn describe(error: &ControllerError) -> String {
         }
         ControllerError::Api { source, .. } => format!("{error}: {source}"),
         _ => error.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::SignedDuration;
+
+    use super::*;
+
+    #[test]
+    fn machines_that_fail_one_after_the_other_are_reported_until_one_works() {
+        let (strategy, mut all) = (Strategy::default(), Vec::new());
+        for (hour, ready, warns) in
+            [(0, false, false), (2, false, true), (3, false, true), (4, true, false)]
+        {
+            let now = Timestamp::UNIX_EPOCH + SignedDuration::from_hours(hour);
+            let node = Node { ready, ..Node::new(hour.to_string(), "new", now) };
+            let observed = Observed::new("workers", 2, "new", vec![node]);
+            let mut plan = crate::rollout::plan(&observed, &strategy, now);
+            let condition = pending(&all, &mut plan, &observed, &strategy, now);
+            set(&mut all, condition, now);
+            assert_eq!(plan.to_string().contains("no-progress"), warns, "{plan}");
+        }
     }
 }

@@ -298,11 +298,11 @@ impl<'a> Pass<'a> {
                 if node.drain.as_ref().is_some_and(|drain| drain.ended.is_none()) {
                     self.go_on_draining(node);
                 }
-            } else {
+            } else if returned == 0 || !node.ready {
                 self.plan.actions.push(Action::Delete { node: node.name.clone() });
             }
         }
-        // A node that returns may keep a person's cordon, so no new drain relies on it.
+        // A node that returns may keep a person's cordon, so no deletion and no new drain relies on it.
         (self.up, self.refusing) = before;
     }
 

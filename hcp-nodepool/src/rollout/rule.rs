@@ -85,6 +85,11 @@ pub enum RolloutRule {
         /// The condition that says why.
         why: String,
     },
+    /// The pool has got no further good node for a long time.
+    NoProgress {
+        /// The time of the last progress.
+        since: Timestamp,
+    },
     /// As many nodes are being drained as the limits allow.
     DrainLimit {
         /// The node of another pool that has been draining for the longest time, and the start of its drain.
@@ -116,6 +121,7 @@ impl Rule for RolloutRule {
             Self::TooManyBroken { .. } => "too-many-broken",
             Self::OldMachine { .. } => "old-machine",
             Self::NotAccepted { .. } => "not-accepted",
+            Self::NoProgress { .. } => "no-progress",
             Self::DrainLimit { .. } => "drain-limit",
             Self::WaitsFor { .. } => "waits-for",
         }
@@ -145,6 +151,7 @@ impl Rule for RolloutRule {
             }
             Self::OldMachine { .. } => "delete the machine to get a new one",
             Self::NotAccepted { .. } => "correct the NodePool if HyperShift does not accept it soon",
+            Self::NoProgress { .. } => "check that Cluster API runs; if new machines fail one after the other, set the earlier release and configuration again",
             Self::DrainLimit { .. } => "wait, or raise the limits on drains; the drain of a paused pool counts until you uncordon its node",
             Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete its machine when it may go",
             Self::WaitsFor { .. } => "look at the machine if this takes long",
@@ -156,6 +163,9 @@ impl Rule for RolloutRule {
 impl fmt::Display for RolloutRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::NoProgress { since } => {
+                write!(f, "no further node has come into service since {since:.0}")
+            }
             Self::Paused { by } => write!(f, "paused by {by}"),
             Self::WindowClosed { opens } => write!(f, "the next window opens at {opens}"),
             Self::NotReady { revision, node, count, since, problem } => {
