@@ -15,6 +15,8 @@ pub enum ConditionStatus {
     /// The condition holds.
     True,
     /// The condition does not hold.
+    // The operator leaves the status of `ValidGeneratedPayload` empty after a failure.
+    #[serde(alias = "")]
     False,
     /// The controller cannot tell.
     // Older operators write this during an update in place.

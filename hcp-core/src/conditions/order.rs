@@ -44,7 +44,10 @@ impl<'a> Round<'a> {
             // The payload of a new configuration is missing for a moment.
             let is_early = condition.kind == pool::VALID_GENERATED_PAYLOAD
                 && condition.reason() == reasons::NOT_FOUND;
-            (fails && !is_early).then_some((place, condition))
+            // The controller only reports this, for example for all pools on IBM Cloud.
+            let goes_on = condition.kind == pool::VALID_ARCH_PLATFORM
+                && condition.message().contains("is not supported for platform");
+            (fails && !is_early && !goes_on).then_some((place, condition))
         });
         Self { stop: stops.min_by_key(|(place, _)| *place) }
     }

@@ -135,7 +135,7 @@ fn plan(
         let to = release.version().clone();
         if !in_progress {
             let is_patch = to.minor() == state.release.version().minor();
-            update_pools(judge, &mut state, |pool| is_patch || fits(&to, pool), &mut steps);
+            update_pools(judge, &mut state, |pool| is_patch || fits(&to, pool), false, &mut steps);
             // The operator could begin with another release that the spec asks for. A release that has begun must not be undone.
             let can_return = state.begun.as_ref() <= Some(state.release.version());
             if state.is_present
@@ -163,7 +163,7 @@ fn plan(
         steps.push(Step { in_progress, ..Step::of_cluster(state.release.version(), &release) });
         (state.release, state.is_present) = (release, false);
     }
-    update_pools(judge, &mut state, |pool| pool == target.version(), &mut steps);
+    update_pools(judge, &mut state, |pool| pool == target.version(), true, &mut steps);
     // A rollout that has begun was not judged above. The steps must leave no refusal behind.
     let refuses = |all: &[Finding<_>]| all.iter().any(|it| it.severity == Severity::Refusal);
     (!refuses(&judge.findings) || !refuses(&judge.preview(&state, target))).then_some(steps)
@@ -191,10 +191,13 @@ fn update_pools(
     judge: &Judge<'_>,
     state: &mut State,
     fits: impl Fn(&ReleaseVersion) -> bool,
+    is_last: bool,
     steps: &mut Vec<Step>,
 ) {
     let (to, image) = (state.release.version(), state.release.image());
-    if state.pools.iter().flatten().all(&fits) || state.is_present && !judge.pools_may_have(to) {
+    if !is_last && state.pools.iter().flatten().all(&fits)
+        || state.is_present && !judge.pools_may_have(to)
+    {
         return;
     }
     let (first, mut unproved) = (steps.len(), Vec::new());
@@ -220,7 +223,7 @@ fn update_pools(
             version.clone_from(to);
         }
     }
-    if steps.len() > first {
+    if is_last || steps.len() > first {
         steps.splice(first..first, unproved);
     }
 }
@@ -247,9 +250,9 @@ impl UpgradeCheck {
     /// Returns the steps to the target, in order. The first one can be made now.
     ///
     /// The list can have steps although [`Self::is_allowed`] is `false`, for example if a node pool or another release must come first. The list is
-    /// empty if the upgrade is impossible, or if the cluster already has the target.
+    /// empty if the upgrade is impossible, or if the cluster already has the target, except for pools that are paused.
     ///
-    /// If a node pool has got a release and is not healthy with it, other pools wait. Accept `rollout-failed` to let them go on.
+    /// If a node pool has got a release and is not healthy with it, other pools wait. Accept `pool-failed` to let them go on.
     /// The objects do not remember a release that was taken back completely, so stop asking for a release that has failed.
     #[must_use]
     pub fn steps(&self) -> &[Step] {

@@ -262,6 +262,10 @@ impl<'a> Judge<'a> {
         }
         if self.cluster.node_pools.is_empty() && !self.cluster.complete {
             self.add(Severity::Refusal, JsonPath::root(), UpgradeRule::NoNodePools);
+        } else if self.cluster.node_pools.is_empty()
+            && matches!(self.object.spec.platform.kind, PlatformType::None | PlatformType::IbmCloud)
+        {
+            self.add(Severity::Warning, JsonPath::root(), UpgradeRule::NodesUnknown);
         }
     }
 
@@ -359,7 +363,7 @@ impl<'a> Judge<'a> {
                 }
                 state => {
                     let state = state.to_string();
-                    (Severity::Warning, UpgradeRule::RolloutFailed { state })
+                    (Severity::Warning, UpgradeRule::PoolFailed { state })
                 }
             };
             self.add_to_pool(pool, severity, JsonPath::fields("status.conditions"), rule);
@@ -479,7 +483,7 @@ impl<'a> Judge<'a> {
         [VALID_RELEASE_IMAGE, PROGRESSING, CLUSTER_VERSION_RELEASE_ACCEPTED]
             .contains(&&*refusal.kind)
             && !is_same(&spec.release.image, target.image())
-            && (is_too_old || !is_running || is_forced)
+            && (is_too_old || !is_running || is_forced || target.version() == running)
     }
 
     /// Judges the health of the control plane before a rollout. Later, the state of the rollout includes it.
@@ -886,7 +890,7 @@ impl<'a> Judge<'a> {
         let wanted = wanted.unwrap_or_else(|| runs.clone());
         let has_got = wanted == *release.version()
             || node_versions(pool).chain(pool.version().parse()).any(|it| it == *release.version());
-        (has_got && !self.policy.accepted.contains("rollout-failed") && is_unfinished())
+        (has_got && !self.policy.accepted.contains("pool-failed") && is_unfinished())
             .then_some(wanted)
     }
 

@@ -125,6 +125,13 @@ crate::rules! {
             state: String,
         } = "rollout-failed",
             "the last rollout needs attention: {state}", "find and remove the cause first";
+        /// The last rollout of a node pool failed, takes too long, or left nodes unhealthy.
+        PoolFailed {
+            /// The state of the rollout.
+            state: String,
+        } = "pool-failed",
+            "the last rollout needs attention: {state}",
+            "find and remove the cause; other pools wait for this one unless you accept this rule";
         /// The object does not prove that the last rollout is finished.
         RolloutUnproven {
             /// The checks that did not pass.

@@ -103,7 +103,8 @@ pub fn cluster_rollout(
 /// and are ignored here.
 ///
 /// If you take a rollout back before its end, only `status.nodesInfo` shows the nodes that must change again. With operators that do
-/// not write it, the pool counts as finished whenever all machines are ready.
+/// not write it, the pool counts as finished whenever all machines are ready. After a downgrade in place, a `Machine` may keep the
+/// newer version in its annotation `hypershift.openshift.io/release-version`. The pool is unfinished until you correct that.
 ///
 /// `expected` is the version that you are waiting for. Without it, the version in the tag of `spec.release.image` counts.
 ///

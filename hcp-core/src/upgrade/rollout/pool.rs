@@ -243,5 +243,6 @@ pub(in crate::upgrade) fn was_healthy(pool: &NodePool) -> bool {
     let facts = Facts { pool, expected: None, conditions };
     (!pool.version().is_empty() || pool.spec.replicas == Some(0))
         && facts.unhealthy().is_none()
+        && facts.settled(facts.version_kind()).is_good()
         && facts.failed().is_none()
 }

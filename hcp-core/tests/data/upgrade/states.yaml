@@ -191,7 +191,7 @@
     conditions:
       UpdatingVersion: {status: "True", message: "Updating version in progress. Target version: 4.16.20", lastTransitionTime: "2026-02-20T10:00:00Z"}
       AllMachinesReady: {status: "False", reason: DrainingFailed, message: 1 of 3 machines are not ready}
-  finds: [warning rollout-failed NodePool clusters/prod-workers]
+  finds: [warning pool-failed NodePool clusters/prod-workers]
   steps:
     - hosted cluster 4.16.20 -> 4.17.12
     - node pool prod-metal 4.16.20 -> 4.17.12
@@ -335,7 +335,7 @@
         nodeVersions:
           - {ocpVersion: 4.16.20, kubeletVersion: v1.29.8, readyNodeCount: 2, unreadyNodeCount: 0}
           - {ocpVersion: 4.13.50, kubeletVersion: v1.26.5, readyNodeCount: 1, unreadyNodeCount: 0}
-  finds: [warning rollout-failed NodePool clusters/prod-workers, refusal pool-too-old NodePool clusters/prod-workers]
+  finds: [warning pool-failed NodePool clusters/prod-workers, refusal pool-too-old NodePool clusters/prod-workers]
   says: bring all nodes to 4.14 or newer
   steps:
     - node pool prod-workers 4.13.50 -> 4.16.20 (in progress)
@@ -780,7 +780,7 @@
 
 - name: a kubelet that is older than the ocpVersion of its node
   workers: {status: {nodesInfo: {nodeVersions: [{ocpVersion: 4.16.20, kubeletVersion: v1.26.5, readyNodeCount: 3, unreadyNodeCount: 0}]}}}
-  finds: [warning rollout-failed NodePool clusters/prod-workers, refusal pool-too-old NodePool clusters/prod-workers]
+  finds: [warning pool-failed NodePool clusters/prod-workers, refusal pool-too-old NodePool clusters/prod-workers]
   steps:
     - node pool prod-workers 4.13.0 -> 4.16.20 (in progress)
     - hosted cluster 4.16.20 -> 4.17.12
@@ -791,7 +791,7 @@
   cluster: *ahead
   workers: {status: {nodesInfo: {nodeVersions: [{ocpVersion: 4.13.50, kubeletVersion: v1.26.5, readyNodeCount: 3, unreadyNodeCount: 0}]}}}
   target: 4.16.25
-  finds: [warning rollout-failed NodePool clusters/prod-workers, warning pool-too-old NodePool clusters/prod-workers]
+  finds: [warning pool-failed NodePool clusters/prod-workers, warning pool-too-old NodePool clusters/prod-workers]
   steps:
     - hosted cluster 4.16.20 -> 4.16.25
     - node pool prod-metal 4.16.20 -> 4.16.25
@@ -825,8 +825,8 @@
 - name: a patch of a pool that was taken back
   workers: {status: {nodesInfo: {nodeVersions: [{ocpVersion: 4.16.30, kubeletVersion: v1.29.10, readyNodeCount: 3, unreadyNodeCount: 0}]}}}
   target: 4.16.20
-  finds: [warning rollout-failed NodePool clusters/prod-workers]
-  steps: []
+  finds: [warning pool-failed NodePool clusters/prod-workers]
+  steps: [node pool prod-workers 4.16.20 -> 4.16.20 (in progress)]
 
 - name: a pool that is on its way to a newer patch than the target
   workers:
@@ -906,7 +906,7 @@
   workers:
     status: {version: 4.16.20}
     conditions: {UpdatingVersion: {status: "False", reason: InplaceUpgradeFailed}}
-  finds: [warning rollout-failed NodePool clusters/prod-workers]
+  finds: [warning pool-failed NodePool clusters/prod-workers]
   steps:
     - node pool prod-workers 4.16.20 -> 4.17.12 (in progress)
     - node pool prod-metal 4.16.20 -> 4.17.12
@@ -915,7 +915,7 @@
   running: 4.17.12
   metal: *behind
   workers: {conditions: {AllNodesHealthy: {status: "False", reason: NodeConditionsFailed}}}
-  finds: [warning rollout-failed NodePool clusters/prod-workers]
+  finds: [warning pool-failed NodePool clusters/prod-workers]
   steps:
     - node pool prod-workers 4.17.12 -> 4.17.12 (in progress)
     - node pool prod-metal 4.16.20 -> 4.17.12
@@ -949,7 +949,7 @@
       version: 4.16.20
       nodesInfo: {nodeVersions: [{ocpVersion: 4.16.30, kubeletVersion: v1.29.9, readyNodeCount: 0, unreadyNodeCount: 1}]}
     conditions: {ValidReleaseImage: {message: valid}}
-  finds: [warning rollout-failed NodePool clusters/prod-workers]
+  finds: [warning pool-failed NodePool clusters/prod-workers]
   steps:
     - node pool prod-workers 4.16.20 -> 4.16.20 (in progress)
     - node pool prod-metal 4.16.20 -> 4.16.30
@@ -970,7 +970,7 @@
     conditions:
       ValidReleaseImage: {status: "False", reason: ValidationFailed}
       AllNodesHealthy: {status: "False", reason: NodeConditionsFailed}
-  finds: [warning rollout-failed NodePool clusters/prod-workers]
+  finds: [warning pool-failed NodePool clusters/prod-workers]
   steps:
     - node pool prod-workers 4.17.12 -> 4.16.20 (in progress)
     - node pool prod-metal 4.16.20 -> 4.17.12
@@ -983,4 +983,21 @@
       ValidReleaseImage: {status: "False", reason: PayloadArchNotFound}
   target: 4.16.30
   finds: [refusal may-have-begun, warning release-refused]
+  steps: []
+
+- name: somebody has paused a pool while hcp-nodepool rolls it out
+  running: 4.17.12
+  workers:
+    metadata: {annotations: {hcp-nodepool/replicas: "3"}}
+    spec: {pausedUntil: "true"}
+    conditions:
+      ReconciliationActive: {status: "False", reason: ReconciliationPaused}
+      RolloutProgressing: {status: "True", reason: Unfinished}
+  finds: [warning paused NodePool clusters/prod-workers, warning pool-version-unknown NodePool clusters/prod-workers]
+  steps: [node pool prod-workers 4.17.12 -> 4.17.12 (in progress)]
+
+- name: the operator leaves the status empty if it cannot generate a payload
+  target: 4.16.20
+  workers: {conditions: {ValidGeneratedPayload: {status: "", reason: InvalidConfig}}}
+  finds: [warning pool-failed NodePool clusters/prod-workers]
   steps: []
