@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
-use hcp_etcd::recovery::{Executor, RecoveryPolicy, hands_off};
+use hcp_etcd::recovery::{Executor, MemberControl as _, RecoveryPolicy, hands_off};
 use hcp_etcd::{Client, MemberName};
 use hcp_testkit::{Harm, KubeEnv, KubeFault, Writer, faulty_client};
 use k8s_openapi::api::coordination::v1::Lease;
@@ -80,6 +80,13 @@ async fn a_member_that_lost_its_volume_is_repaired_while_clients_write() {
     executor.delete(data).await.unwrap_err();
     let kept = volumes.get(&volume).await.unwrap().spec.unwrap();
     assert_eq!(kept.persistent_volume_reclaim_policy.as_deref(), Some("Retain"));
+
+    // Only its pod keeps a deleted claim alive.
+    claims.delete("data-etcd-0", &kube::api::DeleteParams::default()).await.unwrap();
+    let (members, first) = (etcd.members(), MemberName::new("etcd-0").unwrap());
+    let refused =
+        members.restart(&first, &members.inspect(&first).await.unwrap()).await.unwrap_err();
+    assert!(refused.to_string().contains("deleted its volume claim"), "{refused}");
 
     // The reason is an annotation of the Lease, which people can change, too.
     let logbook = executor.logbook().unwrap();

@@ -189,6 +189,13 @@ impl MemberControl for PodMembers {
         member: &MemberName,
         seen: &ProcessObservation,
     ) -> Result<(), ControlError> {
+        let claim = self.api::<PersistentVolumeClaim>().get_opt(&claim_name(member)).await;
+        let claim = claim.map_err(|error| failure(ControlAction::Restart, member, &error))?;
+        if claim.is_some_and(|it| it.metadata.deletion_timestamp.is_some()) {
+            let problem = "somebody has deleted its volume claim, so the data would end with the pod; \
+                           set the reclaim policy of the volume to Retain, then delete the pod";
+            return Err(ControlError::new(ControlAction::Restart, member.clone(), problem));
+        }
         let pod = seen.process_id.split('/').next().unwrap_or_default();
         self.delete::<Pod>(member.as_str(), pod, ControlAction::Restart, member).await
     }

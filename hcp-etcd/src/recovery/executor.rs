@@ -21,7 +21,7 @@ use tracing::{Instrument, info, info_span, warn};
 use crate::clock::{Clock, SystemClock};
 use crate::diagnosis::{Diagnosis, DiagnosisPolicy, History, MemberDiagnosis, diagnose};
 use crate::health::{
-    AlarmKind, HashKv, MemberObservation, Observation, ProcessObservation, ProcessState,
+    AlarmKind, DataState, HashKv, MemberObservation, Observation, ProcessObservation, ProcessState,
 };
 use crate::snapshot::Comparison;
 use crate::time::{after, reading_takes};
@@ -303,8 +303,10 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             refusals = if turn.plan.is_refusal() { refusals + 1 } else { 0 };
             failures = if turn.is_hindered() { failures + 1 } else { 0 };
             let is_late = begun.elapsed() >= self.deadline;
-            let is_healthy =
-                turn.plan.action == Action::Nothing && turn.diagnosis.all_stores_agree();
+            let mut reports = turn.diagnosis.members.iter().flat_map(|it| &it.process);
+            let is_healthy = reports.all(|it| it.data != DataState::Absent)
+                && turn.plan.action == Action::Nothing
+                && turn.diagnosis.all_stores_agree();
             // Only the logbook shows that a cluster has lost its history.
             if is_healthy && !matches!(turn.problem, Some(RecoveryError::Logbook(_))) {
                 return Ok(Outcome::Healthy(Box::new(self.proof(turn.diagnosis, begun))));
@@ -490,11 +492,8 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         depth: Depth,
         reports: Option<Vec<ProcessObservation>>,
     ) -> Turn {
+        let was_hands_off = self.logbook.hands_off.is_some();
         let logbook = self.read_logbook().await;
-        if self.logbook.hands_off.is_some() {
-            // Failures during maintenance do not count.
-            self.logbook.history.skip_until(self.clock.now());
-        }
         // Ask the supervisor first. Later reads must then contain everything that a stopped member has.
         let names: Vec<_> = self.api.topology().members().iter().map(|m| m.name.clone()).collect();
         let processes: Vec<_> = match reports {
@@ -508,6 +507,10 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         self.logbook.history.skip(begun.elapsed().saturating_sub(usual));
         // If the clock is set forward during an observation, this must not count as waiting time.
         let now = after(began_at, begun.elapsed());
+        if was_hands_off || self.logbook.hands_off.is_some() {
+            // Failures during maintenance do not count.
+            self.logbook.history.skip_until(now);
+        }
         // The client may have another clock. This observation also comes after the time that was left out.
         let began_at = self.logbook.history.seen_at.map_or(began_at, |seen| seen.max(began_at));
         observation.at = observation.at.max(began_at).min(now);
@@ -1534,5 +1537,18 @@ mod tests {
             "{plan}"
         );
         assert!(new().look(Depth::Status).await.needs_comparison());
+    }
+
+    #[tokio::test]
+    async fn not_even_the_time_of_an_observation_counts_during_maintenance() {
+        let api = Played::new(look(&[(9, 9); 3], None));
+        *api.silent.lock().unwrap() = 3;
+        let clock = Arc::new(Hurried(Mutex::new(Timestamp::UNIX_EPOCH)));
+        let mut executor = Executor::watching(api, NoControl).with_clock(clock);
+        executor.logbook.hands_off = Some("maintenance".to_owned());
+        for _ in 0..3 {
+            let diagnosis = executor.look(Depth::Status).await.diagnosis;
+            assert_eq!(diagnosis.members[0].history.failing_since, Some(diagnosis.made_at));
+        }
     }
 }
