@@ -238,8 +238,7 @@ fn compare_stores(
             let hash: Option<HashKv> = member.hash.as_ref().and_then(|h| h.as_ref().ok()).copied();
             let past = history.member(&member.name);
             let outvoted = past.is_some_and(|past| past.is_outvoted(member));
-            let vouches =
-                !outvoted && past.is_none_or(|past| !past.may_be_copy(member.process.as_ref()));
+            let vouches = !outvoted && past.is_none_or(|past| past.is_original(member));
             Some(Store { index, status, hash, vouches, outvoted })
         })
         .collect();
@@ -474,7 +473,7 @@ impl Facts<'_> {
         let is_behind = |it: &Status| self.committed.saturating_sub(it.applied_index) > LEFT_BEHIND;
         let is_away = seen.read.is_err() && seen.status.as_ref().map_or(true, is_behind);
         let may_get_copy = record.joining.is_some() || is_away && self.proved;
-        record.copied = may_get_copy || record.copied && !all_agree;
+        record.copied = may_get_copy || (record.copied || !record.is_about(seen)) && !all_agree;
         let is_split = *stores == Stores::NoMajority;
         let is_open = !all_agree && *stores != Stores::MinorityDiffers;
         let differs = different.iter().any(|(other, _)| *other == index);

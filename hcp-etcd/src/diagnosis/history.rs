@@ -342,6 +342,12 @@ impl MemberHistory {
         self.copied || known.is_some_and(|(process, id)| process.process_id != *id)
     }
 
+    /// Returns `true` if the store is known to be no copy. While a supervisor does not report, a restart would not be noticed.
+    pub(super) fn is_original(&self, seen: &MemberObservation) -> bool {
+        let is_reported = seen.process.is_some() || self.process_id.is_none();
+        is_reported && self.is_about(seen) && !self.may_be_copy(seen.process.as_ref())
+    }
+
     /// Returns `true` if the member was outvoted, and has not been replaced since.
     pub(super) fn is_outvoted(&self, seen: &MemberObservation) -> bool {
         self.outvoted && self.is_about(seen)

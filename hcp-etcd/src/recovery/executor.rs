@@ -366,8 +366,8 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
                 Ok(acted) => turn.acted = acted,
                 Err(problem) => {
                     warn!(error = &problem as &dyn std::error::Error, "a step did not work");
-                    // Other clusters must not wait for a replacement that this host cannot begin.
-                    if !matches!(problem, RecoveryError::Api { .. })
+                    // Other clusters must not wait for a replacement that cannot begin.
+                    if !problem.is_retryable()
                         && self.logbook.history.members.values().all(|it| it.condemned.is_none())
                     {
                         self.permit = None;
@@ -477,12 +477,16 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             self.reports = turn.reports().map(|reports| (until, reports));
             return turn;
         };
+        let had_verdict = self.logbook.history.members.values().any(|it| it.outvoted);
         let turn = self.look_within_span(depth, Some(reports)).await;
         self.reports = turn.reports().map(|reports| (until, reports));
         if self.reports.is_some() {
             return turn;
         }
         // No decision may depend on an old report. The contents were compared already, if they had to be.
+        if turn.diagnosis.stores.minority_is_known() {
+            self.logbook.history.members.values_mut().for_each(|it| it.outvoted &= had_verdict);
+        }
         self.look_within_span(Depth::Status, None).await
     }
 
@@ -1550,5 +1554,21 @@ mod tests {
             let diagnosis = executor.look(Depth::Status).await.diagnosis;
             assert_eq!(diagnosis.members[0].history.failing_since, Some(diagnosis.made_at));
         }
+    }
+
+    #[tokio::test]
+    async fn an_old_report_gives_no_vote_to_a_member_that_has_restarted() {
+        let mut executor =
+            Executor::watching(Played::new(look(&[(9, 9); 3], None)), Reports::default());
+        executor.turn(Depth::Status, |_: &Progress<'_>| {}).await;
+        // The second member ran as another process when the supervisor was last asked.
+        executor.reports.as_mut().unwrap().1[1].process_id = "0".to_owned();
+        executor.logbook.history.members.values_mut().nth(1).unwrap().process_id =
+            Some("0".to_owned());
+        for (member, hash) in executor.api.seen.members.iter_mut().zip([7, 7, 8]) {
+            member.hash = Some(Ok(HashKv::new(hash, 80, -1)));
+        }
+        let turn = executor.turn(Depth::Everyone, |_: &Progress<'_>| {}).await;
+        assert_eq!(turn.diagnosis.cluster, crate::ClusterState::Split);
     }
 }
