@@ -85,6 +85,10 @@ impl Random {
             let event = self.event();
             scenario.events.entry(self.number(0, CALM - 1)).or_default().push(event);
         }
+        if self.one_in(6) {
+            let outage = (0..scenario.nodes as usize).map(Event::Fails);
+            scenario.events.entry(self.number(0, 30)).or_default().extend(outage);
+        }
         let calm = [
             Event::Bad(String::new()),
             Event::PodsBlocked(false),
@@ -175,7 +179,11 @@ fn broken_promise(
             let least = wanted.iter().map(|it| it.saturating_sub(limits(strategy, *it).1)).min();
             let drains: Vec<_> = pool.nodes.iter().filter(|it| it.is_being_drained()).collect();
             let in_zone = drains.iter().filter(|it| it.zone == node.zone).count();
-            if serves(node) && in_service + failed <= least? {
+            let left =
+                pool.nodes.iter().filter(|it| it.drain.is_none() && it.deleting.is_none()).count();
+            if !is_stale && matches!(why, Why::Outdated(_)) && left <= least? {
+                Some(format!("only {left} machines are not being drained"))
+            } else if serves(node) && in_service + failed <= least? {
                 Some(format!("only {in_service} nodes are in service"))
             } else if !is_stale
                 && (strategy.max_drains.is_some_and(|most| drains.len() >= most as usize)

@@ -34,6 +34,8 @@ const LOST: SignedDuration = SignedDuration::from_mins(15);
 
 /// The longest time that the evictions of one node may take in a pass.
 const EVICTIONS: Duration = Duration::from_secs(5);
+/// The same for pods that are still there after earlier attempts. An admission webhook may take 30 seconds.
+const SLOW_EVICTIONS: Duration = Duration::from_secs(35);
 /// The number of nodes that are read or changed at the same time.
 pub(super) const PARALLEL: usize = 10;
 
@@ -205,12 +207,16 @@ impl Nodes {
             }),
             Some(drain) if drain.is_over() => json!({ DRAIN_ENDED: now.to_string() }),
             Some(drain) => {
-                // Clients of kube repeat a refused eviction for minutes. The next pass is early enough.
-                let result = tokio::time::timeout(EVICTIONS, self.evict(drain, now)).await;
-                evicted = result.unwrap_or(Ok(()));
                 let gap =
                     drain::longest_gap(drain.ends.map(|end| end.duration_since(drain.started)));
                 let is_recent = |it: Timestamp| now.duration_since(it).abs() < gap / 2;
+                // KubeVirt refuses each request until it has moved the machine.
+                let is_slow = time(node, DRAIN_CONTINUED).is_some_and(|it| !is_recent(it))
+                    && drain.evictions().any(|pod| !pod.name.starts_with("virt-launcher-"));
+                let limit = if is_slow { SLOW_EVICTIONS } else { EVICTIONS };
+                // Clients of kube repeat a refused eviction for minutes. The next pass is early enough.
+                evicted =
+                    tokio::time::timeout(limit, self.evict(drain, now)).await.unwrap_or(Ok(()));
                 if drain.pods.is_empty() || time(node, DRAIN_CONTINUED).is_some_and(is_recent) {
                     return evicted.map(|()| true);
                 }

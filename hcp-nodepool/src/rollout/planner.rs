@@ -544,7 +544,9 @@ impl<'a> Pass<'a> {
             return;
         }
         let fresh_out = self.fresh.len().saturating_sub(self.fresh_in_service);
-        let budget = self.alive().saturating_sub(self.floor + fresh_out);
+        // A node that is spared during an outage keeps its drain, and its part of the budget.
+        let spared = self.old.iter().filter(|node| self.is_busy(node)).count();
+        let budget = self.alive().saturating_sub(self.floor + fresh_out + spared);
         self.drain(self.old.clone(), budget, self.floor, |node| {
             Why::Outdated(node.revision.clone())
         });

@@ -283,7 +283,7 @@ async fn a_drain_ends_when_it_should(env: &KubeEnv) -> Result {
         match evictions {
             2 => Some(KubeFault::Before(Harm::Status(429))),
             3 => Some(KubeFault::Before(Harm::Hang)),
-            _ => None,
+            _ => Some(KubeFault::Before(Harm::Delay(Duration::from_secs(6)))),
         }
     })
     .0;
@@ -300,7 +300,7 @@ async fn a_drain_ends_when_it_should(env: &KubeEnv) -> Result {
     pool.pass(start).await?;
     assert!(pods.get("web-0").await?.metadata.deletion_timestamp.is_none());
     assert!(pods.get("web-1").await?.metadata.deletion_timestamp.is_some());
-    pool.pass(start).await?;
+    pool.pass(after(1)).await?;
     assert!(pods.get("web-0").await?.metadata.deletion_timestamp.is_some());
     pool.nodes.tick().await?;
 
@@ -530,8 +530,8 @@ async fn cluster_api_may_keep_the_machines(client: &Client) -> Result {
     assert_eq!(pool.pass(now()).await?.actions, []);
     // Cluster API is asked for the machines, but does not run.
     pool.nodes.set_release("4.15.9", 3).await?;
-    assert!(!finds(&pool.pass(now()).await?, "waits-for"));
-    assert!(finds(&pool.pass(now() + SignedDuration::from_hours(1)).await?, "waits-for"));
+    assert!(!finds(&pool.pass(now()).await?, "no-progress"));
+    assert!(finds(&pool.pass(now() + SignedDuration::from_hours(2)).await?, "no-progress"));
     // HyperShift updates this one by itself.
     let pools = Api::<NodePool>::namespaced(client.clone(), "clusters");
     let mut in_place = pools.get("empty").await?;
