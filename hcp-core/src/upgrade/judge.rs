@@ -163,8 +163,13 @@ impl<'a> Judge<'a> {
                         && find(self.object.conditions(), PROGRESSING).is_some_and(had_begun)
             }
             RolloutState::Refused(by) => by.kind == CLUSTER_VERSION_RELEASE_ACCEPTED,
-            RolloutState::Stuck(stuck) => stuck.phase != Phase::NotStarted,
-            state => state.is_under_way() && *state != RolloutState::NotStarted,
+            // Any edit of the object leads to this state, also in the middle of a rollout.
+            state if state.phase() == Some(Phase::NotStarted) => {
+                self.control_plane().is_none()
+                    && find(self.object.conditions(), PROGRESSING)
+                        .is_some_and(|it| it.status == ConditionStatus::True && had_begun(it))
+            }
+            state => state.is_under_way() || matches!(state, RolloutState::Stuck(_)),
         };
         is_handed_over && self.object.spec.control_plane_release.is_none()
     }
@@ -235,7 +240,8 @@ impl<'a> Judge<'a> {
         let Some(from) = state.begun.clone() else { return };
         let to = target.version().clone();
         if from > *state.release.version() && to < from {
-            let is_guessed = matches!(rollout, RolloutState::Refused(by) if by.kind != CLUSTER_VERSION_RELEASE_ACCEPTED)
+            let is_refused = matches!(rollout, RolloutState::Refused(by) if by.kind != CLUSTER_VERSION_RELEASE_ACCEPTED);
+            let is_guessed = (is_refused || rollout.phase() == Some(Phase::NotStarted))
                 && self.begun().all(|begun| begun <= to);
             let rule = if is_guessed {
                 UpgradeRule::MayHaveBegun { version: from }
@@ -438,7 +444,10 @@ impl<'a> Judge<'a> {
                 (Severity::Refusal, UpgradeRule::RolloutUnproven { missing })
             }
             RolloutState::Refused(by) if self.cures(&by, present, target) => {
-                if !is_settled && present.begun.as_ref() != Some(target.version()) {
+                if !is_settled
+                    && !self.has_no_nodes()
+                    && present.begun.as_ref() != Some(target.version())
+                {
                     let rule = UpgradeRule::RolloutUnfinished { state: "interrupted".to_owned() };
                     self.add(Severity::Refusal, JsonPath::fields("status.version.history"), rule);
                 }

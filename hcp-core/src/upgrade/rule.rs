@@ -106,7 +106,7 @@ crate::rules! {
         } = "release-unknown",
             "the control plane may already run {image}, whose version is not known, so the target could be older",
             "add this release with its version to UpgradePolicy::via";
-        /// The operator refuses the release in the spec, but may have begun with it before. The target is older.
+        /// The operator may have begun with the release in the spec, though the status does not prove it. The target is older.
         MayHaveBegun {
             /// The version in the spec.
             version: ReleaseVersion,
@@ -131,7 +131,7 @@ crate::rules! {
             state: String,
         } = "pool-failed",
             "the last rollout needs attention: {state}",
-            "find and remove the cause; other pools wait for this one unless you accept this rule";
+            "find and remove the cause; other pools do not get the same release unless you accept this rule";
         /// The object does not prove that the last rollout is finished.
         RolloutUnproven {
             /// The checks that did not pass.

@@ -73,7 +73,9 @@ impl<'a> Facts<'a> {
         let is_exact = self.pool.spec.management.upgrade_type != UpgradeType::InPlace
             || nodes.windows(2).any(|pair| pair[0].kubelet_version != pair[1].kubelet_version);
         node_versions(self.pool).find(|node| {
-            node.minor() != of_pool.minor() || *node > of_pool || is_exact && *node != of_pool
+            node.minor() != of_pool.minor()
+                || node.as_semver().patch > of_pool.as_semver().patch
+                || is_exact && *node != of_pool
         })
     }
 

@@ -1001,3 +1001,13 @@
   workers: {conditions: {ValidGeneratedPayload: {status: "", reason: InvalidConfig}}}
   finds: [warning pool-failed NodePool clusters/prod-workers]
   steps: []
+
+- name: the way back during a rollout, just after another edit
+  cluster:
+    metadata: {generation: 5}
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64"}}
+    conditions: {Progressing: {status: "True", reason: Progressing, lastTransitionTime: "2026-03-01T11:50:00Z"}}
+  target: 4.16.20
+  accepted: [rollout-unfinished, rollout-failed]
+  finds: [refusal may-have-begun, warning rollout-unfinished]
+  steps: []
