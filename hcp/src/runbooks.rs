@@ -17,6 +17,10 @@
 //! process can repeat a step at any time. The Lease `hcp-runbook` of the control-plane namespace keeps the finished steps, and
 //! values that no later process can read, such as the number of replicas before a shutdown. Only the process that holds this
 //! Lease works on the cluster.
+//!
+//! To give a run up by hand, delete this Lease. Then remove `spec.pausedUntil` and the annotation
+//! [`MARKER_ANNOTATION`](hcp_core::pause::MARKER_ANNOTATION) from the `HostedCluster` and its node pools, and the annotation
+//! `etcd.hcp/hands-off` from the Lease `hcp-etcd`.
 
 mod bundle;
 mod journal;

@@ -455,6 +455,7 @@ fn files_in_config_maps_keep_no_secrets() {
         "<name>db.password</name><value>hunter2</value><password>\n hunter2\n</password>",
         "PASS=hunter2\nauth_pass hunter2 # comment\nCookie: a=b; session=hunter2",
         "\x1b[36mpassword\x1b[0m=hunter2",
+        "passwords:\n  admin: hunter2\nparams: [{name: DB_PASSWORD, default: hunter2}]",
         "HTTPS_PROXY=alice:hunter2@proxy.example:3128",
         "{{- if .Values.db }}\nkind: Secret\nstringData:\n  dsn: hunter2\n{{- end }}",
     ] {

@@ -225,8 +225,11 @@ fn redact_fields(fields: &mut Map<String, Value>) {
             }
             continue;
         }
-        if is_secret_name(key) || (is_secret_pair && key == "value") {
+        if is_secret_name(key) || (is_secret_pair && matches!(&**key, "value" | "default")) {
             hide(value);
+            if ["passwords", "apiKeys"].iter().any(|plural| key.ends_with(plural)) {
+                value.as_object_mut().into_iter().flat_map(Map::values_mut).for_each(hide);
+            }
         }
         object(value);
     }
@@ -346,7 +349,7 @@ impl LogRedactor {
 /// Returns `true` if a field, a variable or a flag with this name contains a secret.
 fn is_secret_name(name: &str) -> bool {
     let name = name.trim_end_matches(".txt");
-    name.ends_with("Authorization")
+    name.to_ascii_lowercase().ends_with("authorization")
         || ASSIGNMENT.is_match(&format!("\"{name}\":0")) && !is_reference(name)
 }
 

@@ -26,7 +26,7 @@ use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
 use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
-use self::steps::{nodes, remove_namespace};
+use self::steps::{API_SERVER, nodes, remove_namespace};
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
 use super::workload::{Workload, ready_of, replicas_of};
@@ -144,6 +144,10 @@ pub(super) struct Move {
     nodes: i64,
     /// The time at which the way back unpaused the source. Its status from before says nothing about the nodes.
     unpaused: Option<Timestamp>,
+    /// The number of ready API servers before the move.
+    servers: i32,
+    /// The backup with which the store was tried.
+    trial: Option<Backup>,
     backup: Option<Backup>,
     /// The generation of the source's `kube-apiserver` at the time of the backup. It changes when somebody starts the API server.
     generation: Option<i64>,
@@ -188,6 +192,8 @@ impl MoveCluster {
         let work = Move {
             destination: to,
             nodes: 0,
+            servers: 0,
+            trial: None,
             unpaused: None,
             backup: None,
             generation: None,
@@ -443,8 +449,14 @@ impl MoveCluster {
         let uid = cluster.uid().unwrap_or_default();
         let logbook = LeaseLogbook::new(source.clone(), namespace).load().await;
         let hands_off = logbook.map_err(RunbookError::etcd)?.hands_off;
+        let server = Workload::new(source, namespace, "Deployment", API_SERVER).get().await?;
+        let servers = server.as_ref().map_or(0, ready_of);
         let nodes = roots.iter().map(|(_, root)| nodes(root)).sum();
-        Ok(Record::new(uid, replicas, Move { nodes, hands_off, ..self.record.work.clone() }))
+        Ok(Record::new(
+            uid,
+            replicas,
+            Move { nodes, servers, hands_off, ..self.record.work.clone() },
+        ))
     }
 
     /// Refuses if the client of the destination must not create what the move creates there.

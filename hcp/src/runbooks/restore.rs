@@ -265,7 +265,14 @@ impl RestoreInPlace {
             return Ok(Some(missing));
         }
         match step {
-            Step::Pause | Step::StopServers => Ok(None),
+            Step::Pause => {
+                // Somebody may have forbidden repairs since the plan.
+                let logbook = LeaseLogbook::new(self.client.clone(), &self.namespace).load().await;
+                let Logbook { hands_off, history, .. } = logbook.map_err(RunbookError::etcd)?;
+                (record.work.hands_off, record.work.history) = (hands_off, history);
+                Ok(None)
+            }
+            Step::StopServers => Ok(None),
             Step::ForbidRepairs => {
                 let why = format!("the backup of {} is being restored", record.work.backup.time);
                 self.refill().forbid_repairs(Some(&why)).await?;
@@ -300,7 +307,8 @@ impl RestoreInPlace {
                 for server in servers(&self.client, &self.namespace) {
                     let replicas = record.replicas_of(&server.name);
                     // A zone may be down. Without etcd, no pod was ready before the run either.
-                    let ready = replicas.min(record.may_have_quorum().into());
+                    let was_broken = record.undo && record.work.broken.contains(&server.name);
+                    let ready = replicas.min((record.may_have_quorum() && !was_broken).into());
                     missing = missing.or(server.start(replicas, ready).await?);
                 }
                 Ok(missing)
@@ -358,6 +366,8 @@ pub(super) struct Restore {
     since: Timestamp,
     /// The number of members of etcd that were ready before the run.
     ready: i32,
+    /// The workloads without a ready pod before the run. The old data would not cure them.
+    broken: Vec<String>,
     /// `true` if the run is undone before any member could get other data.
     is_untouched: bool,
     /// The reason for which somebody had forbidden automatic repairs before the run.
@@ -492,11 +502,12 @@ async fn begin(
     backup: Backup,
 ) -> Result<Record<Restore>, RunbookError> {
     let etcd = Workload::new(client, namespace, "StatefulSet", ETCD);
-    let (mut replicas, mut ready) = (BTreeMap::new(), 0);
+    let (mut replicas, mut ready, mut broken) = (BTreeMap::new(), 0, Vec::new());
     for workload in servers(client, namespace).into_iter().chain([etcd]) {
         let object = workload.get().await?;
         // etcd is the last.
         ready = object.as_ref().map_or(0, ready_of);
+        broken.extend((ready == 0).then(|| workload.name.clone()));
         replicas.extend(object.map(|object| (workload.name.clone(), replicas_of(&object))));
     }
     for needed in [SERVERS[0], ETCD] {
@@ -506,8 +517,7 @@ async fn begin(
             )));
         }
     }
-    let logbook = LeaseLogbook::new(client.clone(), namespace).load().await;
-    let Logbook { hands_off, history, .. } = logbook.map_err(RunbookError::etcd)?;
+    let (hands_off, history) = Default::default();
     Ok(Record::new(
         uid,
         replicas,
@@ -515,6 +525,7 @@ async fn begin(
             backup,
             since: SystemClock.now(),
             ready,
+            broken,
             is_untouched: false,
             hands_off,
             history,

@@ -123,15 +123,20 @@ impl World {
         }
         assert!(!checks_machines(&self.source).await);
         forget_the_dead(&self.source.env).await;
-        let leases = Api::<Lease>::namespaced(source.clone(), NAMESPACE);
-        let lease = leases.get("hcp-runbook").await.unwrap();
-        let mut record: Value = serde_json::from_str(&lease.annotations()["hcp/runbook"]).unwrap();
-        record["work"]["unpaused"] = "2026-01-01T00:00:00Z".into();
-        let patch = json!({ "metadata": { "annotations": { "hcp/runbook": record.to_string() } } });
-        leases.patch("hcp-runbook", &PatchParams::default(), &Patch::Merge(patch)).await.unwrap();
+        self.change_record(|record| record["work"]["unpaused"] = "2026-01-01T00:00:00Z".into())
+            .await;
         let ended = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
         assert!(checks_machines(&self.source).await);
         ended
+    }
+
+    async fn change_record(&self, change: fn(&mut Value)) {
+        let leases = Api::<Lease>::namespaced(self.source.env.client(), NAMESPACE);
+        let lease = leases.get("hcp-runbook").await.unwrap();
+        let mut record: Value = serde_json::from_str(&lease.annotations()["hcp/runbook"]).unwrap();
+        change(&mut record);
+        let patch = json!({ "metadata": { "annotations": { "hcp/runbook": record.to_string() } } });
+        leases.patch("hcp-runbook", &PatchParams::default(), &Patch::Merge(patch)).await.unwrap();
     }
 
     /// Moves the cluster with a process that dies before it has removed the old namespace.
@@ -524,6 +529,12 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("continue the move"), "{refused}");
+
+        // The same loss just before the backup must not reach the destination.
+        world.change_record(|record| record["done"] = 4.into()).await;
+        let plan = world.plan(&source, &destination).await.unwrap();
+        let refused = plan.run(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("lost data during this move"), "{refused}");
     };
     world.with_operators(test).await;
 }

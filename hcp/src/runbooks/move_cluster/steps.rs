@@ -24,7 +24,7 @@ use crate::runbooks::workload::Workload;
 use crate::runbooks::{LONGEST, PATIENCE, POLL, Runbook, RunbookError, TURN, pause, refused};
 
 /// The Deployment through which all writes come.
-const API_SERVER: &str = "kube-apiserver";
+pub(super) const API_SERVER: &str = "kube-apiserver";
 /// `ConfigMaps` that every cluster writes into its namespaces itself.
 const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
 /// The pause of the copies on the destination. No person sets such a time, so the pause of a person is recognised, and stays.
@@ -112,6 +112,7 @@ impl MoveCluster {
             Step::TryStore => {
                 let backup = self.back_up_source().await?;
                 store.presigned_url(&backup, URL_LIFE).await?;
+                record.work.trial = Some(backup);
             }
             Step::CopyConfiguration => {
                 self.copy_configuration(record).await?;
@@ -119,7 +120,16 @@ impl MoveCluster {
             }
             Step::BackUp => {
                 record.work.generation = self.generation(source).await?;
-                record.work.backup = Some(self.back_up_source().await?);
+                let backup = self.back_up_source().await?;
+                let is_fuller = |it: &&Backup| {
+                    it.revision > backup.revision || it.born.is_some() && it.born != backup.born
+                };
+                if let Some(trial) = record.work.trial.as_ref().filter(is_fuller) {
+                    return Err(refused(format!(
+                        "etcd on the source has lost data during this move; undo the move, and restore {trial}"
+                    )));
+                }
+                record.work.backup = Some(backup);
             }
             Step::AddData => return new.add(&record.data()?).await,
             Step::StartEtcd => return new.start_with_script(&record.data()?).await,
@@ -262,7 +272,8 @@ impl MoveCluster {
                 let started = all.iter().map(|(it, _)| {
                     let replicas = record.replicas_of(&it.name);
                     // Others may have been broken before the move.
-                    let ready = replicas.min((it.name == API_SERVER).into());
+                    let ready =
+                        replicas.min((it.name == API_SERVER && record.work.servers > 0).into());
                     it.start(replicas, ready)
                 });
                 return Ok(try_join_all(started).await?.into_iter().flatten().next());
@@ -290,7 +301,10 @@ impl MoveCluster {
         let checks =
             objects::health_checks(objects::machines(source, namespace).await?, Some(&record.run));
         if checks.is_empty() {
-            return Ok(None);
+            return Ok(self
+                .is_available(source, Duration::ZERO)
+                .await?
+                .filter(|_| record.work.servers > 0));
         }
         if record
             .work
