@@ -342,7 +342,7 @@ impl MemberHistory {
         self.copied || known.is_some_and(|(process, id)| process.process_id != *id)
     }
 
-    /// Returns `true` if the store is known to be no copy. While a supervisor does not report, a restart would not be noticed.
+    /// Returns `true` if the store is known not to be a copy. While a supervisor does not report, a restart would not be noticed.
     pub(super) fn is_original(&self, seen: &MemberObservation) -> bool {
         let is_reported = seen.process.is_some() || self.process_id.is_none();
         is_reported && self.is_about(seen) && !self.may_be_copy(seen.process.as_ref())

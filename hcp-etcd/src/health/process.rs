@@ -187,6 +187,8 @@ impl ExitCause {
             ("failed to recover v3 backend from snapshot", ExitCause::BackendCorrupt),
             ("invalid database", ExitCause::BackendCorrupt),
             ("assertion failed: Page expected", ExitCause::BackendCorrupt),
+            ("failed to get all reachable pages", ExitCause::BackendCorrupt),
+            ("failed to unmarshal mvccpb.KeyValue", ExitCause::BackendCorrupt),
             ("checksum error", ExitCause::BackendCorrupt),
             // etcd reads the database through a memory map. If the file was cut, reading behind its end raises this
             // signal.

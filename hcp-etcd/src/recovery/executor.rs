@@ -741,7 +741,13 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
                 let to = diagnosis.member(to).and_then(|m| m.id).ok_or_else(outdated)?;
                 self.api.move_leader(member, cluster, to).await.map_err(failed)
             }
-            (_, Some(proof)) => self.api.remove(&proof).await.map_err(failed),
+            (_, Some(proof)) => {
+                if diagnosis.stores.minority_is_known() {
+                    // The others were compared only up to the revision of this member.
+                    self.hashes = Hashes::default();
+                }
+                self.api.remove(&proof).await.map_err(failed)
+            }
             (Step::AddLearner, _) => {
                 let declared = self.api.topology().member(member).ok_or_else(outdated)?;
                 self.api.add_learner(&via, cluster, declared).await.map(drop).map_err(failed)

@@ -580,7 +580,12 @@ impl<'a> Planner<'a> {
         };
         let others = self.diagnosis.members.iter().filter(|m| m.name != member.name);
         let mut voters = others.filter(|m| m.seat.is_some() && !m.is_learner());
-        voters.find(|m| is_apart(m) || is_removed && fails(m))
+        // A voter that is cut off may be too far behind for a comparison. More attempts would only burden the others.
+        let is_uncompared = matches!(self.diagnosis.stores, Stores::Agree { .. })
+            && !self.diagnosis.all_stores_agree();
+        voters.find(|m| {
+            is_apart(m) || fails(m) && (is_removed || is_uncompared && m.answers_as.is_some())
+        })
     }
 
     /// Returns a voter that serves with a bad store. If it leads, joining members copy its data.

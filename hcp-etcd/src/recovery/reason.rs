@@ -146,7 +146,7 @@ pub enum Reason {
         /// The member.
         member: MemberName,
     },
-    /// The process exits again and again, although its data are good.
+    /// The process exits again and again, although nothing shows that its data are the cause.
     KeepsExiting {
         /// The member.
         member: MemberName,
@@ -421,7 +421,7 @@ impl fmt::Display for Reason {
             ),
             Self::KeepsExiting { member, exits, cause } => write!(
                 f,
-                "{member} exited {exits} times ({cause}), and its data are good: read its log"
+                "{member} exited {exits} times ({cause}), and new data may not help: read its log"
             ),
             Self::NotStarted { member } => {
                 write!(f, "{member} does not run: check its volume, and what its supervisor says")
