@@ -81,7 +81,8 @@ pub enum Step {
     Terminating,
     /// Wait: the pod is labelled to run to its end.
     RunsToItsEnd,
-    /// Wait: these `PodDisruptionBudget`s do not allow the eviction now.
+    /// Wait: these `PodDisruptionBudget`s do not allow the eviction now. Ask for it now and then nevertheless, because
+    /// some operators move their pod when their webhook sees the request.
     Blocked(Vec<String>),
     /// Wait: a system pod leaves after all others.
     AfterOthers,
@@ -212,9 +213,9 @@ impl Drain {
         self.state != DrainState::Waiting
     }
 
-    /// The pods to evict now; none after the timeout.
+    /// The pods to evict now. After the timeout this still helps, as long as the node is kept.
     pub fn evictions(&self) -> impl Iterator<Item = &PodStep> {
-        self.pods.iter().filter(|pod| !self.is_over() && pod.step == Step::Evict)
+        self.pods.iter().filter(|pod| pod.step == Step::Evict)
     }
 
     /// The pods that have to leave and cannot be evicted now.

@@ -205,7 +205,10 @@ impl Nodes {
                 MACHINE_DELETED: null,
                 CORDONED_BEFORE: is_cordoned_by_others(node).then_some("true"),
             }),
-            Some(drain) if drain.is_over() => json!({ DRAIN_ENDED: now.to_string() }),
+            Some(drain) if drain.is_over() => {
+                evicted = self.evict(drain.evictions().collect(), EVICTIONS, now).await;
+                json!({ DRAIN_ENDED: drain.ended.unwrap_or(now).to_string() })
+            }
             Some(drain) => {
                 let gap =
                     drain::longest_gap(drain.ends.map(|end| end.duration_since(drain.started)));
@@ -214,12 +217,13 @@ impl Nodes {
                 let is_slow = time(node, DRAIN_CONTINUED).is_some_and(|it| !is_recent(it))
                     && drain.evictions().any(|pod| !pod.name.starts_with("virt-launcher-"));
                 let limit = if is_slow { SLOW_EVICTIONS } else { EVICTIONS };
-                // Clients of kube repeat a refused eviction for minutes. The next pass is early enough.
-                evicted =
-                    tokio::time::timeout(limit, self.evict(drain, now)).await.unwrap_or(Ok(()));
+                evicted = self.evict(drain.evictions().collect(), limit, now).await;
                 if drain.pods.is_empty() || time(node, DRAIN_CONTINUED).is_some_and(is_recent) {
                     return evicted.map(|()| true);
                 }
+                // The API server refuses these requests, but the webhook of an operator may wait for them.
+                let blocked = drain.pods.iter().filter(|pod| matches!(pod.step, Step::Blocked(_)));
+                let _ = self.evict(blocked.collect(), Duration::from_secs(1), now).await;
                 json!({
                     DRAIN_STARTED: after_creation(drain.started),
                     DRAIN_CONTINUED: now.to_string(),
@@ -273,14 +277,19 @@ impl Nodes {
     }
 
     /// Asks the API server to evict pods. A pod whose eviction it refuses does not hold up the others.
-    async fn evict(&self, drain: &Drain, now: Timestamp) -> Result<(), ControllerError> {
-        let mut pods: Vec<_> = drain.evictions().collect();
+    async fn evict(
+        &self,
+        mut pods: Vec<&PodStep>,
+        limit: Duration,
+        now: Timestamp,
+    ) -> Result<(), ControllerError> {
         // Refused requests may take all the time of a pass. So each pass begins with another pod.
         let first = usize::try_from(now.as_second()).unwrap_or_default() % pods.len().max(1);
         pods.rotate_left(first);
         let requests: Vec<_> = pods.into_iter().map(|pod| self.evict_pod(pod)).collect();
-        let answers: Vec<_> = stream::iter(requests).buffer_unordered(PARALLEL).collect().await;
-        answers.into_iter().collect()
+        let answers = stream::iter(requests).buffer_unordered(PARALLEL).collect::<Vec<_>>();
+        // Clients of kube repeat a refused eviction for minutes. The next pass is early enough.
+        tokio::time::timeout(limit, answers).await.into_iter().flatten().collect()
     }
 
     async fn evict_pod(&self, pod: &PodStep) -> Result<(), ControllerError> {

@@ -255,6 +255,10 @@ impl<'a> Pass<'a> {
         let (mut returned, before) = (0, (self.up, self.refusing));
         for node in busy {
             let over = node.drain.as_ref().is_some_and(Drain::is_over);
+            // Pods may leave a node that is kept after its timeout.
+            let has_work = node.drain.as_ref().is_some_and(|it| {
+                it.ended.is_none() || self.opens.is_none() && it.evictions().next().is_some()
+            });
             let is_broken = !has_outage && self.is_broken(node);
             let waits = !is_broken && self.waits_for_window(node);
             if !waits {
@@ -277,7 +281,7 @@ impl<'a> Pass<'a> {
                 self.uncordon(node);
             } else if waits {
                 self.old.push(node);
-                if is_kept && node.drain.as_ref().is_some_and(|drain| drain.ended.is_none()) {
+                if is_kept && has_work {
                     self.go_on_draining(node);
                 }
             } else if self.is_in_place() && self.stays_in_place(node) && !is_broken {
@@ -295,7 +299,7 @@ impl<'a> Pass<'a> {
                 && (kept > 0 || first == Some(&node.revision))
             {
                 kept = kept.saturating_sub(1);
-                if node.drain.as_ref().is_some_and(|drain| drain.ended.is_none()) {
+                if has_work {
                     self.go_on_draining(node);
                 }
             } else if returned == 0 || !node.ready {
@@ -480,16 +484,18 @@ impl<'a> Pass<'a> {
 
     /// Returns `true` at the end of an outage, while the nodes return one after the other.
     fn are_returning(&self) -> bool {
+        let nodes = &self.observed.nodes;
+        let broken = nodes.iter().filter(|it| it.deleting.is_none() && self.is_broken(it));
+        let began = broken.clone().map(|it| it.since).min();
+        // A replacement is younger than the outage, and has only just started.
         let is_back = |it: &&Node| {
             it.ready
                 && self.now.duration_since(it.since).abs() < RETURNING
-                && it.since.duration_since(it.created) > self.strategy.deadline
+                && (Some(it.created) < began
+                    || it.since.duration_since(it.created) > self.strategy.deadline)
         };
-        let nodes = &self.observed.nodes;
-        let broken =
-            || nodes.iter().filter(|it| it.deleting.is_none() && self.is_broken(it)).count();
         let back = nodes.iter().filter(is_back).count();
-        back > 0 && (back + broken()) * 2 > nodes.len()
+        back > 0 && (back + broken.count()) * 2 > nodes.len()
     }
 
     /// The number of nodes that are down, and of all nodes, if most are down. New machines would not help then.

@@ -316,11 +316,12 @@ impl World {
         let Some(drain) = self.drain_of(&self.machines[number]) else { return };
         let clock = self.clock();
         if drain.is_over() {
-            return self.change(number, |it| it.drained = it.drained.or(Some(clock)));
+            self.change(number, |it| it.drained = it.drained.or(Some(clock)));
+        } else {
+            let machine = &mut self.machines[number];
+            (machine.draining, machine.continued, machine.drained) =
+                (Some(drain.started), clock, None);
         }
-        let machine = &mut self.machines[number];
-        (machine.draining, machine.continued) = (Some(drain.started), clock);
-        machine.drained = None;
         for pod in drain.evictions().take(self.writes) {
             self.pods.evict(&pod.name, self.now);
         }

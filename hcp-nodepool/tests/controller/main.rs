@@ -304,7 +304,8 @@ async fn a_drain_ends_when_it_should(env: &KubeEnv) -> Result {
     assert!(pods.get("web-0").await?.metadata.deletion_timestamp.is_some());
     pool.nodes.tick().await?;
 
-    assert!(finds(&pool.pass(after(4)).await?, "drain-blocked"));
+    let asked = refuse_evictions(&mut pool);
+    assert!(finds(&pool.pass(after(4)).await?, "drain-blocked") && asked.struck() > 0);
     assert_eq!(condition(&pool, STALLED).await?.status, ConditionStatus::False);
     // Without a timeout, the drain lasts forever.
     let mut minutes = 4..;
@@ -328,7 +329,7 @@ async fn a_drain_ends_when_it_should(env: &KubeEnv) -> Result {
     })
     .0;
     pool.pass(after(90)).await.expect_err("a refusal");
-    pool.client = env.client();
+    refuse_evictions(&mut pool);
     pool.patch(&json!({ "spec": { "nodeDrainTimeout": "60m" } })).await?;
     for minute in 91..110 {
         assert!(finds(&pool.pass(after(minute)).await?, "drain-blocked"));
@@ -954,4 +955,13 @@ async fn a_vanished_node_is_repaired_in_time(client: &Client) -> Result {
         assert_eq!(!plan.actions.is_empty(), repairs, "{plan}");
     }
     Ok(())
+}
+
+/// Refuses all evictions at once, as the webhook of an operator does. Returns their counter.
+fn refuse_evictions(pool: &mut Pool) -> hcp_testkit::KubeFaults {
+    let (client, refused) = faulty_client(&pool.admin, |call| {
+        call.path.ends_with("/eviction").then_some(KubeFault::Before(Harm::Status(429)))
+    });
+    pool.client = client;
+    refused
 }
