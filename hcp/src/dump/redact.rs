@@ -263,7 +263,7 @@ fn document(value: &str) -> Option<String> {
             return Some(written.map_or_else(|| REDACTED.to_owned(), |it| text(&it).into_owned()));
         }
     }
-    // The template of a `Secret` is no valid YAML, so its data cannot be told from the rest.
+    // The template of a `Secret` is not valid YAML, so the rules for objects cannot find its data.
     if TEMPLATE.is_match(value) {
         return Some(REDACTED.to_owned());
     }

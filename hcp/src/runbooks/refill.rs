@@ -7,7 +7,7 @@ use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::health::AlarmKind;
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
-use hcp_etcd::recovery::{ClusterApi as _, Depth, Maintenance, hands_off};
+use hcp_etcd::recovery::{ClusterApi as _, Depth, LogbookStore as _, Maintenance, hands_off};
 use hcp_etcd::snapshot::raised_revision;
 use hcp_etcd::{Clock as _, Diagnosis, DiagnosisPolicy, History, SystemClock, diagnose};
 use k8s_openapi::api::core::v1::Secret;
@@ -19,6 +19,8 @@ use super::RunbookError;
 use super::workload::{Workload, replicas_of};
 
 pub(super) const ETCD: &str = "etcd";
+/// The beginning of each reason for which a runbook forbids repairs.
+pub(super) const OURS: &str = "a runbook";
 /// The name of the Secret, the volume and the init container that give a member its data.
 const RESTORE: &str = "hcp-restore";
 /// The time in which all members must have downloaded the backup.
@@ -61,9 +63,13 @@ impl Refill<'_> {
         Workload::new(self.client, self.namespace, "StatefulSet", ETCD)
     }
 
-    /// Forbids automatic repairs for this reason, or allows them.
+    /// Forbids automatic repairs for this reason, or allows them. If a person has forbidden them, this stays.
     pub(super) async fn forbid_repairs(&self, why: Option<&str>) -> Result<(), RunbookError> {
         let logbook = LeaseLogbook::new(self.client.clone(), self.namespace);
+        let found = logbook.load().await.map_err(RunbookError::etcd)?.hands_off;
+        if found.is_some_and(|it| !it.starts_with(OURS)) {
+            return Ok(());
+        }
         hands_off(&logbook, why).await.map_err(RunbookError::etcd)
     }
 

@@ -13,7 +13,7 @@ use hcp_core::pause::{Target, observe, unpause};
 use hcp_core::with_time_limit;
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
-use hcp_etcd::recovery::{Depth, Logbook, LogbookStore as _};
+use hcp_etcd::recovery::{Depth, LogbookStore as _};
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
 use kube::{Api, Client};
@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::journal::{Journal, Record, unfinished};
-use super::refill::{Data, ETCD, Refill, URL_LIFE};
+use super::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
 use super::workload::{Workload, ready_of, replicas_of};
 use super::{ANSWER, LONGEST, Progress, Runbook, RunbookError, TURN, locate, refused, write_steps};
 
@@ -229,6 +229,7 @@ impl RestoreInPlace {
             record.undo = true;
             record.work.is_untouched = record.done < Step::AddRestore as usize;
             record.done = match record.done {
+                0 => Step::Unpause,
                 // Until the restore is added to the pods, the members have their old data.
                 done if done >= Step::AddRestore as usize => Step::ForbidRepairs,
                 done if done >= Step::StopEtcd as usize => Step::StartEtcd,
@@ -266,15 +267,13 @@ impl RestoreInPlace {
         }
         match step {
             Step::Pause => {
-                // Somebody may have forbidden repairs since the plan.
                 let logbook = LeaseLogbook::new(self.client.clone(), &self.namespace).load().await;
-                let Logbook { hands_off, history, .. } = logbook.map_err(RunbookError::etcd)?;
-                (record.work.hands_off, record.work.history) = (hands_off, history);
+                record.work.history = logbook.map_err(RunbookError::etcd)?.history;
                 Ok(None)
             }
             Step::StopServers => Ok(None),
             Step::ForbidRepairs => {
-                let why = format!("the backup of {} is being restored", record.work.backup.time);
+                let why = format!("{OURS} restores the backup of {}", record.work.backup.time);
                 self.refill().forbid_repairs(Some(&why)).await?;
                 Ok(None)
             }
@@ -290,16 +289,16 @@ impl RestoreInPlace {
             Step::StartEtcd => self.refill().start_with_script(&record.data()).await,
             Step::RemoveRestore => self.refill().remove(&record.data()).await,
             Step::AllowRepairs => {
-                if record.undo {
+                if !record.undo {
+                    self.refill().accept().await?;
+                } else if !record.work.is_untouched {
                     // If the old data had lost their history, the guard must say so again.
                     let store = LeaseLogbook::new(self.client.clone(), &self.namespace);
                     let mut logbook = store.load().await.map_err(RunbookError::etcd)?;
                     logbook.history = record.work.history.clone();
                     store.save(&logbook).await.map_err(RunbookError::etcd)?;
-                } else {
-                    self.refill().accept().await?;
                 }
-                self.refill().forbid_repairs(record.work.hands_off.as_deref()).await?;
+                self.refill().forbid_repairs(None).await?;
                 Ok(None)
             }
             Step::StartServers => {
@@ -370,8 +369,6 @@ pub(super) struct Restore {
     broken: Vec<String>,
     /// `true` if the run is undone before any member could get other data.
     is_untouched: bool,
-    /// The reason for which somebody had forbidden automatic repairs before the run.
-    hands_off: Option<String>,
     /// The history that the guard of etcd had before the run.
     #[serde(default)]
     history: hcp_etcd::History,
@@ -517,19 +514,11 @@ async fn begin(
             )));
         }
     }
-    let (hands_off, history) = Default::default();
+    let history = hcp_etcd::History::default();
     Ok(Record::new(
         uid,
         replicas,
-        Restore {
-            backup,
-            since: SystemClock.now(),
-            ready,
-            broken,
-            is_untouched: false,
-            hands_off,
-            history,
-        },
+        Restore { backup, since: SystemClock.now(), ready, broken, is_untouched: false, history },
     ))
 }
 

@@ -7,6 +7,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, select_biased};
 use hcp::etcd::backup::{Backup, BackupStore};
 use hcp::etcd::kube::HostedEtcd as Found;
+use hcp::etcd::recovery::{LogbookStore as _, hands_off};
 use hcp::runbooks::{Progress, RestoreInPlace, RunbookError};
 use hcp_core::jiff::Timestamp;
 use hcp_testkit::{HostedEtcd, KubeEnv, S3Server, killed_after_write};
@@ -214,6 +215,14 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         let client = world.env.client();
         let nothing = world.plan(&client).await.unwrap().undo(|_| ()).await;
         assert!(nothing.unwrap_err().to_string().contains("nothing to undo"));
+
+        // A person forbids repairs during a run. This outlasts the run.
+        drop(world.stalled_after_step("forbid automatic repairs of etcd").await);
+        let logbook = hcp::etcd::kube::LeaseLogbook::new(client.clone(), NAMESPACE);
+        hands_off(&logbook, Some("do not touch")).await.unwrap();
+        world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap();
+        assert_eq!(logbook.load().await.unwrap().hands_off.as_deref(), Some("do not touch"));
+        hands_off(&logbook, None).await.unwrap();
 
         // The next process must replace a URL that does not work.
         drop(world.stalled_after_step("add the restore to etcd's pods").await);

@@ -19,7 +19,7 @@ use super::obstacle::{paused_before, was_paused};
 use super::{HYPERSHIFT, Move, MoveCluster, STEPS, Step, identity, steps_back};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
-use crate::runbooks::refill::{Data, ETCD, Refill, URL_LIFE};
+use crate::runbooks::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
 use crate::runbooks::workload::Workload;
 use crate::runbooks::{LONGEST, PATIENCE, POLL, Runbook, RunbookError, TURN, pause, refused};
 
@@ -116,7 +116,7 @@ impl MoveCluster {
             }
             Step::CopyConfiguration => {
                 self.copy_configuration(record).await?;
-                new.forbid_repairs(Some("the cluster is being moved here")).await?;
+                new.forbid_repairs(Some(&format!("{OURS} moves the cluster here"))).await?;
             }
             Step::BackUp => {
                 record.work.generation = self.generation(source).await?;
@@ -235,7 +235,7 @@ impl MoveCluster {
             }
             Step::StopEtcd => {
                 let old = self.refill(source);
-                old.forbid_repairs(Some("the cluster is being moved back")).await?;
+                old.forbid_repairs(Some(&format!("{OURS} moves the cluster back"))).await?;
                 return old.etcd().stop().await;
             }
             Step::RemoveDestination => {
