@@ -201,7 +201,9 @@ fn update_pools(
         return;
     }
     let (first, mut unproved) = (steps.len(), Vec::new());
-    for (pool, version) in judge.cluster.node_pools.iter().zip(&mut state.pools) {
+    for ((pool, version), next) in
+        judge.cluster.node_pools.iter().zip(&mut state.pools).zip(&state.next)
+    {
         let Some(version) = version else { continue };
         let step = |to, image: &str| Step {
             node_pool: pool.metadata.name.clone(),
@@ -213,7 +215,7 @@ fn update_pools(
         let is_due = !fits(version)
             && *version < *to
             && judge.can_update(pool, image)
-            && judge.rolls_to(pool, &state.release).is_none_or(|next| next <= *to);
+            && next.as_ref().is_none_or(|next| next <= to);
         let mut trial =
             state.is_present.then(|| judge.trial(pool, version, &state.release)).flatten();
         let goes_on = trial.take_if(|wanted| is_due && wanted == to).is_some();

@@ -40,6 +40,8 @@ pub(super) struct State {
     pub(super) release: Release,
     /// The versions of [`Cluster::node_pools`]. The oldest node counts.
     pub(super) pools: Vec<Option<ReleaseVersion>>,
+    /// The versions to which these pools are being updated.
+    pub(super) next: Vec<Option<ReleaseVersion>>,
     /// The newest version that some components already run.
     pub(super) begun: Option<ReleaseVersion>,
     /// `true` for the present, to which the conditions of the cluster apply.
@@ -201,7 +203,9 @@ impl<'a> Judge<'a> {
             let path = JsonPath::fields("metadata.deletionTimestamp");
             self.add(Severity::Refusal, path, UpgradeRule::BeingDeleted);
         }
-        let pools = self.pools(target);
+        let next: Vec<_> =
+            self.cluster.node_pools.iter().map(|pool| self.rolls_to(pool, target)).collect();
+        let pools = self.pools(&next, target);
         let rollout = cluster_state(self.object, &self.policy.rollout, self.now);
         let release = self.running(&rollout, target);
         // Most conditions are bad until the installation is finished.
@@ -213,7 +217,7 @@ impl<'a> Judge<'a> {
             return None;
         };
         let begun = self.newest_begun(&rollout, target);
-        let state = State { release, pools, begun, is_present: true };
+        let state = State { release, pools, next, begun, is_present: true };
         self.no_return(&state, &rollout, target);
         let rolling = self.rollout(rollout, &state, target);
         Some((state, rolling))
@@ -319,13 +323,15 @@ impl<'a> Judge<'a> {
     }
 
     /// Judges the node pools, and returns their versions.
-    fn pools(&mut self, target: &Release) -> Vec<Option<ReleaseVersion>> {
+    fn pools(
+        &mut self,
+        next: &[Option<ReleaseVersion>],
+        target: &Release,
+    ) -> Vec<Option<ReleaseVersion>> {
         let mut versions = Vec::with_capacity(self.cluster.node_pools.len());
-        for pool in &self.cluster.node_pools {
+        for (pool, next) in self.cluster.node_pools.iter().zip(next) {
             let version = match pool.version() {
-                "" => self
-                    .version_of(&pool.spec.release.image, target)
-                    .or_else(|| self.rolls_to(pool, target)),
+                "" => self.version_of(&pool.spec.release.image, target).or_else(|| next.clone()),
                 text => text.parse().ok(),
             };
             let version = version.map(|version| {
@@ -334,9 +340,7 @@ impl<'a> Judge<'a> {
                     .filter(|it| it.minor() < version.minor())
                     .unwrap_or(version)
             });
-            versions.push(
-                version.and_then(|it| self.rolls_to(pool, target).into_iter().chain([it]).min()),
-            );
+            versions.push(version.and_then(|it| next.clone().into_iter().chain([it]).min()));
             if pool.metadata.deletion_timestamp.is_some() {
                 continue;
             }
@@ -667,6 +671,8 @@ impl<'a> Judge<'a> {
         }
         let Some(status) = self.version() else { return };
         let updates = status.available_updates.value().map_or(&[][..], Vec::as_slice);
+        // The update service names images by their digests.
+        let updates = if to.image().contains('@') { updates } else { &[] };
         let releases = status.desired.iter().chain(updates);
         let releases = releases.map(|release| (release.image(), release.version.as_deref()));
         let history = status.history().iter().map(|entry| (entry.image(), Some(entry.version())));
@@ -813,7 +819,9 @@ impl<'a> Judge<'a> {
         let supported =
             self.cluster.operator.map_or(SkewPolicy::Kubernetes, |operator| operator.skew_policy());
         let pinned = self.pinned_version(to);
-        for (pool, version) in self.cluster.node_pools.iter().zip(&state.pools) {
+        for ((pool, version), next) in
+            self.cluster.node_pools.iter().zip(&state.pools).zip(&state.next)
+        {
             let fits = version.as_ref().is_some_and(|version| fits(cluster, version));
             if pool.metadata.deletion_timestamp.is_some() {
                 let severity = if fits { Severity::Warning } else { serious };
@@ -835,8 +843,7 @@ impl<'a> Judge<'a> {
                 self.add_to_pool(pool, serious, JsonPath::fields("status.version"), rule);
             }
             let Some(version) = version.clone() else { continue };
-            let version =
-                self.rolls_to(pool, to).filter(|next| next > cluster && fits).unwrap_or(version);
+            let version = next.clone().filter(|next| next > cluster && fits).unwrap_or(version);
             let (minor, cluster) = (version.minor(), cluster.clone());
             let (severity, rule) = if version > cluster {
                 // The operator has refused the release of this new pool, so no node has it.
@@ -869,7 +876,7 @@ impl<'a> Judge<'a> {
     }
 
     /// Returns the version that some nodes of a pool already have, if the pool is being updated.
-    pub(super) fn rolls_to(&self, pool: &NodePool, known: &Release) -> Option<ReleaseVersion> {
+    fn rolls_to(&self, pool: &NodePool, known: &Release) -> Option<ReleaseVersion> {
         let update = find(pool.conditions(), UPDATING_VERSION).filter(|it| {
             it.status == ConditionStatus::True || it.reason() == INPLACE_UPGRADE_FAILED
         })?;
