@@ -206,7 +206,9 @@ impl fmt::Display for LostHistory {
             Self::OtherData { members } => {
                 write!(f, "{members} members serve with other data than before")
             }
-Self::Overwritten => f.write_str("the stores differed, and may only agree now because members have copied the corrupt one"),
+            Self::Overwritten => f.write_str(
+                "the stores differed, and members may have copied the corrupt one since",
+            ),
             Self::Incomplete { member, revision, cluster } => write!(
                 f,
                 "stopped member {member} holds revision {revision}, and the cluster ends at {cluster}"

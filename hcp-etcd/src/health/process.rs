@@ -179,6 +179,8 @@ impl ExitCause {
             ("failed to repair WAL", ExitCause::WalCorrupt),
             ("wal: max entry size limit exceeded", ExitCause::WalCorrupt),
             ("no space left on device", ExitCause::DiskFull),
+            ("disk quota exceeded", ExitCause::DiskFull),
+            ("cannot allocate memory", ExitCause::OutOfMemory),
             ("permission denied", ExitCause::BadConfiguration),
             ("read-only file system", ExitCause::BadConfiguration),
             ("but self identifies as", ExitCause::BackendCorrupt),

@@ -363,6 +363,9 @@ impl fmt::Display for Reason {
                 "{member} and {other} answer as one and the same member: correct their client URLs, or, if one of them \
                  runs on a copy of the other's data, stop that one at once"
             ),
+            Self::HistoryLost { how: how @ LostHistory::Overwritten } => {
+                write!(f, "{how}: restore a backup, or check the data and call `accept_cluster`")
+            }
             Self::HistoryLost { how } => write!(
                 f,
                 "{how}: keep every data directory; if this is an intended restore, call `accept_cluster`"
