@@ -317,8 +317,8 @@ impl LogRedactor {
             [key, value].map(|it| it.trim().trim_matches(['-', ' ', '"', '\'', ',']));
         let opens = matches!(value, "" | "|" | "|+" | ">" | "{" | "[")
             && (matches!(key, "data" | "stringData") || is_secret_name(key));
-        self.block = opens.then_some(indent);
         let is_value = self.value_follows && key == "value";
+        self.block = (opens || is_value).then_some(indent);
         self.value_follows = key == "name" && is_secret_name(value);
         is_value
     }

@@ -381,6 +381,7 @@ impl MoveCluster {
             return Err(refused(format!("{target} cannot move: {obstacle}")));
         }
         Workload::refuse_unfit(source, namespace).await?;
+        Workload::refuse_rollouts(source, namespace).await?;
         self.refuse_others(source, |_| true).await?;
         let roots = self.roots(source).await?;
         if let Some((kind, paused)) =

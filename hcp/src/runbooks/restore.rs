@@ -64,7 +64,8 @@ const STEPS: [(Step, &str); 10] = [
 /// lost to the cluster; each volume keeps the old data in the directory `data.before-…`, until you delete it.
 ///
 /// The backup must be in S3, because the members download it themselves. Your program must reach the pods of etcd, and each of
-/// them must be able to start: look at their nodes and volumes before you begin.
+/// them must be able to start: look at their nodes and volumes before you begin. The API servers start with their newest template,
+/// so first take back a change whose rollout fails.
 pub struct RestoreInPlace {
     client: Client,
     target: Target,
@@ -178,20 +179,10 @@ impl RestoreInPlace {
     }
 
     async fn begin(self, progress: impl FnMut(&Progress<'_>)) -> Result<(), RunbookError> {
-        let journal = Journal::take(&self.client, &self.namespace, self.record.clone()).await?;
+        let journal = self.journal().await?;
         if journal.record.undo {
             journal.release().await;
             return Err(refused("this restore is being undone; finish that with `undo`"));
-        }
-        // A process may have ended after the last step. A much later caller wants a new restore.
-        let since = journal.record.work.since;
-        if journal.record.done == STEPS.len()
-            && SystemClock.now().duration_since(since).unsigned_abs() > LONGEST
-        {
-            journal.close().await?;
-            return Err(refused(format!(
-                "the restore of {since:.0} was complete, and is closed now; for a new restore, plan again"
-            )));
         }
         super::run(&self, journal, progress).await?.close().await
     }
@@ -217,7 +208,7 @@ impl RestoreInPlace {
                 self.target
             )));
         }
-        let mut journal = Journal::take(&self.client, &self.namespace, self.record.clone()).await?;
+        let mut journal = self.journal().await?;
         if !journal.record.undo && journal.record.done == STEPS.len() {
             journal.close().await?;
             return Err(refused(
@@ -239,6 +230,31 @@ impl RestoreInPlace {
             journal.save().await?;
         }
         super::run(&self, journal, progress).await?.close().await
+    }
+
+    /// Takes the Lease. Closes a restore whose cluster has long been in use again, because the caller cannot mean that one.
+    async fn journal(&self) -> Result<Journal<Restore>, RunbookError> {
+        let Self { client, namespace, target, .. } = self;
+        let journal = Journal::take(client, namespace, self.record.clone()).await?;
+        let Record { undo, done, work: Restore { since, .. }, .. } = journal.record;
+        if undo
+            || done < Step::StartServers as usize
+            || SystemClock.now().duration_since(since).unsigned_abs() < LONGEST
+        {
+            return Ok(journal);
+        }
+        let cluster = Api::<HostedCluster>::namespaced(client.clone(), &target.namespace)
+            .get(&target.name)
+            .await;
+        if cluster.map_err(RunbookError::api(format!("read {target}")))?.spec.paused_until.is_some()
+        {
+            return Ok(journal);
+        }
+        unpause(client, target, &journal.record.owner()?).await.map_err(Box::new)?;
+        journal.close().await?;
+        Err(refused(format!(
+            "the restore of {since:.0} was complete, and is closed now; for a new restore, plan again"
+        )))
     }
 
     async fn advance(

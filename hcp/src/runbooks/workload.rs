@@ -56,6 +56,23 @@ impl Workload {
         )))
     }
 
+    /// Refuses if a Deployment has pods of an earlier template. After a stop, only the new ones would start, and they may not work.
+    pub(super) async fn refuse_rollouts(
+        client: &Client,
+        namespace: &str,
+    ) -> Result<(), RunbookError> {
+        let all = Objects::new(client, namespace, "apps/v1", "Deployment").list().await?;
+        let rolls = |it: &&DynamicObject| {
+            ready_of(it) > 0
+                && it.data["status"]["updatedReplicas"].as_i64()
+                    < it.data["status"]["replicas"].as_i64()
+        };
+        let Some(name) = all.iter().find(rolls).map(ResourceExt::name_any) else { return Ok(()) };
+        Err(RunbookError::Refused(format!(
+            "Deployment {namespace}/{name} is being rolled out, and might not start again after a stop; wait for the end, or take the change back"
+        )))
+    }
+
     /// Stops everything in a control plane except for etcd. Returns the pods that are still there.
     pub(super) async fn stop_all(
         client: &Client,
@@ -111,7 +128,9 @@ impl Workload {
         let wanted = Some(i64::from(replicas));
         let is_seen = number("/status/observedGeneration") >= object.metadata.generation;
         let is_ready = ready_of(&object) >= ready;
-        let is_updated = replicas == 0 || number("/status/updatedReplicas") == wanted;
+        // Runbooks change only the pods of etcd. The rollout of another workload may have been stuck before.
+        let is_updated =
+            self.name != ETCD || replicas == 0 || number("/status/updatedReplicas") == wanted;
         if number("/spec/replicas") == wanted && is_seen && is_ready {
             return Ok((!is_updated).then(|| format!("pods of {} must start anew", self.name)));
         }

@@ -130,6 +130,30 @@ impl World {
         ended
     }
 
+    /// Checks that no move begins while only the old pods of a Deployment work.
+    async fn refuses_stuck_rollout(&self) {
+        let (source, destination) = (self.source.env.client(), self.destination.env.client());
+        let deployments = self.source.objects("apps/v1", "Deployment");
+        self.add_broken_deployment().await;
+        // Only pods with this label become ready.
+        for (plane, pods) in [("true", 1), ("false", 2)] {
+            let patch =
+                json!({ "spec": { "template": { "metadata": { "labels": { "plane": plane } } } } });
+            deployments
+                .patch("broken", &PatchParams::default(), &Patch::Merge(patch))
+                .await
+                .unwrap();
+            let has_rolled = async || {
+                let status = deployments.get("broken").await.ok()?.data["status"].take();
+                (status["replicas"] == pods && status["readyReplicas"] == 1).then_some(())
+            };
+            eventually("the rollout", PATIENCE, has_rolled).await.unwrap();
+        }
+        let refused = self.plan(&source, &destination).await.unwrap_err().to_string();
+        assert!(refused.contains("broken is being rolled out"), "{refused}");
+        deployments.delete("broken", &DeleteParams::default()).await.unwrap();
+    }
+
     async fn change_record(&self, change: fn(&mut Value)) {
         let leases = Api::<Lease>::namespaced(self.source.env.client(), NAMESPACE);
         let lease = leases.get("hcp-runbook").await.unwrap();
@@ -515,6 +539,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let test = async {
         world.is_ready().await;
+        world.refuses_stuck_rollout().await;
         world.killed_at("copy the machines, paused", true).await;
         world.old.fail_starts("etcd-2", true).await.unwrap();
         Api::<Pod>::namespaced(source.clone(), NAMESPACE)
