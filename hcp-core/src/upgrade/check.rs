@@ -78,7 +78,8 @@ impl Cluster<'_> {
     /// Checks an upgrade of the hosted cluster and its node pools.
     ///
     /// The check only looks at the objects. It cannot tell whether the image exists and whether the pull secret is valid. It knows
-    /// the architecture of the target only from a tag, and not from a digest.
+    /// the architecture of the target only from a tag, and not from a digest. It knows the risks and paths of the update
+    /// service only if `spec.channel` includes the target.
     pub fn check_upgrade(
         &self,
         target: &Release,

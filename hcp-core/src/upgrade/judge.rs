@@ -611,7 +611,7 @@ impl<'a> Judge<'a> {
             let is_new = (latest.major, latest.minor) != (other.major, other.minor);
             self.upgradeable(to, is_new && to.version() >= from);
             if to.version() != from {
-                self.offered(to);
+                self.offered(to, is_new && new == old.plus(1));
             }
         }
         self.skew(state, to);
@@ -703,8 +703,8 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// Judges whether the update service offers the release, if it offers others of this minor version.
-    fn offered(&mut self, to: &Release) {
+    /// Judges whether the update service offers the release, as far as the cluster asks about this minor version.
+    fn offered(&mut self, to: &Release, new_minor: bool) {
         let Some(status) = self.version() else { return };
         let available = status.available_updates.value().into_iter().flatten();
         let risky = status.other.get("conditionalUpdates").and_then(Value::as_array);
@@ -723,6 +723,14 @@ impl<'a> Judge<'a> {
             let (version, newest) = (to.version().clone(), newest.clone());
             let path = JsonPath::fields("status.version.availableUpdates");
             self.add(Severity::Warning, path, UpgradeRule::NotOffered { version, newest });
+        } else if let Some(channel) =
+            self.object.spec.channel.as_ref().filter(|_| new_minor && offered.is_empty())
+            && channel.rsplit('-').next().and_then(|it| it.parse().ok())
+                >= Some(to.version().minor())
+        {
+            let rule =
+                UpgradeRule::NoUpdatePath { channel: channel.clone(), minor: to.version().minor() };
+            self.add(Severity::Warning, JsonPath::fields("spec.channel"), rule);
         }
     }
 

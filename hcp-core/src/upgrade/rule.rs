@@ -289,6 +289,15 @@ crate::rules! {
             newest: ReleaseVersion,
         } = "not-offered",
             "the update service offers {newest}, but not {version}", "use a release that is offered";
+        /// The channel includes the new minor version, but the update service offers none of its releases to this cluster.
+        NoUpdatePath {
+            /// `spec.channel`.
+            channel: String,
+            /// The new minor version.
+            minor: Minor,
+        } = "no-update-path",
+            "the channel {channel} offers this cluster no update to {minor}",
+            "check that the cluster reaches the update service, and wait until it offers a release";
         /// The documentation of 4.15 describes updates only for some platforms.
         UndocumentedPlatform {
             /// The platform.
@@ -371,6 +380,7 @@ impl UpgradeRule {
             Self::FeatureSet { .. }
             | Self::KnownRisk { .. }
             | Self::NotOffered { .. }
+            | Self::NoUpdatePath { .. }
             | Self::UndocumentedPlatform { .. } => Source::OpenShift,
             _ => Source::Precaution,
         }

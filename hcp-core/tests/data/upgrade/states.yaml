@@ -859,7 +859,7 @@
   running: 4.13.50
   cluster: {conditions: {ValidReleaseImage: {status: "False", reason: InvalidImage, message: the minimum version supported is 4.14.0}}}
   target: 4.14.40
-  finds: [warning release-refused]
+  finds: [warning release-refused, warning no-update-path]
   steps:
     - hosted cluster 4.13.50 -> 4.14.40
     - node pool prod-metal 4.13.50 -> 4.14.40
@@ -1011,3 +1011,11 @@
   accepted: [rollout-unfinished, rollout-failed]
   finds: [refusal may-have-begun, warning rollout-unfinished]
   steps: []
+
+- name: the channel of the target offers no way there
+  cluster: {spec: {channel: stable-4.17}}
+  finds: [warning no-update-path]
+  steps:
+    - hosted cluster 4.16.20 -> 4.17.12
+    - node pool prod-metal 4.16.20 -> 4.17.12
+    - node pool prod-workers 4.16.20 -> 4.17.12
