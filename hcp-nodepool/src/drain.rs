@@ -146,7 +146,18 @@ pub fn plan<'a>(
     timeout: Option<SignedDuration>,
     now: Timestamp,
 ) -> Drain {
-    let mut budgets = Budgets::new(budgets);
+    plan_with(pods, &mut Budgets::new(budgets), responds, started, timeout, now)
+}
+
+/// Does the same as [`plan`] with budgets that several nodes share.
+pub(crate) fn plan_with<'a>(
+    pods: impl IntoIterator<Item = &'a Pod>,
+    budgets: &mut Budgets<'_>,
+    responds: bool,
+    started: Timestamp,
+    timeout: Option<SignedDuration>,
+    now: Timestamp,
+) -> Drain {
     let mut pods: Vec<_> = pods.into_iter().collect();
     pods.sort_by_cached_key(|pod| {
         let created = pod.metadata.creation_timestamp.as_ref().map(|time| time.0);
@@ -261,10 +272,10 @@ fn is_virtual_machine(pod: &Pod) -> bool {
 }
 
 /// The disruptions that each budget still allows in this step.
-struct Budgets<'a>(Vec<(&'a PodDisruptionBudget, i32)>);
+pub(crate) struct Budgets<'a>(Vec<(&'a PodDisruptionBudget, i32)>);
 
 impl<'a> Budgets<'a> {
-    fn new(budgets: &'a [PodDisruptionBudget]) -> Self {
+    pub(crate) fn new(budgets: &'a [PodDisruptionBudget]) -> Self {
         let row = |budget: &'a PodDisruptionBudget| {
             let status = budget.status.as_ref();
             // The API server refuses evictions until the controller has seen the latest change.

@@ -365,7 +365,10 @@ async fn hosted_client(secret: &Secret) -> Result<Client, Error> {
     let kubeconfig = secret.data.as_ref().and_then(|data| data.get("kubeconfig"));
     let kubeconfig = kubeconfig.ok_or("the Secret of its kubeconfig is empty")?;
     let kubeconfig = read_kubeconfig(std::str::from_utf8(&kubeconfig.0)?)?;
-    let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
+    let mut config =
+        Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
+    // The controller looks at the pool again before it repeats a refused eviction.
+    config.default_retry = false;
     Ok(Client::try_from(config)?)
 }
 

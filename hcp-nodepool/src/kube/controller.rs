@@ -67,6 +67,9 @@ pub struct Controller {
 impl Controller {
     /// A controller for the `HostedCluster` with this namespace and name. `management` talks to the cluster that has this object, and
     /// `hosted` to the hosted cluster with the nodes.
+    ///
+    /// Turn off `kube::Config::default_retry` for `hosted`. Otherwise the client repeats a refused eviction for up to 35 seconds,
+    /// even if somebody pauses the pool meanwhile.
     #[must_use]
     pub fn new(
         management: Client,
@@ -358,7 +361,10 @@ impl Controller {
         now: Timestamp,
     ) -> Result<(), ControllerError> {
         let unread = pass.nodes.failure.take().map(Err);
-        let steps = pass.plan.actions.iter().map(|action| self.act(pool, action, pass, now));
+        // Evictions may take long. No deletion or return of a node may wait behind them, because the plan gets old.
+        let mut actions: Vec<_> = pass.plan.actions.iter().collect();
+        actions.sort_by_key(|action| matches!(action, Action::Drain { .. }));
+        let steps = actions.into_iter().map(|action| self.act(pool, action, pass, now));
         let steps: Vec<_> = steps.collect();
         let results: Vec<_> = stream::iter(steps).buffer_unordered(PARALLEL).collect().await;
         results.into_iter().chain(unread).collect()

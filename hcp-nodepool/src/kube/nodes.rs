@@ -23,6 +23,8 @@ const DRAIN_STARTED: &str = "hcp-nodepool/drain-started";
 const DRAIN_ENDED: &str = "hcp-nodepool/drain-ended";
 /// On a node that the controller drains: the time at which it last asked pods to leave, accurate to half a minute.
 const DRAIN_CONTINUED: &str = "hcp-nodepool/drain-continued";
+/// On a node that the controller drains: at that time, it asked for evictions that no budget forbade.
+const DRAIN_ASKED: &str = "hcp-nodepool/drain-asked";
 /// On a node that the controller drains: somebody had cordoned the node before.
 const CORDONED_BEFORE: &str = "hcp-nodepool/cordoned-before";
 /// On a node that the controller has drained: its machine is being deleted.
@@ -73,7 +75,9 @@ impl Nodes {
             let on_node = ListParams::default().fields(&format!("spec.nodeName={name}"));
             (Api::<Pod>::all(client.clone()).list(&on_node).await, name)
         });
-        let mut lists = stream::iter(lists).buffer_unordered(PARALLEL);
+        let mut lists = stream::iter(lists).buffered(PARALLEL);
+        // Otherwise each node would ask for the same disruption, and all but one would wait for their refusals.
+        let mut shared = drain::Budgets::new(&budgets);
         while let Some((pods, name)) = lists.next().await {
             let Some(node) = nodes.all.get(&name) else { continue };
             let timeout = timeout.filter(|_| is_ours(&name));
@@ -93,7 +97,11 @@ impl Nodes {
                     let plan = |started| {
                         drain::plan(&pods.items, &budgets, responds, started, timeout, now)
                     };
-                    let drain = plan(started);
+                    let drain = if is_ours(&name) {
+                        drain::plan_with(&pods.items, &mut shared, responds, started, timeout, now)
+                    } else {
+                        plan(started)
+                    };
                     if has_unasked_pods(node, &drain, &pods.items, now) { plan(now) } else { drain }
                 }
                 // Other nodes go on. This one waits for a pass in which its pods can be read.
@@ -227,6 +235,7 @@ impl Nodes {
                 json!({
                     DRAIN_STARTED: after_creation(drain.started),
                     DRAIN_CONTINUED: now.to_string(),
+                    DRAIN_ASKED: drain.evictions().next().map(|_| "true"),
                     // The drain had timed out, and has more time now.
                     DRAIN_ENDED: null,
                 })
@@ -268,6 +277,7 @@ impl Nodes {
     async fn undo(&self, name: &str, node: &KubeNode) -> Result<(), ControllerError> {
         let removed = json!({
             DRAIN_STARTED: null,
+            DRAIN_ASKED: null,
             DRAIN_CONTINUED: null,
             DRAIN_ENDED: null,
             MACHINE_DELETED: null,
@@ -351,7 +361,13 @@ fn has_unasked_pods(node: &KubeNode, drain: &Drain, pods: &[Pod], now: Timestamp
     };
     let is_unasked = |it: &PodStep| match it.step {
         Step::Skip(_) => false,
-        Step::Evict if time(node, DRAIN_ENDED).is_none() => true,
+        Step::Evict
+            if [DRAIN_ENDED, DRAIN_ASKED]
+                .iter()
+                .all(|it| !node.annotations().contains_key(*it)) =>
+        {
+            true
+        }
         _ => pods
             .iter()
             .filter(|pod| pod.metadata.uid.as_ref() == Some(&it.uid))
@@ -421,5 +437,7 @@ mod tests {
             drain::plan(&pods, &[], true, at(0), Some(SignedDuration::from_mins(10)), at(10));
         assert!(!has_unasked_pods(&node, &drain, &pods, at(10)));
         assert!(has_unasked_pods(&node, &drain, &pods, at(60)));
+        node.annotations_mut().insert(DRAIN_ASKED.to_owned(), "true".to_owned());
+        assert!(!has_unasked_pods(&node, &drain, &pods, at(60)));
     }
 }
