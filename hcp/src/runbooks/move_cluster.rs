@@ -293,7 +293,7 @@ impl MoveCluster {
     /// again at once, and only the last step waits for the destination. Later, the destination may own the machines, so the source must
     /// not start before the destination has stopped. If the destination is gone for good, delete the Lease `hcp-runbook` of the
     /// control-plane namespace, and remove `pausedUntil` from the `HostedCluster` and its node pools: the cluster then has the data
-    /// of step 4.
+    /// of step 4. It also gets these data back if somebody has deleted the control-plane namespace on the destination.
     ///
     /// # Errors
     /// As [`run`](Self::run).

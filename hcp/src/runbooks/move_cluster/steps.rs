@@ -10,7 +10,7 @@ use hcp_etcd::backup::Backup;
 use hcp_etcd::kube::HostedEtcd;
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Namespace;
-use kube::api::{Api, DeleteParams, DynamicObject, PostParams, Preconditions};
+use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, PostParams, Preconditions};
 use kube::{Client, ResourceExt as _};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -214,11 +214,24 @@ impl MoveCluster {
         let Self { source, destination, namespace, target, .. } = self;
         match step {
             Step::StopDestination => {
-                if self.created_namespace(record).await?.is_none() {
-                    return Ok(None);
+                let roots = self.copied_roots(record).await?;
+                if roots.iter().any(|(kind, _)| kind.resource.kind == "HostedCluster")
+                    && self.namespace_on(destination).await?.is_some()
+                {
+                    // If somebody has deleted the namespace, the operator has created it again for our copy.
+                    let ours =
+                        Patch::Merge(json!({ "metadata": { "annotations": { RUN: record.run } } }));
+                    let namespaces = Api::<Namespace>::all(destination.clone());
+                    let marked = namespaces.patch(namespace, &PatchParams::default(), &ours).await;
+                    marked.map_err(RunbookError::api(format!("annotate namespace {namespace}")))?;
                 }
                 // Without these, nobody starts the control plane again.
-                self.forget_roots(destination, &self.copied_roots(record).await?).await?;
+                self.forget_roots(destination, &roots).await?;
+                if self.created_namespace(record).await?.is_none() {
+                    // The data of the destination are gone. A control plane of this name there is not ours.
+                    record.work.has_served = false;
+                    return Ok(None);
+                }
                 if let Some(missing) = Workload::stop_all(destination, namespace).await? {
                     return Ok(Some(missing));
                 }
