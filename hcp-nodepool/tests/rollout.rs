@@ -731,3 +731,13 @@ fn blue_green_keeps_the_whole_first_set_but_no_dead_node() {
     (dead.ready, dead.since) = (false, START + MINUTE);
     assert_eq!(does(&plan(&strategy, 2, vec![dead, node("b", "blue", true)]))[0], "delete a");
 }
+
+#[test]
+fn repairs_stop_above_the_limit_of_the_pool() {
+    let mut strategy = Strategy::default();
+    strategy.repair_after = Some(MINUTE * 8);
+    let nodes = ["a", "b", "c", "d"].map(|name| node(name, "new", name < "c"));
+    assert!(!plan(&strategy, 4, nodes.to_vec()).actions.is_empty());
+    strategy.max_unhealthy = Some("1".parse().unwrap());
+    assert_eq!(rules(&plan(&strategy, 4, nodes.into())), ["too-many-broken"]);
+}

@@ -20,8 +20,8 @@ use futures_util::future::{BoxFuture, Either, select};
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::conditions::Condition;
 use hcp_core::conditions::names::reasons::INVALID_PAUSED_UNTIL_VALUE;
+use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::pause::{PausedKind, effective_state};
 use hcp_core::upgrade::rollout::{
     Check, Evidence, Outcome, RolloutPolicy, RolloutState, pool_rollout,
@@ -479,6 +479,17 @@ fn objection(pool: &NodePool, is_finished: bool, now: Timestamp) -> Option<Strin
     if let RolloutState::Refused(condition) = rollout.state {
         return Some(condition.to_string());
     }
+    // These also keep HyperShift from writing the template of the machines.
+    let kinds = [
+        "ValidTuningConfig",
+        "ValidPlatformImage",
+        "ValidMachineTemplate",
+        "AWSSecurityGroupAvailable",
+    ];
+    let mut conditions = kinds.into_iter().filter_map(|kind| find(pool.conditions(), kind));
+    if let Some(condition) = conditions.find(|it| it.status == ConditionStatus::False) {
+        return Some(condition.to_string());
+    }
     let is_unread =
         |it: &Evidence| it.check == Check::GenerationObserved && it.outcome == Outcome::No;
     rollout.evidence.into_iter().find(is_unread).filter(|_| is_finished).map(|it| it.seen)
@@ -526,12 +537,14 @@ impl fmt::Debug for Controller {
     }
 }
 
-/// Returns the pool with the timeouts for repairs of its hosted cluster, unless it has its own.
+/// Returns the pool with the limits for repairs of its hosted cluster, unless it has its own.
 fn with_repair_timeout(pool: &NodePool, cluster: Option<&HostedCluster>) -> NodePool {
     let mut pool = pool.clone();
     let of_cluster = |name| cluster?.annotations().get_key_value(name);
     for (name, timeout) in
-        [rollout::REPAIR_TIMEOUT, rollout::STARTUP_TIMEOUT].into_iter().filter_map(of_cluster)
+        [rollout::MAX_UNHEALTHY, rollout::REPAIR_TIMEOUT, rollout::STARTUP_TIMEOUT]
+            .into_iter()
+            .filter_map(of_cluster)
     {
         pool.annotations_mut().entry(name.clone()).or_insert_with(|| timeout.clone());
     }

@@ -17,7 +17,7 @@ pub use rule::RolloutRule;
 pub(crate) use strategy::duration;
 pub use strategy::{Amount, AmountError, Day, STRATEGY, Strategy, StrategyError, Update, Window};
 #[cfg(feature = "kube")]
-pub(crate) use strategy::{REPAIR_TIMEOUT, STARTUP_TIMEOUT};
+pub(crate) use strategy::{MAX_UNHEALTHY, REPAIR_TIMEOUT, STARTUP_TIMEOUT};
 
 /// A node pool and its nodes, as they are now.
 ///

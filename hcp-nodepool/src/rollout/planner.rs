@@ -498,7 +498,7 @@ impl<'a> Pass<'a> {
         back > 0 && (back + broken.count()) * 2 > nodes.len()
     }
 
-    /// The number of nodes that are down, and of all nodes, if most are down. New machines would not help then.
+    /// The number of nodes that are down, and of all nodes, if too many are down. New machines would not help then.
     fn outage(&self) -> Option<(usize, usize)> {
         // The time of one node is over before that of the others.
         let is_down = |node: &&Node| {
@@ -509,7 +509,9 @@ impl<'a> Pass<'a> {
         // A machine that is still starting proves nothing.
         let nodes = || self.observed.nodes.iter().filter(|it| it.has_been_ready() || is_down(it));
         let (down, of) = (nodes().filter(is_down).count(), nodes().count());
-        (down > 1 && down * 2 > of).then_some((down, of))
+        let most =
+            self.strategy.max_unhealthy.map(|most| most.of(self.observed.replicas, 0) as usize);
+        (down > most.unwrap_or_else(|| (of / 2).max(1))).then_some((down, of))
     }
 
     fn is_broken(&self, node: &Node) -> bool {

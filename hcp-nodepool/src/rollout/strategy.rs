@@ -20,6 +20,8 @@ pub(crate) const REPAIR_TIMEOUT: &str = "hypershift.openshift.io/machine-health-
 /// The same for the time that a new machine may take to join.
 pub(crate) const STARTUP_TIMEOUT: &str =
     "hypershift.openshift.io/machine-health-check-node-startup-timeout";
+/// The same for the number of nodes that may be down without stopping repairs.
+pub(crate) const MAX_UNHEALTHY: &str = "hypershift.openshift.io/machine-health-check-max-unhealthy";
 
 /// The way in which the nodes of a pool change, and the limits that slow the change down.
 ///
@@ -42,6 +44,9 @@ pub struct Strategy {
     /// The time after which a node that is not ready is replaced. `None` turns automatic repair off.
     #[serde(deserialize_with = "optional_duration")]
     pub repair_after: Option<SignedDuration>,
+    /// The number of nodes that may be down without stopping repairs. The default is half of them, and at least one. The health check of
+    /// `HyperShift` has the default 2; its annotation `machine-health-check-max-unhealthy` sets this limit too.
+    pub max_unhealthy: Option<Amount>,
     /// The largest number of nodes that are drained at the same time, other pools included. A drained node that waits for its replacement
     /// does not count.
     pub max_drains: Option<u32>,
@@ -147,6 +152,7 @@ impl Strategy {
             soak: SignedDuration::ZERO,
             deadline: SignedDuration::from_mins(30),
             repair_after: None,
+            max_unhealthy: None,
             max_drains: None,
             max_drains_per_zone: None,
             windows: Vec::new(),
@@ -205,6 +211,17 @@ impl Strategy {
             strategy.repair_after = Some(given(REPAIR_TIMEOUT)?.unwrap_or(usual));
             let startup = given(STARTUP_TIMEOUT)?;
             strategy.deadline = if pool.annotations().contains_key(crate::scale::REPLICAS) {
+                let most =
+                    pool.annotations().get(MAX_UNHEALTHY).map(|text| text.parse()).transpose();
+                strategy.max_unhealthy =
+                    most.map_err(|error| StrategyError::new(pool, MAX_UNHEALTHY, &error))?;
+                if startup.is_none() && pool.annotations().contains_key(STARTUP_TIMEOUT) {
+                    return Err(StrategyError::new(
+                        pool,
+                        STARTUP_TIMEOUT,
+                        &"new machines need a deadline; write a long one, such as 24h",
+                    ));
+                }
                 startup.unwrap_or(strategy.deadline)
             } else {
                 // A machine that does not join must be reported before the health check of Cluster API replaces it.
@@ -316,7 +333,7 @@ impl TryFrom<&NodePoolManagement> for Update {
 
 impl Amount {
     /// The number of nodes out of `all`; `round` is 0 to round down and 99 to round up.
-    fn of(self, all: u32, round: u64) -> u32 {
+    pub(super) fn of(self, all: u32, round: u64) -> u32 {
         match self {
             Self::Nodes(nodes) => nodes,
             Self::Percent(percent) => {
