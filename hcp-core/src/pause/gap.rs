@@ -106,7 +106,7 @@ crate::rules! {
         /// Machine health checks are not paused.
         AutoRepair = "pause-auto-repair",
             "the pause of a node pool does not stop its machine health checks, which delete machines",
-            "set spec.management.autoRepair to false if no machine may be deleted";
+            "if no machine may be deleted, annotate the MachineHealthCheck with cluster.x-k8s.io/paused, and remove the annotation afterwards";
         /// A rollout in place is not paused.
         InPlace = "pause-in-place",
             "the pause does not stop a rollout in place that has begun, so nodes can still be drained and restarted",

@@ -20,6 +20,8 @@ pub struct Observed {
     pub control_plane: Option<ObservedObject>,
     /// The `Cluster` of Cluster API that `spec.infraID` names.
     pub cluster: Option<ObservedCluster>,
+    /// `false` if the operator creates no `Cluster`: on the platform `None`, and on IBM Cloud with the provider type `UPI`.
+    pub needs_cluster: bool,
     /// The node pools in the namespace of the hosted cluster. Pools of other clusters are ignored.
     pub node_pools: Vec<ObservedNodePool>,
     /// The machine deployments and machine sets in the namespace of the control plane.
@@ -86,6 +88,7 @@ impl Observed {
             hosted_cluster,
             control_plane: None,
             cluster: None,
+            needs_cluster: true,
             node_pools: Vec::new(),
             machines: Vec::new(),
             operator: None,

@@ -113,7 +113,8 @@ impl PauseRequest {
 
 /// Plans the pause of an object.
 ///
-/// A pause by somebody else is never shortened. The API server refuses the patch (409) if the object has changed since it was read.
+/// A pause by somebody else is never shortened, and one that has expired is no obstacle.
+/// The API server refuses the patch (409) if the object has changed since it was read.
 ///
 /// # Errors
 ///
@@ -133,8 +134,14 @@ pub fn plan_pause(
     if let Some(until) = request.until.end().filter(|end| *end <= now) {
         return Err(PauseRefusal::Over { object: describe(), until, now });
     }
-    let held = marker_of(object, &request.owner)?;
     let found = object.paused_until.as_deref();
+    let meaning = found.map(|text| upstream::parse(text).meaning);
+    let has_expired =
+        matches!(meaning, Some(UpstreamMeaning::Until(end)) if end.compare(now).is_lt());
+    let held = match marker_of(object, &request.owner) {
+        Err(PauseRefusal::HeldByOther { .. }) if has_expired => None,
+        held => held?,
+    };
     let original = match &held {
         Some(marker) if marker.expected() == found => marker.original.clone(),
         _ => found.map(str::to_owned),

@@ -295,6 +295,7 @@ impl<'a> Audit<'a> {
         let operator = self.expectation.operator.or(observed.operator);
         match paused {
             Some(true) => self.says(&name, "spec.paused is true"),
+            None if !observed.needs_cluster => self.says(&name, "this platform has none"),
             _ if operator.is_some_and(|operator| !operator.pauses_cluster_api()) => {
                 self.warnings.push(Finding::warning(path, PauseWarning::ClusterNotPaused).of(name));
             }
@@ -317,12 +318,13 @@ impl<'a> Audit<'a> {
                 self.gap(&name, path, PauseGap::MachinesActive { node_pool });
             }
         }
-        if pool.auto_repair {
+        let is_true = |kind| has_status(&pool.observed.conditions, kind, ConditionStatus::True);
+        // The operator does not remove the health check of a paused pool.
+        if pool.auto_repair || is_true("AutorepairEnabled") {
             let path = JsonPath::fields("spec.management.autoRepair");
             let finding = Finding::warning(path, PauseWarning::AutoRepair);
             self.warnings.push(finding.of(object.describe()));
         }
-        let is_true = |kind| has_status(&pool.observed.conditions, kind, ConditionStatus::True);
         // The controller that upgrades nodes in place does not look at the pause.
         if pool.in_place && (is_true(UPDATING_VERSION) || is_true(UPDATING_CONFIG)) {
             let path = JsonPath::fields("spec.management.upgradeType");

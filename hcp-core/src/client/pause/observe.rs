@@ -38,6 +38,9 @@ pub(super) async fn read(resources: &Resources, target: &Target) -> Result<Obser
     observed.node_pools =
         pools.iter().map(ObservedNodePool::from_json).collect::<Result<_, ShapeError>>()?;
 
+    let platform = &object["spec"]["platform"];
+    observed.needs_cluster =
+        platform["type"] != "None" && platform["ibmcloud"]["providerType"] != "UPI";
     if let Some(infra_id) = object.pointer("/spec/infraID").and_then(Value::as_str) {
         let clusters = capi(resources, "Cluster").await?;
         let ours = |cluster: &&Value| {

@@ -18,11 +18,13 @@ pub struct Unpaused {
 
 /// Ends the pauses of an owner: first those of the node pools, then that of the hosted cluster.
 ///
-/// Each object gets the value of `pausedUntil` back that it had before. Pauses of others stay.
+/// Each object gets the value of `pausedUntil` back that it had before. Pauses of others stay, unless they have written the same
+/// value during this pause. So do not let a backup by OADP begin during an indefinite pause.
 ///
 /// # Errors
 ///
-/// Returns an error if an object cannot be unpaused. All other objects are unpaused nevertheless.
+/// Returns an error if an object cannot be unpaused. All other objects are unpaused nevertheless. A cluster that does not
+/// exist is an error, unless the target has its UID: then the cluster was deleted, and its name is not misspelt.
 #[tracing::instrument(skip_all, fields(hosted_cluster = %target))]
 pub async fn unpause(
     client: &::kube::Client,
@@ -36,6 +38,9 @@ pub async fn unpause(
     let mut writer = Writer::new(|object: &Pausable| decide(object, owner, &mut left));
     let mut failed = None;
     let pools = resources.node_pools().await?;
+    if cluster.is_none() && pools.is_empty() && target.uid.is_none() {
+        return Err(PauseError::NotFound { object: resources.describe() });
+    }
     for object in pools.iter().chain(&cluster) {
         let api = resources.api(object.kind);
         if let Err(error) = writer.write_if_exists(&api, object).await {

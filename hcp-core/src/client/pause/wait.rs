@@ -15,6 +15,9 @@ use super::observe::read;
 use super::resources::{CAPI_VERSIONS, Resources};
 use crate::pause::{NotProven, PauseExpectation, PauseGap, PauseProof, PausedKind, prove};
 
+/// Ten years. A much longer time would overflow the clock.
+const FOREVER: Duration = Duration::from_secs(10 * 365 * 24 * 60 * 60);
+
 /// The settings of [`wait_paused`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -64,7 +67,7 @@ pub async fn wait_paused(
     // A watch only says when to read again. A late or lost event therefore costs time, but does no harm.
     let mut changes = watches(&resources, target);
     let started = Instant::now();
-    let deadline = started + options.timeout;
+    let deadline = started + options.timeout.min(FOREVER);
     let mut last = None;
     loop {
         last = match timeout_at(deadline, read(&resources, target)).await {
@@ -80,7 +83,7 @@ pub async fn wait_paused(
             Err(_) => last,
         };
         tracing::debug!(missing = %Missing(last.as_ref()), "not paused yet");
-        let look = deadline.min(Instant::now() + options.resync);
+        let look = deadline.min(Instant::now() + options.resync.min(FOREVER));
         tokio::select! {
             () = changed(&mut changes) => {}
             () = sleep_until(look) => {}

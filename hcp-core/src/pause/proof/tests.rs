@@ -188,3 +188,19 @@ fn a_node_pool_whose_controller_stops_earlier_says_where() {
     let error = check(&observed, &PauseExpectation::default()).unwrap_err().to_string();
     assert!(error.contains("the controller stops: ValidReleaseImage"), "{error}");
 }
+
+#[test]
+fn a_platform_without_a_cluster_can_be_paused() {
+    let observed = Observed { cluster: None, needs_cluster: false, ..paused("true") };
+    check(&observed, &PauseExpectation::default()).unwrap();
+}
+
+#[test]
+fn the_health_check_of_a_paused_pool_outlasts_its_setting() {
+    let mut observed = paused("true");
+    let pool = &mut observed.node_pools[0];
+    pool.auto_repair = false;
+    pool.observed.conditions.push(Condition::new("AutorepairEnabled", ConditionStatus::True));
+    let proof = check(&observed, &PauseExpectation::default()).unwrap();
+    assert_eq!(proof.warnings()[0].rule, PauseWarning::AutoRepair);
+}
