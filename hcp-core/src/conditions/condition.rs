@@ -123,6 +123,7 @@ impl fmt::Display for Condition {
 
 /// Returns the condition of this type.
 #[must_use]
+#[inline]
 pub fn find<'a>(conditions: &'a [Condition], kind: &str) -> Option<&'a Condition> {
     conditions.iter().find(|condition| condition.kind == kind)
 }

@@ -22,6 +22,10 @@ const ORDER: &[(&str, bool)] = &[
     (pool::ALL_MACHINES_READY, false),
     (pool::ALL_NODES_HEALTHY, false),
     (pool::VALID_PLATFORM_CONFIG, true),
+    ("ValidPlatformImage", true),
+    ("AWSSecurityGroupAvailable", true),
+    ("ValidTuningConfig", true),
+    ("ValidMachineTemplate", true),
     (pool::UPDATING_PLATFORM_MACHINE_TEMPLATE, false),
 ];
 

@@ -676,14 +676,17 @@ impl<'a> Judge<'a> {
         let releases = status.desired.iter().chain(updates);
         let releases = releases.map(|release| (release.image(), release.version.as_deref()));
         let history = status.history().iter().map(|entry| (entry.image(), Some(entry.version())));
-        let mut same = releases.chain(history).filter(|(image, _)| is_same(image, to.image()));
+        let risky = status.other.get("conditionalUpdates").and_then(Value::as_array);
+        let others = risky.into_iter().flatten().map(|it| &it["release"]);
+        let others = others.filter_map(|it| Some((it["image"].as_str()?, it["version"].as_str())));
+        let mut same =
+            releases.chain(history).chain(others).filter(|(image, _)| is_same(image, to.image()));
         let found = same.find_map(|(_, version)| version?.parse::<ReleaseVersion>().ok());
         if let Some(found) = found.filter(|found| found != to.version()) {
             let rule = UpgradeRule::WrongImage { image: to.image().to_owned(), found };
             self.add(Severity::Refusal, JsonPath::fields("status.version"), rule);
         }
-        let updates = status.other.get("conditionalUpdates").and_then(Value::as_array);
-        let update = updates.and_then(|updates| {
+        let update = risky.and_then(|updates| {
             let version = to.version().to_string();
             updates.iter().find(|one| one["release"]["version"] == *version)
         });
@@ -799,7 +802,6 @@ impl<'a> Judge<'a> {
         if !new_minor {
             return;
         }
-        let path = JsonPath::fields("status.conditions").key(CLUSTER_VERSION_UPGRADEABLE);
         let (severity, rule) = match (condition, blocking) {
             (None, _) => (Severity::Refusal, UpgradeRule::UpgradeableUnknown),
             (_, None) => return,
@@ -816,6 +818,7 @@ impl<'a> Judge<'a> {
                 (severity, UpgradeRule::NotUpgradeable { condition })
             }
         };
+        let path = JsonPath::fields("status.conditions").key(CLUSTER_VERSION_UPGRADEABLE);
         self.add(severity, path, rule);
     }
 

@@ -59,11 +59,6 @@ pub(super) fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)
         ("EtcdDataEncryptionUpToDate", False) => {
             (Warning, "let the change of the encryption key finish")
         }
-        // A node pool gets no new nodes.
-        ("ValidTuningConfig", False) => (Warning, "correct spec.tuningConfig and its ConfigMaps"),
-        ("AWSSecurityGroupAvailable" | "ValidMachineTemplate" | "ValidPlatformImage", False) => {
-            (Warning, "correct the node pool")
-        }
         _ => return None,
     })
 }

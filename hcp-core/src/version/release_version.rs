@@ -62,8 +62,7 @@ impl ReleaseVersion {
     #[must_use]
     pub fn of_image(image: &str) -> Option<Self> {
         let (name, _) = image.split_once('@').unwrap_or((image, ""));
-        let tag = &name[name.rfind('/')? + 1..];
-        let (_, tag) = tag.split_once(':')?;
+        let (_, tag) = name.rsplit_once(':').filter(|_| name.contains('/'))?;
         let tag = ARCHITECTURES.iter().find_map(|name| tag.strip_suffix(name)).unwrap_or(tag);
         // One architecture of an image for all has a tag such as `4.16.20-multi-x86_64`.
         let version: Self = tag.strip_suffix("-multi").unwrap_or(tag).parse().ok()?;

@@ -121,13 +121,17 @@ impl<'a> Facts<'a> {
 
     /// Checks that no update is under way. A failed in-place upgrade is also reported as `False`.
     fn settled(&self, kind: &str) -> Outcome {
-        match self.conditions.refusing(kind) {
-            Some(condition) if condition.reason() == INPLACE_UPGRADE_FAILED => Outcome::No,
+        match self.conditions.find(kind) {
             // Older operators remove the condition when the update ends.
-            None if kind != ROLLOUT_PROGRESSING && self.conditions.find(kind).is_none() => {
-                Outcome::NotReported
+            None if kind != ROLLOUT_PROGRESSING => Outcome::NotReported,
+            Some(it)
+                if it.status != ConditionStatus::Unknown && !self.conditions.is_outdated(it) =>
+            {
+                Outcome::of(
+                    it.status == ConditionStatus::False && it.reason() != INPLACE_UPGRADE_FAILED,
+                )
             }
-            _ => self.conditions.is(kind, ConditionStatus::False),
+            _ => Outcome::Unknown,
         }
     }
 
@@ -143,10 +147,10 @@ impl<'a> Facts<'a> {
         // The operator expects an empty pool only if `replicas` is 0.
         let is_empty =
             |condition: &Condition| [AS_EXPECTED, NOT_FOUND].contains(&condition.reason());
-        match self.conditions.refusing(kind) {
-            Some(condition) if may_be_empty && is_empty(condition) => Outcome::Yes,
-            _ => self.conditions.is(kind, ConditionStatus::True),
+        if may_be_empty && self.conditions.refusing(kind).is_some_and(is_empty) {
+            return Outcome::Yes;
         }
+        self.conditions.is(kind, ConditionStatus::True)
     }
 
     pub(super) fn state(&self, policy: &RolloutPolicy, now: Timestamp) -> RolloutState {

@@ -390,8 +390,7 @@
       ValidTuningConfig: {status: "False", reason: ValidationFailed, message: 'ConfigMap "tuned" not found'}
       ValidPlatformImage: {status: "False", reason: ValidationFailed, message: no AMI for eu-central-1}
   finds:
-    - warning obstacle NodePool clusters/prod-workers
-    - warning obstacle NodePool clusters/prod-workers
+    - warning pool-failed NodePool clusters/prod-workers
     - warning obstacle
     - warning obstacle
     - warning obstacle
