@@ -61,8 +61,10 @@ pub struct Preview {
 /// Says what a change will do to the nodes of each pool. For two states of the past, says why the nodes were rolled.
 ///
 /// Both states must come from an API server, because it fills in defaults: `oc get -o yaml` for today, and
-/// `oc apply --dry-run=server -o yaml` for tomorrow. A paused pool changes its nodes when the pause ends. Pools that exist
-/// only in `after` have no nodes yet and are left out.
+/// `oc apply --dry-run=server -o yaml` for tomorrow. Apply the whole export with your change: a pool that is missing counts
+/// as deleted. The preview assumes that all nodes have today's state, which is not so during a rollout.
+///
+/// A paused pool changes its nodes when the pause ends. Pools that exist only in `after` have no nodes yet and are left out.
 ///
 /// # Errors
 ///

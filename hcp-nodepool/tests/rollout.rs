@@ -738,6 +738,11 @@ fn repairs_stop_above_the_limit_of_the_pool() {
     strategy.repair_after = Some(MINUTE * 8);
     let nodes = ["a", "b", "c", "d"].map(|name| node(name, "new", name < "c"));
     assert!(!plan(&strategy, 4, nodes.to_vec()).actions.is_empty());
-    strategy.max_unhealthy = Some("1".parse().unwrap());
+    let annotations = serde_json::json!({ STRATEGY: "repairAfter: 8m", "hypershift.openshift.io/machine-health-check-max-unhealthy": "1" });
+    let pool = serde_json::json!({
+        "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "NodePool", "metadata": { "annotations": annotations },
+        "spec": { "clusterName": "prod", "release": { "image": "r" }, "platform": { "type": "AWS" }, "management": { "upgradeType": "Replace" } },
+    });
+    let strategy = Strategy::of(&serde_json::from_value(pool).unwrap()).unwrap();
     assert_eq!(rules(&plan(&strategy, 4, nodes.into())), ["too-many-broken"]);
 }

@@ -153,6 +153,7 @@ const CLUSTER: &[Field] = &[
     config("/spec/imageContentSources"),
     config("/spec/configuration/proxy"),
     config("/spec/configuration/image"),
+    nothing("/spec/networking/apiServer/allowedCIDRBlocks", "applied to the load balancer"),
     config("/spec/networking/apiServer"),
     config("/spec/platform/aws/endpointAccess"),
     machine("/metadata/annotations/hypershift.openshift.io~1aws-machine-public-ips"),

@@ -189,9 +189,13 @@ impl MachineProvider for ClusterApi {
         let is_free = |it: &KubeNode| {
             it.labels().get(NODE_POOL) == Some(&pool.name_any()) && !taken.contains(&it.name_any())
         };
+        paused =
+            paused.or_else(|| ours.iter().find_map(|it| pause("Machine", it).or_else(|| hook(it))));
+        if kept.is_none() && paused.is_none() {
+            self.copy_timeouts(&object, &ours).await?;
+        }
         let mut all = Vec::new();
         for object in ours {
-            paused = paused.or_else(|| pause("Machine", object)).or_else(|| hook(object));
             let set =
                 object.owner_references().iter().find_map(|it| of_set.get(&Some(it.uid.clone())));
             if kept.is_some() && set.is_none() && object.metadata.deletion_timestamp.is_none() {
@@ -291,6 +295,26 @@ impl ClusterApi {
         let list = self.api(kind).list(&ListParams::default()).await;
         let failed = ControllerError::api(format!("list {kind}s in {}", self.namespace));
         Ok(list.map_err(failed)?.items)
+    }
+
+    /// Gives machines the present timeouts of their template. Cluster API does this only for the machines of a `MachineSet`.
+    async fn copy_timeouts(
+        &self,
+        deployment: &DynamicObject,
+        machines: &[&DynamicObject],
+    ) -> Result<(), ControllerError> {
+        let template = &deployment.data["spec"]["template"]["spec"];
+        for field in ["nodeDrainTimeout", "nodeVolumeDetachTimeout"] {
+            let patch = Patch::Merge(json!({ "spec": { field: template[field] } }));
+            for machine in machines.iter().filter(|it| it.data["spec"][field] != template[field]) {
+                let name = machine.name_any();
+                let patched =
+                    self.api("Machine").patch(&name, &PatchParams::default(), &patch).await;
+                unless_gone(patched)
+                    .map_err(ControllerError::api(format!("set {field} of machine {name}")))?;
+            }
+        }
+        Ok(())
     }
 
     /// Returns an error if a `MachineSet` of the deployment reports that it cannot create machines.

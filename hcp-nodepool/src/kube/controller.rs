@@ -20,8 +20,8 @@ use futures_util::future::{BoxFuture, Either, select};
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use hcp_core::api::{HostedCluster, NodePool};
+use hcp_core::conditions::Condition;
 use hcp_core::conditions::names::reasons::INVALID_PAUSED_UNTIL_VALUE;
-use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::pause::{PausedKind, effective_state};
 use hcp_core::upgrade::rollout::{
     Check, Evidence, Outcome, RolloutPolicy, RolloutState, pool_rollout,
@@ -83,7 +83,7 @@ impl Controller {
         Self { management, hosted, namespace, cluster, machines, leadership }
     }
 
-    /// Reconciles the pools whenever something changes. Drop the future to stop.
+    /// Reconciles the pools whenever a pool or a node changes, and at least every five minutes. Drop the future to stop.
     ///
     /// Several replicas may run. One of them acts, and another takes over after at most a minute.
     #[must_use]
@@ -477,17 +477,6 @@ impl Controller {
 fn objection(pool: &NodePool, is_finished: bool, now: Timestamp) -> Option<String> {
     let rollout = pool_rollout(pool, None, &RolloutPolicy::default(), now);
     if let RolloutState::Refused(condition) = rollout.state {
-        return Some(condition.to_string());
-    }
-    // These also keep HyperShift from writing the template of the machines.
-    let kinds = [
-        "ValidTuningConfig",
-        "ValidPlatformImage",
-        "ValidMachineTemplate",
-        "AWSSecurityGroupAvailable",
-    ];
-    let mut conditions = kinds.into_iter().filter_map(|kind| find(pool.conditions(), kind));
-    if let Some(condition) = conditions.find(|it| it.status == ConditionStatus::False) {
         return Some(condition.to_string());
     }
     let is_unread =

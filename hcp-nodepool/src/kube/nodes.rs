@@ -29,6 +29,8 @@ const DRAIN_ASKED: &str = "hcp-nodepool/drain-asked";
 const CORDONED_BEFORE: &str = "hcp-nodepool/cordoned-before";
 /// On a node that the controller has drained: its machine is being deleted.
 const MACHINE_DELETED: &str = "hcp-nodepool/machine-deleted";
+/// The label with the zone of a node.
+const ZONE: &str = "topology.kubernetes.io/zone";
 /// A node that is not ready so soon after it has joined has never been ready.
 const JOINING: SignedDuration = SignedDuration::from_mins(1);
 /// A node that has not responded for so long has no pods to save: Kubernetes has given them up.
@@ -152,7 +154,7 @@ impl Nodes {
             // A node can be older than its machine, for example after a restore from a backup.
             state.since = since.max(state.since);
         }
-        let zone = node.labels().get("topology.kubernetes.io/zone");
+        let zone = node.labels().get(ZONE);
         state.zone = zone.cloned().unwrap_or(state.zone);
         state.cordoned = is_cordoned(node);
         if let Some(why) = refusal(node).filter(|_| state.ready) {
@@ -171,8 +173,7 @@ impl Nodes {
                 self.drains.get(name).filter(|drain| !drain.is_over() && drain.ended.is_none());
             let started = drain.map(|drain| time(node, DRAIN_STARTED).unwrap_or(drain.started));
             let started = started.or_else(|| machines.leaving.get(name).copied())?;
-            let zone =
-                node.labels().get("topology.kubernetes.io/zone").cloned().unwrap_or_default();
+            let zone = node.labels().get(ZONE).cloned().unwrap_or_default();
             let is_other = machines.all.iter().all(|it| it.node.as_ref() != Some(name));
             is_other.then(|| OtherDrain::new(name, zone, started))
         };

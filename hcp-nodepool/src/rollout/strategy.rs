@@ -199,6 +199,14 @@ impl Strategy {
         let update = management.try_into();
         let update = update.map_err(|error| StrategyError::new(pool, "spec.management", &error))?;
         let mut strategy = Self::new(update);
+        if [STRATEGY, crate::scale::REPLICAS]
+            .iter()
+            .any(|name| pool.annotations().contains_key(*name))
+        {
+            let most = pool.annotations().get(MAX_UNHEALTHY).map(|text| text.parse()).transpose();
+            strategy.max_unhealthy =
+                most.map_err(|error| StrategyError::new(pool, MAX_UNHEALTHY, &error))?;
+        }
         if management.auto_repair == Some(true) {
             let is_metal =
                 matches!(pool.spec.platform.kind, PlatformType::Agent | PlatformType::None);
@@ -211,10 +219,6 @@ impl Strategy {
             strategy.repair_after = Some(given(REPAIR_TIMEOUT)?.unwrap_or(usual));
             let startup = given(STARTUP_TIMEOUT)?;
             strategy.deadline = if pool.annotations().contains_key(crate::scale::REPLICAS) {
-                let most =
-                    pool.annotations().get(MAX_UNHEALTHY).map(|text| text.parse()).transpose();
-                strategy.max_unhealthy =
-                    most.map_err(|error| StrategyError::new(pool, MAX_UNHEALTHY, &error))?;
                 if startup.is_none() && pool.annotations().contains_key(STARTUP_TIMEOUT) {
                     return Err(StrategyError::new(
                         pool,

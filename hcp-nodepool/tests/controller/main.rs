@@ -166,7 +166,22 @@ async fn a_bad_release_stops_the_rollout(client: &Client) -> Result {
     assert_eq!(serving, 3, "a node that works was touched");
     // Going back ends it.
     pool.roll(&rolling(1, 0), "4.15.9").await?;
+    a_new_timeout_reaches_existing_machines(&pool).await?;
     pool.assert_whole(3).await
+}
+
+async fn a_new_timeout_reaches_existing_machines(pool: &Pool) -> Result {
+    let of = |kind| objects(&pool.admin, CLUSTER_API, kind, &machines_of(pool.name));
+    for timeout in [json!("2h0m0s"), Value::Null] {
+        let patch = json!({ "spec": { "template": { "spec": { "nodeDrainTimeout": timeout } } } });
+        of("MachineDeployment")
+            .patch(pool.name, &PatchParams::default(), &Patch::Merge(patch))
+            .await?;
+        assert!(pool.pass(now()).await?.finished);
+        let machines = of("Machine").list(&ListParams::default()).await?;
+        assert_eq!(machines.items[0].data["spec"]["nodeDrainTimeout"], timeout);
+    }
+    Ok(())
 }
 
 async fn nothing_changes_during_a_pause(client: &Client) -> Result {
