@@ -63,7 +63,7 @@ spec:
   containers:
     - name: kube-apiserver
       image: quay.io/openshift/hyperkube
-      args: [--etcd-servers=https://etcd-client:2379, --token=planted-1]
+      args: [--etcd-servers=https://etcd-client:2379, --token=planted-1, planted-4]
       env: [{name: AUDIT_PASSWORD, value: planted-2}, {name: HTTPS_PROXY, value: "http://proxy:planted-3@10.0.0.1:3128"}]
 status:
   phase: Running

@@ -2,6 +2,7 @@
 
 mod collect;
 mod index;
+mod known;
 mod output;
 pub mod redact;
 
@@ -138,7 +139,8 @@ impl Dump {
             client: client.clone(),
             output: Arc::clone(&output),
             directory,
-            deadline: Instant::now() + self.time,
+            deadline: Instant::now() + self.time.min(Duration::from_secs(u32::MAX.into())),
+            known: known::Known::default(),
             log_lines: self.log_lines,
         };
         let management = source(&self.management, String::new());

@@ -18,7 +18,8 @@ use tower::{BoxError, service_fn};
 
 /// The hosted cluster `clusters/prod`, with problems.
 const SAMPLE: &str = include_str!("../../examples/data/dump.yaml");
-const LOG: &str = "2026-02-01T10:50:31Z cannot log in to etcd with password=planted-6\n";
+const LOG: &str =
+    "2026-02-01T10:50:31Z cannot log in to etcd with password=planted-6 or planted-4\n";
 
 /// Returns a client that gets logs as from a kubelet.
 fn with_logs(client: &Client) -> Client {
@@ -103,7 +104,13 @@ async fn a_dump_has_everything_of_one_cluster_and_no_secrets() {
         ]
     );
     let log = &files["namespaces/clusters-prod/pods/etcd-0/etcd/etcd/logs/previous.log"];
-    assert_eq!(*log, format!("the end\n{}", LOG.replace("planted-6", "<redacted>")));
+    assert_eq!(
+        *log,
+        format!(
+            "the end\n{}",
+            LOG.replace("planted-6", "<redacted>").replace("planted-4", "<redacted>")
+        )
+    );
     assert!(files.contains_key("cluster-scoped-resources/apiextensions.k8s.io/customresourcedefinitions/nodepools.hypershift.openshift.io.yaml"));
     assert!(!files.keys().any(|name| name.starts_with("cluster-scoped-resources/rbac")));
     assert!(files.contains_key("hostedcluster-prod/cluster-scoped-resources/rbac.authorization.k8s.io/clusterroles/cluster-admin.yaml"));

@@ -456,6 +456,8 @@ fn files_in_config_maps_keep_no_secrets() {
         "PASS=hunter2\nauth_pass hunter2 # comment\nCookie: a=b; session=hunter2",
         "\x1b[36mpassword\x1b[0m=hunter2",
         "passwords:\n  admin: hunter2\nparams: [{name: DB_PASSWORD, default: hunter2}]",
+        "redis://:a/hunter2@r:6379 postgres://u:it'shunter2@db/x password=ab'hunter2",
+        "db_password_prod=hunter2",
         "HTTPS_PROXY=alice:hunter2@proxy.example:3128",
         "{{- if .Values.db }}\nkind: Secret\nstringData:\n  dsn: hunter2\n{{- end }}",
     ] {
@@ -482,4 +484,11 @@ fn a_log_keeps_no_secret_in_yaml_or_in_bytes() {
     ] {
         assert!(!log.line(&format!("2026-03-01T12:00:00.1Z {line}")).contains("75"), "{line}");
     }
+}
+
+#[test]
+fn documents_in_documents_are_not_read_without_end() {
+    let mut map = (0..8).fold(json!("innermost"), |inner, _| json!({ "file": inner.to_string() }));
+    object(&mut map);
+    assert!(!map.to_string().contains("innermost"), "{map}");
 }

@@ -15,6 +15,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout_at};
 
 use super::index::{container_statuses, inspect, text};
+use super::known::{self, Known};
 use super::output::{Output, place};
 use super::redact::{self, LogRedactor};
 
@@ -64,6 +65,7 @@ pub(super) struct Source {
     pub(super) deadline: Instant,
     /// The number of lines of a log.
     pub(super) log_lines: u32,
+    pub(super) known: Known,
 }
 
 /// A resource type that can be listed.
@@ -90,8 +92,9 @@ struct Query {
 }
 
 /// The objects of a query, as far as later requests need them.
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Found {
+    secrets: Vec<String>,
     names: Vec<String>,
     logs: Vec<Log>,
     /// The token for the next page.
@@ -159,11 +162,18 @@ impl Source {
         self.collect(queries.collect()).await;
     }
 
-    /// Writes the objects first, because they are small, and then the logs of the pods among them.
-    async fn collect(&self, queries: Vec<Query>) {
-        let found = stream::iter(queries).map(|query| self.list(query)).buffer_unordered(PARALLEL);
+    /// Writes the `Secret`s first, to know their values. Then writes the other objects, and at last the logs, which are large.
+    async fn collect(&self, mut queries: Vec<Query>) {
+        let mut this = self.clone();
+        if let Some(place) = queries.iter().position(|it| it.resource.kind == "Secret") {
+            match Known::new(self.list(queries.remove(place)).await.secrets.into_iter()) {
+                Ok(known) => this.known = known,
+                Err(error) => self.add_gap("secrets", &error.to_string()),
+            }
+        }
+        let found = stream::iter(queries).map(|query| this.list(query)).buffer_unordered(PARALLEL);
         let logs: Vec<Log> = found.flat_map(|found| stream::iter(found.logs)).collect().await;
-        stream::iter(logs).for_each_concurrent(PARALLEL, |log| self.write_log(log)).await;
+        stream::iter(logs).for_each_concurrent(PARALLEL, |log| this.write_log(log)).await;
     }
 
     /// Finds all resource types. If the server of an API group does not respond, the others are still found.
@@ -223,6 +233,7 @@ impl Source {
                 Ok(page) => {
                     all.names.extend(page.names);
                     all.logs.extend(page.logs);
+                    all.secrets.extend(page.secrets);
                     params.continue_token = page.next;
                 }
                 Err(error) => {
@@ -256,7 +267,11 @@ impl Source {
                 fields.insert("apiVersion".to_owned(), version.as_str().into());
                 fields.insert("kind".to_owned(), kind.as_str().into());
             }
+            if kind == "Secret" {
+                found.secrets.extend(known::values(&object));
+            }
             redact::object(&mut object);
+            self.known.object(&mut object);
             let (namespace, name) =
                 (text(&object, "/metadata/namespace"), text(&object, "/metadata/name"));
             let file = format!("{name}.yaml");
@@ -325,7 +340,9 @@ impl Source {
             let read = stream.as_mut().take(LINE).read_until(b'\n', &mut line).await?;
             if read > 0 && !is_rest {
                 let line = String::from_utf8_lossy(&line);
-                chunk.extend_from_slice(redactor.line(line.trim_end_matches('\n')).as_bytes());
+                let mut line = redactor.line(line.trim_end_matches('\n')).into_owned();
+                self.known.text(&mut line);
+                chunk.extend_from_slice(line.as_bytes());
                 chunk.push(b'\n');
             }
             is_rest = !line.ends_with(b"\n");

@@ -3,7 +3,9 @@
 //! Three things give a secret away: the type of the object (`Secret`), the name of a field (`password`), and the form of a text
 //! (private keys, tokens, signed URLs, passwords in URLs). When in doubt, the value is removed.
 //!
-//! A secret with no such sign stays, for example a password in the middle of a sentence. So give a dump only to people whom you trust.
+//! A [`Dump`](super::Dump) also reads the `Secret`s of the cluster first, and removes their passwords and tokens from all other objects and
+//! from the logs. Any other secret stays if its form is not known here, for example in a sentence, a script or a rare file format.
+//! So give a dump only to people whom you trust.
 //!
 //! ```
 //! use hcp::dump::redact;
@@ -22,7 +24,7 @@ use regex::{Captures, Regex};
 use serde_json::{Map, Value};
 
 /// The text in place of a secret.
-const REDACTED: &str = "<redacted>";
+pub(super) const REDACTED: &str = "<redacted>";
 /// The same in base64, for fields that other tools decode.
 const REDACTED_BASE64: &str = "PHJlZGFjdGVkPg==";
 /// The annotation in which `kubectl apply` repeats the whole object.
@@ -30,6 +32,8 @@ const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The number of lines without base64 after which a private key has ended, even if its last line is missing. An encrypted key has three
 /// such lines at its beginning.
 const PATIENCE: u8 = 4;
+/// The number of documents in each other that are read. Hostile input must not exhaust the stack.
+const DEPTH: u8 = 4;
 
 /// An expression, and the function that replaces its matches.
 type Rule = (Regex, fn(&Captures<'_>) -> String);
@@ -37,7 +41,7 @@ type Rule = (Regex, fn(&Captures<'_>) -> String);
 /// The end of a name that stands for a secret.
 const KEY: &str = r#"(?:
     passw(?:or)?ds?\d*(?:[-_.]?hash)? | passphrase | pwd | bindpw | psk | authtok | (?:db|pg|require)pass | masterauth
-    | (?-i: (?:PASSWORD|PASSWD|SECRET|TOKEN|API_KEY) _[A-Z0-9_]+ )
+    | (?-i: (?:PASSWORD|PASSWD|SECRET|TOKEN|API_KEY) _[A-Z0-9_]+ | passw(?:or)?d_[a-z0-9_]+ )
     | [-_.]pass | (?-i:PASS|[a-z]Pass|AUTHORIZATION) | secret | additionalsecrets | token | credentials?
     | signature | sig | cookie | (?:["':]|%22)_?auth | ["']pass\\*["'] | user-?data(?:base64)?
     | (?:access|account|api|client|encryption|license|master|private|routing|secret|service|shared|signing)
@@ -49,7 +53,7 @@ const VALUE: &str = r#"(?:
     | (?: [bru] | [\w.*\[\]]+\( )? (?: \\+" .*? (?: \\+" | $ ) | " (?: \\. | [^"\\] )* "? | ' (?: [^'] | '' )* '? )
     | [|>][-+0-9]* [\ \t]* (?: \n[\ \t]+[^\n]* )+
     | \[\]\w+\{ [^}]* \} | \[ [^\]]+ \] [^\s"'\\,}]* | \{ \\*"value\\*" [^}]* \}
-    | [^\s"'\\]+ )"#;
+    | [^\s"'\\]+ (?: '\w [^\s"'\\]* )* )"#;
 
 /// A name that ends like the name of a secret, a separator, and a value. Logs contain JSON in JSON, and URLs in URLs: quotes can have
 /// backslashes, and `=` can be `%3D`.
@@ -106,8 +110,7 @@ static RULES: LazyLock<[Rule; 17]> = LazyLock::new(|| {
         | \bAIza[\w-]{30,} | \bhooks\.slack\.com/services/[\w/]+ | \bdiscord\.com/api/webhooks/[\w/-]+
         | \$(?:2[aby]|[156y]|apr1)\$[^\s"':]{20,}"#;
     // Go refuses a URL with a slash in the password, and repeats the URL in the error. A port has only digits before a slash.
-    let user =
-        r#"(?x) :// (?: [^\s/"'<>\\]+ | [^\s/:"'<>\\]+ : \d* [^\s/"'<>\\\d] [^\s"'<>\\]* ) @"#;
+    let user = r#"(?x) :// (?: [^\s/"'<>\\]+ | [^\s/:"'<>\\]* : \d* [^\s/"'<>\\\d] (?: [^\s"'<>\\] | \b'\b )* ) @"#;
     let header = r#"(?ix)
         \b( bearer | basic | authorization \\*["']? \s* [:=] \s* \[? \\*["']? [\w-]+ )
         ( (?:\s|%20)+ ) ( [\w.~+/=-]{8,} )"#;
@@ -159,8 +162,13 @@ static RULES: LazyLock<[Rule; 17]> = LazyLock::new(|| {
 
 /// Removes the secrets of an object of the Kubernetes API. The names and the types of `Secret`s stay, and so do their keys.
 pub fn object(object: &mut Value) {
+    nested(object, 0);
+}
+
+/// Redacts a value inside of `depth` documents, each of which is a text in another one.
+fn nested(object: &mut Value, depth: u8) {
     match object {
-        Value::Object(fields) => redact_fields(fields),
+        Value::Object(fields) => redact_fields(fields, depth),
         Value::Array(items) => {
             hide_in_command(items);
             // A flag and its value can be separate arguments.
@@ -174,10 +182,12 @@ pub fn object(object: &mut Value) {
                     hide(&mut items[place]);
                 }
             }
-            items.iter_mut().for_each(self::object);
+            for item in items {
+                nested(item, depth);
+            }
         }
         Value::String(value) => {
-            if let Some(clean) = document(value) {
+            if let Some(clean) = document(value, depth) {
                 *value = clean;
             }
         }
@@ -203,7 +213,7 @@ fn hide_in_command(items: &mut [Value]) {
     }
 }
 
-fn redact_fields(fields: &mut Map<String, Value>) {
+fn redact_fields(fields: &mut Map<String, Value>, depth: u8) {
     fields.remove(LAST_APPLIED);
     fields.remove("managedFields");
     let opaque: &[&str] = match fields.get("kind").and_then(Value::as_str) {
@@ -231,7 +241,7 @@ fn redact_fields(fields: &mut Map<String, Value>) {
                 value.as_object_mut().into_iter().flat_map(Map::values_mut).for_each(hide);
             }
         }
-        object(value);
+        nested(value, depth);
     }
 }
 
@@ -247,14 +257,19 @@ fn hide(value: &mut Value) {
 }
 
 /// Redacts a field of an object. If it contains JSON or YAML, the rules for objects apply to that. Returns `None` if it has no secrets.
-fn document(value: &str) -> Option<String> {
+fn document(value: &str, depth: u8) -> Option<String> {
+    if depth > DEPTH {
+        return Some(REDACTED.to_owned());
+    }
     let is_json = value.trim_start().starts_with(['{', '[']);
     if (is_json || value.contains('\n'))
         && let Ok(documents) = serde_saphyr::from_multiple::<Value>(value)
         && documents.iter().any(|document| document.is_object() || document.is_array())
     {
         let mut clean = documents.clone();
-        clean.iter_mut().for_each(object);
+        for document in &mut clean {
+            nested(document, depth + 1);
+        }
         if clean != documents {
             let written = match &*clean {
                 [document] if is_json => serde_json::to_string(document).ok(),
@@ -309,7 +324,11 @@ impl LogRedactor {
     /// Returns `true` if earlier lines of YAML or JSON show that this one has a secret.
     fn is_in_document(&mut self, line: &str) -> bool {
         let indent = line.len() - line.trim_start().len();
-        if self.block.is_some_and(|block| indent > block || indent == line.len()) {
+        if self.block.is_some_and(|block| {
+            indent > block
+                || indent == line.len()
+                || indent == block && line[indent..].starts_with("- ")
+        }) {
             return true;
         }
         let (key, value) = line.split_once(':').unwrap_or_default();
@@ -347,7 +366,7 @@ impl LogRedactor {
 }
 
 /// Returns `true` if a field, a variable or a flag with this name contains a secret.
-fn is_secret_name(name: &str) -> bool {
+pub(super) fn is_secret_name(name: &str) -> bool {
     let name = name.trim_end_matches(".txt");
     name.to_ascii_lowercase().ends_with("authorization")
         || ASSIGNMENT.is_match(&format!("\"{name}\":0")) && !is_reference(name)
@@ -355,11 +374,13 @@ fn is_secret_name(name: &str) -> bool {
 
 /// Returns `true` for a variable that only says where a secret is, such as `DB_PASSWORD_FILE`.
 fn is_reference(name: &str) -> bool {
-    ["_FILE", "_PATH", "_DIR", "_NAME", "_NAMESPACE"].iter().any(|end| name.ends_with(end))
+    ["_FILE", "_PATH", "_DIR", "_NAME", "_NAMESPACE"]
+        .iter()
+        .any(|end| name.to_ascii_uppercase().ends_with(end))
 }
 
 /// Returns `true` for a long text without spaces that mixes digits with upper and lower case, as generated secrets do.
-fn is_random(text: &str) -> bool {
+pub(super) fn is_random(text: &str) -> bool {
     (20..=128).contains(&text.len())
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=_-".contains(&byte))
         && text.bytes().any(|byte| byte.is_ascii_digit())
@@ -433,7 +454,11 @@ fn encoded(found: &Captures<'_>) -> String {
             .get(2..7)
             .is_some_and(|head| head.windows(3).any(|field| matches!(field, [2, 1, 0 | 1 | 3])));
     let decoded = String::from_utf8_lossy(&bytes);
-    if bytes.starts_with(&[0x1f, 0x8b]) || is_private_key || text(&decoded) != decoded {
+    if bytes.starts_with(&[0x1f, 0x8b])
+        || is_private_key
+        || TEMPLATE.is_match(&decoded)
+        || text(&decoded) != decoded
+    {
         return REDACTED.to_owned();
     }
     found[0].to_owned()
