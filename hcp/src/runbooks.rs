@@ -16,7 +16,7 @@
 //! A runbook is a list of steps. Each step compares the cluster with its goal and changes it, until the goal is reached. So a
 //! process can repeat a step at any time. The Lease `hcp-runbook` of the control-plane namespace keeps the finished steps, and
 //! values that no later process can read, such as the number of replicas before a shutdown. Only the process that holds this
-//! Lease works on the cluster.
+//! Lease works on the cluster. After a process was killed, the next one waits 30 seconds for the Lease, and reports no progress meanwhile.
 //!
 //! To give a run up by hand, delete this Lease. Then remove `spec.pausedUntil` and the annotation
 //! [`MARKER_ANNOTATION`](hcp_core::pause::MARKER_ANNOTATION) from the `HostedCluster` and its node pools, and the annotation

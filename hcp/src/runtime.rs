@@ -282,6 +282,13 @@ impl Runtime {
                     (parts.clone(), Arc::clone(&board));
                 let metrics = metrics.clone();
                 Box::pin(async move {
+                    if stop
+                        .run_until_cancelled(board.until_runbook(&cluster.object, false))
+                        .await
+                        .is_none()
+                    {
+                        return Ok(());
+                    }
                     let etcd = HostedEtcd::of_namespace(&client, &cluster.namespace).await?;
                     let backups = Backups::new(store, cluster.id.clone(), etcd.client()?)
                         .with_schedule(schedule)
@@ -291,7 +298,7 @@ impl Runtime {
                     let mut run = Box::pin(backups.run(stop.clone()));
                     tokio::select! {
                         biased;
-                        () = board.runbook_begins(&cluster.object) => stop.cancel(),
+                        () = board.until_runbook(&cluster.object, true) => stop.cancel(),
                         () = &mut run => return Ok(()),
                     }
                     run.await;

@@ -21,7 +21,7 @@ use k8s_openapi::api::authorization::v1::{
 };
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::storage::v1::StorageClass;
-use kube::api::{Api, ApiResource, ListParams, PostParams};
+use kube::api::{Api, ApiResource, DynamicObject, ListParams, PostParams};
 use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
@@ -112,7 +112,7 @@ const STEPS_BACK: [(Step, &str); 10] = [
 /// write of the old one before the API starts, and the old control plane is removed only after the new one has taken over every
 /// machine. Nothing else on the two management clusters changes.
 ///
-/// All endpoints in `spec.services` need a host name that does not depend on the management cluster. Its DNS records must follow
+/// All public endpoints in `spec.services` need a host name that does not depend on the management cluster. Its DNS records must follow
 /// the routes and load balancers of the new control plane, as `HyperShift`'s external DNS does. The store must be in S3, because the
 /// members download the data themselves. Your program must reach the pods of etcd on both sides. The `HyperShift` operator of the
 /// destination must support the version of the cluster, and must not be older than that of the source.
@@ -344,6 +344,15 @@ impl MoveCluster {
                 "the cluster is being removed from the source; run the move to its end, then move the cluster back",
             ));
         }
+        let cluster = self.clusters(&self.source).get(&self.target.name).await?;
+        if record.done >= Step::StartCluster as usize
+            && cluster.is_none_or(|it| it.metadata.deletion_timestamp.is_some())
+        {
+            return Err(refused(format!(
+                "somebody has deleted {} on the source, so there is no way back; leave the destination running",
+                self.target
+            )));
+        }
         record.work.has_begun = record.done >= Step::StartCluster as usize;
         record.work.has_served = record.work.has_begun && !self.has_returned(record).await?;
         if record.work.has_served && self.generation(&self.destination).await?.is_some() {
@@ -371,8 +380,8 @@ impl MoveCluster {
         Journal::take(&self.source, &self.namespace, self.record.clone()).await
     }
 
-    /// Looks whether the cluster can move, and notes how it is now.
-    async fn begin(&self) -> Result<Record<Move>, RunbookError> {
+    /// Returns the `HostedCluster` and its machines. Refuses if the control plane might not start again on the destination.
+    async fn settled(&self) -> Result<(DynamicObject, objects::Graph), RunbookError> {
         let Self { source, destination, namespace, target, .. } = self;
         let cluster = self.clusters(source).get(&target.name).await?;
         let cluster = cluster.ok_or_else(|| refused(format!("the source has no {target}")))?;
@@ -383,6 +392,19 @@ impl MoveCluster {
         Workload::refuse_unfit(source, namespace).await?;
         Workload::refuse_rollouts(source, namespace).await?;
         self.refuse_others(source, |_| true).await?;
+        let machines = objects::machines(source, namespace).await?;
+        if let Some(machine) = unsettled(&machines) {
+            return Err(refused(format!(
+                "{machine} is being created or deleted; wait for the end, or repair it"
+            )));
+        }
+        Ok((cluster, machines))
+    }
+
+    /// Looks whether the cluster can move, and notes how it is now.
+    async fn begin(&self) -> Result<Record<Move>, RunbookError> {
+        let Self { source, destination, namespace, target, .. } = self;
+        let (cluster, machines) = self.settled().await?;
         let roots = self.roots(source).await?;
         if let Some((kind, paused)) =
             roots.iter().find(|(_, root)| was_paused(root, SystemClock.now()))
@@ -390,12 +412,6 @@ impl MoveCluster {
             let (kind, name) = (&kind.resource.kind, paused.name_any());
             return Err(refused(format!(
                 "somebody has paused {kind} {name}; unpause {name} first"
-            )));
-        }
-        let machines = objects::machines(source, namespace).await?;
-        if let Some(machine) = unsettled(&machines) {
-            return Err(refused(format!(
-                "{machine} is being created or deleted; wait for the end, or repair it"
             )));
         }
         let needed = roots.iter().chain(&machines);

@@ -1,6 +1,7 @@
 //! Deployments and `StatefulSets` that are stopped and started.
 
 use futures_util::future::try_join_all;
+use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, DynamicObject, ListParams};
 use kube::{Client, ResourceExt};
@@ -113,7 +114,18 @@ impl Workload {
             )
         };
         let names: Vec<_> = pods.iter().filter(runs).map(ResourceExt::name_any).collect();
-        Ok((!names.is_empty()).then(|| format!("{} must end", names.join(", "))))
+        let is_late = |pod: &Pod| {
+            pod.metadata
+                .deletion_timestamp
+                .as_ref()
+                .is_some_and(|it| SystemClock.now().duration_since(it.0).as_mins() > 0)
+        };
+        let remedy = if pods.iter().any(is_late) {
+            "; if a node is dead, switch it off, and delete its pod with --force"
+        } else {
+            ""
+        };
+        Ok((!names.is_empty()).then(|| format!("{} must end{remedy}", names.join(", "))))
     }
 
     /// Starts the workload. Returns what is missing until all its pods are up to date, and so many are ready.
@@ -129,8 +141,11 @@ impl Workload {
         let is_seen = number("/status/observedGeneration") >= object.metadata.generation;
         let is_ready = ready_of(&object) >= ready;
         // Runbooks change only the pods of etcd. The rollout of another workload may have been stuck before.
-        let is_updated =
-            self.name != ETCD || replicas == 0 || number("/status/updatedReplicas") == wanted;
+        // If a majority is enough, the pod on a dead node must not count.
+        let is_updated = self.name != ETCD
+            || replicas == 0
+            || ready < replicas
+            || number("/status/updatedReplicas") == wanted;
         if number("/spec/replicas") == wanted && is_seen && is_ready {
             return Ok((!is_updated).then(|| format!("pods of {} must start anew", self.name)));
         }

@@ -107,8 +107,8 @@ impl Board {
         }
     }
 
-    /// Waits until a runbook has paused the cluster.
-    pub(super) async fn runbook_begins(&self, cluster: &HostedCluster) {
+    /// Waits until a runbook has paused the cluster, or until none has.
+    pub(super) async fn until_runbook(&self, cluster: &HostedCluster, runs: bool) {
         let is_paused = || {
             let cluster = self.clusters.get(&ObjectRef::from_obj(cluster))?;
             let marker =
@@ -117,7 +117,7 @@ impl Board {
             let run = marker.owner.as_str().strip_prefix("hcp-")?;
             Some(cluster.spec.paused_until.is_some() && u32::from_str_radix(run, 16).is_ok())
         };
-        while is_paused() != Some(true) {
+        while is_paused().unwrap_or(false) != runs {
             tokio::time::sleep(std::time::Duration::from_secs(5)).await;
         }
     }

@@ -82,7 +82,7 @@ impl Row {
             cluster.annotations().get(MARKER_ANNOTATION).map(|it| Marker::parse(it))
         {
             attention.push(format!(
-                "paused by {} since {since:.0}; its conditions may be out of date",
+                "paused by {} since {since:.0}; its conditions may be out of date; during a runbook, the API may be down and no backups are taken: plan it again to see its step",
                 owner.as_str()
             ));
         }

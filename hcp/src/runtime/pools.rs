@@ -36,6 +36,7 @@ pub(super) async fn roll_out(
         let hosted = hosted_client(&secret).await?;
         let machines = ClusterApi::new(client.clone(), hosted.clone(), &*cluster.namespace);
         let controller = Controller::new(client.clone(), hosted, &*namespace, &*name, machines);
+        board.report(&cluster.id, "node pools", None);
         let (pools, changes) = board.watch_pools(&cluster.id);
         tokio::select! {
             () = controller.run_with(pools, changes) => return Ok(()),

@@ -224,6 +224,18 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         assert_eq!(logbook.load().await.unwrap().hands_off.as_deref(), Some("do not touch"));
         hands_off(&logbook, None).await.unwrap();
 
+        // A pod does not end, as on a dead node. The way back needs only a majority.
+        let pods = Api::<Pod>::namespaced(client.clone(), NAMESPACE);
+        let hold = async |finalizers: &[&str]| {
+            let patch = Patch::Merge(json!({ "metadata": { "finalizers": finalizers } }));
+            pods.patch("etcd-2", &PatchParams::default(), &patch).await.unwrap();
+        };
+        drop(world.stalled_after_step("stop the API servers").await);
+        hold(&["test.example/dead"]).await;
+        pods.delete("etcd-2", &DeleteParams::default()).await.unwrap();
+        world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap();
+        hold(&[]).await;
+
         // The next process must replace a URL that does not work.
         drop(world.stalled_after_step("add the restore to etcd's pods").await);
         let wrong = Patch::Merge(json!({ "stringData": { "curl": "" } }));

@@ -35,10 +35,23 @@ pub(super) fn obstacle(cluster: &DynamicObject) -> Option<String> {
     if state != Some("Completed") {
         return Some("a release is being installed; wait for the end".to_owned());
     }
+    let version = cluster.data["status"]["version"]["history"][0]["version"].as_str();
+    let wanted =
+        cluster.data["spec"]["release"]["image"].as_str().and_then(ReleaseVersion::of_image);
+    if let Some(wanted) = wanted.filter(|it| version != Some(&it.to_string())) {
+        return Some(format!(
+            "its spec asks for {wanted}, which is not installed; wait for that, or take the change back"
+        ));
+    }
+    let is_private =
+        matches!(platform["aws"]["endpointAccess"].as_str(), Some("Private" | "PublicAndPrivate"));
     let services = cluster.data["spec"]["services"].as_array().into_iter().flatten();
     let bound = services.into_iter().find(|service| {
         let strategy = &service["servicePublishingStrategy"];
+        let is_for_users = matches!(service["service"].as_str(), Some("APIServer" | "OAuthServer"));
         match strategy["type"].as_str() {
+            // Nodes find these routes under `NAME.hypershift.local`, on any management cluster.
+            Some("Route") if is_private && !is_for_users => false,
             Some("Route") => !strategy["route"]["hostname"].is_string(),
             Some("LoadBalancer") => !strategy["loadBalancer"]["hostname"].is_string(),
             Some("NodePort") => true,
@@ -117,7 +130,13 @@ mod tests {
         let of = |kind: &str| json!({ "type": kind });
         let external = json!({ "infraNamespace": "nodes", "infraKubeConfigSecret": { "name": "infra", "key": "kubeconfig" } });
         let external = json!({ "type": "KubeVirt", "kubevirt": { "credentials": external } });
+        let private = json!({ "type": "AWS", "aws": { "endpointAccess": "Private" } });
+        let ignition =
+            json!([{ "service": "Ignition", "servicePublishingStrategy": { "type": "Route" } }]);
         for (services, platform, state, expected) in [
+            (ignition.clone(), private.clone(), "Completed", None),
+            (ignition, of("AWS"), "Completed", Some("Ignition in spec.services")),
+            (route(Value::Null), private, "Completed", Some("APIServer in spec.services")),
             (named.clone(), of("AWS"), "Completed", None),
             (named.clone(), external, "Completed", None),
             (named.clone(), of("KubeVirt"), "Completed", Some("virtual machines on the source")),

@@ -20,7 +20,7 @@ use super::{HYPERSHIFT, Move, MoveCluster, STEPS, Step, identity, steps_back};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
-use crate::runbooks::workload::Workload;
+use crate::runbooks::workload::{Workload, replicas_of};
 use crate::runbooks::{LONGEST, PATIENCE, POLL, Runbook, RunbookError, TURN, pause, refused};
 
 /// The Deployment through which all writes come.
@@ -89,6 +89,18 @@ impl MoveCluster {
             && let Some(missing) = pause(source, target, record).await?
         {
             return Ok(Some(missing));
+        }
+        if step == Step::StopSource
+            && Workload::new(source, namespace, "Deployment", API_SERVER)
+                .get()
+                .await?
+                .is_some_and(|it| replicas_of(&it) > 0)
+        {
+            // The move may have stood still for days, while the cluster served.
+            self.settled().await.map_err(|error| match error {
+                RunbookError::Refused(why) => refused(format!("undo the move first: {why}")),
+                other => other,
+            })?;
         }
         // On the way back, the source may run all the time, unless it must get the data of the destination.
         let must_stop = if record.undo {
@@ -282,8 +294,8 @@ impl MoveCluster {
                     objects::pause_machines(&checks, Some(&record.run)).await?;
                 }
                 let all = Workload::all(source, namespace).await?;
-                let started = all.iter().map(|(it, _)| {
-                    let replicas = record.replicas_of(&it.name);
+                let started = all.iter().map(|(it, now)| {
+                    let replicas = *record.replicas.get(&it.name).unwrap_or(now);
                     // Others may have been broken before the move.
                     let ready =
                         replicas.min((it.name == API_SERVER && record.work.servers > 0).into());
