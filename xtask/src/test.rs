@@ -33,8 +33,6 @@ enum Verdict {
 const STAGES: &[Stage] = &[
     Stage { name: "fmt", what: "formatting", run: fmt },
     Stage { name: "setup", what: "etcd, Kubernetes, their clients and protoc are there", run: setup },
-    Stage { name: "clippy", what: "lints, all targets and features, warnings denied", run: clippy },
-    Stage { name: "doc", what: "documentation, warnings denied", run: doc },
     Stage { name: "build", what: "all tests and examples compile", run: build },
     Stage { name: "faults", what: "every fault of the fault matrix, on etcd 3.5", run: faults },
     Stage { name: "test", what: "unit, integration and documentation tests", run: test },
@@ -45,6 +43,8 @@ const STAGES: &[Stage] = &[
 /// wait for servers.
 #[rustfmt::skip]
 const COMPUTING: &[Stage] = &[
+    Stage { name: "clippy", what: "lints, all targets and features, warnings denied", run: clippy },
+    Stage { name: "doc", what: "documentation, warnings denied", run: doc },
     Stage { name: "oracle", what: "30,000 relabel cases answered as Prometheus does", run: oracle_relabel },
     Stage { name: "oracle-exposition", what: "20,000 expositions read as Prometheus does", run: oracle_exposition },
     Stage { name: "pure-core", what: "no runtime without features", run: pure },
@@ -183,6 +183,7 @@ fn try_packages(tools: &Tools) -> Result<Verdict> {
 fn build(tools: &Tools) -> Result<Verdict> {
     tools.protoc()?;
     Run::cargo(test_programs::BUILD).show("fix what the compiler names above")?;
+    test_programs::built()?;
     Ok(Verdict::Passed)
 }
 
@@ -196,9 +197,7 @@ fn faults_3_6(tools: &Tools) -> Result<Verdict> {
 }
 
 fn matrix(assets: &Folders) -> Result<Verdict> {
-    Run::cargo(["test", "--all-features", "--test", test_programs::FAULTS])
-        .with_assets(assets)
-        .show("fix the faults that are named above")?;
+    test_programs::run_faults(assets)?;
     Ok(Verdict::Passed)
 }
 
