@@ -3,6 +3,7 @@
 mod collect;
 mod index;
 mod known;
+mod outline;
 mod output;
 pub mod redact;
 
@@ -24,6 +25,10 @@ use self::output::Output;
 ///
 /// It has the layout of `oc adm inspect`, so that tools such as `omc` can open it. The page `index.html` shows what is wrong. Secrets are
 /// removed; [`redact`] says how.
+///
+/// Inside the hosted cluster, the dump is complete for the namespaces `openshift-*` and `kube-*`. Of the users' namespaces, it has only
+/// names, labels, numbers and states, because nobody can recognise the secrets of every application. Add those that support needs to
+/// [`namespaces`](Self::namespaces).
 ///
 /// ```no_run
 /// # async fn example(
@@ -49,6 +54,9 @@ pub struct Dump {
     pub size: u64,
     /// The number of lines from the end of each log. The default is 10,000.
     pub log_lines: u32,
+    /// The users' namespaces in the hosted cluster whose logs, settings and messages are collected, too. Read these parts of the dump
+    /// before you pass it on.
+    pub namespaces: Vec<String>,
 }
 
 /// The result of a dump.
@@ -111,6 +119,7 @@ impl Dump {
             time: Duration::from_secs(600),
             size: 2 << 30,
             log_lines: 10_000,
+            namespaces: Vec::new(),
         }
     }
 
@@ -135,17 +144,19 @@ impl Dump {
         let control_plane = control_plane_namespace(namespace, name)?;
         let failed = |cause| DumpError::Write { directory: directory.to_owned(), cause };
         let output = Arc::new(Output::create(directory, self.size).map_err(failed)?);
-        let source = |client: &Client, directory| Source {
+        let source = |client: &Client, directory, namespaces| Source {
             client: client.clone(),
             output: Arc::clone(&output),
             directory,
             deadline: Instant::now() + self.time.min(Duration::from_secs(u32::MAX.into())),
             known: known::Known::default(),
             log_lines: self.log_lines,
+            namespaces,
         };
-        let management = source(&self.management, String::new());
-        let hosted =
-            self.hosted.as_ref().map(|client| source(client, format!("hostedcluster-{name}/")));
+        let management = source(&self.management, String::new(), None);
+        let hosted = self.hosted.as_ref().map(|client| {
+            source(client, format!("hostedcluster-{name}/"), Some(self.namespaces.clone().into()))
+        });
         join(
             management.collect_management(namespace, name, &control_plane),
             OptionFuture::from(hosted.as_ref().map(Source::collect_hosted)),

@@ -78,7 +78,9 @@ async fn a_dump_has_everything_of_one_cluster_and_no_secrets() {
 
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path().join("dump");
-    let dump = Dump::new(client.clone(), "clusters/prod").hosted(client);
+    let mut dump = Dump::new(client.clone(), "clusters/prod").hosted(client);
+    // The same server plays the hosted cluster.
+    dump.namespaces = vec!["clusters".to_owned(), "clusters-prod".to_owned()];
     let report = dump.write_to(&directory).await.unwrap();
     let files = files(&directory);
     assert!(report.gaps.is_empty(), "{report}");
@@ -137,6 +139,31 @@ async fn a_dump_has_everything_of_one_cluster_and_no_secrets() {
 
     let again = dump.write_to(&directory).await.unwrap_err();
     assert!(matches!(again, DumpError::Write { .. }), "{again}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_namespaces_of_users_show_only_their_outline() {
+    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let application = include_str!("data/application.yaml");
+    sample::create(&env, application).await.unwrap();
+    sample::create(&env, &application.replace("namespace: shop", "namespace: openshift-dns"))
+        .await
+        .unwrap();
+    let client = with_logs(&env.client());
+    let (report, files) = dump(Dump::new(client.clone(), "clusters/prod").hosted(client)).await;
+    let of = |namespace: &str| -> String {
+        let folder = format!("hostedcluster-prod/namespaces/{namespace}/");
+        files.iter().filter(|(name, _)| name.starts_with(&folder)).map(|it| &**it.1).collect()
+    };
+    let (shop, platform) = (of("shop"), of("openshift-dns"));
+    for unknown in (1..=7).map(|number| format!("unknown-{number}")).chain(["a start".to_owned()]) {
+        assert!(platform.contains(&unknown), "{unknown}: {platform}");
+        assert!(!shop.contains(&unknown), "{unknown}: {shop}");
+    }
+    for needed in ["app: db", "nodeName: worker-1", "restartCount: 3", "OOMKilled", "no node has"] {
+        assert!(shop.contains(needed), "{needed}: {shop}");
+    }
+    assert!(report.to_string().contains("in 1 namespaces of users"), "{report}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,6 +1,6 @@
 //! Reads objects and logs from one API server.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::pin::pin;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::index::{container_statuses, inspect, text};
 use super::known::{self, Known};
+use super::outline;
 use super::output::{Output, place};
 use super::redact::{self, LogRedactor};
 
@@ -66,6 +67,8 @@ pub(super) struct Source {
     /// The number of lines of a log.
     pub(super) log_lines: u32,
     pub(super) known: Known,
+    /// The users' namespaces that are collected in full, or `None` for a management cluster.
+    pub(super) namespaces: Option<Arc<[String]>>,
 }
 
 /// A resource type that can be listed.
@@ -97,6 +100,8 @@ struct Found {
     secrets: Vec<String>,
     names: Vec<String>,
     logs: Vec<Log>,
+    /// The namespaces whose logs are left out.
+    private: BTreeSet<String>,
     /// The token for the next page.
     next: Option<String>,
 }
@@ -162,6 +167,12 @@ impl Source {
         self.collect(queries.collect()).await;
     }
 
+    /// Returns `true` if the dump gets only the outline of a namespace.
+    fn is_private(&self, namespace: &str) -> bool {
+        let is_other = |wanted: &Arc<[String]>| wanted.iter().all(|it| it != namespace);
+        !outline::is_platform(namespace) && self.namespaces.as_ref().is_some_and(is_other)
+    }
+
     /// Writes the `Secret`s first, to know their values. Then writes the other objects, and at last the logs, which are large.
     async fn collect(&self, mut queries: Vec<Query>) {
         let mut this = self.clone();
@@ -172,7 +183,15 @@ impl Source {
             }
         }
         let found = stream::iter(queries).map(|query| this.list(query)).buffer_unordered(PARALLEL);
-        let logs: Vec<Log> = found.flat_map(|found| stream::iter(found.logs)).collect().await;
+        let found = found.map(|found| (found.logs, found.private));
+        let (logs, private): (Vec<_>, Vec<_>) = found.unzip().await;
+        let (logs, private) = (logs.into_iter().flatten(), private.into_iter().flatten());
+        if let count @ 1.. = private.count() {
+            let why = format!(
+                "logs and settings in {count} namespaces of users may contain secrets; add those that you need to `Dump::namespaces`"
+            );
+            self.add_gap("namespaces", &why);
+        }
         stream::iter(logs).for_each_concurrent(PARALLEL, |log| this.write_log(log)).await;
     }
 
@@ -233,6 +252,7 @@ impl Source {
                 Ok(page) => {
                     all.names.extend(page.names);
                     all.logs.extend(page.logs);
+                    all.private.extend(page.private);
                     all.secrets.extend(page.secrets);
                     params.continue_token = page.next;
                 }
@@ -272,6 +292,16 @@ impl Source {
             }
             redact::object(&mut object);
             self.known.object(&mut object);
+            let is_private = match (is_namespaced, &**kind) {
+                (true, _) => self.is_private(text(&object, "/metadata/namespace")),
+                (false, "Namespace" | "Project") => {
+                    self.is_private(text(&object, "/metadata/name"))
+                }
+                (false, _) => false,
+            };
+            if is_private {
+                outline::reduce(&mut object);
+            }
             let (namespace, name) =
                 (text(&object, "/metadata/namespace"), text(&object, "/metadata/name"));
             let file = format!("{name}.yaml");
@@ -291,7 +321,11 @@ impl Source {
                 details = self.place(&["namespaces", namespace, "pods", name]) + "/";
                 let place = details.clone() + &place(&[&file]);
                 self.output.append(&place, "---\n", yaml(&object)?.as_bytes())?;
-                found.logs.extend(logs(&object));
+                if is_private {
+                    found.private.insert(namespace.to_owned());
+                } else {
+                    found.logs.extend(logs(&object));
+                }
             }
             self.output.add_findings(inspect(&object, &details));
             found.names.push(name.to_owned());
