@@ -57,7 +57,6 @@ impl<'a> Round<'a> {
     }
 
     /// Returns the condition that ended the round early.
-    #[cfg(feature = "api")]
     pub(crate) fn stopped_by(self) -> Option<&'a Condition> {
         self.stop.map(|(_, condition)| condition)
     }

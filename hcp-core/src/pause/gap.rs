@@ -90,9 +90,10 @@ crate::rules! {
         MachinesActive {
             /// The node pool.
             node_pool: String,
+            /// An instruction for the user.
+            remedy: String,
         } = "pause-machines-active",
-            "the machines of node pool {node_pool} are not paused",
-            "wait until the operator sets the annotation";
+            "the machines of node pool {node_pool} are not paused", "{remedy}";
     }
 }
 
@@ -107,6 +108,21 @@ crate::rules! {
         AutoRepair = "pause-auto-repair",
             "the pause of a node pool does not stop its machine health checks, which delete machines",
             "if no machine may be deleted, annotate the MachineHealthCheck with cluster.x-k8s.io/paused, and remove the annotation afterwards";
+        /// Autoscalers are not paused.
+        AutoScaling = "pause-auto-scaling",
+            "the pause does not stop the autoscaler or Karpenter, which can drain and remove nodes",
+            "if no node may be removed, switch off automatic scaling before the pause";
+        /// Somebody else has paused the object, too.
+        Shared = "pause-shared",
+            "somebody else has paused the object too, and can end the pause at any time",
+            "ask them to wait for you, and prove the pause again before each dangerous step";
+        /// The operator would not pass the end of the pause on.
+        Blocked {
+            /// The condition at which the operator stops.
+            condition: String,
+        } = "pause-blocked",
+            "the operator will not unpause the control plane while {condition}",
+            "remove this cause before you unpause";
         /// A rollout in place is not paused.
         InPlace = "pause-in-place",
             "the pause does not stop a rollout in place that has begun, so nodes can still be drained and restarted",

@@ -7,8 +7,20 @@ use super::effective::PausedKind;
 use super::object::Pausable;
 use super::shape::{Shape, ShapeError};
 use crate::Operator;
-use crate::conditions::Condition;
+use crate::conditions::names::hosted_cluster_conditions::{
+    PROGRESSING, SUPPORTED_HOSTED_CLUSTER, VALID_CONFIGURATION, VALID_RELEASE_IMAGE,
+};
+use crate::conditions::names::reasons::BLOCKED;
+use crate::conditions::{Condition, ConditionStatus};
 use crate::names::{CAPI_PAUSED, NODE_POOL};
+
+/// The conditions that the operator requires before it writes the control plane.
+const GATES: [&str; 4] = [
+    VALID_CONFIGURATION,
+    SUPPORTED_HOSTED_CLUSTER,
+    VALID_RELEASE_IMAGE,
+    "PlatformCredentialsFound",
+];
 
 /// The objects of a hosted cluster that matter for a pause.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,6 +34,8 @@ pub struct Observed {
     pub cluster: Option<ObservedCluster>,
     /// `false` if the operator creates no `Cluster`: on the platform `None`, and on IBM Cloud with the provider type `UPI`.
     pub needs_cluster: bool,
+    /// `true` if the hosted cluster has `spec.autoNode`, so that Karpenter creates and deletes nodes.
+    pub auto_node: bool,
     /// The node pools in the namespace of the hosted cluster. Pools of other clusters are ignored.
     pub node_pools: Vec<ObservedNodePool>,
     /// The machine deployments and machine sets in the namespace of the control plane.
@@ -60,6 +74,8 @@ pub struct ObservedNodePool {
     pub cluster_name: String,
     /// `spec.management.autoRepair`.
     pub auto_repair: bool,
+    /// `true` if the pool has `spec.autoScaling`.
+    pub auto_scaling: bool,
     /// `true` if `spec.management.upgradeType` is `InPlace`.
     pub in_place: bool,
 }
@@ -89,10 +105,23 @@ impl Observed {
             control_plane: None,
             cluster: None,
             needs_cluster: true,
+            auto_node: false,
             node_pools: Vec::new(),
             machines: Vec::new(),
             operator: None,
         }
+    }
+
+    /// Returns the condition at which the operator stops. It then passes a pause on to the control plane, but not the end of a pause.
+    ///
+    /// Source: `HyperShift`, `hostedcluster_controller.go`.
+    #[must_use]
+    pub fn blocked_by(&self) -> Option<&Condition> {
+        self.hosted_cluster.conditions.iter().find(|condition| {
+            let is_gate = GATES.contains(&&*condition.kind)
+                || condition.kind == PROGRESSING && condition.reason() == BLOCKED;
+            is_gate && condition.status == ConditionStatus::False
+        })
     }
 }
 
@@ -143,6 +172,7 @@ impl ObservedNodePool {
             observed: ObservedObject::from_json(PausedKind::NodePool, object)?,
             cluster_name: shape.required(&["spec", "clusterName"])?.to_owned(),
             auto_repair: shape.boolean(&["spec", "management", "autoRepair"])?,
+            auto_scaling: object["spec"]["autoScaling"].is_object(),
             in_place: shape.text(&["spec", "management", "upgradeType"])? == Some("InPlace"),
         })
     }

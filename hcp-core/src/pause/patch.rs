@@ -70,6 +70,16 @@ pub enum PauseRefusal {
         /// The start of the pause.
         since: Timestamp,
     },
+    /// A backup by OADP has paused the object. It ends every pause when it is finished.
+    #[error(
+        "a backup by OADP ({by}) has paused {object}, and would end this pause too; wait for the backup, or remove spec.pausedUntil if it has failed"
+    )]
+    Backup {
+        /// The object.
+        object: String,
+        /// The value of the annotation `oadp.openshift.io/paused-by`.
+        by: String,
+    },
     /// The marker is not valid, so the old value is unknown.
     #[error("cannot change the pause of {object}")]
     Marker {
@@ -96,7 +106,9 @@ pub enum PauseRefusal {
         object: String,
     },
     /// The object is being deleted.
-    #[error("cannot pause {object}: it is being deleted, and a pause does not prevent this")]
+    #[error(
+        "cannot pause {object}: it is being deleted, and a pause does not prevent this; wait until it is gone"
+    )]
     Deleting {
         /// The object.
         object: String,
@@ -142,6 +154,10 @@ pub fn plan_pause(
         Err(PauseRefusal::HeldByOther { .. }) if has_expired => None,
         held => held?,
     };
+    let is_paused = meaning.is_some_and(|meaning| meaning.pauses_at(now));
+    if let Some(by) = object.paused_by_oadp.clone().filter(|_| is_paused && held.is_none()) {
+        return Err(PauseRefusal::Backup { object: describe(), by });
+    }
     let original = match &held {
         Some(marker) if marker.expected() == found => marker.original.clone(),
         _ => found.map(str::to_owned),
@@ -329,6 +345,10 @@ mod tests {
         let held = object(Some("true"), Some(other));
         assert!(matches!(plan(&held, "true"), Err(PauseRefusal::HeldByOther { .. })));
         assert!(plan_unpause(&held, &"run-1".parse().unwrap()).is_err());
+        let backed_up =
+            |until| Pausable { paused_by_oadp: Some("b".to_owned()), ..object(until, None) };
+        assert!(matches!(plan(&backed_up(Some("true")), "true"), Err(PauseRefusal::Backup { .. })));
+        assert!(plan(&backed_up(None), "true").is_ok());
         let garbled = object(Some("true"), Some("{"));
         assert!(matches!(plan(&garbled, "true"), Err(PauseRefusal::Marker { .. })));
         assert!(matches!(plan(&object(None, None), NOW), Err(PauseRefusal::Over { .. })));

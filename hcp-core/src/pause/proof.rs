@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::effective::PausedKind;
 use super::gap::{PauseGap, PauseWarning};
+use super::marker::Marker;
 use super::object::{Pausable, quoted};
 use super::observed::{Observed, ObservedNodePool, ObservedObject};
 use super::upstream::{self, UpstreamMeaning};
@@ -14,7 +15,7 @@ use crate::Operator;
 use crate::conditions::names::hosted_cluster_conditions::RECONCILIATION_ACTIVE;
 use crate::conditions::names::node_pool_conditions::{UPDATING_CONFIG, UPDATING_VERSION};
 use crate::conditions::names::reasons::RECONCILIATION_PAUSED;
-use crate::conditions::{ConditionStatus, Round, find, has_status};
+use crate::conditions::{Condition, ConditionStatus, Round, find, has_status};
 use crate::finding::Finding;
 use crate::names::CAPI_PAUSED;
 use crate::path::JsonPath;
@@ -166,13 +167,19 @@ pub fn prove(
 ) -> Result<PauseProof, NotProven> {
     let mut audit = Audit::new(expectation, now);
     audit.hosted_cluster(&observed.hosted_cluster);
+    let cluster = &observed.hosted_cluster.object;
+    if let Some(condition) = observed.blocked_by().map(ToString::to_string) {
+        audit.warn(cluster, "status.conditions", PauseWarning::Blocked { condition });
+    }
+    if observed.auto_node {
+        audit.warn(cluster, "spec.autoNode", PauseWarning::AutoScaling);
+    }
     audit.control_plane(observed);
     audit.cluster(observed);
-    let name = &observed.hosted_cluster.object.name;
-    for pool in observed.node_pools.iter().filter(|pool| pool.cluster_name == *name) {
+    for pool in observed.node_pools.iter().filter(|pool| pool.cluster_name == cluster.name) {
         audit.node_pool(pool, observed);
     }
-    audit.finish(&observed.hosted_cluster.object)
+    audit.finish(cluster)
 }
 
 /// The intermediate results.
@@ -199,6 +206,10 @@ impl<'a> Audit<'a> {
 
     fn gap(&mut self, object: &str, path: JsonPath, gap: PauseGap) {
         self.gaps.push(Finding::refusal(path, gap).of(object));
+    }
+
+    fn warn(&mut self, object: &Pausable, path: &str, warning: PauseWarning) {
+        self.warnings.push(Finding::warning(JsonPath::fields(path), warning).of(object.describe()));
     }
 
     fn says(&mut self, object: &str, says: impl Into<String>) {
@@ -246,6 +257,10 @@ impl<'a> Audit<'a> {
         let name = object.describe();
         if object.deleting {
             self.gap(&name, JsonPath::fields("metadata.deletionTimestamp"), PauseGap::Deleting);
+        }
+        let marker = object.marker.as_deref().and_then(|text| Marker::parse(text).ok());
+        if marker.is_some_and(|it| it.set.is_none() || object.paused_by_oadp.is_some()) {
+            self.warn(object, "spec.pausedUntil", PauseWarning::Shared);
         }
         match self.value(object.paused_until.as_deref()) {
             Ok(end) => {
@@ -315,21 +330,22 @@ impl<'a> Audit<'a> {
             } else {
                 let node_pool = object.name.clone();
                 let path = JsonPath::fields("metadata.annotations").key(CAPI_PAUSED);
-                self.gap(&name, path, PauseGap::MachinesActive { node_pool });
+                let stop = Round::of(&pool.observed.conditions).stopped_by();
+                let remedy = remedy(stop);
+                self.gap(&name, path, PauseGap::MachinesActive { node_pool, remedy });
             }
         }
         let is_true = |kind| has_status(&pool.observed.conditions, kind, ConditionStatus::True);
         // The operator does not remove the health check of a paused pool.
         if pool.auto_repair || is_true("AutorepairEnabled") {
-            let path = JsonPath::fields("spec.management.autoRepair");
-            let finding = Finding::warning(path, PauseWarning::AutoRepair);
-            self.warnings.push(finding.of(object.describe()));
+            self.warn(object, "spec.management.autoRepair", PauseWarning::AutoRepair);
+        }
+        if pool.auto_scaling {
+            self.warn(object, "spec.autoScaling", PauseWarning::AutoScaling);
         }
         // The controller that upgrades nodes in place does not look at the pause.
         if pool.in_place && (is_true(UPDATING_VERSION) || is_true(UPDATING_CONFIG)) {
-            let path = JsonPath::fields("spec.management.upgradeType");
-            let finding = Finding::warning(path, PauseWarning::InPlace);
-            self.warnings.push(finding.of(object.describe()));
+            self.warn(object, "spec.management.upgradeType", PauseWarning::InPlace);
         }
     }
 
@@ -365,10 +381,7 @@ fn condition(observed: &ObservedObject) -> Result<String, PauseGap> {
         return Err(PauseGap::NotObserved {
             observed: observed.map_or_else(|| "unknown".to_owned(), |number| number.to_string()),
             generation: object.generation,
-            remedy: stop.map_or_else(
-                || "wait; if nothing changes, read the log of the operator".to_owned(),
-                |stop| format!("solve this problem, at which the controller stops: {stop}"),
-            ),
+            remedy: remedy(stop),
         });
     }
     let says = format!("{} ({})", condition.status, condition.reason.as_deref().unwrap_or("?"));
@@ -380,6 +393,14 @@ fn condition(observed: &ObservedObject) -> Result<String, PauseGap> {
     } else {
         Err(PauseGap::StillActive { says })
     }
+}
+
+/// Returns the remedy if a controller has not acted yet. It may stop at a condition.
+fn remedy(stop: Option<&Condition>) -> String {
+    stop.map_or_else(
+        || "wait; if nothing changes, read the log of the operator".to_owned(),
+        |stop| format!("solve this problem, at which the controller stops: {stop}"),
+    )
 }
 
 #[cfg(test)]

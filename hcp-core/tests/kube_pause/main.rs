@@ -102,6 +102,28 @@ async fn each_level_is_named_until_its_operator_has_seen_the_pause() {
     for ((kind, name), before) in names.into_iter().zip(&before) {
         assert_eq!(own(&operator, kind, name).await, *before, "{kind} {name}");
     }
+    a_pause_that_the_operator_leaves_behind_is_an_error(&env, &operator).await;
+}
+
+async fn a_pause_that_the_operator_leaves_behind_is_an_error(
+    env: &KubeEnv,
+    operator: &PlayedOperator,
+) {
+    let invalid = json!({ "status": { "conditions": [{
+        "type": "ValidReleaseImage", "status": "False", "reason": "InvalidImage", "message": "too old",
+        "lastTransitionTime": now(),
+    }] } });
+    let clusters = operator.api("HostedCluster");
+    clusters.patch_status("one", &PatchParams::default(), &Patch::Merge(invalid)).await.unwrap();
+    let is_blocked = async || match unpause(&env.client(), &target(), &owner()).await {
+        Ok(_) => false,
+        Err(error) => error.to_string().contains("stay paused while ValidReleaseImage is False"),
+    };
+    assert!(is_blocked().await);
+    operator.control_plane(None).await.unwrap();
+    assert!(is_blocked().await);
+    operator.cluster(None).await.unwrap();
+    unpause(&env.client(), &target(), &owner()).await.unwrap();
 }
 
 fn operator_4_15() -> hcp_core::Operator {

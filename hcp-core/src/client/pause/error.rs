@@ -29,6 +29,16 @@ pub enum PauseError {
     /// The object cannot be paused or unpaused.
     #[error(transparent)]
     Refused(#[from] PauseRefusal),
+    /// The hosted cluster is unpaused, but the operator does not unpause its control plane.
+    #[error(
+        "{object} is unpaused, but its control plane and its machines stay paused while {condition}; remove this cause, or remove spec.pausedUntil of the HostedControlPlane and spec.paused of the Cluster yourself; then try again"
+    )]
+    Blocked {
+        /// The hosted cluster.
+        object: String,
+        /// The condition at which the operator stops.
+        condition: String,
+    },
     /// A field has the wrong type.
     #[error(transparent)]
     Shape(#[from] ShapeError),

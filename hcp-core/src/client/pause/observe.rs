@@ -21,6 +21,8 @@ pub async fn observe(client: &::kube::Client, target: &Target) -> Result<Observe
 }
 
 pub(super) async fn read(resources: &Resources, target: &Target) -> Result<Observed, PauseError> {
+    // This may take seconds, in which the other objects would get old.
+    let operator = read_operator(&resources.client).await;
     let object = resources.hosted_cluster_json().await?;
     let object = object.ok_or_else(|| PauseError::NotFound { object: resources.describe() })?;
     resources.identified(&object)?;
@@ -41,6 +43,7 @@ pub(super) async fn read(resources: &Resources, target: &Target) -> Result<Obser
     let platform = &object["spec"]["platform"];
     observed.needs_cluster =
         platform["type"] != "None" && platform["ibmcloud"]["providerType"] != "UPI";
+    observed.auto_node = object["spec"]["autoNode"].is_object();
     if let Some(infra_id) = object.pointer("/spec/infraID").and_then(Value::as_str) {
         let clusters = capi(resources, "Cluster").await?;
         let ours = |cluster: &&Value| {
@@ -54,7 +57,7 @@ pub(super) async fn read(resources: &Resources, target: &Target) -> Result<Obser
             observed.machines.push(ObservedMachines::from_json(kind, &object)?);
         }
     }
-    observed.operator = read_operator(&resources.client).await;
+    observed.operator = operator;
     Ok(observed)
 }
 

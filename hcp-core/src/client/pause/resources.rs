@@ -98,7 +98,8 @@ impl Resources {
         let ours = |pool: &Value| {
             pool.pointer("/spec/clusterName").and_then(Value::as_str) == Some(&self.target.name)
         };
-        Ok(pools.unwrap_or_default().into_iter().filter(ours).collect())
+        let missing = || PauseError::NotFound { object: "the resource nodepools".to_owned() };
+        Ok(pools.ok_or_else(missing)?.into_iter().filter(ours).collect())
     }
 
     /// Reads the node pools of the hosted cluster.

@@ -71,6 +71,20 @@ fn a_pause_that_every_level_has_seen_is_proven_with_its_evidence() {
 }
 
 #[test]
+fn a_proof_names_what_can_act_in_spite_of_the_pause() {
+    use crate::finding::Rule as _;
+    let mut observed = paused("true");
+    (observed.auto_node, observed.node_pools[0].auto_scaling) = (true, true);
+    let borrowed = json!({ "owner": "a", "since": NOW, "original": "true" });
+    observed.hosted_cluster.object.marker = Some(borrowed.to_string());
+    let invalid = Condition::new("ValidReleaseImage", ConditionStatus::False);
+    observed.hosted_cluster.conditions.push(invalid);
+    let proof = check(&observed, &PauseExpectation::default()).unwrap();
+    let ids: Vec<_> = proof.warnings().iter().map(|it| &it.rule.id()["pause-".len()..]).collect();
+    assert_eq!(ids, ["shared", "blocked", "auto-scaling", "auto-repair", "auto-scaling"]);
+}
+
+#[test]
 fn each_level_can_be_what_is_missing() {
     let default = PauseExpectation::default();
     let whole = paused("true");
