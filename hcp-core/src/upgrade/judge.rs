@@ -277,6 +277,13 @@ impl<'a> Judge<'a> {
         {
             self.add(Severity::Warning, JsonPath::root(), UpgradeRule::NodesUnknown);
         }
+        if self.object.spec.other.contains_key("autoNode") {
+            self.add(
+                Severity::Warning,
+                JsonPath::fields("spec.autoNode"),
+                UpgradeRule::NodesUnknown,
+            );
+        }
     }
 
     /// Judges `spec.pausedUntil` and the conditions of a node pool, or of the hosted cluster.

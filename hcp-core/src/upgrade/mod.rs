@@ -34,5 +34,6 @@ mod rule;
 pub use crate::client::fleet::FleetError;
 pub use check::{Step, UpgradeCheck, UpgradePolicy};
 pub use fleet::{Cluster, Fleet, NoHostedCluster};
+pub use obstacle::obstacle;
 pub use release::{Release, ReleaseError};
 pub use rule::{Source, UpgradeRule};

@@ -12,12 +12,13 @@ use crate::conditions::names::reasons::SECRET_NOT_FOUND;
 /// The reason of `EtcdRecoveryActive` if a person must repair a member.
 pub(super) const ETCD_RECOVERY_FAILED: &str = "EtcdRecoveryJobFailed";
 
-/// Returns the severity of a condition for an upgrade, and the remedy.
+/// Returns the severity of a condition for an upgrade, and the remedy, or `None` if the condition shows no problem.
 ///
 /// [`rollout`](super::rollout) judges the conditions that tell how far the last rollout is.
 ///
 /// Source: `HyperShift`, `support/conditions/conditions.go`, and the controllers that write the conditions.
-pub(super) fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
+#[must_use]
+pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
     Some(match (&*condition.kind, condition.status) {
         ("EtcdRecoveryActive", status)
             if status == True || condition.reason() == ETCD_RECOVERY_FAILED =>

@@ -310,8 +310,9 @@ crate::rules! {
             "the nodes keep their release until somebody deletes their machines",
             "delete the machines one by one after the step of this pool, or use the strategy RollingUpdate";
         /// On the platforms `None` and `IBMCloud`, `HyperShift` reports the version in the spec, and never looks at the nodes.
+        /// The nodes of Karpenter belong to no pool, and can be pinned to an old release.
         NodesUnknown = "nodes-unknown",
-            "HyperShift does not upgrade these nodes, and reports their version without looking at them",
+            "HyperShift may not upgrade these nodes, and does not report their real version",
             "run oc get nodes in the hosted cluster, and first upgrade the nodes that are too old";
         /// The version of the nodes is not known.
         PoolVersionUnknown {

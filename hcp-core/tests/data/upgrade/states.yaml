@@ -282,6 +282,14 @@
     - node pool prod-metal 4.16.20 -> 4.17.12
     - node pool prod-workers 4.16.20 -> 4.17.12
 
+- name: nodes of Karpenter, which belong to no pool
+  cluster: {spec: {autoNode: {provisionerConfig: {name: Karpenter}}}}
+  finds: [warning nodes-unknown]
+  steps:
+    - hosted cluster 4.16.20 -> 4.17.12
+    - node pool prod-metal 4.16.20 -> 4.17.12
+    - node pool prod-workers 4.16.20 -> 4.17.12
+
 - name: a condition that is missing
   cluster:
     conditions: {Degraded: null}
