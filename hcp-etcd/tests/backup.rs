@@ -492,6 +492,35 @@ async fn two_clusters_of_one_name_are_both_backed_up() {
 }
 
 #[tokio::test]
+async fn the_backup_of_an_etcd_that_was_left_behind_does_not_count() {
+    let ((_frozen, old), (cluster, client)) = (single().await, single().await);
+    cluster.client(0).await.unwrap().put("after", "the migration", None).await.unwrap();
+    let store = BackupStore::directory(cluster.dir().join("backups")).unwrap();
+    let schedule = Schedule::every(Duration::from_secs(50 * 365 * 24 * 60 * 60));
+    let backups = Backups::new(store.clone(), PROD, client).with_schedule(schedule);
+    let (mut ended, stop) = (backups.problem(), CancellationToken::new());
+    let mut run = std::pin::pin!(backups.run(stop));
+    let mut turn = async || {
+        tokio::select! {
+            () = &mut run => unreachable!("nobody stops the backups"),
+            ended = ended.changed() => ended.unwrap(),
+        }
+    };
+    turn().await;
+    let outdated = store.take(PROD, &old).await.unwrap();
+    // The first backup is gone, so only the outdated one could count.
+    fs::remove_file(
+        cluster.dir().join("backups").join(PROD).join(&store.list(PROD).await.unwrap()[1].file),
+    )
+    .unwrap();
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_secs(60 * 60)).await;
+    tokio::time::resume();
+    turn().await;
+    assert!(store.list(PROD).await.unwrap()[0].revision > outdated.revision);
+}
+
+#[tokio::test]
 async fn a_damaged_backup_does_not_stop_the_schedule() {
     let (cluster, client) = single().await;
     let directory = cluster.dir().join("backups");

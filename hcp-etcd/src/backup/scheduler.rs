@@ -16,6 +16,7 @@ use tracing::{info, warn};
 
 use crate::clock::{Clock, SystemClock};
 use crate::grpc::Client;
+use crate::recovery::Depth;
 
 use super::manifest::stem;
 #[cfg(feature = "metrics")]
@@ -55,6 +56,8 @@ pub struct Backups {
     retention: Retention,
     replica: String,
     claim: Option<Path>,
+    /// A revision that etcd had reached at this time. A later backup with a lower one is of another etcd.
+    reached: Option<(Timestamp, u64)>,
     /// The last backup of this replica, until the expired ones are deleted.
     unpruned: Option<Backup>,
     newest: watch::Sender<Option<Backup>>,
@@ -75,6 +78,7 @@ impl Backups {
             retention: Retention::default(),
             replica: format!("{:016x}", RandomState::new().hash_one(0)),
             claim: None,
+            reached: None,
             unpruned: None,
             newest: watch::Sender::new(None),
             problem: watch::Sender::new(None),
@@ -138,6 +142,9 @@ impl Backups {
         self.release().await;
         match turn {
             Ok(Some(next)) => {
+                let members = self.client.observe(Depth::Status).await.members.into_iter();
+                let revision = members.filter_map(|it| Some(it.status.ok()?.revision)).max();
+                self.reached = revision.map(|revision| (SystemClock.now(), revision));
                 let _ = self.problem.send_replace(None);
                 let pause = Duration::try_from(next.duration_since(SystemClock.now()));
                 pause.unwrap_or_default().min(LOOK)
@@ -176,7 +183,12 @@ impl Backups {
         let counts = |backup: &&Backup| {
             backup.time <= now && id.as_ref().is_none_or(|id| backup.openshift_id == *id)
         };
-        let newest = found.backups.iter().find(counts).cloned();
+        // After a migration, the old etcd has the same name and ids, and somebody may still back it up.
+        let is_outdated = |backup: &Backup| {
+            self.reached
+                .is_some_and(|(at, revision)| backup.time > at && backup.revision < revision)
+        };
+        let newest = found.backups.iter().filter(|it| !is_outdated(it)).find(counts).cloned();
         #[cfg(feature = "metrics")]
         self.metrics.iter().for_each(|metrics| metrics.found(newest.as_ref()));
         // If etcd does not answer, the backup may belong to another cluster.
