@@ -64,6 +64,9 @@ pub struct Preview {
 /// `oc apply --dry-run=server -o yaml` for tomorrow. Apply the whole export with your change: a pool that is missing counts
 /// as deleted. The preview assumes that all nodes have today's state, which is not so during a rollout.
 ///
+/// The preview sees only the objects that you give it. A new key in the `Secret` of `spec.sshKey` rolls all pools, so add that `Secret`.
+/// A new version of the `HyperShift` operator can roll them, too.
+///
 /// A paused pool changes its nodes when the pause ends. Pools that exist only in `after` have no nodes yet and are left out.
 ///
 /// # Errors
@@ -108,6 +111,12 @@ fn changes(
             name: format!("{namespace}/{}", old.spec.cluster_name),
         });
     }
+    if old.annotations().get(REPLICAS).is_some_and(|it| it != "0")
+        && !new.annotations().contains_key(REPLICAS)
+    {
+        let problem = "without this annotation, nobody looks after the machines; set it to 0 first";
+        return Err(StrategyError::new(new, REPLICAS, &problem).into());
+    }
     let renamed = is_renamed(old, new, [before, after]).then(|| {
         let mut pool = new.clone();
         pool.spec.release.clone_from(&old.spec.release);
@@ -119,6 +128,10 @@ fn changes(
     if !generated.0.is_empty() && !generated.1.is_empty() {
         gone.extend(generated.0);
         come.extend(generated.1);
+    }
+    if let (Some(old), Some(new)) = (before.ssh_key(old), after.ssh_key(new)) {
+        gone.push(old);
+        come.push(new);
     }
     // Equal manifests first: HyperShift ignores the names of ConfigMaps.
     gone.retain(|object| take(&mut come, |other| other.is_same(object)).is_none());

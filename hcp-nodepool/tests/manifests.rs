@@ -315,4 +315,32 @@ fn a_release_may_be_named_by_its_digest() {
         assert_eq!(effect(&digest, other), Effect::Rolls, "{other}");
     }
     assert_eq!(effect(tag, &unknown), Effect::Rolls);
+    assert_eq!(effect("quay.io/ocp:4.16.2-multi", &digest), Effect::Rolls);
+}
+
+#[test]
+fn a_new_ssh_key_rolls_and_machines_cannot_be_left_alone() {
+    let cluster = json!({
+        "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "HostedCluster",
+        "metadata": { "name": "prod", "namespace": "clusters" },
+        "spec": {
+            "release": { "image": "r" }, "platform": { "type": "None" }, "pullSecret": { "name": "pull" },
+            "sshKey": { "name": "ssh" }, "services": [],
+        },
+    });
+    let state = |key: &str, annotations: Value| {
+        let secret = json!({
+            "apiVersion": "v1", "kind": "Secret", "metadata": { "name": "ssh", "namespace": "clusters" },
+            "data": { "id_rsa.pub": key, "id_rsa": "cHJpdmF0ZQ==" },
+        });
+        let mut workers = pool("workers", &json!({}));
+        workers["metadata"]["annotations"] = annotations;
+        manifests(&[cluster.clone(), workers, secret])
+    };
+    let today = state("YQ==", json!({}));
+    assert!(!format!("{today:?}").contains("cHJpdmF0ZQ"));
+    let rolled = preview(&today, &state("Yg==", json!({}))).unwrap()[0].to_string();
+    assert_eq!(rolled, "rolls 2 nodes of workers: SSH key changed in Secret ssh");
+    let own = state("YQ==", json!({ "hcp-nodepool/replicas": "2" }));
+    assert!(preview(&own, &today).unwrap_err().to_string().contains("set it to 0 first"));
 }

@@ -746,3 +746,13 @@ fn repairs_stop_above_the_limit_of_the_pool() {
     let strategy = Strategy::of(&serde_json::from_value(pool).unwrap()).unwrap();
     assert_eq!(rules(&plan(&strategy, 4, nodes.into())), ["too-many-broken"]);
 }
+
+#[test]
+fn a_machine_that_has_never_joined_goes_before_a_node_that_is_cut_off() {
+    let mut nodes = ["a", "b", "c"].map(|name| node(name, "old", false)).to_vec();
+    for node in &mut nodes {
+        node.since = now() - MINUTE * 60;
+    }
+    nodes.push(Node::new("first-fix", "other", now() - MINUTE * 40));
+    assert_eq!(does(&plan(&Strategy::default(), 3, nodes)), ["drain first-fix (outdated: other)"]);
+}

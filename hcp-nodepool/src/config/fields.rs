@@ -3,7 +3,7 @@
 //! Sources: HyperShift's `hypershift-operator/controllers/nodepool` (`config.go`, `capi.go`, `haproxy.go` and the file of each
 //! platform), and for tuning the Node Tuning Operator.
 
-use hcp_core::api::{ClusterVersionStatus, HostedCluster, NodePool};
+use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::release::ImageRef;
 use hcp_core::version::ReleaseVersion;
 use kube_core::ResourceExt as _;
@@ -168,7 +168,18 @@ const CLUSTER: &[Field] = &[
 const PROXY_POD: &[Field] =
     &[named("image of the nodes' proxy to the API server", config("/spec"))];
 
+/// `HyperShift` adds these addresses to `noProxy` of the nodes.
+const NO_PROXY: &[Field] = &[config("/spec/networking/machineNetwork")];
+const SSH_KEY: &[Field] = &[named("SSH key", config("/data"))];
+
 impl Manifests {
+    /// The SSH key of a pool's nodes, if its `Secret` is among the objects.
+    pub(crate) fn ssh_key(&self, pool: &NodePool) -> Option<Object> {
+        let name = self.cluster_of(pool)?.spec.ssh_key.as_ref()?.name();
+        let key = self.ssh_keys.get(&(pool.namespace()?, name.to_owned()))?;
+        Some(Object::new("SSH key", format!("Secret {name}"), json!({ "data": key }), SSH_KEY))
+    }
+
     /// The objects that a pool's nodes depend on, except those that HyperShift's operators write.
     pub(crate) fn objects(&self, pool: &NodePool) -> Result<Vec<Object>, ConfigError> {
         let mut spec = to_json(pool);
@@ -199,7 +210,15 @@ impl Manifests {
             let is_old = version.is_some_and(|version| version < (4, 23));
             let fields = if is_old { &CLUSTER[1..] } else { CLUSTER };
             let place = format!("HostedCluster {}", pool.spec.cluster_name);
-            objects.push(Object::new("HostedCluster", place.clone(), to_json(cluster), fields));
+            let json = to_json(cluster);
+            let proxy = &json["spec"]["configuration"]["proxy"];
+            if ["httpProxy", "httpsProxy"].iter().any(|it| proxy[it].as_str() > Some(""))
+                && json["spec"]["networking"]["machineNetwork"].is_array()
+            {
+                let key = "network without proxy";
+                objects.push(Object::new(key, place.clone(), json.clone(), NO_PROXY));
+            }
+            objects.push(Object::new("HostedCluster", place.clone(), json, fields));
             if has_proxy_pod {
                 let image = cluster.annotations().get(OPERATOR_IMAGE).cloned();
                 let image = image.unwrap_or_else(|| release(cluster.spec.control_plane_image()));
@@ -255,19 +274,23 @@ fn release(image: &str) -> String {
 
 /// Returns `true` if both pools have one release, and only one of them names it by its digest. The history of the hosted clusters has the
 /// versions of digests.
-pub(crate) fn is_renamed(old: &NodePool, new: &NodePool, states: [&Manifests; 2]) -> bool {
-    let clusters = states.into_iter().flat_map(|state| &state.clusters);
-    let versions = clusters.filter_map(|it| it.status.as_ref()?.version.as_ref());
-    let history: Vec<_> = versions.flat_map(ClusterVersionStatus::history).collect();
-    let version = |pool: &NodePool| {
+pub(crate) fn is_renamed(old: &NodePool, new: &NodePool, both: [&Manifests; 2]) -> bool {
+    let release = |pool: &NodePool| {
         let image = &pool.spec.release.image;
         let digest = image.split_once('@').map(|(_, digest)| digest);
-        let entry =
-            history.iter().find(|it| digest.is_some_and(|digest| it.image().ends_with(digest)));
-        let known = entry.and_then(|entry| entry.version.as_ref()?.parse().ok());
-        (digest.is_some(), known.or_else(|| ReleaseVersion::of_image(image)))
+        let known = both.iter().flat_map(|state| &state.clusters).find_map(|cluster| {
+            let status = cluster.status.as_ref()?;
+            let mut history = status.version.as_ref()?.history().iter();
+            let entry =
+                history.find(|it| digest.is_some_and(|digest| it.image().ends_with(digest)));
+            let is_multi = status.payload_arch.as_ref().is_some_and(|it| it.as_str() == "Multi");
+            Some((entry?.version.as_ref()?.parse().ok()?, is_multi))
+        });
+        // The release for all architectures has other images.
+        let in_tag = || Some((ReleaseVersion::of_image(image)?, image.contains("-multi")));
+        (digest.is_some(), known.or_else(in_tag))
     };
-    let ((old_digest, old), (new_digest, new)) = (version(old), version(new));
+    let ((old_digest, old), (new_digest, new)) = (release(old), release(new));
     old_digest != new_digest && old.is_some() && old == new
 }
 

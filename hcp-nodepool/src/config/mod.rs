@@ -5,6 +5,8 @@ mod fields;
 mod hash;
 mod object;
 
+use std::collections::BTreeMap;
+
 use hcp_core::api::read::{self, ApiObject, ReadError};
 use hcp_core::api::{HostedCluster, LocalObjectReference, NodePool};
 use hcp_core::{JsonPath, NODE_POOL, unchecked_control_plane_namespace};
@@ -33,6 +35,8 @@ pub struct Manifests {
     /// The ConfigMaps of `spec.config` and `spec.tuningConfig`. Add those of the control planes' namespaces to find out
     /// why a pool rolled that nobody touched.
     pub config_maps: Vec<ConfigMap>,
+    /// The public SSH keys in base64, by the namespace and the name of their `Secret`.
+    ssh_keys: BTreeMap<(String, String), String>,
 }
 
 /// Configuration that cannot be read. `HyperShift` does not roll out such configuration either.
@@ -96,7 +100,7 @@ pub enum ConfigError {
 
 impl Manifests {
     /// Reads the objects of a YAML stream, as `oc get -o yaml` prints them, and ignores those of other kinds. Of two copies of an
-    /// object, the later one counts, so you can append a change to the present state.
+    /// object, the later one counts, so you can append a change to the present state. Of a `Secret`, only the public SSH key is read.
     ///
     /// # Errors
     ///
@@ -112,6 +116,12 @@ impl Manifests {
                     let map = serde_json::from_value(*object);
                     let map = map.map_err(|cause| ConfigError::ConfigMap { name, cause })?;
                     manifests.config_maps.push(map);
+                }
+                ApiObject::Foreign(object) if object["kind"] == "Secret" => {
+                    let [namespace, name, key] =
+                        ["/metadata/namespace", "/metadata/name", "/data/id_rsa.pub"]
+                            .map(|field| object.pointer(field)?.as_str().map(str::to_owned));
+                    manifests.ssh_keys.extend(namespace.zip(name).zip(key));
                 }
                 _ => {}
             }

@@ -18,7 +18,9 @@ use sha2::{Digest as _, Sha256};
 
 use super::error::unless_gone;
 use super::nodes::is_ready;
+use super::status::is_reported;
 use super::{ControllerError, Machine, MachineProvider, Machines};
+use crate::drain::DrainState;
 use crate::rollout::{Node, STRATEGY, Strategy, Update, Updating};
 use crate::scale::REPLICAS;
 
@@ -52,10 +54,11 @@ const DAEMON: &str = "machineconfiguration.openshift.io";
 ///   and for pools that scale themselves. `spec.management.replace.strategy` is `OnDelete`. A rollout cannot add extra machines, so its
 ///   strategy is [`Rolling`](crate::rollout::Update::Rolling) with a surge of 0.
 ///
-/// `HyperShift` itself updates all other pools. The controller leaves them alone.
+/// `HyperShift` itself updates all other pools, and those with `upgradeType: InPlace`. The controller leaves them alone. To update in place
+/// with the controller, use `upgradeType: Replace`, the annotation [`REPLICAS`] and the strategy `inPlace`.
 ///
 /// If Cluster API creates the machines, `autoRepair` is left to its health check, unless the strategy sets another `repairAfter`.
-/// The health check works even then: only `autoRepair: false` turns it off.
+/// The health check works even then: only `autoRepair: false` turns it off. Cluster API repairs no outdated machines, so the controller does.
 ///
 /// The controller drains a node before it deletes the machine, and does not read `MachineDrainRules`. A pre-drain hook needs the opposite
 /// order, so the pool counts as paused while a machine has one.
@@ -100,23 +103,30 @@ impl ClusterApi {
     async fn template(&self, pool: &NodePool) -> Result<Template, ControllerError> {
         let [is_ours, has_strategy] =
             [REPLICAS, STRATEGY].map(|name| pool.annotations().contains_key(name));
+        let is_in_place = pool.spec.management.upgrade_type == UpgradeType::InPlace;
         let (key, pool) = (key_of(pool), pool.name_any());
         let name = format!("MachineDeployment {}/{pool}", self.namespace);
         let refused = |problem: String| Err(ControllerError::Refused(problem));
+        // HyperShift writes no `MachineDeployment` for such a pool.
+        if is_in_place && (is_ours || has_strategy) {
+            return refused(format!(
+                "HyperShift itself updates this InPlace pool; remove the annotations {STRATEGY} and {REPLICAS}, or use a Replace pool"
+            ));
+        } else if is_in_place {
+            return Err(ControllerError::NotOurs);
+        }
         let object = self.api("MachineDeployment").get_opt(&pool).await;
         let Some(object) = object.map_err(ControllerError::api(format!("read {name}")))? else {
             if !is_ours && !has_strategy {
                 return Err(ControllerError::NotOurs);
             }
-            return refused(format!(
-                "{name} does not exist; wait until HyperShift has created it, or create it yourself with 0 replicas"
-            ));
+            return refused(format!("{name} does not exist; wait until HyperShift has created it"));
         };
         let spec = &object.data["spec"];
         let kept = u32::try_from(spec["replicas"].as_u64().unwrap_or(1)).unwrap_or(u32::MAX);
         if is_ours && kept > 0 {
             return refused(format!(
-                "Cluster API keeps {kept} machines for {name}; remove the annotation {REPLICAS} of the NodePool"
+                "Cluster API keeps {kept} machines for {name}; if the controller has created machines, set spec.replicas of the NodePool to 0 and scale with the annotation {REPLICAS}; otherwise remove this annotation"
             ));
         } else if !is_ours && spec["strategy"]["type"] != "OnDelete" {
             if !has_strategy {
@@ -141,16 +151,18 @@ impl ClusterApi {
 
 impl MachineProvider for ClusterApi {
     async fn list(&self, pool: &NodePool) -> Result<Machines, ControllerError> {
-        let is_updated_by_hypershift = pool.spec.management.upgrade_type == UpgradeType::InPlace
-            && !pool.annotations().contains_key(REPLICAS);
-        if is_updated_by_hypershift && pool.annotations().contains_key(STRATEGY) {
-            return Err(ControllerError::Refused(format!(
-                "HyperShift itself updates this InPlace pool and ignores the annotation {STRATEGY}; remove the annotation, or use a Replace pool with the strategy OnDelete"
-            )));
-        } else if is_updated_by_hypershift {
-            return Err(ControllerError::NotOurs);
-        }
-        let Template { object, revision, kept } = self.template(pool).await?;
+        let Template { object, revision, kept } = match self.template(pool).await {
+            Err(ControllerError::NotOurs) if is_reported(pool.conditions()) => {
+                let is_own = |it: &&DynamicObject| {
+                    it.annotations().get(NODE_POOL) == Some(&key_of(pool))
+                        && it.annotations().contains_key(REVISION)
+                        && it.metadata.deletion_timestamp.is_none()
+                };
+                let machines = self.all("Machine").await?;
+                return Err(machines.iter().find(is_own).map_or(ControllerError::NotOurs, orphan));
+            }
+            template => template?,
+        };
         let in_place =
             Strategy::of(pool).is_ok_and(|it| matches!(it.update, Update::InPlace { .. }));
         let [ours, usual] =
@@ -199,10 +211,7 @@ impl MachineProvider for ClusterApi {
             let set =
                 object.owner_references().iter().find_map(|it| of_set.get(&Some(it.uid.clone())));
             if kept.is_some() && set.is_none() && object.metadata.deletion_timestamp.is_none() {
-                return Err(ControllerError::Refused(format!(
-                    "Cluster API would not replace machine {}, because no MachineSet owns it; set the annotation {REPLICAS} of the NodePool to the number of nodes again, or delete the machine",
-                    object.name_any()
-                )));
+                return Err(orphan(object));
             }
             let mut machine = machine(object, set);
             if let Some(node) = node_of(object, &nodes) {
@@ -216,11 +225,11 @@ impl MachineProvider for ClusterApi {
                     nodes.iter().filter(may_be).map(KubeNode::name_any).collect();
             }
             let state = &mut machine.state;
-            state.skip_repair |= has_health_check;
             // The name of the release is only metadata, and no reason to replace a node.
             if state.revision.rsplit('-').nth(1) == revision.rsplit('-').nth(1) {
                 state.revision = format!("{}-{}", parts(&revision).0, parts(&state.revision).1);
             }
+            state.skip_repair |= has_health_check && state.revision == revision;
             if in_place {
                 state.old_machine = parts(&state.revision).1 != parts(&revision).1;
                 state.revision = parts(&state.revision).0.to_owned();
@@ -266,8 +275,10 @@ impl MachineProvider for ClusterApi {
             Preconditions { resource_version: Some(machine.resource_version.clone()), uid: None };
         let parameters = DeleteParams::default().preconditions(same);
         unless_gone(machines.delete(name, &parameters).await).map_err(failed())?;
-        // Only a machine that is being deleted gets this annotation. If the process is killed before, Cluster API
-        // drains the empty node again.
+        // Cluster API drains the node again, which protects it if somebody uncordons it. After a timeout, it would wait a second time.
+        if machine.state.drain.as_ref().is_none_or(|drain| drain.state != DrainState::TimedOut) {
+            return Ok(());
+        }
         let patch = json!({ "metadata": { "annotations": { NO_DRAIN: "" } } });
         let patched =
             machines.patch_metadata(name, &PatchParams::default(), &Patch::Merge(patch)).await;
@@ -414,6 +425,14 @@ impl fmt::Debug for ClusterApi {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ClusterApi").field("namespace", &self.namespace).finish_non_exhaustive()
     }
+}
+
+/// The error for a machine that the controller has created, if the pool has been given to Cluster API since.
+fn orphan(machine: &DynamicObject) -> ControllerError {
+    ControllerError::Refused(format!(
+        "Cluster API would not replace machine {}, because no MachineSet owns it; set the annotation {REPLICAS} of the NodePool to the number of nodes again, or delete the machine",
+        machine.name_any()
+    ))
 }
 
 /// The name of a pool as its machines have it.

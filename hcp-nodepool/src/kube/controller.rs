@@ -23,10 +23,7 @@ use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::conditions::Condition;
 use hcp_core::conditions::names::reasons::INVALID_PAUSED_UNTIL_VALUE;
 use hcp_core::pause::{PausedKind, effective_state};
-use hcp_core::upgrade::rollout::{
-    Check, Evidence, Outcome, RolloutPolicy, RolloutState, pool_rollout,
-};
-use hcp_core::{Finding, JsonPath, NODE_POOL, Severity, with_time_limit};
+use hcp_core::{Finding, JsonPath, NODE_POOL, with_time_limit};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
 use serde_json::json;
@@ -34,6 +31,7 @@ use serde_json::json;
 use super::lease::{Leadership, TERM};
 use super::machines::AnyProvider;
 use super::nodes::{self, Nodes, PARALLEL};
+use super::objection::objection;
 use super::{ControllerError, Machine, MachineProvider, Machines, PROGRESSING, STALLED, status};
 use crate::rollout::{self, Action, Observed, Plan, RolloutRule, STRATEGY, Strategy};
 use crate::scale::{self, REPLICAS};
@@ -62,7 +60,10 @@ pub struct Controller {
     cluster: String,
     machines: Box<dyn AnyProvider>,
     leadership: Leadership,
+    listener: Listener,
 }
+
+type Listener = Box<dyn Fn(&str, Option<String>) + Send + Sync>;
 
 impl Controller {
     /// A controller for the `HostedCluster` with this namespace and name. `management` talks to the cluster that has this object, and
@@ -80,7 +81,19 @@ impl Controller {
     ) -> Self {
         let (namespace, cluster, machines) = (namespace.into(), cluster.into(), Box::new(machines));
         let leadership = Leadership::new(management.clone(), &namespace, &cluster);
-        Self { management, hosted, namespace, cluster, machines, leadership }
+        let listener = Box::new(|_: &str, _| ());
+        Self { management, hosted, namespace, cluster, machines, leadership, listener }
+    }
+
+    /// Calls `listener` after each pass of [`Self::run`], with the name of the pool and the error of the pass. Without permissions, the
+    /// controller cannot write this error into a condition.
+    #[must_use]
+    pub fn with_listener(
+        mut self,
+        listener: impl Fn(&str, Option<String>) + Send + Sync + 'static,
+    ) -> Self {
+        self.listener = Box::new(listener);
+        self
     }
 
     /// Reconciles the pools whenever a pool or a node changes, and at least every five minutes. Drop the future to stop.
@@ -168,8 +181,14 @@ impl Controller {
             .for_each(|turn| {
                 match turn {
                     Err(RuntimeError::ReconcilerFailed(error, _)) if error.is_conflict() => {}
-                    Err(RuntimeError::ObjectNotFound(_)) | Ok(_) => {}
+                    Err(RuntimeError::ObjectNotFound(pool)) => {
+                        (controller.listener)(&pool.name, None);
+                    }
+                    Ok((pool, _)) => (controller.listener)(&pool.name, None),
                     Err(error) => {
+                        if let RuntimeError::ReconcilerFailed(error, pool) = &error {
+                            (controller.listener)(&pool.name, Some(status::describe(error)));
+                        }
                         let error: &dyn Error = &error;
                         tracing::warn!(hosted_cluster = controller.cluster, error);
                     }
@@ -307,9 +326,9 @@ impl Controller {
         let refused = |error: &dyn fmt::Display| ControllerError::Refused(error.to_string());
         let machines = self.machines.list(pool).await?;
         let strategy = Strategy::of(pool).map_err(|error| refused(&error))?;
-        if machines.kept.is_some() && strategy.update.adds_machines() {
+        if machines.kept.is_some() && !strategy.update.only_deletes() {
             return Err(refused(
-                &"a rollout cannot add machines to this pool; use a rolling update with maxSurge 0",
+                &"Cluster API keeps the machines of this pool, so a rollout can only delete them; use a rolling update with maxSurge 0",
             ));
         }
         let is_ours = |name: &str| machines.all.iter().any(|it| it.node.as_deref() == Some(name));
@@ -339,12 +358,16 @@ impl Controller {
                 }
             }
         }
+        if let Some(kept) = machines.kept.filter(|kept| *kept < observed.replicas) {
+            // Cluster API still has to remove the others.
+            (plan.wanted, plan.finished) = (kept as usize, false);
+        }
         if observed.paused.is_none()
-            && let Some(why) = objection(pool, plan.finished, now)
+            && let Some((severity, why)) = objection(pool, &plan, &observed, now)
         {
             plan.finished = false;
             let rule = RolloutRule::NotAccepted { why };
-            plan.findings.push(Finding::new(Severity::Warning, JsonPath::root(), rule));
+            plan.findings.push(Finding::new(severity, JsonPath::root(), rule));
         }
         let pending = status::pending(pool.conditions(), &mut plan, &observed, &strategy, now);
         let next = now.saturating_add(wait(&plan, &observed, now)).unwrap_or(now);
@@ -463,25 +486,14 @@ impl Controller {
             }
             (Action::Delete { .. }, Some(machine)) => {
                 nodes.confirm(machine, now).await?;
-                self.machines.delete(machine).await?;
+                let drained = Machine { state: nodes.complete(machine, now), ..machine.clone() };
+                self.machines.delete(&drained).await?;
                 nodes.note_deletion(machine).await
             }
             (Action::Uncordon { .. }, Some(machine)) => nodes.uncordon(machine).await,
             (_, None) => Ok(()),
         }
     }
-}
-
-/// Returns the reason why `HyperShift` has not accepted the present spec of a pool yet, or `None` if it has. During a
-/// rollout, only a refusal counts.
-fn objection(pool: &NodePool, is_finished: bool, now: Timestamp) -> Option<String> {
-    let rollout = pool_rollout(pool, None, &RolloutPolicy::default(), now);
-    if let RolloutState::Refused(condition) = rollout.state {
-        return Some(condition.to_string());
-    }
-    let is_unread =
-        |it: &Evidence| it.check == Check::GenerationObserved && it.outcome == Outcome::No;
-    rollout.evidence.into_iter().find(is_unread).filter(|_| is_finished).map(|it| it.seen)
 }
 
 /// The plan of a pass, and the objects that it is about.

@@ -28,7 +28,7 @@ pub trait MachineProvider: Send + Sync + 'static {
         count: u32,
     ) -> impl Future<Output = Result<(), ControllerError>> + Send;
 
-    /// Deletes a machine. Its pods have left or have run out of time, so do not drain the node again.
+    /// Deletes a machine. Its pods have left or have run out of time, as `state.drain` tells. Do not wait for them again.
     fn delete(&self, machine: &Machine)
     -> impl Future<Output = Result<(), ControllerError>> + Send;
 

@@ -13,7 +13,7 @@
 //!
 //! A node that somebody uncordons during its drain is cordoned and drained again, because the rollout still needs it. To keep the nodes as
 //! they are, pause the pool: set `spec.pausedUntil` of the `NodePool`, or the annotation `cluster.x-k8s.io/paused` on one of its machines.
-//! Then uncordon the node.
+//! Then uncordon the node. This does not save a node whose machine is being deleted already.
 //!
 //! # Permissions
 //!
@@ -31,6 +31,7 @@ mod error;
 mod lease;
 mod machines;
 mod nodes;
+mod objection;
 mod status;
 
 pub use cluster_api::ClusterApi;

@@ -172,7 +172,9 @@ impl Nodes {
             let drain =
                 self.drains.get(name).filter(|drain| !drain.is_over() && drain.ended.is_none());
             let started = drain.map(|drain| time(node, DRAIN_STARTED).unwrap_or(drain.started));
-            let started = started.or_else(|| machines.leaving.get(name).copied())?;
+            let is_empty = is_cordoned(node) && node.annotations().contains_key(MACHINE_DELETED);
+            let leaving = machines.leaving.get(name).copied().filter(|_| !is_empty);
+            let started = started.or(leaving)?;
             let zone = node.labels().get(ZONE).cloned().unwrap_or_default();
             let is_other = machines.all.iter().all(|it| it.node.as_ref() != Some(name));
             is_other.then(|| OtherDrain::new(name, zone, started))
@@ -389,12 +391,13 @@ pub(super) fn service(node: &KubeNode) -> Option<u64> {
 /// Returns the condition or the taint with which a node keeps new pods away because of a problem.
 fn refusal(node: &KubeNode) -> Option<&String> {
     const BAD: [&str; 4] = ["DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"];
+    const TAINTS: [&str; 4] =
+        ["/uninitialized", "/agent-not-ready", "/out-of-service", "ToBeDeletedByClusterAutoscaler"];
     let mut conditions = node.status.iter().flat_map(|it| &it.conditions).flatten();
     let bad = conditions.find(|it| it.status == "True" && BAD.contains(&&*it.type_));
     let mut taints = node.spec.iter().flat_map(|it| &it.taints).flatten().map(|it| &it.key);
-    let starts =
-        |key: &&String| key.ends_with("/uninitialized") || key.ends_with("/agent-not-ready");
-    bad.map(|it| &it.type_).or_else(|| taints.find(starts))
+    let repels = |key: &&String| TAINTS.iter().any(|end| key.ends_with(end));
+    bad.map(|it| &it.type_).or_else(|| taints.find(repels))
 }
 
 pub(super) fn is_ready(node: &KubeNode) -> bool {

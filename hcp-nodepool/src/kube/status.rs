@@ -16,7 +16,8 @@ pub const PROGRESSING: &str = ROLLOUT_PROGRESSING;
 /// what to do.
 pub const STALLED: &str = "RolloutStalled";
 
-/// The condition that is `True` while new nodes are missing or not in service. Its time begins again with each one that is.
+/// The condition that is `True` while new nodes are missing or not in service, or Cluster API has surplus machines. Its time begins
+/// again with each step forward.
 pub(super) const PENDING: &str = "NewNodesPending";
 
 /// The largest number of findings in a condition.
@@ -72,12 +73,14 @@ pub(super) fn pending(
     };
     let good = new.clone().filter(is_good).count();
     let is_missing = plan.actions.iter().any(|action| matches!(action, Action::Create { .. }));
-    let waits =
-        observed.paused.is_none() && good < plan.wanted && (is_missing || good < new.count());
+    let shrinks = observed.replicas as usize > plan.wanted;
+    let grows = good < plan.wanted && (is_missing || good < new.count());
+    let waits = observed.paused.is_none() && (grows || shrinks);
     let mut pending =
         Condition::new(PENDING, if waits { ConditionStatus::True } else { ConditionStatus::False });
     pending.reason = Some("Counted".to_owned());
-    pending.message = Some(format!("{good} good nodes run {}", observed.revision));
+    let surplus = if shrinks { format!(", {} exist", observed.replicas) } else { String::new() };
+    pending.message = Some(format!("{good} good nodes run {}{surplus}", observed.revision));
     let same = find(before, PENDING)
         .filter(|it| (it.status, &it.message) == (pending.status, &pending.message));
     let since = same.and_then(Condition::since).unwrap_or(now);
@@ -112,7 +115,7 @@ pub(super) fn is_reported(all: &[Condition]) -> bool {
 }
 
 /// The text of an error with its cause. Of an API server's answer only the message is for people.
-fn describe(error: &ControllerError) -> String {
+pub(super) fn describe(error: &ControllerError) -> String {
     match error {
         ControllerError::Api { source: ::kube::Error::Api(status), .. } => {
             format!("{error}: {}", status.message)

@@ -85,7 +85,7 @@ pub enum RolloutRule {
         /// The condition that says why.
         why: String,
     },
-    /// The pool has got no further good node for a long time.
+    /// The pool has got no further good node, or has lost no surplus one, for a long time.
     NoProgress {
         /// The time of the last progress.
         since: Timestamp,
@@ -150,7 +150,7 @@ impl Rule for RolloutRule {
                 "check the network between the nodes and the control plane"
             }
             Self::OldMachine { .. } => "delete the machine to get a new one",
-            Self::NotAccepted { .. } => "correct the NodePool if HyperShift does not accept it soon",
+            Self::NotAccepted { .. } => "if this lasts, correct the NodePool, or read the log of the HyperShift operator",
             Self::NoProgress { .. } => "check that Cluster API runs; if new machines fail one after the other, set the earlier release and configuration again",
             Self::DrainLimit { .. } => "wait, or raise the limits on drains; the drain of a paused pool counts until you uncordon its node",
             Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete its machine when it may go",
@@ -164,7 +164,7 @@ impl fmt::Display for RolloutRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NoProgress { since } => {
-                write!(f, "no further node has come into service since {since:.0}")
+                write!(f, "no further node has come into service or has left since {since:.0}")
             }
             Self::Paused { by } => write!(f, "paused by {by}"),
             Self::WindowClosed { opens } => write!(f, "the next window opens at {opens}"),

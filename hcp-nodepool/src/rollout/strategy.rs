@@ -253,7 +253,7 @@ impl Strategy {
 }
 
 impl StrategyError {
-    fn new(pool: &NodePool, field: &'static str, problem: &dyn fmt::Display) -> Self {
+    pub(crate) fn new(pool: &NodePool, field: &'static str, problem: &dyn fmt::Display) -> Self {
         Self { pool: pool.name_any(), field, problem: problem.to_string() }
     }
 }
@@ -279,16 +279,13 @@ impl Update {
         Self::InPlace { max_unavailable: Amount::Nodes(max_unavailable) }
     }
 
-    /// Returns `true` if a rollout creates machines beyond the wanted ones.
+    /// Returns `true` if a rollout neither adds nor updates machines.
     #[cfg(feature = "kube")]
-    pub(crate) const fn adds_machines(self) -> bool {
-        match self {
-            Self::Rolling { max_surge, .. } => {
-                !matches!(max_surge, Amount::Nodes(0) | Amount::Percent(0))
-            }
-            Self::BlueGreen => true,
-            Self::OnDelete | Self::InPlace { .. } => false,
-        }
+    pub(crate) const fn only_deletes(self) -> bool {
+        matches!(
+            self,
+            Self::OnDelete | Self::Rolling { max_surge: Amount::Nodes(0) | Amount::Percent(0), .. }
+        )
     }
 
     /// The numbers of nodes that may exist beyond the `wanted` ones, and that may be out of service.

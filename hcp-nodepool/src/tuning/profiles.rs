@@ -124,9 +124,15 @@ impl PoolProfiles {
             for included in lines("main").filter_map(|line| setting(line, "include")) {
                 names.extend(included.split(',').map(|name| name.trim().trim_start_matches('-')));
             }
-            found.extend(
-                lines("bootloader").filter(|line| line.starts_with("cmdline")).map(str::to_owned),
-            );
+            // A section can have any name if it names its plug-in.
+            let is_of_boot =
+                |line: &&str| setting(line, "type").map(str::trim) == Some("bootloader");
+            let boot = sections
+                .iter()
+                .filter(|(name, all)| **name == "bootloader" || all.iter().any(is_of_boot));
+            let arguments =
+                boot.flat_map(|(_, all)| all).filter(|line| line.starts_with("cmdline"));
+            found.extend(arguments.map(|line| (*line).to_owned()));
             variables.extend(lines("variables").map(str::to_owned));
         }
         // Every profile in the chain sees the variables of all others.

@@ -353,6 +353,7 @@ async fn a_drain_ends_when_it_should(env: &KubeEnv) -> Result {
     let over = pool.pass(after(110)).await?;
     assert!(finds(&over, "drain-timed-out"), "{over}");
     assert!(matches!(over.actions[..], [Action::Delete { .. }]), "{over}");
+    assert!(pool.nodes.capi("Machine").get(&node).await?.annotations().contains_key(NO_DRAIN));
     pool.roll(&rolling(0, 1), "4.16.2").await
 }
 
@@ -500,6 +501,7 @@ async fn cluster_api_may_keep_the_machines(client: &Client) -> Result {
     assert!(refused.contains("use a rolling update with maxSurge 0"), "{refused}");
     pool.roll(&rolling(0, 1), "4.16.2").await?;
     pool.assert_whole(3).await?;
+    others_must_do_their_part(&pool).await?;
 
     // Cluster API drains a node of another pool.
     let machines = objects(client, CLUSTER_API, "Machine", "clusters-kept");
@@ -539,6 +541,9 @@ async fn cluster_api_may_keep_the_machines(client: &Client) -> Result {
     pool.patch(&json!({ "metadata": { "annotations": { STRATEGY: null } } })).await?;
     assert!(matches!(pool.pass(now()).await, Err(ControllerError::NotOurs)));
     assert_eq!(pool.all_nodes().await?.iter().filter(|node| !serves(node)).count(), 1);
+    // Cluster API drains the node again if somebody uncordons it.
+    let all = machines.list(&ListParams::default()).await?;
+    assert!(all.iter().all(|it| !it.annotations().contains_key(NO_DRAIN)));
 
     // HyperShift scales the pool from zero a moment after somebody has changed the NodePool.
     let pool = Pool::create(client, "empty", 0, Some(0)).await?;
@@ -561,6 +566,23 @@ async fn cluster_api_may_keep_the_machines(client: &Client) -> Result {
     pools.patch("in-place", &PatchParams::default(), &Patch::Merge(windows)).await?;
     let refused = pool.controller(client).reconcile("in-place", now()).await;
     assert!(matches!(refused, Err(ControllerError::Refused(_))), "{refused:?}");
+    Ok(())
+}
+
+/// Cluster API removes no machines, and then `HyperShift` writes no new template.
+async fn others_must_do_their_part(pool: &Pool) -> Result {
+    let later = now() + SignedDuration::from_hours(2);
+    pool.nodes.set_release("4.16.2", 0).await?;
+    assert!(!pool.pass(now()).await?.finished);
+    assert!(finds(&pool.pass(later).await?, "no-progress"));
+    pool.nodes.set_release("4.16.2", 3).await?;
+    let pools = Api::<NodePool>::namespaced(pool.admin.clone(), "clusters");
+    for (version, is_finished) in [("4.15.9".into(), false), (Value::Null, true)] {
+        let status = Patch::Merge(json!({ "status": { "version": version } }));
+        pools.patch_status(pool.name, &PatchParams::default(), &status).await?;
+        let plan = pool.pass(later).await?;
+        assert_eq!((plan.finished, finds(&plan, "not-accepted")), (is_finished, !is_finished));
+    }
     Ok(())
 }
 
@@ -613,6 +635,14 @@ async fn a_pool_that_loses_its_number_keeps_its_nodes(client: &Client) -> Result
     pool.start(&rolling(0, 1), "4.16.2").await?;
     let refused = pool.pass(now()).await.expect_err("a refusal").to_string();
     assert!(refused.contains("Cluster API would not replace machine pruned-"), "{refused}");
+    // The same holds if Cluster API rolls out the pool by itself from now on.
+    let by_itself = Patch::Merge(json!({ "spec": { "strategy": { "type": "RollingUpdate" } } }));
+    pool.nodes
+        .capi("MachineDeployment")
+        .patch("pruned", &PatchParams::default(), &by_itself)
+        .await?;
+    pool.patch(&json!({ "metadata": { "annotations": { STRATEGY: null } } })).await?;
+    assert_eq!(pool.pass(now()).await.expect_err("a refusal").to_string(), refused);
     the_controller_of_another_cluster_refuses_a_pool(&pool).await?;
     pool.assert_whole(2).await
 }
@@ -792,6 +822,7 @@ async fn one_replica_acts_and_another_takes_over(client: &Client) -> Result {
     Ok(())
 }
 
+const NO_DRAIN: &str = "machine.cluster.x-k8s.io/exclude-node-draining";
 const HYPERSHIFT: &str = "hypershift.openshift.io";
 const CLUSTER_API: &str = "cluster.x-k8s.io";
 
@@ -936,10 +967,13 @@ async fn respects_cluster_api(client: &Client) -> Result {
 
     pool.patch(&json!({ "spec": { "management": { "autoRepair": true } } })).await?;
     let node = pool.all_nodes().await?[0].name_any();
-    let down = json!({ "type": "Ready", "status": "False", "lastTransitionTime": format!("{:.0}", now()) });
+    let down = json!({ "type": "Ready", "status": "False", "lastTransitionTime": format!("{:.0}", now() + SignedDuration::from_mins(5)) });
     let down = Patch::Merge(json!({ "status": { "conditions": [down] } }));
     Api::<Node>::all(client.clone()).patch_status(&node, &parameters, &down).await?;
     assert_eq!(pool.pass(now() + SignedDuration::from_hours(1)).await?.actions, []);
+    // The health check repairs no outdated machine.
+    pool.start(&json!({ "update": "onDelete" }), "4.16.2").await?;
+    assert_eq!(draining(&pool.pass(now() + SignedDuration::from_hours(1)).await?), Some(&*node));
 
     let hook = Patch::Merge(annotated("pre-drain.delete.hook.machine.cluster.x-k8s.io/storage"));
     pool.nodes.capi("Machine").patch(&node, &parameters, &hook).await?;

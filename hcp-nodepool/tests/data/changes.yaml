@@ -207,6 +207,13 @@ cases:
   - name: a proxy
     cluster: {spec: {configuration: {proxy: {httpsProxy: "http://proxy.example.com:3128"}}}}
     expect: "rolls 12 nodes of workers: spec.configuration.proxy.httpsProxy changed in HostedCluster prod; proxy to the API server added in HostedCluster prod"
+  - name: a network of machines, which nodes reach without the proxy
+    both_clusters: {spec: {configuration: {proxy: {httpProxy: "http://proxy:3128"}}}}
+    cluster: {spec: {networking: {machineNetwork: [{cidr: 10.0.0.0/16}]}}}
+    expect: "rolls 12 nodes of workers: network without proxy added in HostedCluster prod"
+  - name: kernel arguments in a section with another name
+    edit: {map: perf-tuning, from: "[sysctl]", to: "[boot]\n        type=bootloader\n        cmdline_a=quiet\n        [sysctl]"}
+    expect: "rolls 12 nodes of workers: kernel arguments changed in ConfigMap perf-tuning"
   - name: allowed registries
     cluster: {spec: {configuration: {image: {registrySources: {insecureRegistries: [a.example.com]}}}}}
     expect: "rolls 12 nodes of workers: spec.configuration.image.registrySources.insecureRegistries changed in HostedCluster prod"
