@@ -92,6 +92,8 @@ impl Container {
         let dir = around.node.dir.join("pods").join(uid).join(&spec.name);
         std::fs::create_dir_all(&dir).map_err(TestkitError::io("make a directory", &dir))?;
         let mut command = around.command(spec);
+        // Tests have little processor time, and no power failures.
+        command.envs([("GOMAXPROCS", "1"), ("GOGC", "400"), ("ETCD_UNSAFE_NO_FSYNC", "true")]);
         if fail {
             command.env("ETCD_CERT_FILE", "/etc/etcd/tls/server/missing.crt");
         }

@@ -52,6 +52,7 @@ impl Layout<'_> {
         command
             .arg(file("service-account-private-key-file", &self.account_keys.key))
             .arg(file("root-ca-file", self.ca))
+            .env("GOMAXPROCS", "1")
             .arg("--leader-elect=false")
             // These controllers would find nodes without a kubelet, and evict their pods.
             .arg("--controllers=*,-nodelifecycle,-cloud-node-lifecycle");
