@@ -28,7 +28,8 @@ use self::output::Output;
 ///
 /// Inside the hosted cluster, the dump is complete for the namespaces `openshift-*` and `kube-*`. Of the users' namespaces, it has only
 /// names, labels, numbers and states, because nobody can recognise the secrets of every application. Add those that support needs to
-/// [`namespaces`](Self::namespaces).
+/// [`namespaces`](Self::namespaces). For the same reason, the dump has no audit logs. It also leaves out the namespace of the `HyperShift`
+/// operator, which serves other clusters too.
 ///
 /// ```no_run
 /// # async fn example(

@@ -163,7 +163,10 @@ async fn the_namespaces_of_users_show_only_their_outline() {
     for needed in ["app: db", "nodeName: worker-1", "restartCount: 3", "OOMKilled", "no node has"] {
         assert!(shop.contains(needed), "{needed}: {shop}");
     }
-    assert!(report.to_string().contains("in 1 namespaces of users"), "{report}");
+    for gap in ["in 1 namespaces of users", "containers audit-logs"] {
+        assert!(report.to_string().contains(gap), "{report}");
+    }
+    assert!(!files.keys().any(|name| name.contains("audit-logs")));
 }
 
 #[tokio::test(flavor = "multi_thread")]

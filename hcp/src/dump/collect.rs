@@ -33,6 +33,9 @@ const LINE: u64 = 256 << 10;
 /// The number of bytes of a log that are written together.
 const CHUNK: usize = 64 << 10;
 
+/// The container beside each API server that prints its audit log.
+const AUDIT: &str = "audit-logs";
+
 /// Resources that repeat others, or whose names are secrets themselves.
 const SKIPPED: [(&str, &str); 7] = [
     ("events.k8s.io", "events"),
@@ -185,8 +188,13 @@ impl Source {
         let found = stream::iter(queries).map(|query| this.list(query)).buffer_unordered(PARALLEL);
         let found = found.map(|found| (found.logs, found.private));
         let (logs, private): (Vec<_>, Vec<_>) = found.unzip().await;
-        let (logs, private) = (logs.into_iter().flatten(), private.into_iter().flatten());
-        if let count @ 1.. = private.count() {
+        let (audits, logs): (Vec<_>, Vec<_>) =
+            logs.into_iter().flatten().partition(|log| log.container == AUDIT);
+        if !audits.is_empty() {
+            let why = "these logs repeat the commands and objects of users; get them with `oc logs` if you need them";
+            self.add_gap(&format!("containers {AUDIT}"), why);
+        }
+        if let count @ 1.. = private.into_iter().flatten().count() {
             let why = format!(
                 "logs and settings in {count} namespaces of users may contain secrets; add those that you need to `Dump::namespaces`"
             );
@@ -297,7 +305,7 @@ impl Source {
                 (false, "Namespace" | "Project") => {
                     self.is_private(text(&object, "/metadata/name"))
                 }
-                (false, _) => false,
+                (false, _) => self.namespaces.is_some() && !outline::is_platform_group(group),
             };
             if is_private {
                 outline::reduce(&mut object);

@@ -16,8 +16,7 @@ const SHOULD_BE_FALSE: &str = "Degraded Deleting Disabled Disrupt Fail Invalid L
     Paused Pending Pressure Progressing Recovery Remaining Resizing RollingOut Stalled Terminating \
     Unavailable Unhealthy Updating Dangling Deadlock Error Frequent Readonly Remediating ScalingDown ScalingUp";
 /// Types of conditions that say nothing about the health.
-const NEUTRAL: &str = "AutorepairEnabled AutoscalingEnabled DisruptionAllowed RetrievedUpdates \
-    ValidAWSKMSConfig ValidAzureKMSConfig";
+const NEUTRAL: &str = "AutorepairEnabled AutoscalingEnabled DisruptionAllowed RetrievedUpdates";
 
 /// A table of the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,7 +57,9 @@ fn conditions(object: &Value, place: &str) -> Vec<Finding> {
         let should_be_false = SHOULD_BE_FALSE.split(' ').any(|part| kind.contains(part))
             && !(version.starts_with("apps/") && kind == "Progressing");
         let expected = if should_be_false { "False" } else { "True" };
-        let is_neutral = NEUTRAL.split(' ').any(|neutral| kind == neutral);
+        // A cluster without a KMS has the status `Unknown`.
+        let is_neutral = NEUTRAL.split(' ').any(|neutral| kind == neutral)
+            || kind.ends_with("KMSConfig") && status == "Unknown";
         (status != expected && !is_neutral).then(|| Finding {
             table: Table::Conditions,
             is_minor: !version.contains("hypershift.openshift.io"),
@@ -212,11 +213,13 @@ mod tests {
             ("EtcdAvailable", "False"),
             ("ReconciliationActive", "Unknown"),
             ("ClusterVersionFailing", "True"),
+            ("ValidAWSKMSConfig", "False"),
         ];
         let found = [
             "EtcdAvailable is False",
             "ReconciliationActive is Unknown",
             "ClusterVersionFailing is True",
+            "ValidAWSKMSConfig is False",
         ];
         assert_eq!(states(&with_conditions("hypershift.openshift.io/v1beta1", &bad)), found);
         let deployment = [("Progressing", "True"), ("ReplicaFailure", "True")];

@@ -5,6 +5,9 @@
 use hcp_core::jiff::Timestamp;
 use serde_json::{Value, json};
 
+/// The API groups with the settings of OpenShift.
+const GROUPS: &str = "config.openshift.io operator.openshift.io imageregistry.operator.openshift.io \
+    machineconfiguration.openshift.io security.openshift.io k8s.ovn.org operators.coreos.com";
 /// Fields whose text is a name, a state or an amount.
 const TEXTS: &str = "apiVersion kind name namespace uid resourceVersion type status reason phase image nodeName \
     storageClassName volumeName claimName minAvailable maxUnavailable unhealthyPodEvictionPolicy cpu memory storage";
@@ -18,6 +21,15 @@ pub(super) fn is_platform(namespace: &str) -> bool {
     ["openshift", "kube"].contains(&namespace.split('-').next().unwrap_or_default())
 }
 
+/// Returns `true` if the cluster-wide objects of an API group describe OpenShift or Kubernetes, and no application.
+pub(super) fn is_platform_group(group: &str) -> bool {
+    is_built_in(group) || GROUPS.split(' ').any(|it| it == group)
+}
+
+fn is_built_in(group: &str) -> bool {
+    !group.contains('.') || group.ends_with(".k8s.io")
+}
+
 /// Removes every text of an object that may be a secret.
 pub(super) fn reduce(object: &mut Value) {
     // The scheduler says here why a pod finds no node. Other messages may repeat the output of an application.
@@ -25,7 +37,7 @@ pub(super) fn reduce(object: &mut Value) {
     let conditions = object.pointer("/status/conditions").filter(|_| is_pod).cloned();
     // Only Kubernetes' own types have no secrets in numbers, and in fields such as `name`.
     let group = object["apiVersion"].as_str().and_then(|it| it.split_once('/')).map(|it| it.0);
-    let is_custom = group.is_some_and(|it| it.contains('.') && !it.ends_with(".k8s.io"));
+    let is_custom = !group.is_none_or(is_built_in);
     if let Some(fields) = object.as_object_mut().filter(|_| is_custom) {
         let conditions = fields.get("status").and_then(|it| it.get("conditions")).cloned();
         fields.retain(|key, _| ["apiVersion", "kind", "metadata"].contains(&key.as_str()));

@@ -1,5 +1,6 @@
 //! The directory of a dump, and the list of its findings.
 
+use std::collections::BTreeMap;
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
@@ -8,10 +9,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hcp_core::jiff::Timestamp;
 
-use super::index::{Finding, Page};
+use super::index::{Finding, Page, Table};
 use super::{Gap, Report, redact};
 
-/// The highest number of findings in memory.
+/// The highest number of findings in a table.
 const FINDINGS: usize = 10_000;
 
 /// The directory of a dump. All files are readable only by their owner.
@@ -28,6 +29,7 @@ struct State {
     bytes: u64,
     files: usize,
     findings: Vec<Finding>,
+    counts: BTreeMap<Table, usize>,
     gaps: Vec<Gap>,
 }
 
@@ -67,8 +69,14 @@ impl Output {
     /// Remembers findings for the index.
     pub(super) fn add_findings(&self, findings: Vec<Finding>) {
         let mut state = self.state();
-        let room = FINDINGS.saturating_sub(state.findings.len());
-        state.findings.extend(findings.into_iter().take(room));
+        for finding in findings {
+            // A flood of events must not hide a broken pod.
+            let count = state.counts.entry(finding.table).or_default();
+            *count += 1;
+            if *count <= FINDINGS {
+                state.findings.push(finding);
+            }
+        }
     }
 
     /// Remembers something that could not be collected.
@@ -80,7 +88,13 @@ impl Output {
 
     /// Writes the index, even if the dump has reached its limit.
     pub(super) fn finish(&self, title: &str) -> io::Result<Report> {
-        let State { bytes, files, findings, gaps } = std::mem::take(&mut *self.state());
+        let State { bytes, files, findings, counts, mut gaps } = std::mem::take(&mut *self.state());
+        gaps.extend(counts.iter().filter(|(_, count)| **count > FINDINGS).map(|(table, count)| {
+            Gap {
+                what: format!("index.html, {table:?}"),
+                why: format!("the page counts only {FINDINGS} of {count}; search the files"),
+            }
+        }));
         let mut index = open(&self.root.join("index.html"))?;
         // The crate reads no clock, but the file system does.
         let time = Timestamp::try_from(index.metadata()?.modified()?).map_err(io::Error::other)?;

@@ -6,10 +6,12 @@ spec:
   nodeName: worker-1
   containers:
     - {name: db, image: db, args: [-x, unknown-2], env: [{name: DSN, value: unknown-3}]}
+    - {name: audit-logs, image: db}
 status:
   phase: Running
   conditions: [{type: PodScheduled, status: "False", message: no node has room}]
   containerStatuses:
+    - {name: audit-logs, image: db, imageID: db, containerID: "cri-o://0d5b", ready: true, restartCount: 0}
     - name: db
       image: db
       imageID: db
