@@ -18,7 +18,7 @@
 //! ```
 //!
 //! The address serves a status page at `/`, and `/metrics`, `/livez` and `/readyz`. [`hcp_etcd::kube`] lists the permissions and the network
-//! policy that the process needs for etcd.
+//! policy that the process needs for etcd, and [`hcp_nodepool::kube`] the permissions for node pools.
 //!
 //! Clusters may come and go. Any number of replicas may run: for each cluster, one of them acts, and all of them know the state.
 //! What fails is started again after a pause, and the status page names the reason.

@@ -152,9 +152,12 @@ impl Board {
             }
             let problem = notes.backup_problem.as_ref().and_then(|it| it.borrow().clone());
             row.attention.extend(problem.map(|error| format!("backup: {}", causes(&*error))));
-            let problems =
-                notes.problems.iter().map(|(task, problem)| format!("{task}: {problem}"));
-            row.attention.extend(problems);
+            for (task, problem) in &notes.problems {
+                // A node pool may have its problem in a condition, too.
+                if row.attention.iter().all(|it| !it.starts_with(task) || !it.contains(problem)) {
+                    row.attention.push(format!("{task}: {problem}"));
+                }
+            }
             row
         });
         let own = notes.get("").into_iter().flat_map(|notes| &notes.problems);

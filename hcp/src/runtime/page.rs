@@ -9,6 +9,7 @@ use hcp_core::conditions::{ConditionStatus, find};
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_core::kube::ResourceExt as _;
 use hcp_core::pause::{MARKER_ANNOTATION, Marker};
+use hcp_core::upgrade::obstacle;
 use hcp_core::upgrade::rollout::{
     RolloutPolicy, RolloutState, cluster_rollout, pool_rollout, waits_for_nodes,
 };
@@ -22,6 +23,9 @@ use crate::html::{HEAD, Html, write_table};
 
 /// The time after which a backup is missing, unless the next one is due before. If a replica is killed, the others wait for an hour.
 const LATE: SignedDuration = SignedDuration::from_hours(2);
+
+/// The time after which a bad condition needs attention. Many end by themselves.
+const LASTING: SignedDuration = SignedDuration::from_mins(10);
 
 /// The page. Its text form is HTML.
 pub(super) struct Page {
@@ -76,6 +80,16 @@ impl Row {
             find(cluster.conditions(), AVAILABLE).filter(|it| it.status != ConditionStatus::True);
         if let Some(down) = down.filter(|_| version.is_some() && !needs_attention(&state)) {
             attention.push(down.to_string());
+        }
+        for condition in cluster.conditions().iter().filter(|_| version.is_some()) {
+            let lasts = condition.since().is_none_or(|since| now.duration_since(since) > LASTING);
+            let text = condition.to_string();
+            if let Some((_, remedy)) = obstacle(condition)
+                && lasts
+                && attention.iter().all(|it| !it.contains(&text))
+            {
+                attention.push(format!("{text}; {remedy}"));
+            }
         }
         // A killed runbook leaves the API down, and has stopped the operator that would report it.
         if let Some(Ok(Marker { owner, since, .. })) =
@@ -237,6 +251,16 @@ mod tests {
         let text = SAMPLE.replacen(first, &format!("{stalled}\n    {first}"), 1);
         let attention = row(&text).attention.join("\n");
         assert!(attention.contains("prod-workers: a budget blocks a drain"), "{attention}");
+    }
+
+    #[test]
+    fn a_lost_encryption_key_needs_attention_though_the_cluster_is_available() {
+        let next = "- {type: Degraded,";
+        let lost =
+            "- {type: ValidAWSKMSConfig, status: \"False\", reason: AWSError, message: disabled}";
+        let attention = row(&SAMPLE.replacen(next, &format!("{lost}\n    {next}"), 1)).attention;
+        assert!(attention.concat().contains("disabled; restore the access"), "{attention:?}");
+        assert_eq!(row(SAMPLE).attention, [""; 0]);
     }
 
     #[test]

@@ -36,6 +36,10 @@ pub(super) async fn roll_out(
         let hosted = hosted_client(&secret).await?;
         let machines = ClusterApi::new(client.clone(), hosted.clone(), &*cluster.namespace);
         let controller = Controller::new(client.clone(), hosted, &*namespace, &*name, machines);
+        let (listener, id) = (Arc::clone(&board), cluster.id.clone());
+        let controller = controller.with_listener(move |pool, problem| {
+            listener.report(&id, &format!("node pool {pool}"), problem);
+        });
         board.report(&cluster.id, "node pools", None);
         let (pools, changes) = board.watch_pools(&cluster.id);
         tokio::select! {

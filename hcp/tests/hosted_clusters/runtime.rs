@@ -9,8 +9,9 @@ use hcp::etcd::backup::{BackupStore, Schedule};
 use hcp::metrics::proxy::{Endpoint, ProxyConfig, Target};
 use hcp::metrics::relabel::{Rule, Rules};
 use hcp::runtime::Runtime;
+use hcp_core::api::crds;
 use hcp_core::jiff::Timestamp;
-use hcp_testkit::{Harm, HostedEtcd, KubeEnv, KubeFault, eventually, faulty_client};
+use hcp_testkit::{Harm, HostedEtcd, KubeEnv, KubeFault, PlayedNodes, eventually, faulty_client};
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
@@ -177,7 +178,7 @@ async fn the_page_names_what_cannot_be_read_though_other_objects_change() {
 async fn all_clusters_share_one_watch_of_the_node_pools() {
     let env = KubeEnv::builder().start_or_skip().await.unwrap();
     let Some(env) = env else { return };
-    env.install_crds(&definitions()).await.unwrap();
+    env.install_crds(&[crds(), PlayedNodes::definitions().unwrap()].concat()).await.unwrap();
     for name in ["clusters", "clusters-prod"] {
         env.create_namespace(name).await.unwrap();
     }
@@ -200,9 +201,10 @@ async fn all_clusters_share_one_watch_of_the_node_pools() {
     let (client, _) = faulty_client(&env.client(), move |call| {
         let is_own = call.path.ends_with("/namespaces/clusters/nodepools");
         counted.fetch_add(usize::from(is_own), Ordering::SeqCst);
-        None
+        call.path.ends_with("/mute/status").then_some(KubeFault::Before(Harm::Status(403)))
     });
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let port = listener.local_addr().unwrap().port();
     let stop = CancellationToken::new();
     let test = async {
         let pools = operator.api("NodePool");
@@ -219,6 +221,12 @@ async fn all_clusters_share_one_watch_of_the_node_pools() {
             });
             report.await.unwrap();
         }
+        // The controller must not write the conditions of this pool.
+        let pool = pools.get("workers").await.unwrap();
+        let metadata = json!({ "name": "mute", "annotations": pool.metadata.annotations });
+        let mute = json!({ "metadata": metadata, "spec": pool.data["spec"] });
+        operator.create("NodePool", mute).await.unwrap();
+        shows(port, &["node pool mute: cannot report on NodePool mute"]).await;
         assert_eq!(own_watches.load(Ordering::SeqCst), 0);
         stop.cancel();
     };
