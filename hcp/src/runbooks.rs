@@ -18,9 +18,19 @@
 //! values that no later process can read, such as the number of replicas before a shutdown. Only the process that holds this
 //! Lease works on the cluster. After a process was killed, the next one waits 30 seconds for the Lease, and reports no progress meanwhile.
 //!
-//! To give a run up by hand, delete this Lease. Then remove `spec.pausedUntil` and the annotation
-//! [`MARKER_ANNOTATION`](hcp_core::pause::MARKER_ANNOTATION) from the `HostedCluster` and its node pools, and the annotation
-//! `etcd.hcp/hands-off` from the Lease `hcp-etcd`.
+//! # Giving a run up by hand
+//!
+//! Do this only if neither `run` nor `undo` can end. First choose the side of a move that keeps the cluster: **from step 10 on, only the
+//! destination has the newest writes.** On the other side, keep the `HostedCluster` paused and scale all Deployments to zero. Otherwise, two
+//! control planes serve the same nodes. Never delete that `HostedCluster` with its finalizers: its operator would end the machines.
+//!
+//! Then release the cluster on the side that keeps it:
+//!
+//! 1. Delete the Lease `hcp-runbook`, and remove the annotation `etcd.hcp/hands-off` from the Lease `hcp-etcd`.
+//! 2. Remove `spec.pausedUntil` and the annotation [`MARKER_ANNOTATION`](hcp_core::pause::MARKER_ANNOTATION) from the `HostedCluster` and its
+//!    node pools.
+//! 3. After a move, remove the annotation `cluster.x-k8s.io/paused` from all objects of Cluster API. Release the `MachineHealthCheck`s last,
+//!    when all nodes are ready.
 
 mod bundle;
 mod journal;
@@ -34,8 +44,9 @@ use std::fmt;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use hcp_core::conditions::names::reasons::RECONCILIATION_PAUSED;
 use hcp_core::control_plane_namespace;
-use hcp_core::pause::{self, PauseError, PauseRequest, PausedUntil, Target};
+use hcp_core::pause::{self, PauseError, PauseGap, PauseRequest, PausedUntil, Target};
 use hcp_etcd::backup::BackupError;
 use hcp_etcd::{Clock as _, SystemClock};
 use kube::Client;
@@ -230,18 +241,46 @@ fn refused(problem: impl Into<String>) -> RunbookError {
     RunbookError::Refused(problem.into())
 }
 
-/// Pauses the cluster for this run. Returns what the operators still have to do.
+/// Pauses the cluster for this run. Returns what the operators still have to do. The operator of a control plane that `is_stopped`
+/// cannot confirm the pause.
 async fn pause<W>(
     client: &Client,
     target: &Target,
     record: &Record<W>,
+    is_stopped: bool,
 ) -> Result<Option<String>, RunbookError> {
     let request = PauseRequest::new(record.owner()?, PausedUntil::Indefinite);
     let now = || SystemClock.now();
     let paused = pause::pause(client, target, &request, now).await.map_err(Box::new)?;
     let observed = pause::observe(client, target).await.map_err(Box::new)?;
     let proof = pause::prove(&observed, &paused.expectation(), now());
-    Ok(proof.err().map(|missing| missing.to_string()))
+    let Err(mut missing) = proof else { return Ok(None) };
+    missing.gaps.retain(|gap| {
+        let is_report =
+            matches!(gap.rule, PauseGap::NotObserved { .. } | PauseGap::StillActive { .. });
+        !(is_stopped && is_report && gap.object.starts_with("HostedControlPlane"))
+    });
+    Ok((!missing.gaps.is_empty()).then(|| missing.to_string()))
+}
+
+/// Ends the pause of this run. Returns what the operators still have to do.
+async fn unpause<W>(
+    client: &Client,
+    target: &Target,
+    record: &Record<W>,
+) -> Result<Option<String>, RunbookError> {
+    pause::unpause(client, target, &record.owner()?).await.map_err(Box::new)?;
+    let observed = pause::observe(client, target).await.map_err(Box::new)?;
+    let is_ours = observed.hosted_cluster.object.paused_until.is_none();
+    let Some(plane) = observed.control_plane.filter(|_| is_ours) else { return Ok(None) };
+    let operator = if plane.object.paused_until.is_some() {
+        "the HyperShift operator"
+    } else if plane.conditions.iter().any(|it| it.reason() == RECONCILIATION_PAUSED) {
+        "control-plane-operator"
+    } else {
+        return Ok(None);
+    };
+    Ok(Some(format!("the control plane is still paused; check that {operator} runs")))
 }
 
 impl RunbookError {

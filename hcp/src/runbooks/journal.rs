@@ -24,7 +24,7 @@ use super::{POLL, RunbookError, refused};
 pub(super) const NAME: &str = "hcp-runbook";
 const RECORD: &str = "hcp/runbook";
 /// The format of a record. Increase it when the steps of a runbook or their order change, because a record only has their number.
-const FORMAT: u32 = 2;
+const FORMAT: u32 = 3;
 /// The time after which a process that has stopped writing the Lease counts as dead.
 const DURATION: Duration = Duration::from_secs(30);
 /// The time after which a process writes the Lease again.
@@ -291,7 +291,7 @@ fn record<W: DeserializeOwned>(lease: &Lease) -> Result<Option<Record<W>>, Runbo
     found.map(Some).map_err(|problem| {
         let namespace = lease.namespace().unwrap_or_default();
         refused(format!(
-            "Lease {namespace}/{NAME} has an unfinished run of another runbook or of another version of this crate ({problem}); finish or undo the run with the program that began it, or delete the Lease to give it up"
+            "Lease {namespace}/{NAME} has an unfinished run of another runbook or of another version of this crate ({problem}); finish or undo the run with the program that began it, or see `Giving a run up by hand` in the documentation"
         ))
     })
 }

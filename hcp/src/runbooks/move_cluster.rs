@@ -10,7 +10,7 @@ use std::sync::atomic::AtomicBool;
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, try_join_all};
 use hcp_core::jiff::Timestamp;
-use hcp_core::pause::Target;
+use hcp_core::pause::{Target, observe};
 use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS, with_time_limit};
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::LeaseLogbook;
@@ -26,7 +26,7 @@ use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
 use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
-use self::steps::{API_SERVER, nodes, remove_namespace};
+use self::steps::{API_SERVER, infra_id, nodes, remove_namespace};
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
 use super::workload::{Workload, ready_of, replicas_of};
@@ -132,11 +132,12 @@ pub struct MoveCluster {
     ca: Option<String>,
     has_written_url: AtomicBool,
     bundle: Option<Bundle>,
+    gives_up: bool,
     record: Record<Move>,
 }
 
 /// The values that a later process needs.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Move {
     /// The UID of the destination's namespace `kube-system`, which no other cluster has.
     destination: String,
@@ -159,6 +160,10 @@ pub(super) struct Move {
     has_begun: bool,
     /// `true` if the API may have served from the destination before the way back began.
     has_served: bool,
+    /// `true` if a person has given up the writes on the destination.
+    is_given_up: bool,
+    /// `spec.infraID`, which only this cluster and its copy have.
+    infra_id: Option<String>,
 }
 
 impl MoveCluster {
@@ -189,19 +194,7 @@ impl MoveCluster {
         if begun.as_ref().is_some_and(|begun| begun.work.destination != to) {
             return Err(refused(format!("{cluster} is being moved to another management cluster")));
         }
-        let work = Move {
-            destination: to,
-            nodes: 0,
-            servers: 0,
-            trial: None,
-            unpaused: None,
-            backup: None,
-            generation: None,
-            generation_back: None,
-            hands_off: None,
-            has_begun: false,
-            has_served: false,
-        };
+        let work = Move { destination: to, ..Move::default() };
         let mut this = Self {
             source,
             destination,
@@ -211,6 +204,7 @@ impl MoveCluster {
             ca: None,
             has_written_url: false.into(),
             bundle: None,
+            gives_up: false,
             record: Record::new(String::new(), BTreeMap::new(), work),
         };
         if let Some(begun) = begun.as_ref().filter(|begun| begun.done < LAST)
@@ -255,6 +249,14 @@ impl MoveCluster {
         self
     }
 
+    /// Lets [`undo`](Self::undo) go back to the data that the source has. **All writes on the destination are lost.** Use this if etcd
+    /// there is broken, or if somebody has started the source again and its writes matter more.
+    #[must_use]
+    pub const fn giving_up_destination(mut self) -> Self {
+        self.gives_up = true;
+        self
+    }
+
     /// Moves the cluster.
     ///
     /// If the process is killed or the future is dropped, plan and run again to continue. If a step cannot be finished, repair
@@ -291,9 +293,8 @@ impl MoveCluster {
     ///
     /// If the destination does not answer, this depends on how far the move has come. Before step 10, the cluster works on the source
     /// again at once, and only the last step waits for the destination. Later, the destination may own the machines, so the source must
-    /// not start before the destination has stopped. If the destination is gone for good, delete the Lease `hcp-runbook` of the
-    /// control-plane namespace, and remove `pausedUntil` from the `HostedCluster` and its node pools: the cluster then has the data
-    /// of step 4. It also gets these data back if somebody has deleted the control-plane namespace on the destination.
+    /// not start before the destination has stopped. If the destination is gone for good, [give the run
+    /// up](super#giving-a-run-up-by-hand): the cluster then has the data of step 4. It also gets these data back if somebody has deleted the control-plane namespace on the destination.
     ///
     /// # Errors
     /// As [`run`](Self::run).
@@ -321,10 +322,11 @@ impl MoveCluster {
 
     /// Notes how far the move had come when the way back began.
     async fn turn_back(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
+        record.work.is_given_up |= self.gives_up;
         if record.undo {
-            // The destination has stopped. A person gives up its data by deleting its API server.
-            if record.work.has_served && record.done == 1 {
-                record.work.has_served = self.generation(&self.destination).await?.is_some();
+            // Later, the backup of the destination exists, and etcd on the source may be stopped.
+            if self.gives_up && record.done <= 1 {
+                record.work.has_served = false;
             } else if record.work.has_served
                 && steps_back(record)
                     .get(record.done)
@@ -349,13 +351,17 @@ impl MoveCluster {
             && cluster.is_none_or(|it| it.metadata.deletion_timestamp.is_some())
         {
             return Err(refused(format!(
-                "somebody has deleted {} on the source, so there is no way back; leave the destination running",
+                "somebody has deleted {} on the source, so there is no way back; run the move to its end",
                 self.target
             )));
         }
-        record.work.has_begun = record.done >= Step::StartCluster as usize;
-        record.work.has_served = record.work.has_begun && !self.has_returned(record).await?;
-        if record.work.has_served && self.generation(&self.destination).await?.is_some() {
+        record.work.has_begun = record.done >= Step::StartCluster as usize
+            || self.has_copy(record).await.unwrap_or(false);
+        record.work.has_served = record.work.has_begun
+            && record.work.backup.is_some()
+            && !self.gives_up
+            && !self.has_returned(record).await?;
+        if record.work.has_served && self.destination_has_started(record).await? {
             let ready = self.refill(&self.source).etcd().get().await?.as_ref().map_or(0, ready_of);
             if ready < record.replicas_of(ETCD) {
                 return Err(refused(format!(
@@ -388,6 +394,11 @@ impl MoveCluster {
         let (old, new) = (operator(source).await.ok(), operator(destination).await?);
         if let Some(obstacle) = obstacle(&cluster).or_else(|| unsupported(&cluster, old, new)) {
             return Err(refused(format!("{target} cannot move: {obstacle}")));
+        }
+        if let Some(condition) = observe(source, target).await.map_err(Box::new)?.blocked_by() {
+            return Err(refused(format!(
+                "no operator starts the control plane of {target} while {condition}; remove this cause first"
+            )));
         }
         Workload::refuse_unfit(source, namespace).await?;
         Workload::refuse_rollouts(source, namespace).await?;
@@ -472,7 +483,13 @@ impl MoveCluster {
         Ok(Record::new(
             uid,
             replicas,
-            Move { nodes, servers, hands_off, ..self.record.work.clone() },
+            Move {
+                nodes,
+                servers,
+                hands_off,
+                infra_id: infra_id(&cluster),
+                ..self.record.work.clone()
+            },
         ))
     }
 
@@ -568,6 +585,7 @@ impl fmt::Display for MoveCluster {
             Step::StartPools => {
                 Some("the machines are the same, and all nodes have found the destination")
             }
+            Step::Unpause => Some("the operators confirm the end of the pause"),
             Step::StartChecks => Some("all nodes have found the source"),
             _ => None,
         })?;

@@ -161,6 +161,11 @@ impl Refill<'_> {
         Ok(Some("an alarm was raised when the backup was taken, and must end".to_owned()))
     }
 
+    /// Returns the revision of etcd, or `None` if etcd does not serve.
+    pub(super) async fn revision(&self) -> Option<u64> {
+        Some(self.diagnose(Depth::Status).await.ok()?.1.position?.position.revision)
+    }
+
     /// Refuses if etcd has fallen behind this revision. Returns the diagnosis while etcd does not serve.
     pub(super) async fn still_has(
         &self,

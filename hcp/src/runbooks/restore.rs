@@ -179,10 +179,21 @@ impl RestoreInPlace {
     }
 
     async fn begin(self, progress: impl FnMut(&Progress<'_>)) -> Result<(), RunbookError> {
-        let journal = self.journal().await?;
+        let mut journal = self.journal().await?;
         if journal.record.undo {
-            journal.release().await;
-            return Err(refused("this restore is being undone; finish that with `undo`"));
+            let has_old_data = journal.hold(self.refill().revision().boxed()).await?
+                >= Some(journal.record.old_revision());
+            let record = &mut journal.record;
+            if has_old_data
+                || !(Step::StartEtcd as usize..Step::Unpause as usize).contains(&record.done)
+            {
+                journal.release().await;
+                return Err(refused("this restore is being undone; finish that with `undo`"));
+            }
+            // The way back has failed, so only the backup is left.
+            (record.undo, record.done) = (false, Step::ForbidRepairs as usize);
+            (record.work.is_untouched, record.work.attempts) = (false, record.work.attempts + 1);
+            journal.save().await?;
         }
         super::run(&self, journal, progress).await?.close().await
     }
@@ -191,6 +202,8 @@ impl RestoreInPlace {
     ///
     /// If the API has already served the restored data, restart all its clients afterwards, such as kubelets and the rest of the
     /// control plane. The old data have lower revisions, so clients that watch would see no changes.
+    ///
+    /// If the old data are gone, for example because somebody has deleted the volumes, the API stays down. Call [`run`](Self::run) then.
     ///
     /// # Errors
     /// As [`run`](Self::run).
@@ -218,11 +231,13 @@ impl RestoreInPlace {
         let record = &mut journal.record;
         if !record.undo {
             record.undo = true;
-            record.work.is_untouched = record.done < Step::AddRestore as usize;
+            let is_first = record.work.attempts == 0;
+            record.work.is_untouched = is_first && record.done < Step::AddRestore as usize;
+            record.work.has_stopped = !is_first || record.done >= Step::StopEtcd as usize;
             record.done = match record.done {
                 0 => Step::Unpause,
                 // Until the restore is added to the pods, the members have their old data.
-                done if done >= Step::AddRestore as usize => Step::ForbidRepairs,
+                _ if !record.work.is_untouched => Step::ForbidRepairs,
                 done if done >= Step::StopEtcd as usize => Step::StartEtcd,
                 // etcd was not touched, and the API stays up.
                 _ => Step::AllowRepairs,
@@ -265,7 +280,7 @@ impl RestoreInPlace {
         // Somebody may have undone what an earlier step did.
         let needs_no_pause = if record.undo { Step::AllowRepairs } else { Step::Unpause };
         if step < needs_no_pause
-            && let Some(missing) = super::pause(&self.client, &self.target, record).await?
+            && let Some(missing) = super::pause(&self.client, &self.target, record, false).await?
         {
             return Ok(Some(missing));
         }
@@ -274,11 +289,7 @@ impl RestoreInPlace {
         {
             return Ok(Some(missing));
         }
-        let remedy = "undo this restore, and begin a new one";
-        if !record.undo
-            && step >= Step::AllowRepairs
-            && let Some(missing) = self.refill().still_has(record.data().revision(), remedy).await?
-        {
+        if let Some(missing) = self.check_data(record, step).await? {
             return Ok(Some(missing));
         }
         match step {
@@ -287,7 +298,12 @@ impl RestoreInPlace {
                 record.work.history = logbook.map_err(RunbookError::etcd)?.history;
                 Ok(None)
             }
-            Step::StopServers => Ok(None),
+            Step::StopServers => {
+                if !record.undo && record.work.attempts == 0 {
+                    record.work.revision = self.refill().revision().await;
+                }
+                Ok(None)
+            }
             Step::ForbidRepairs => {
                 let why = format!("{OURS} restores the backup of {}", record.work.backup.time);
                 self.refill().forbid_repairs(Some(&why)).await?;
@@ -328,11 +344,29 @@ impl RestoreInPlace {
                 }
                 Ok(missing)
             }
-            Step::Unpause => {
-                unpause(&self.client, &self.target, &record.owner()?).await.map_err(Box::new)?;
-                Ok(None)
-            }
+            Step::Unpause => super::unpause(&self.client, &self.target, record).await,
         }
+    }
+
+    /// Refuses to start the API on an etcd that has lost its data. Returns the diagnosis while etcd does not serve.
+    async fn check_data(
+        &self,
+        record: &Record<Restore>,
+        step: Step,
+    ) -> Result<Option<String>, RunbookError> {
+        if step < Step::AllowRepairs {
+            return Ok(None);
+        } else if !record.undo {
+            let remedy = "undo this restore, and begin a new one";
+            return self.refill().still_has(record.data().revision(), remedy).await;
+        } else if step == Step::Unpause || !record.work.has_stopped {
+            return Ok(None);
+        }
+        let remedy = "the old data are gone, so call `run` to restore the backup";
+        let missing = self.refill().still_has(record.old_revision(), remedy).await?;
+        // An etcd that did not serve before cannot be expected to serve now.
+        let missing = missing.filter(|_| record.work.revision.is_some());
+        Ok(missing.map(|missing| format!("{missing}\nif the old data are gone, call `run`")))
     }
 
     async fn stop_servers(&self) -> Result<Option<String>, RunbookError> {
@@ -385,8 +419,13 @@ pub(super) struct Restore {
     broken: Vec<String>,
     /// `true` if the run is undone before any member could get other data.
     is_untouched: bool,
+    /// `true` if the run is undone after etcd was stopped.
+    has_stopped: bool,
+    /// The revision of the old data, or `None` if etcd did not serve.
+    revision: Option<u64>,
+    /// The number of times that the run has begun again, because the way back had failed.
+    attempts: u32,
     /// The history that the guard of etcd had before the run.
-    #[serde(default)]
     history: hcp_etcd::History,
 }
 
@@ -396,12 +435,17 @@ impl Record<Restore> {
         !self.undo || self.work.ready > self.replicas_of(ETCD) / 2
     }
 
+    /// Returns the lowest revision that the old data can have.
+    fn old_revision(&self) -> u64 {
+        self.work.revision.unwrap_or(self.work.backup.revision)
+    }
+
     fn data(&self) -> Data<'_> {
         let replicas = self.replicas_of(ETCD);
         // With its old data, a majority can serve, though another member may have lost its volume since.
         let ready = if self.undo { self.work.ready.min(replicas / 2 + 1) } else { replicas };
         Data {
-            run: self.run.clone(),
+            run: format!("{}-{}", self.run, self.work.attempts),
             backup: &self.work.backup,
             since: self.work.since,
             undo: self.undo,
@@ -534,7 +578,17 @@ async fn begin(
     Ok(Record::new(
         uid,
         replicas,
-        Restore { backup, since: SystemClock.now(), ready, broken, is_untouched: false, history },
+        Restore {
+            backup,
+            since: SystemClock.now(),
+            ready,
+            broken,
+            is_untouched: false,
+            has_stopped: false,
+            revision: None,
+            attempts: 0,
+            history,
+        },
     ))
 }
 
@@ -552,6 +606,7 @@ impl fmt::Display for RestoreInPlace {
             Step::StartEtcd => Some("every member has put its data in place"),
             Step::RemoveRestore => Some("the members serve, and their hashes are equal"),
             Step::StartServers => Some("each has its replicas again, and a pod that is ready"),
+            Step::Unpause => Some("the operators confirm the end of the pause"),
             _ => None,
         })?;
         if *undo {

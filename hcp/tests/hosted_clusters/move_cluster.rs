@@ -30,7 +30,7 @@ async fn checks_machines(side: &Side) -> bool {
 /// Returns a cluster with the name of the one that moves. Its operators do nothing.
 fn stranger() -> Value {
     let mut spec = Specs::full().hosted_cluster;
-    spec["pausedUntil"] = "true".into();
+    (spec["pausedUntil"], spec["infraID"]) = ("true".into(), "other".into());
     json!({ "metadata": { "name": "prod" }, "spec": spec })
 }
 
@@ -104,14 +104,28 @@ impl World {
         let plan = MoveCluster::plan(&source, &destination, "clusters/prod", &unfit).await.unwrap();
         plan.undo(|_| {}).await.unwrap_err();
         assert!(self.destination.serves().await);
+        // A person replaces the copy with a file, and deletes its API server to get a new one.
+        let replaced = json!({ "metadata": { "annotations": { "hcp/run": null } }, "spec": { "pausedUntil": "true" } });
+        let clusters = self.destination.operator.api("HostedCluster");
+        clusters.patch("prod", &PatchParams::default(), &Patch::Merge(replaced)).await.unwrap();
+        let planes = self.destination.operator.api("HostedControlPlane");
+        let is_paused = async || paused_until(&planes.get("prod").await.ok()?);
+        eventually("the pause", PATIENCE, is_paused).await.unwrap();
+        self.new.client("etcd-0").await.unwrap().put("last", "write", None).await.unwrap();
+        let deployments = self.destination.objects("apps/v1", "Deployment");
+        deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
         self.undo_without_waiting().await.unwrap();
     }
 
     /// Undoes a move. Checks that repairs wait for the nodes, and skips that time.
     async fn undo_without_waiting(&self) -> Result<(), RunbookError> {
+        self.undo_with(|plan| plan).await
+    }
+
+    async fn undo_with(&self, choose: fn(MoveCluster) -> MoveCluster) -> Result<(), RunbookError> {
         let (source, destination) = (self.source.env.client(), self.destination.env.client());
         let unpaused = tokio::sync::Notify::new();
-        let undoing = self.plan(&source, &destination).await.unwrap().undo(|progress| {
+        let undoing = choose(self.plan(&source, &destination).await.unwrap()).undo(|progress| {
             if progress.missing == Some("the nodes need two minutes to report") {
                 unpaused.notify_one();
             }
@@ -171,6 +185,14 @@ impl World {
         let patch = Patch::Merge(json!({ "metadata": { "ownerReferences": [owner] } }));
         let secrets = Api::<Secret>::namespaced(self.source.env.client(), "clusters");
         secrets.patch("pull-secret", &PatchParams::default(), &patch).await.unwrap();
+        // Somebody deletes the cluster on the source as soon as the destination serves.
+        self.killed_at("start the control plane on the destination", true).await;
+        let held = Patch::Merge(
+            json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } }),
+        );
+        let clusters = self.source.operator.api("HostedCluster");
+        clusters.patch("prod", &PatchParams::default(), &held).await.unwrap();
+        clusters.delete("prod", &DeleteParams::default()).await.unwrap();
         self.killed_at("remove the cluster from the source", true).await;
         assert_eq!(secrets.get("pull-secret").await.unwrap().owner_references(), []);
         // Before the process continues, somebody creates a cluster of the same name on the source.
@@ -179,7 +201,6 @@ impl World {
         let plan = self.plan(&source, &destination).await.unwrap();
         let refused = plan.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("another clusters/prod"), "{refused}");
-        let clusters = self.source.operator.api("HostedCluster");
         clusters.delete("prod", &DeleteParams::default()).await.unwrap();
         forget_the_dead(&self.source.env).await;
         self.plan(&source, &destination).await.unwrap().run(|_| {}).await.unwrap();
@@ -386,6 +407,7 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
     let ((), written) = world.with_operators(test).await;
     let keys = keys(&world.old).await;
     assert!(written.iter().all(|key| keys.contains(key)), "{written:?}\n{keys:?}");
+    assert!(keys.contains(&"last".to_owned()));
     world.is_on(&world.source, &world.destination).await;
     world.with_operators(world.ends_late()).await;
     world.is_on(&world.destination, &world.source).await;
@@ -474,8 +496,7 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
             let refused = refused.unwrap_err().to_string();
             assert!(refused.contains("both sides may have new writes"), "{refused}");
         }
-        deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
-        world.undo_without_waiting().await.unwrap();
+        world.undo_with(MoveCluster::giving_up_destination).await.unwrap();
     };
     world.with_operators(test).await;
     assert!(keys(&world.old).await.contains(&"late".to_owned()));
@@ -519,13 +540,12 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         assert!(refused.contains("has lost its data"), "{refused}");
         let refused = undo().await.unwrap_err().to_string();
         assert!(refused.contains("lacks data that the source has"), "{refused}");
-        let deployments = world.destination.objects("apps/v1", "Deployment");
-        deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
 
         let machine = json!({ "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "Machine", "metadata": { "name": "new" } });
         let machines = world.destination.machines();
         machines.create(&PostParams::default(), &from_value(machine).unwrap()).await.unwrap();
-        let refused = world.undo_without_waiting().await.unwrap_err().to_string();
+        let refused =
+            world.undo_with(MoveCluster::giving_up_destination).await.unwrap_err().to_string();
         assert!(refused.contains("knows Machine clusters-prod/new"), "{refused}");
         let services = world.destination.objects("v1", "Service");
         assert!(services.get_opt("kube-apiserver").await.unwrap().is_none(), "DNS cannot go back");

@@ -10,10 +10,10 @@ use hcp::etcd::kube::HostedEtcd as Found;
 use hcp::etcd::recovery::{LogbookStore as _, hands_off};
 use hcp::runbooks::{Progress, RestoreInPlace, RunbookError};
 use hcp_core::jiff::Timestamp;
-use hcp_testkit::{HostedEtcd, KubeEnv, S3Server, killed_after_write};
+use hcp_testkit::{HostedEtcd, KubeEnv, S3Server, eventually, killed_after_write};
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::coordination::v1::Lease;
-use k8s_openapi::api::core::v1::{Pod, Secret};
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, Secret};
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Client, ResourceExt as _};
 use serde_json::json;
@@ -108,7 +108,10 @@ impl World {
             let servers = SERVERS.map(|(name, _)| name).join(",");
             let servers = ListParams::default().labels(&format!("app in ({servers})"));
             loop {
-                for pod in pods.list(&servers).await.unwrap() {
+                let all = pods.list(&servers).await.unwrap().into_iter();
+                for pod in
+                    all.filter(|pod| pod.status.as_ref().is_none_or(|it| it.conditions.is_none()))
+                {
                     let (name, ready) = (pod.name_any(), Patch::Merge(&ready));
                     // The pod may be gone by now.
                     let _ = pods.patch_status(&name, &PatchParams::default(), &ready).await;
@@ -377,5 +380,39 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
     };
     world.with_operators(test.boxed_local()).await;
     assert_eq!(keys(&world.etcd).await, ["before", "later"]);
+    world.is_as_before().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without_the_operator() {
+    let Some(world) = World::new().await else { return };
+    world.put("before").await;
+    world.back_up().await;
+    let client = world.env.client();
+    let test = async {
+        drop(world.stalled_after_step("add the restore to etcd's pods").await);
+        let claims = Api::<PersistentVolumeClaim>::namespaced(client.clone(), NAMESPACE);
+        claims.delete_collection(&DeleteParams::default(), &ListParams::default()).await.unwrap();
+        let are_gone =
+            async || claims.list(&ListParams::default()).await.ok()?.items.is_empty().then_some(());
+        eventually("the end of the volumes", Duration::from_secs(60), are_gone).await.unwrap();
+        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        assert!(refused.to_string().contains("the old data are gone"), "{refused}");
+        drop(world.stalled_after_step("start the API servers").await);
+    };
+    world.with_operators(test.boxed_local()).await;
+    assert_eq!(keys(&world.etcd).await, ["before"]);
+
+    let waits = tokio::sync::Notify::new();
+    let mut run = world.plan(&client).await.unwrap().run(|progress| {
+        if progress.missing.is_some_and(|it| it.contains("the HyperShift operator runs")) {
+            waits.notify_one();
+        }
+    });
+    tokio::select! {
+        ended = &mut run => panic!("{ended:?}"),
+        () = waits.notified() => {}
+    }
+    world.with_operators(run).await.unwrap();
     world.is_as_before().await;
 }

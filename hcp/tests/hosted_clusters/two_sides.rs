@@ -114,11 +114,19 @@ impl Side {
 
     /// All operators, until the future is dropped.
     async fn work(&self) {
+        let (maps, mut seen) =
+            (Api::<ConfigMap>::namespaced(self.env.client(), "hypershift"), None);
         loop {
-            // Objects come and go meanwhile. The next round sees the new state.
-            let _ = self.operator.reconcile().await;
-            let _ = self.start_control_plane().await;
-            let _ = self.look_after_machines().await;
+            // The version of a list changes with every object of the server. Rounds without a change would only cost time.
+            let list = maps.list(&ListParams::default()).await;
+            let version = list.ok().and_then(|list| list.metadata.resource_version);
+            if version != seen {
+                seen = version;
+                // Objects come and go meanwhile. The next round sees the new state.
+                let _ = self.operator.reconcile().await;
+                let _ = self.start_control_plane().await;
+                let _ = self.look_after_machines().await;
+            }
             tokio::time::sleep(Duration::from_millis(300)).await;
         }
     }
@@ -130,7 +138,9 @@ impl Side {
             json!({ "status": { "conditions": [{ "type": "Ready", "status": "True" }] } }),
         );
         for pod in pods.list(&ListParams::default().labels("plane=true")).await? {
-            pods.patch_status(&pod.name_any(), &PatchParams::default(), &ready).await?;
+            if pod.status.as_ref().is_none_or(|status| status.conditions.is_none()) {
+                pods.patch_status(&pod.name_any(), &PatchParams::default(), &ready).await?;
+            }
         }
         let Some(cluster) = self.operator.api("HostedCluster").get_opt("prod").await? else {
             return Ok(());
@@ -283,7 +293,7 @@ impl Side {
     pub(crate) async fn serves(&self) -> bool {
         let pods = Api::<Pod>::namespaced(self.env.client(), NAMESPACE);
         let servers = ListParams::default().labels("app=kube-apiserver");
-        pods.list(&servers).await.is_ok_and(|pods| !pods.items.is_empty())
+        pods.list_metadata(&servers).await.is_ok_and(|pods| !pods.items.is_empty())
     }
 }
 
@@ -358,8 +368,9 @@ impl World {
 
     /// Writes through the API of the cluster, wherever it serves. Returns the keys that were acknowledged.
     async fn write(&self, written: &Mutex<Vec<String>>) {
+        let mut clients = [None, None];
         for number in 0.. {
-            tokio::time::sleep(Duration::from_millis(100)).await;
+            tokio::time::sleep(Duration::from_millis(200)).await;
             let (old, new) = (self.source.serves().await, self.destination.serves().await);
             assert!(!(old && new), "the API serves on both sides");
             let (side, etcd) =
@@ -368,7 +379,11 @@ impl World {
                 continue;
             }
             let key = format!("key-{number:05}");
-            let Ok(mut client) = etcd.client("etcd-0").await else { continue };
+            let known = &mut clients[usize::from(old)];
+            if known.is_none() {
+                *known = etcd.client("etcd-0").await.ok();
+            }
+            let Some(client) = known else { continue };
             let put = client.put(key.as_str(), "value", None).await;
             // A client gets the answer from the API server. If that is gone by now, nobody has seen the acknowledgement.
             if put.is_ok() && side.serves().await {

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, try_join_all};
-use hcp_core::pause::unpause;
 use hcp_etcd::backup::Backup;
 use hcp_etcd::kube::HostedEtcd;
 use hcp_etcd::{Clock as _, SystemClock};
@@ -17,11 +16,14 @@ use tokio::time::{Instant, sleep};
 
 use super::obstacle::{paused_before, was_paused};
 use super::{HYPERSHIFT, Move, MoveCluster, STEPS, Step, identity, steps_back};
+use crate::causes::causes;
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
 use crate::runbooks::workload::{Workload, replicas_of};
-use crate::runbooks::{LONGEST, PATIENCE, POLL, Runbook, RunbookError, TURN, pause, refused};
+use crate::runbooks::{
+    LONGEST, PATIENCE, POLL, Runbook, RunbookError, TURN, pause, refused, unpause,
+};
 
 /// The Deployment through which all writes come.
 pub(super) const API_SERVER: &str = "kube-apiserver";
@@ -35,6 +37,9 @@ const STOPPED: &str = "hypershift.openshift.io/control-plane-operator-finalizer"
 const NODES_REPORT: Duration = Duration::from_secs(2 * 60);
 /// The remedy if the destination has lost its data.
 const LOST: &str = "undo the move; in its last step, delete the Lease hcp-runbook on the destination and restore the newest backup there instead";
+/// The way back without the data of the destination.
+const GIVE_UP: &str =
+    "undo with `giving_up_destination`, which loses all writes on the destination";
 /// The remedy if the source has lost its data on the way back.
 const LOST_BACK: &str =
     "delete the Lease hcp-runbook on the source, and restore the newest backup there";
@@ -86,7 +91,8 @@ impl MoveCluster {
         // Somebody may have undone what an earlier step did.
         if step != Step::RemoveSource
             && step < Step::StartSource
-            && let Some(missing) = pause(source, target, record).await?
+            && !self.has_left_source(record, step).await?
+            && let Some(missing) = pause(source, target, record, step >= Step::StopSource).await?
         {
             return Ok(Some(missing));
         }
@@ -161,7 +167,7 @@ impl MoveCluster {
             }
             Step::StartCluster => return self.start_cluster(record).await,
             Step::RemoveNames => self.remove_names(source).await?,
-            Step::StartPools => return self.start_pools().await,
+            Step::StartPools => return self.start_pools(record).await,
             Step::RemoveSource => {
                 if let Some(missing) = self.is_available(&self.destination, Duration::ZERO).await? {
                     return Ok(Some(missing));
@@ -179,6 +185,37 @@ impl MoveCluster {
         Ok(None)
     }
 
+    /// Returns `true` if somebody has deleted the cluster on the source, and the destination has taken over. Only the way forward is left.
+    async fn has_left_source(
+        &self,
+        record: &Record<Move>,
+        step: Step,
+    ) -> Result<bool, RunbookError> {
+        if record.undo || step < Step::StartCluster {
+            return Ok(false);
+        }
+        let name = &self.target.name;
+        let old = self.clusters(&self.source).get(name).await?;
+        Ok(old.is_none_or(|it| it.metadata.deletion_timestamp.is_some())
+            && self.clusters(&self.destination).get(name).await?.is_some())
+    }
+
+    /// Returns `true` if the destination has a copy of the cluster, and marks it as ours. `kubectl replace` removes the mark, and Argo CD
+    /// may create the copy by itself.
+    pub(super) async fn has_copy(&self, record: &Record<Move>) -> Result<bool, RunbookError> {
+        let clusters = self.clusters(&self.destination);
+        let Some(copy) = clusters.get(&self.target.name).await? else { return Ok(false) };
+        if objects::is_of(&copy, &record.run) {
+            return Ok(true);
+        } else if infra_id(&copy).is_none_or(|id| Some(id) != record.work.infra_id)
+            || self.created_namespace(record).await?.is_none()
+        {
+            return Ok(false);
+        }
+        let ours = json!({ "metadata": { "uid": copy.uid(), "annotations": { RUN: record.run } } });
+        clusters.merge(&self.target.name, ours).await.map(|()| true)
+    }
+
     /// Refuses if a side is not the one of the plan, or if somebody has used the source since its backup.
     async fn check_sides(&self, record: &Record<Move>, step: Step) -> Result<(), RunbookError> {
         let Self { source, destination, .. } = self;
@@ -190,6 +227,15 @@ impl MoveCluster {
             );
         if is_far && identity(destination, "destination").await? != record.work.destination {
             return Err(refused("the destination is another management cluster than before"));
+        }
+        if is_far && step >= Step::StartCluster {
+            self.has_copy(record).await?;
+        } else if !record.undo && self.clusters(destination).get(&self.target.name).await?.is_some()
+        {
+            return Err(refused(format!(
+                "somebody has created {} on the destination, whose operator would disturb the move; undo the move",
+                self.target
+            )));
         }
         if step == Step::RemoveSource {
             self.refuse_others(source, |it| it.uid().as_ref() == Some(&record.uid)).await?;
@@ -248,14 +294,22 @@ impl MoveCluster {
                     return Ok(Some(missing));
                 }
                 self.remove_names(destination).await?;
-                record.work.has_served &= self.generation(destination).await?.is_some();
+                record.work.has_served &= self.destination_has_started(record).await?;
             }
             Step::BackUpDestination => {
                 if let Some(missing) = Workload::stop_all(destination, namespace).await? {
                     return Ok(Some(missing));
                 }
                 let generation = self.generation(destination).await?;
-                record.work.backup = Some(self.back_up_destination(record).await?);
+                record.work.backup = match self.back_up_destination(record).await {
+                    Err(error) if !error.is_final() => {
+                        return Ok(Some(format!(
+                            "{}; if etcd there is lost, {GIVE_UP}",
+                            causes(&error)
+                        )));
+                    }
+                    backup => Some(backup?),
+                };
                 record.work.generation_back = generation;
             }
             Step::StopEtcd => {
@@ -304,8 +358,8 @@ impl MoveCluster {
                 return Ok(try_join_all(started).await?.into_iter().flatten().next());
             }
             _ => {
-                unpause(source, target, &record.owner()?).await.map_err(Box::new)?;
                 record.work.unpaused = Some(SystemClock.now());
+                return unpause(source, target, record).await;
             }
         }
         Ok(None)
@@ -323,6 +377,11 @@ impl MoveCluster {
     /// Releases the health checks that the way back has paused, when the source sees its nodes again.
     async fn start_checks(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
         let Self { source, namespace, .. } = self;
+        if self.names(source).await?.is_empty() {
+            return Ok(Some(
+                "the operators have not created the routes and load balancers again".to_owned(),
+            ));
+        }
         let checks =
             objects::health_checks(objects::machines(source, namespace).await?, Some(&record.run));
         if checks.is_empty() {
@@ -491,7 +550,19 @@ impl MoveCluster {
         Ok(server.get().await?.and_then(|it| it.metadata.generation))
     }
 
-    /// Returns `true` if somebody has started the API server on the source since the backup, and the destination has none.
+    /// Returns `true` if the destination may have writes that matter. A person may have deleted its API server since.
+    pub(super) async fn destination_has_started(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<bool, RunbookError> {
+        let planes =
+            Objects::new(&self.destination, &self.namespace, HYPERSHIFT, "HostedControlPlane");
+        Ok(!record.work.is_given_up
+            && (self.generation(&self.destination).await?.is_some()
+                || !planes.list().await?.is_empty()))
+    }
+
+    /// Returns `true` if somebody has started the API server on the source since the backup, and the destination has not started.
     /// Only the source has all writes then. Refuses if both may have served.
     pub(super) async fn has_returned(&self, record: &Record<Move>) -> Result<bool, RunbookError> {
         let generation = self.generation(&self.source).await?;
@@ -501,11 +572,11 @@ impl MoveCluster {
         {
             return Ok(false);
         }
-        if self.generation(&self.destination).await?.is_none() {
+        if !self.destination_has_started(record).await? {
             return Ok(true);
         }
         Err(refused(format!(
-            "somebody has started the API server on the source, so both sides may have new writes; on the side whose data you give up, pause the cluster and delete Deployment {}/{API_SERVER}; then undo the move, or continue it",
+            "somebody has started the API server on the source, so both sides may have new writes; either {GIVE_UP}; or give up those on the source: pause the cluster there, delete Deployment {}/{API_SERVER} there, and undo or continue the move",
             self.namespace
         )))
     }
@@ -530,8 +601,7 @@ impl MoveCluster {
         };
         if self.has_returned(record).await? || backup.revision < least {
             return Err(refused(format!(
-                "etcd on the destination lacks data that the source has; to go back to the data of the source, delete Deployment {}/{API_SERVER} on the destination, and undo again",
-                self.namespace
+                "etcd on the destination lacks data that the source has; to go back to the data of the source, {GIVE_UP}"
             )));
         }
         Ok(backup)
@@ -568,12 +638,14 @@ impl MoveCluster {
     }
 
     /// Releases the machines and the node pools, and waits until the destination sees as many nodes as the source did.
-    async fn start_pools(&self) -> Result<Option<String>, RunbookError> {
+    async fn start_pools(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
         let Self { source, destination, namespace, .. } = self;
+        // The objects of a deleted cluster prove nothing.
+        let has_left = self.has_left_source(record, Step::StartPools).await?;
         let old = objects::machines(source, namespace).await?;
         let new = objects::machines(destination, namespace).await?;
         let (before, now) = (objects::computers(&old), objects::computers(&new));
-        if before != now {
+        if before != now && !has_left {
             objects::pause_machines(&new, Some("true")).await?;
             let changed = |(name, _): &(&String, _)| before.get(*name) != now.get(*name);
             let changed = before.iter().chain(&now).filter(changed).map(|(name, _)| name.as_str());
@@ -587,7 +659,8 @@ impl MoveCluster {
         let (checks, machines): (Vec<_>, Vec<_>) =
             objects::without_held(new, &old).into_iter().partition(is_check);
         objects::pause_machines(&machines, None).await?;
-        for (kind, pool) in self.roots(source).await? {
+        let mut found = 0;
+        for (kind, pool) in self.roots(if has_left { destination } else { source }).await? {
             let name = pool.name_any();
             let Some(copy) = kind.at(destination).get(&name).await? else {
                 return Err(refused(format!("{name} on the destination is gone; undo the move")));
@@ -597,17 +670,25 @@ impl MoveCluster {
             }
             let is_ours = copy.data["spec"]["pausedUntil"] == PAUSED;
             if is_ours {
-                let paused = json!({ "spec": { "pausedUntil": paused_before(&pool) } });
+                let before = paused_before(&pool).filter(|_| !has_left);
+                let paused = json!({ "spec": { "pausedUntil": before } });
                 kind.at(destination).merge(&name, paused).await?;
             }
             let (before, now) = (nodes(&pool), nodes(&copy));
+            found += now;
             if now < before {
                 let nodes = format!("{now} of {before} nodes of {name} have found the destination");
                 let is_paused = !is_ours && was_paused(&copy, SystemClock.now());
                 return Ok(Some(if is_paused { why_paused(&copy) } else { nodes }));
             }
         }
-        if !before.is_empty()
+        if has_left && found < record.work.nodes {
+            return Ok(Some(format!(
+                "{found} of {} nodes have found the destination",
+                record.work.nodes
+            )));
+        }
+        if !now.is_empty()
             && let Some(missing) = self.is_available(&self.destination, NODES_REPORT).await?
         {
             return Ok(Some(missing));
@@ -636,20 +717,27 @@ impl MoveCluster {
         let Self { target, namespace, .. } = self;
         let uid = other.uid().unwrap_or_default();
         Err(refused(format!(
-            "somebody has created another {target} (UID {uid}) in namespace {namespace}, which this run would remove; delete that cluster to continue, or delete Lease {namespace}/{} on the source to end the run",
-            journal::NAME
+            "somebody has created another {target} (UID {uid}) in namespace {namespace}, which this run would remove; take that cluster away to continue; if its spec.infraID is that of the cluster that moves, pause it and remove its finalizers first, or its operator deletes what the running cluster needs"
         )))
+    }
+
+    /// Returns the routes and load balancers of one side.
+    async fn names(&self, side: &Client) -> Result<objects::Graph, RunbookError> {
+        let mut names = objects::Graph::new();
+        for (api_version, name) in [("route.openshift.io/v1", "Route"), ("v1", "Service")] {
+            let kind = Objects::new(side, &self.namespace, api_version, name);
+            let all = kind.list().await?.into_iter();
+            let public =
+                all.filter(|it| name == "Route" || it.data["spec"]["type"] == "LoadBalancer");
+            names.extend(public.map(|object| (kind.clone(), object)));
+        }
+        Ok(names)
     }
 
     /// Deletes the routes and load balancers of one side, so that DNS can follow the other one.
     async fn remove_names(&self, side: &Client) -> Result<(), RunbookError> {
-        for (api_version, kind) in [("route.openshift.io/v1", "Route"), ("v1", "Service")] {
-            let kind = Objects::new(side, &self.namespace, api_version, kind);
-            for object in kind.list().await? {
-                if kind.resource.kind == "Route" || object.data["spec"]["type"] == "LoadBalancer" {
-                    kind.delete(&object).await?;
-                }
-            }
+        for (kind, object) in self.names(side).await? {
+            kind.delete(&object).await?;
         }
         Ok(())
     }
@@ -805,6 +893,11 @@ impl Record<Move> {
 /// Returns the number of ready nodes of a pool.
 pub(super) fn nodes(pool: &DynamicObject) -> i64 {
     pool.data["status"]["replicas"].as_i64().unwrap_or(0)
+}
+
+/// Returns `spec.infraID` of a `HostedCluster`.
+pub(super) fn infra_id(cluster: &DynamicObject) -> Option<String> {
+    cluster.data["spec"]["infraID"].as_str().map(str::to_owned)
 }
 
 /// Says that a person has paused an object on the destination.
