@@ -15,12 +15,12 @@ use std::time::Duration;
 
 use hcp_core::pause::{
     PauseProof, PauseRequest, PausedUntil, Target, WaitError, WaitOptions, pause, unpause,
-    wait_paused,
+    wait_paused, wait_unpaused,
 };
 use hcp_testkit::KubeEnv;
 use jiff::{SignedDuration, Timestamp};
-use kube::config::{Config, KubeConfigOptions, Kubeconfig};
-use kube::{Client, ResourceExt as _};
+use kube::Client;
+use kube::config::{Config, Kubeconfig};
 use played_operator::{PlayedOperator, Specs, definitions};
 
 type Result<T = (), E = Box<dyn Error>> = std::result::Result<T, E>;
@@ -32,8 +32,7 @@ async fn main() -> Result {
         [] => alone().await,
         [kubeconfig, namespace, name] => {
             let kubeconfig = Kubeconfig::read_from(kubeconfig)?;
-            let options = KubeConfigOptions::default();
-            let config = Config::from_custom_kubeconfig(kubeconfig, &options).await?;
+            let config = Config::from_custom_kubeconfig(kubeconfig, &<_>::default()).await?;
             hold(&Client::try_from(config)?, &Target::new(namespace, name)).await
         }
         _ => Err("give a kubeconfig, a namespace and a name, or nothing".into()),
@@ -42,17 +41,18 @@ async fn main() -> Result {
 
 /// Pauses, shows the proof, and ends the pause in any case.
 async fn hold(client: &Client, target: &Target) -> Result {
-    let owner = "pause-and-wait".parse()?;
     // The pause has an end. If this program is killed, it does not last much longer.
     let until = PausedUntil::Until(now() + SignedDuration::from_mins(30));
-    let proof = pause_and_prove(client, target, &PauseRequest::new(owner, until)).await;
+    let request = PauseRequest::new("pause-and-wait".parse()?, until);
+    let proof = pause_and_prove(client, target, &request).await;
     match &proof {
         Ok(proof) => show(proof),
         Err(error) => println!("no proof: {error}"),
     }
-    let unpaused = unpause(client, target, &"pause-and-wait".parse()?).await?;
+    let unpaused = unpause(client, target, &request.owner).await?;
     println!("unpaused: {}", unpaused.written.join(", "));
     unpaused.left.iter().for_each(|left| println!("left as it is: {left}"));
+    wait_unpaused(client, target, &WaitOptions::default(), now).await?;
     proof.map(drop)
 }
 
@@ -81,12 +81,12 @@ fn show(proof: &PauseProof) {
 async fn alone() -> Result {
     let env = KubeEnv::builder().start().await?;
     env.install_crds(&definitions()).await?;
-    let namespace = env.create_namespace("clusters").await?.name_any();
+    env.create_namespace("clusters").await?;
     env.create_namespace("clusters-prod").await?;
     let client = env.client();
-    let operator = PlayedOperator::new(client.clone(), &namespace, "prod", now());
+    let operator = PlayedOperator::new(client.clone(), "clusters", "prod", now());
     operator.create_cluster(&Specs::full(), &["workers", "infra"]).await?;
-    let target = Target::new(namespace, "prod");
+    let target = Target::new("clusters", "prod");
     tokio::select! {
         result = hold(&client, &target) => result,
         () = operator.run() => Err("the operators have ended".into()),

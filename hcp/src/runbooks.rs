@@ -44,7 +44,6 @@ use std::fmt;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use hcp_core::conditions::names::reasons::RECONCILIATION_PAUSED;
 use hcp_core::control_plane_namespace;
 use hcp_core::pause::{self, PauseError, PauseGap, PauseRequest, PausedUntil, Target};
 use hcp_etcd::backup::BackupError;
@@ -88,7 +87,7 @@ pub enum RunbookError {
         holder: String,
     },
     /// A step has made no progress for 15 minutes, or has lasted for an hour.
-    #[error("cannot {step}: {missing}; repair this and run again, or undo")]
+    #[error("cannot {step}: {missing}; repair this and try again, or undo the run")]
     Stuck {
         /// The step.
         step: &'static str,
@@ -252,7 +251,11 @@ async fn pause<W>(
     let request = PauseRequest::new(record.owner()?, PausedUntil::Indefinite);
     let now = || SystemClock.now();
     let paused = pause::pause(client, target, &request, now).await.map_err(Box::new)?;
-    let observed = pause::observe(client, target).await.map_err(Box::new)?;
+    let mut observed = pause::observe(client, target).await.map_err(Box::new)?;
+    if record.undo || record.done > 0 {
+        // A pool that somebody has broken or deleted since the first proof must not keep the cluster down.
+        observed.node_pools.clear();
+    }
     let proof = pause::prove(&observed, &paused.expectation(), now());
     let Err(mut missing) = proof else { return Ok(None) };
     missing.gaps.retain(|gap| {
@@ -271,16 +274,7 @@ async fn unpause<W>(
 ) -> Result<Option<String>, RunbookError> {
     pause::unpause(client, target, &record.owner()?).await.map_err(Box::new)?;
     let observed = pause::observe(client, target).await.map_err(Box::new)?;
-    let is_ours = observed.hosted_cluster.object.paused_until.is_none();
-    let Some(plane) = observed.control_plane.filter(|_| is_ours) else { return Ok(None) };
-    let operator = if plane.object.paused_until.is_some() {
-        "the HyperShift operator"
-    } else if plane.conditions.iter().any(|it| it.reason() == RECONCILIATION_PAUSED) {
-        "control-plane-operator"
-    } else {
-        return Ok(None);
-    };
-    Ok(Some(format!("the control plane is still paused; check that {operator} runs")))
+    Ok(observed.still_paused(SystemClock.now()))
 }
 
 impl RunbookError {

@@ -14,11 +14,14 @@ use jiff::Timestamp;
 pub use error::{PauseError, WaitError};
 pub use observe::observe;
 pub use unpause::{Unpaused, unpause};
-pub use wait::{WaitOptions, wait_paused};
+pub use wait::{WaitOptions, wait_paused, wait_unpaused};
 
 use self::resources::Resources;
 use self::write::{Change, Writer};
-use crate::pause::{Pausable, PauseExpectation, PausePlan, PauseRequest, PausedKind, plan_pause};
+use crate::pause::{
+    Marker, Pausable, PauseExpectation, PausePlan, PauseRefusal, PauseRequest, PausedKind,
+    plan_pause,
+};
 
 /// The name of a hosted cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,7 +81,8 @@ const ROUNDS: usize = 4;
 
 /// Pauses a hosted cluster and all its node pools.
 ///
-/// If another owner has paused one of the objects, or if one of them is being deleted, the function changes nothing.
+/// If another owner has paused one of the objects, or if one of them is being deleted, the function changes nothing. A node pool
+/// whose deletion began during the owner's pause is left out: it cannot go before the pause ends.
 ///
 /// You can stop these functions at any time and call them again. They find their progress in the objects.
 ///
@@ -86,7 +90,7 @@ const ROUNDS: usize = 4;
 /// # async fn example(client: hcp_core::kube::Client) -> Result<(), Box<dyn std::error::Error>> {
 /// use hcp_core::jiff::Timestamp;
 /// use hcp_core::pause::{
-///     PauseRequest, PausedUntil, Target, WaitOptions, pause, unpause, wait_paused,
+///     PauseRequest, PausedUntil, Target, WaitOptions, pause, unpause, wait_paused, wait_unpaused,
 /// };
 ///
 /// let target = Target::new("clusters", "prod");
@@ -97,6 +101,7 @@ const ROUNDS: usize = 4;
 /// println!("paused at {}", proof.observed_at());
 /// // Change what the operators must not see.
 /// unpause(&client, &target, &request.owner).await?;
+/// wait_unpaused(&client, &target, &options, Timestamp::now).await?;
 /// # Ok(()) }
 /// ```
 ///
@@ -113,13 +118,19 @@ pub async fn pause(
     let resources = Resources::new(client, target)?;
     let cluster = resources.hosted_cluster().await?;
     plan_pause(&cluster, request, now())?;
-    for pool in resources.node_pools().await? {
-        plan_pause(&pool, request, now())?;
-    }
-    let change = |object: &Pausable| match plan_pause(object, request, now())? {
-        PausePlan::Patch(patch) => Ok(Some(Change::new(patch))),
-        PausePlan::Held => Ok(None),
+    let marker = cluster.marker.as_deref().and_then(|text| Marker::parse(text).ok());
+    let goes_on = marker.is_some_and(|marker| marker.owner == request.owner);
+    let change = |object: &Pausable| match plan_pause(object, request, now()) {
+        Ok(PausePlan::Patch(patch)) => Ok(Some(Change::new(patch))),
+        Ok(PausePlan::Held) => Ok(None),
+        Err(PauseRefusal::Deleting { .. }) if goes_on && object.kind == PausedKind::NodePool => {
+            Ok(None)
+        }
+        Err(refusal) => Err(refusal.into()),
     };
+    for pool in resources.node_pools().await? {
+        change(&pool)?;
+    }
     let mut writer = Writer::new(change);
     match pause_all(&resources, &cluster, &mut writer).await {
         Ok(hosted_cluster) => Ok(Paused { hosted_cluster, written: writer.written }),

@@ -19,7 +19,7 @@ pub mod upstream;
 #[cfg(feature = "kube")]
 pub use crate::client::pause::{
     PauseError, Paused, Target, Unpaused, WaitError, WaitOptions, observe, pause, unpause,
-    wait_paused,
+    wait_paused, wait_unpaused,
 };
 pub use effective::{EffectiveState, PausedKind, effective_state};
 pub use gap::{PauseGap, PauseWarning};

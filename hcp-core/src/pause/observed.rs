@@ -1,17 +1,20 @@
 //! The objects that prove a pause.
 
+use jiff::Timestamp;
 use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::effective::PausedKind;
 use super::object::Pausable;
 use super::shape::{Shape, ShapeError};
+use super::upstream;
 use crate::Operator;
 use crate::conditions::names::hosted_cluster_conditions::{
-    PROGRESSING, SUPPORTED_HOSTED_CLUSTER, VALID_CONFIGURATION, VALID_RELEASE_IMAGE,
+    PROGRESSING, RECONCILIATION_ACTIVE, RECONCILIATION_SUCCEEDED, SUPPORTED_HOSTED_CLUSTER,
+    VALID_CONFIGURATION, VALID_RELEASE_IMAGE,
 };
-use crate::conditions::names::reasons::BLOCKED;
-use crate::conditions::{Condition, ConditionStatus};
+use crate::conditions::names::reasons::{BLOCKED, RECONCILIATION_PAUSED};
+use crate::conditions::{Condition, ConditionStatus, Round, find};
 use crate::names::{CAPI_PAUSED, NODE_POOL};
 
 /// The conditions that the operator requires before it writes the control plane.
@@ -119,8 +122,49 @@ impl Observed {
     pub fn blocked_by(&self) -> Option<&Condition> {
         self.hosted_cluster.conditions.iter().find(|condition| {
             let is_gate = GATES.contains(&&*condition.kind)
-                || condition.kind == PROGRESSING && condition.reason() == BLOCKED;
+                || condition.kind == PROGRESSING
+                    && condition.reason() == BLOCKED
+                    // Every pause gives this condition.
+                    && !condition.message().contains(RECONCILIATION_ACTIVE);
             is_gate && condition.status == ConditionStatus::False
+        })
+    }
+
+    /// Returns an object that is still paused although its `HostedCluster` or `NodePool` is not, with the remedy.
+    #[must_use]
+    pub fn still_paused(&self, now: Timestamp) -> Option<String> {
+        let pauses = |it: &ObservedObject| {
+            let value = it.object.paused_until.as_deref();
+            value.is_some_and(|text| upstream::parse(text).meaning.pauses_at(now))
+        };
+        let left = |object: String, cause: Option<&Condition>| match cause {
+            Some(cause) => format!("{object} is still paused; remove this cause: {cause}"),
+            None => format!("{object} is still paused; check that the HyperShift operator runs"),
+        };
+        if !pauses(&self.hosted_cluster) {
+            let failure = find(&self.hosted_cluster.conditions, RECONCILIATION_SUCCEEDED);
+            let failure = failure.filter(|it| it.status == ConditionStatus::False);
+            let cause = self.blocked_by().or(failure);
+            let is_operators = self.operator.is_none_or(|it| it.pauses_cluster_api());
+            if let Some(cluster) = self.cluster.as_ref().filter(|it| it.paused && is_operators) {
+                return Some(left(format!("Cluster {}", cluster.name), cause));
+            } else if let Some(plane) = &self.control_plane {
+                let name = plane.object.describe();
+                if pauses(plane) {
+                    return Some(left(name, cause));
+                } else if plane.conditions.iter().any(|it| it.reason() == RECONCILIATION_PAUSED) {
+                    return Some(format!(
+                        "{name} is still paused; check that control-plane-operator runs"
+                    ));
+                }
+            }
+        }
+        let pools = self.node_pools.iter().map(|pool| &pool.observed);
+        pools.filter(|pool| !pauses(pool) && !pool.object.deleting).find_map(|pool| {
+            let machines =
+                self.machines.iter().find(|it| it.paused && it.pauses_with(&pool.object))?;
+            let name = format!("{} {}/{}", machines.kind, machines.namespace, machines.name);
+            Some(left(name, Round::of(&pool.conditions).stopped_by()))
         })
     }
 }

@@ -259,7 +259,13 @@ impl<'a> Audit<'a> {
             self.gap(&name, JsonPath::fields("metadata.deletionTimestamp"), PauseGap::Deleting);
         }
         let marker = object.marker.as_deref().and_then(|text| Marker::parse(text).ok());
-        if marker.is_some_and(|it| it.set.is_none() || object.paused_by_oadp.is_some()) {
+        let now = self.now;
+        let is_shared = |marker: Marker| {
+            marker.original.as_deref().is_some_and(|it| upstream::parse(it).meaning.pauses_at(now))
+                || marker.expected() != object.paused_until.as_deref()
+                || object.paused_by_oadp.is_some()
+        };
+        if marker.is_some_and(is_shared) {
             self.warn(object, "spec.pausedUntil", PauseWarning::Shared);
         }
         match self.value(object.paused_until.as_deref()) {

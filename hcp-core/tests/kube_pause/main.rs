@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use hcp_core::pause::{
     Pausable, PauseExpectation, PausePlan, PauseProof, PausedKind, Target, observe, pause,
-    plan_pause, prove, unpause, upstream, wait_paused,
+    plan_pause, prove, unpause, upstream, wait_paused, wait_unpaused,
 };
 use hcp_testkit::KubeEnv;
 use kube::api::{Patch, PatchParams};
@@ -115,15 +115,20 @@ async fn a_pause_that_the_operator_leaves_behind_is_an_error(
     }] } });
     let clusters = operator.api("HostedCluster");
     clusters.patch_status("one", &PatchParams::default(), &Patch::Merge(invalid)).await.unwrap();
-    let is_blocked = async || match unpause(&env.client(), &target(), &owner()).await {
-        Ok(_) => false,
-        Err(error) => error.to_string().contains("stay paused while ValidReleaseImage is False"),
+    let left = async || {
+        let observed = observe(&env.client(), &target()).await.unwrap();
+        observed.still_paused(now()).unwrap()
     };
-    assert!(is_blocked().await);
-    operator.control_plane(None).await.unwrap();
-    assert!(is_blocked().await);
+    assert!(left().await.contains("infra is still paused; remove this cause: ValidReleaseImage"));
     operator.cluster(None).await.unwrap();
-    unpause(&env.client(), &target(), &owner()).await.unwrap();
+    assert!(left().await.starts_with("HostedControlPlane"));
+    operator.control_plane(None).await.unwrap();
+    assert!(left().await.starts_with("MachineDeployment"));
+    let (client, target, brief) =
+        (env.client(), target(), options().with_timeout(Duration::from_secs(1)));
+    wait_unpaused(&client, &target, &brief, now).await.unwrap_err();
+    operator.node_pools().await.unwrap();
+    wait_unpaused(&client, &target, &options(), now).await.unwrap();
 }
 
 fn operator_4_15() -> hcp_core::Operator {

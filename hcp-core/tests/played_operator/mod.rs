@@ -218,8 +218,15 @@ impl PlayedOperator {
         if found.is_some_and(|found| found.contains(&active)) {
             return Ok(());
         }
-        let others = found.into_iter().flatten().filter(|it| it["type"] != "ReconciliationActive");
-        let conditions: Vec<_> = others.cloned().chain([active]).collect();
+        let is_other =
+            |it: &&Value| it["type"] != "ReconciliationActive" && it["type"] != "Progressing";
+        // `isProgressing` takes the pause for a problem.
+        let blocked = (state.paused && whose == PausedKind::HostedCluster).then(|| json!({
+            "type": "Progressing", "status": "False", "reason": "Blocked", "lastTransitionTime": "2026-01-01T00:00:00Z",
+            "message": format!("ReconciliationActive condition is false: {}", state.message),
+        }));
+        let others = found.into_iter().flatten().filter(is_other).cloned();
+        let conditions: Vec<_> = others.chain([active]).chain(blocked).collect();
         let patch = Patch::Merge(json!({ "status": { "conditions": conditions } }));
         let name = object.name_any();
         self.api(kind).patch_status(&name, &PatchParams::default(), &patch).await.map(drop)

@@ -29,16 +29,6 @@ pub enum PauseError {
     /// The object cannot be paused or unpaused.
     #[error(transparent)]
     Refused(#[from] PauseRefusal),
-    /// The hosted cluster is unpaused, but the operator does not unpause its control plane.
-    #[error(
-        "{object} is unpaused, but its control plane and its machines stay paused while {condition}; remove this cause, or remove spec.pausedUntil of the HostedControlPlane and spec.paused of the Cluster yourself; then try again"
-    )]
-    Blocked {
-        /// The hosted cluster.
-        object: String,
-        /// The condition at which the operator stops.
-        condition: String,
-    },
     /// A field has the wrong type.
     #[error(transparent)]
     Shape(#[from] ShapeError),
@@ -75,7 +65,7 @@ pub enum PauseError {
     },
 }
 
-/// The reasons why [`wait_paused`](super::wait_paused) returns no proof.
+/// The reasons why [`wait_paused`](super::wait_paused) returns no proof, or [`wait_unpaused`](super::wait_unpaused) fails.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum WaitError {
@@ -87,6 +77,14 @@ pub enum WaitError {
         /// The missing parts.
         #[source]
         missing: NotProven,
+    },
+    /// A part of the hosted cluster has stayed paused.
+    #[error("after {waited:?}, {problem}")]
+    StillPaused {
+        /// The waiting time.
+        waited: Duration,
+        /// The part, and the remedy.
+        problem: String,
     },
     /// The API server did not answer in time.
     #[error("the API server did not return the hosted cluster within {waited:?}")]

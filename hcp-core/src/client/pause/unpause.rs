@@ -2,13 +2,9 @@
 
 use super::Target;
 use super::error::PauseError;
-use super::observe::read;
 use super::resources::Resources;
 use super::write::{Change, Writer};
-use crate::pause::{
-    Observed, ObservedObject, Pausable, PauseOwner, PauseRefusal, PausedKind, UnpausePlan,
-    plan_unpause, upstream,
-};
+use crate::pause::{Pausable, PauseOwner, PauseRefusal, UnpausePlan, plan_unpause, upstream};
 
 /// The result of [`unpause`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -25,8 +21,8 @@ pub struct Unpaused {
 /// Each object gets the value of `pausedUntil` back that it had before. Pauses of others stay, unless they have written the same
 /// value during this pause. So do not let a backup by OADP begin during an indefinite pause.
 ///
-/// The operator unpauses the control plane and the machines a moment later, if it runs. If the conditions of the cluster show that it
-/// will not, the result is [`PauseError::Blocked`].
+/// The operators must then unpause the control plane and the machines, and they can fail to. Call
+/// [`wait_unpaused`](super::wait_unpaused) to be sure.
 ///
 /// # Errors
 ///
@@ -39,8 +35,8 @@ pub async fn unpause(
     owner: &PauseOwner,
 ) -> Result<Unpaused, PauseError> {
     let resources = Resources::new(client, target)?;
-    let json = resources.hosted_cluster_json().await?;
-    let cluster = json.as_ref().map(|object| resources.identified(object)).transpose()?;
+    let cluster = resources.hosted_cluster_json().await?;
+    let cluster = cluster.map(|object| resources.identified(&object)).transpose()?;
     let mut left = Vec::new();
     let mut writer = Writer::new(|object: &Pausable| decide(object, owner, &mut left));
     let mut failed = None;
@@ -55,30 +51,10 @@ pub async fn unpause(
         }
     }
     let written = writer.written;
-    if let Some(error) = failed {
-        return Err(error.after(written));
+    match failed {
+        Some(error) => Err(error.after(written)),
+        None => Ok(Unpaused { written, left }),
     }
-    if let Some(json) = json {
-        let before = Observed::new(ObservedObject::from_json(PausedKind::HostedCluster, &json)?);
-        if before.blocked_by().is_some() {
-            check_copies(&read(&resources, target).await?)?;
-        }
-    }
-    Ok(Unpaused { written, left })
-}
-
-/// Returns an error if the operator has left a pause on the lower levels, and will not remove it.
-fn check_copies(observed: &Observed) -> Result<(), PauseError> {
-    let cluster = &observed.hosted_cluster.object;
-    let copy = observed.control_plane.as_ref().and_then(|it| it.object.paused_until.as_ref());
-    let is_old = copy.is_some_and(|copy| cluster.paused_until.as_ref() != Some(copy));
-    let holds_machines = cluster.paused_until.is_none()
-        && observed.cluster.as_ref().is_some_and(|it| it.paused)
-        && observed.operator.is_none_or(|it| it.pauses_cluster_api());
-    let Some(condition) = observed.blocked_by().filter(|_| is_old || holds_machines) else {
-        return Ok(());
-    };
-    Err(PauseError::Blocked { object: cluster.describe(), condition: condition.to_string() })
 }
 
 /// Plans the change of one object, and notes a pause that stays.

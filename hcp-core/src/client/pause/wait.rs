@@ -1,4 +1,4 @@
-//! Waits for the proof of a pause.
+//! Waits for the proof of a pause, and for its end.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use crate::pause::{NotProven, PauseExpectation, PauseGap, PauseProof, PausedKind
 /// Ten years. A much longer time would overflow the clock.
 const FOREVER: Duration = Duration::from_secs(10 * 365 * 24 * 60 * 60);
 
-/// The settings of [`wait_paused`].
+/// The settings of [`wait_paused`] and [`wait_unpaused`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WaitOptions {
@@ -83,15 +83,54 @@ pub async fn wait_paused(
             Err(_) => last,
         };
         tracing::debug!(missing = %Missing(last.as_ref()), "not paused yet");
-        let look = deadline.min(Instant::now() + options.resync.min(FOREVER));
-        tokio::select! {
-            () = changed(&mut changes) => {}
-            () = sleep_until(look) => {}
-        }
-        if Instant::now() >= deadline {
+        if !is_due(&mut changes, deadline, options).await {
             return Err(timed_out(last, options.timeout));
         }
     }
+}
+
+/// Waits until the operators have passed the end of a pause on to the control plane and the machines.
+///
+/// Objects stay paused if somebody else has paused their `HostedCluster` or `NodePool`. This is no error.
+///
+/// # Errors
+///
+/// Returns [`WaitError::StillPaused`] after the timeout, with the condition at which the operator stops.
+#[tracing::instrument(skip_all, fields(hosted_cluster = %target))]
+pub async fn wait_unpaused(
+    client: &::kube::Client,
+    target: &Target,
+    options: &WaitOptions,
+    now: impl Fn() -> Timestamp,
+) -> Result<(), WaitError> {
+    let resources = Resources::new(client, target)?;
+    let mut changes = watches(&resources, target);
+    let (waited, deadline) = (options.timeout, Instant::now() + options.timeout.min(FOREVER));
+    let mut last = WaitError::NoAnswer { waited };
+    loop {
+        match timeout_at(deadline, read(&resources, target)).await {
+            Ok(Ok(observed)) => match observed.still_paused(now()) {
+                Some(problem) => last = WaitError::StillPaused { waited, problem },
+                None => return Ok(()),
+            },
+            Ok(Err(error)) if error.is_retryable() => last = error.into(),
+            Ok(Err(error)) => return Err(error.into()),
+            Err(_) => {}
+        }
+        if !is_due(&mut changes, deadline, options).await {
+            return Err(last);
+        }
+    }
+}
+
+/// Waits until the next check is due. Returns `false` at the deadline.
+async fn is_due(changes: &mut Changes, deadline: Instant, options: &WaitOptions) -> bool {
+    let look = deadline.min(Instant::now() + options.resync.min(FOREVER));
+    tokio::select! {
+        () = changed(changes) => {}
+        () = sleep_until(look) => {}
+    }
+    Instant::now() < deadline
 }
 
 /// The result of the last check.
