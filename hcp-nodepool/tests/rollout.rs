@@ -756,3 +756,16 @@ fn a_machine_that_has_never_joined_goes_before_a_node_that_is_cut_off() {
     nodes.push(Node::new("first-fix", "other", now() - MINUTE * 40));
     assert_eq!(does(&plan(&Strategy::default(), 3, nodes)), ["drain first-fix (outdated: other)"]);
 }
+
+#[test]
+fn a_rollout_that_is_held_keeps_the_old_nodes() {
+    let held = |update, nodes: [Node; 2]| {
+        let mut observed = Observed::new("workers", 1, "new", nodes.into());
+        observed.held = true;
+        does(&rollout::plan(&observed, &Strategy::new(update), now()))
+    };
+    let new = || node("b", "new", true);
+    assert_eq!(held(Update::BlueGreen, [drained("a", "old"), new()]), [""; 0]);
+    assert_eq!(held(Update::rolling(1, 0), [node("a", "old", true), new()]), [""; 0]);
+    assert_eq!(held(Update::rolling(1, 0), [draining("a", "old"), new()]), ["uncordon a"]);
+}

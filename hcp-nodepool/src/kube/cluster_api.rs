@@ -49,7 +49,8 @@ const DAEMON: &str = "machineconfiguration.openshift.io";
 /// creates machines:
 ///
 /// - With the annotation [`REPLICAS`], the controller does. Every strategy works. `spec.replicas` is 0 from the start, and the annotation has
-///   the number of nodes.
+///   the number of nodes. `HyperShift` takes each release of such a pool for complete at once, and so refuses to go back a minor version.
+///   The rollout waits then, and its condition names the way out.
 /// - Without the annotation, Cluster API does, whenever the controller deletes a machine. This works for existing pools of `HyperShift`,
 ///   and for pools that scale themselves. `spec.management.replace.strategy` is `OnDelete`. A rollout cannot add extra machines, so its
 ///   strategy is [`Rolling`](crate::rollout::Update::Rolling) with a surge of 0.
@@ -58,7 +59,8 @@ const DAEMON: &str = "machineconfiguration.openshift.io";
 /// with the controller, use `upgradeType: Replace`, the annotation [`REPLICAS`] and the strategy `inPlace`.
 ///
 /// If Cluster API creates the machines, `autoRepair` is left to its health check, unless the strategy sets another `repairAfter`.
-/// The health check works even then: only `autoRepair: false` turns it off. Cluster API repairs no outdated machines, so the controller does.
+/// The health check works even then: only `autoRepair: false` turns it off. Cluster API repairs no outdated machines, so the controller
+/// does if the pool has the annotation [`STRATEGY`].
 ///
 /// The controller drains a node before it deletes the machine, and does not read `MachineDrainRules`. A pre-drain hook needs the opposite
 /// order, so the pool counts as paused while a machine has one.
@@ -167,6 +169,7 @@ impl MachineProvider for ClusterApi {
             Strategy::of(pool).is_ok_and(|it| matches!(it.update, Update::InPlace { .. }));
         let [ours, usual] =
             [Strategy::of(pool), Strategy::of_spec(pool)].map(|it| it.ok()?.repair_after);
+        let has_strategy = pool.annotations().contains_key(STRATEGY);
         let has_health_check = kept.is_some() && ours == usual;
         // In this order, the set of every machine is known.
         let (machines, sets) = (self.all("Machine").await?, self.all("MachineSet").await?);
@@ -212,6 +215,15 @@ impl MachineProvider for ClusterApi {
                 object.owner_references().iter().find_map(|it| of_set.get(&Some(it.uid.clone())));
             if kept.is_some() && set.is_none() && object.metadata.deletion_timestamp.is_none() {
                 return Err(orphan(object));
+            } else if kept.is_none()
+                && set.is_some()
+                && object.metadata.deletion_timestamp.is_none()
+            {
+                // Such a machine is about to go, so no other one may be surplus because of it.
+                return Err(ControllerError::Refused(format!(
+                    "Cluster API has not removed machine {} of its MachineSet yet; check that Cluster API runs",
+                    object.name_any()
+                )));
             }
             let mut machine = machine(object, set);
             if let Some(node) = node_of(object, &nodes) {
@@ -229,7 +241,7 @@ impl MachineProvider for ClusterApi {
             if state.revision.rsplit('-').nth(1) == revision.rsplit('-').nth(1) {
                 state.revision = format!("{}-{}", parts(&revision).0, parts(&state.revision).1);
             }
-            state.skip_repair |= has_health_check && state.revision == revision;
+            state.skip_repair |= has_health_check && (state.revision == revision || !has_strategy);
             if in_place {
                 state.old_machine = parts(&state.revision).1 != parts(&revision).1;
                 state.revision = parts(&state.revision).0.to_owned();

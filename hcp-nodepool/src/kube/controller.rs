@@ -31,7 +31,7 @@ use serde_json::json;
 use super::lease::{Leadership, TERM};
 use super::machines::AnyProvider;
 use super::nodes::{self, Nodes, PARALLEL};
-use super::objection::objection;
+use super::objection::{objection, refusal};
 use super::{ControllerError, Machine, MachineProvider, Machines, PROGRESSING, STALLED, status};
 use crate::rollout::{self, Action, Observed, Plan, RolloutRule, STRATEGY, Strategy};
 use crate::scale::{self, REPLICAS};
@@ -428,6 +428,7 @@ impl Controller {
             (None, None) => scale::replicas(&pool.spec, 0),
         };
         let mut observed = Observed::new(pool.name_any(), wanted, &machines.revision, states);
+        observed.held = refusal(pool, now).is_some();
         observed.other_drains = nodes.other_drains(machines);
         let (name, until) =
             (format!("NodePool {}", observed.pool), pool.spec.paused_until.as_ref());

@@ -23,7 +23,7 @@
 //! `patch`, `delete` for `machines`, and `create` for the machines of the platform.
 //!
 //! In the hosted cluster: `list`, `watch`, `patch` for `nodes`, `list` for `pods` and `poddisruptionbudgets`, and `create` for
-//! `pods/eviction`.
+//! `pods/eviction` of the core API group.
 
 mod cluster_api;
 mod controller;

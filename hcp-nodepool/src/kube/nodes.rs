@@ -94,7 +94,8 @@ impl Nodes {
                 now.saturating_sub(took).unwrap_or(now)
             });
             let drain = match pods {
-                Ok(pods) => {
+                Ok(mut pods) => {
+                    pods.items.retain(|pod| !is_late_job(pod, ended));
                     let responds = ready(node).is_none_or(|ready| ready.status != "Unknown");
                     let plan = |started| {
                         drain::plan(&pods.items, &budgets, responds, started, timeout, now)
@@ -229,7 +230,11 @@ impl Nodes {
                     && drain.evictions().any(|pod| !pod.name.starts_with("virt-launcher-"));
                 let limit = if is_slow { SLOW_EVICTIONS } else { EVICTIONS };
                 evicted = self.evict(drain.evictions().collect(), limit, now).await;
-                if drain.pods.is_empty() || time(node, DRAIN_CONTINUED).is_some_and(is_recent) {
+                // The timeout stands still while the requests cannot reach the pods.
+                if evicted.as_ref().is_err_and(is_unasked)
+                    || drain.pods.is_empty()
+                    || time(node, DRAIN_CONTINUED).is_some_and(is_recent)
+                {
                     return evicted.map(|()| true);
                 }
                 // The API server refuses these requests, but the webhook of an operator may wait for them.
@@ -380,6 +385,23 @@ fn has_unasked_pods(node: &KubeNode, drain: &Drain, pods: &[Pod], now: Timestamp
     drain.state == DrainState::TimedOut && is_later(now) && drain.pods.iter().any(is_unasked)
 }
 
+/// Returns `true` if an eviction has failed for lack of a connection or a permission, and not because of the pod.
+fn is_unasked(error: &ControllerError) -> bool {
+    match error {
+        ControllerError::Api { source: ::kube::Error::Api(status), .. } => {
+            matches!(status.code, 401 | 403) && !status.message.contains("admission")
+        }
+        _ => true,
+    }
+}
+
+/// Returns `true` for the pod of a Job that has ignored the cordon of an empty node. A `CronJob` would prolong the drain for ever.
+fn is_late_job(pod: &Pod, ended: Option<Timestamp>) -> bool {
+    ended.zip(pod.creation_timestamp()).is_some_and(|(ended, created)| created.0 >= ended)
+        && pod.owner_references().iter().any(|owner| owner.kind == "Job")
+        && !pod.labels().contains_key(drain::DRAIN_LABEL)
+}
+
 /// Changes when the node goes out of service, returns, or is deleted. Unlike the rest of a node's status, this concerns the rollout.
 #[expect(clippy::unnecessary_wraps, reason = "kube asks for an option")]
 pub(super) fn service(node: &KubeNode) -> Option<u64> {
@@ -431,6 +453,19 @@ fn time(node: &KubeNode, annotation: &str) -> Option<Timestamp> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_job_that_comes_after_the_end_of_a_drain_is_ignored() {
+        let pod = |kind: &str| -> Pod {
+            let owner = json!({ "apiVersion": "v1", "kind": kind, "name": "a", "uid": "a" });
+            let metadata =
+                json!({ "creationTimestamp": "1970-01-01T00:01:00Z", "ownerReferences": [owner] });
+            serde_json::from_value(json!({ "metadata": metadata })).unwrap()
+        };
+        assert!(is_late_job(&pod("Job"), Some(Timestamp::UNIX_EPOCH)));
+        assert!(!is_late_job(&pod("Job"), Some(Timestamp::MAX)) && !is_late_job(&pod("Job"), None));
+        assert!(!is_late_job(&pod("ReplicaSet"), Some(Timestamp::UNIX_EPOCH)));
+    }
 
     #[test]
     fn a_pod_that_may_leave_after_a_pause_is_asked_before_the_timeout_counts() {

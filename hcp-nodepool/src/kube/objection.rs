@@ -2,6 +2,7 @@
 
 use hcp_core::Severity;
 use hcp_core::api::NodePool;
+use hcp_core::api::annotations::SKIP_RELEASE_IMAGE_VALIDATION;
 use hcp_core::conditions::ConditionStatus;
 use hcp_core::conditions::names::node_pool_conditions::{UPDATING_CONFIG, UPDATING_VERSION};
 use hcp_core::upgrade::rollout::{
@@ -15,6 +16,19 @@ use crate::rollout::{Observed, Plan};
 /// The time in which `HyperShift` notices the end of a rollout.
 const NOTICING: SignedDuration = SignedDuration::from_mins(5);
 
+/// Returns the condition with which `HyperShift` refuses the spec of a pool. The template then shows an earlier spec.
+pub(super) fn refusal(pool: &NodePool, now: Timestamp) -> Option<String> {
+    let rollout = pool_rollout(pool, None, &RolloutPolicy::default(), now);
+    let RolloutState::Refused(condition) = rollout.state else { return None };
+    Some(if condition.message().contains("downgrade") {
+        format!(
+            "{condition}; to go back nevertheless, annotate the HostedCluster with {SKIP_RELEASE_IMAGE_VALIDATION}=true"
+        )
+    } else {
+        condition.to_string()
+    })
+}
+
 /// Returns the reason why `HyperShift` has not accepted the present spec of a pool yet, or `None` if it has. During a
 /// rollout, only a refusal counts.
 ///
@@ -25,12 +39,12 @@ pub(super) fn objection(
     observed: &Observed,
     now: Timestamp,
 ) -> Option<(Severity, String)> {
-    let rollout = pool_rollout(pool, None, &RolloutPolicy::default(), now);
-    if let RolloutState::Refused(condition) = rollout.state {
-        return Some((Severity::Warning, condition.to_string()));
+    if let Some(why) = refusal(pool, now) {
+        return Some((Severity::Warning, why));
     } else if !plan.finished {
         return None;
     }
+    let rollout = pool_rollout(pool, None, &RolloutPolicy::default(), now);
     let is_unread =
         |it: &Evidence| it.check == Check::GenerationObserved && it.outcome == Outcome::No;
     if let Some(unread) = rollout.evidence.into_iter().find(is_unread) {

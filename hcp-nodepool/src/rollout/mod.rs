@@ -38,6 +38,9 @@ pub struct Observed {
     /// The pause that applies to the pool, such as `spec.pausedUntil of HostedCluster prod`, or `None`. The plans of a paused pool have
     /// no actions.
     pub paused: Option<String>,
+    /// `true` if the revision may not be the wanted one any more, for example because `HyperShift` has refused a rollback. The rollout
+    /// then waits as outside its windows.
+    pub held: bool,
     /// The drains in other pools of the cluster. They count for the limits on drains.
     pub other_drains: Vec<OtherDrain>,
 }
@@ -115,7 +118,15 @@ impl Observed {
         nodes: Vec<Node>,
     ) -> Self {
         let (pool, revision) = (pool.into(), revision.into());
-        Self { pool, replicas, revision, nodes, paused: None, other_drains: Vec::new() }
+        Self {
+            pool,
+            replicas,
+            revision,
+            nodes,
+            paused: None,
+            held: false,
+            other_drains: Vec::new(),
+        }
     }
 }
 

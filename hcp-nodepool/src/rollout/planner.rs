@@ -125,7 +125,7 @@ impl<'a> Pass<'a> {
             marked: 0,
             proven: false,
             halted: false,
-            opens: strategy.opens(now),
+            opens: if observed.held { Some(Timestamp::MAX) } else { strategy.opens(now) },
             drains: BTreeMap::new(),
             plan,
         };
@@ -545,7 +545,9 @@ impl<'a> Pass<'a> {
             return;
         }
         if let Some(opens) = self.opens {
-            self.find(Severity::Notice, RolloutRule::WindowClosed { opens });
+            if !self.observed.held {
+                self.find(Severity::Notice, RolloutRule::WindowClosed { opens });
+            }
             return;
         }
         if self.strategy.update == Update::BlueGreen && self.fresh_in_service < self.wanted {

@@ -130,8 +130,9 @@ impl PoolProfiles {
             let boot = sections
                 .iter()
                 .filter(|(name, all)| **name == "bootloader" || all.iter().any(is_of_boot));
-            let arguments =
-                boot.flat_map(|(_, all)| all).filter(|line| line.starts_with("cmdline"));
+            let arguments = boot.flat_map(|(_, all)| all).filter(|line| {
+                ["cmdline", "enabled", "replace", "drop"].iter().any(|it| line.starts_with(it))
+            });
             found.extend(arguments.map(|line| (*line).to_owned()));
             variables.extend(lines("variables").map(str::to_owned));
         }

@@ -925,6 +925,8 @@ async fn rare_states_neither_hold_a_rollout_up_nor_speed_it_up() -> Result {
     let left_alone = pool.controller(&client).reconcile("young", now()).await;
     assert!(matches!(left_alone, Err(ControllerError::NotOurs)));
 
+    env.create_namespace(&machines_of("careful")).await?;
+    nothing_is_deleted_on_a_mistake(&client).await?;
     env.create_namespace(&machines_of("guarded")).await?;
     respects_cluster_api(&client).await?;
     env.create_namespace(&machines_of("vanished")).await?;
@@ -952,6 +954,39 @@ async fn rare_states_neither_hold_a_rollout_up_nor_speed_it_up() -> Result {
         looked = eventually("four looks", Duration::from_secs(120), has_looked) => looked?,
     }
     assert!(nodes.get(&node).await?.spec.is_none_or(|spec| spec.unschedulable != Some(true)));
+    Ok(())
+}
+
+/// The controller must not evict. Then `HyperShift` refuses a rollback. Then Cluster API is late with removing a machine of its own.
+async fn nothing_is_deleted_on_a_mistake(client: &Client) -> Result {
+    let mut pool = Pool::create(client, "careful", 2, None).await?;
+    pool.client = faulty_client(client, |call| {
+        call.path.ends_with("/eviction").then_some(KubeFault::Before(Harm::Status(403)))
+    })
+    .0;
+    pool.nodes.tick().await?;
+    pool.patch(&json!({ "spec": { "nodeDrainTimeout": "2m" } })).await?;
+    pool.start(&rolling(0, 1), "4.16.2").await?;
+    pool.pass(now()).await?;
+    for minute in 1..10 {
+        pool.pass(now() + SignedDuration::from_mins(minute)).await.expect_err("a refusal");
+    }
+
+    let refused = json!({ "status": { "conditions": [{
+        "type": "ValidReleaseImage", "status": "False", "reason": "ValidationFailed",
+        "message": "y-stream downgrade", "lastTransitionTime": "2026-01-01T00:00:00Z",
+    }] } });
+    let pools = Api::<NodePool>::namespaced(client.clone(), "clusters");
+    pools.patch_status(pool.name, &PatchParams::default(), &Patch::Merge(refused)).await?;
+    let plan = pool.pass(now()).await?.to_string();
+    assert!(plan.contains("skip-release-image-validation"), "{plan}");
+    pool.assert_whole(2).await?;
+
+    pool.nodes.set_release("4.15.9", 3).await?;
+    pool.nodes.tick().await?;
+    pool.nodes.set_release("4.15.9", 0).await?;
+    let refused = pool.pass(now()).await.expect_err("a refusal").to_string();
+    assert!(refused.contains("Cluster API has not removed machine"), "{refused}");
     Ok(())
 }
 
