@@ -19,6 +19,7 @@ use kube::Client;
 use tokio::time::Instant;
 
 use self::collect::Source;
+use self::known::Known;
 use self::output::Output;
 
 /// A dump of a hosted cluster: objects, events and the logs of all containers.
@@ -51,7 +52,7 @@ pub struct Dump {
     cluster: String,
     /// The total time. The default is 10 minutes.
     pub time: Duration,
-    /// The highest number of bytes on disk. The default is 2 GiB.
+    /// The highest number of bytes in all files, without the index. The default is 2 GiB.
     pub size: u64,
     /// The number of lines from the end of each log. The default is 10,000.
     pub log_lines: u32,
@@ -145,19 +146,35 @@ impl Dump {
         let control_plane = control_plane_namespace(namespace, name)?;
         let failed = |cause| DumpError::Write { directory: directory.to_owned(), cause };
         let output = Arc::new(Output::create(directory, self.size).map_err(failed)?);
-        let source = |client: &Client, directory, namespaces| Source {
-            client: client.clone(),
-            output: Arc::clone(&output),
-            directory,
-            deadline: Instant::now() + self.time.min(Duration::from_secs(u32::MAX.into())),
-            known: known::Known::default(),
-            log_lines: self.log_lines,
-            namespaces,
+        let (begun, time) = (Instant::now(), self.time.min(Duration::from_secs(u32::MAX.into())));
+        let sources = |known: Known, hosted_time| {
+            let management = Source {
+                client: self.management.clone(),
+                output: Arc::clone(&output),
+                directory: String::new(),
+                deadline: begun + time,
+                known,
+                log_lines: self.log_lines,
+                namespaces: None,
+            };
+            let hosted = self.hosted.clone().map(|client| Source {
+                client,
+                directory: format!("hostedcluster-{name}/"),
+                deadline: begun + hosted_time,
+                namespaces: Some(self.namespaces.clone().into()),
+                ..management.clone()
+            });
+            (management, hosted)
         };
-        let management = source(&self.management, String::new(), None);
-        let hosted = self.hosted.as_ref().map(|client| {
-            source(client, format!("hostedcluster-{name}/"), Some(self.namespaces.clone().into()))
-        });
+        // The logs of the control plane can contain secrets of the hosted cluster, which may not answer.
+        let (management, hosted) = sources(Known::default(), time / 4);
+        let (ours, theirs) = join(
+            management.secrets(Some(&control_plane)),
+            OptionFuture::from(hosted.as_ref().map(|hosted| hosted.secrets(None))),
+        )
+        .await;
+        let known = Known::new([ours, theirs.unwrap_or_default()].concat(), &output);
+        let (management, hosted) = sources(known, time);
         join(
             management.collect_management(namespace, name, &control_plane),
             OptionFuture::from(hosted.as_ref().map(Source::collect_hosted)),

@@ -29,7 +29,11 @@ fn with_logs(client: &Client) -> Client {
         async move {
             if request.uri().path().ends_with("/log") {
                 let query = request.uri().query().unwrap_or_default();
-                let first = if query.contains("previous=true") { "the end\n" } else { "a start\n" };
+                let first = if query.contains("previous=true") {
+                    "the end\n"
+                } else {
+                    "a start, tenants-secret\n"
+                };
                 return Ok(Response::new(Body::from(format!("{first}{LOG}").into_bytes())));
             }
             server.send(request).await.map_err(BoxError::from)
@@ -145,7 +149,7 @@ async fn a_dump_has_everything_of_one_cluster_and_no_secrets() {
 async fn the_namespaces_of_users_show_only_their_outline() {
     let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
     let application = include_str!("data/application.yaml");
-    sample::create(&env, application).await.unwrap();
+    sample::create(&env, &[SAMPLE, application].join("---\n")).await.unwrap();
     sample::create(&env, &application.replace("namespace: shop", "namespace: openshift-dns"))
         .await
         .unwrap();
@@ -163,10 +167,13 @@ async fn the_namespaces_of_users_show_only_their_outline() {
     for needed in ["app: db", "nodeName: worker-1", "restartCount: 3", "OOMKilled", "no node has"] {
         assert!(shop.contains(needed), "{needed}: {shop}");
     }
-    for gap in ["in 1 namespaces of users", "containers audit-logs"] {
+    for gap in ["in 2 namespaces of users", "containers audit-logs"] {
         assert!(report.to_string().contains(gap), "{report}");
     }
     assert!(!files.keys().any(|name| name.contains("audit-logs")));
+    // The log of the control plane has the value of a Secret in the hosted cluster.
+    let log = &files["namespaces/clusters-prod/pods/etcd-0/etcd/etcd/logs/current.log"];
+    assert!(log.starts_with("a start, <redacted>"), "{log}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -176,16 +176,19 @@ impl Source {
         !outline::is_platform(namespace) && self.namespaces.as_ref().is_some_and(is_other)
     }
 
-    /// Writes the `Secret`s first, to know their values. Then writes the other objects, and at last the logs, which are large.
+    /// Writes the `Secret`s of a namespace, or all. Returns their values.
+    pub(super) async fn secrets(&self, namespace: Option<&str>) -> Vec<String> {
+        let [group, version, name, kind] = ["core", "v1", "secrets", "Secret"].map(str::to_owned);
+        let resource = Resource { group, version, name, kind, is_namespaced: true };
+        self.list(Query { resource, namespace: namespace.map(str::to_owned), only: None })
+            .await
+            .secrets
+    }
+
+    /// Writes the objects except for the `Secret`s, and then the logs, which are large.
     async fn collect(&self, mut queries: Vec<Query>) {
-        let mut this = self.clone();
-        if let Some(place) = queries.iter().position(|it| it.resource.kind == "Secret") {
-            match Known::new(self.list(queries.remove(place)).await.secrets.into_iter()) {
-                Ok(known) => this.known = known,
-                Err(error) => self.add_gap("secrets", &error.to_string()),
-            }
-        }
-        let found = stream::iter(queries).map(|query| this.list(query)).buffer_unordered(PARALLEL);
+        queries.retain(|it| (&*it.resource.group, &*it.resource.name) != ("core", "secrets"));
+        let found = stream::iter(queries).map(|query| self.list(query)).buffer_unordered(PARALLEL);
         let found = found.map(|found| (found.logs, found.private));
         let (logs, private): (Vec<_>, Vec<_>) = found.unzip().await;
         let (audits, logs): (Vec<_>, Vec<_>) =
@@ -200,7 +203,7 @@ impl Source {
             );
             self.add_gap("namespaces", &why);
         }
-        stream::iter(logs).for_each_concurrent(PARALLEL, |log| this.write_log(log)).await;
+        stream::iter(logs).for_each_concurrent(PARALLEL, |log| self.write_log(log)).await;
     }
 
     /// Finds all resource types. If the server of an API group does not respond, the others are still found.
@@ -301,6 +304,8 @@ impl Source {
             redact::object(&mut object);
             self.known.object(&mut object);
             let is_private = match (is_namespaced, &**kind) {
+                // Kubernetes keeps the events of nodes in the namespace `default`.
+                (true, "Event") if text(&object, "/involvedObject/kind") == "Node" => false,
                 (true, _) => self.is_private(text(&object, "/metadata/namespace")),
                 (false, "Namespace" | "Project") => {
                     self.is_private(text(&object, "/metadata/name"))
@@ -381,11 +386,12 @@ impl Source {
             line.clear();
             let read = stream.as_mut().take(LINE).read_until(b'\n', &mut line).await?;
             if read > 0 && !is_rest {
+                let is_cut = read as u64 == LINE && !line.ends_with(b"\n");
                 let line = String::from_utf8_lossy(&line);
                 let mut line = redactor.line(line.trim_end_matches('\n')).into_owned();
                 self.known.text(&mut line);
                 chunk.extend_from_slice(line.as_bytes());
-                chunk.push(b'\n');
+                chunk.extend_from_slice(if is_cut { b" <cut>\n" } else { b"\n" });
             }
             is_rest = !line.ends_with(b"\n");
             if read == 0 || chunk.len() > CHUNK {

@@ -79,7 +79,8 @@ fn pod(pod: &Value, place: &str) -> Option<Finding> {
     let containers: Vec<_> = container_statuses(pod).collect();
     let restarts: u64 = containers.iter().filter_map(|it| it["restartCount"].as_u64()).sum();
     let conditions = pod.pointer("/status/conditions").and_then(Value::as_array);
-    let ready = conditions.into_iter().flatten().find(|condition| condition["type"] == "Ready");
+    let of = |kind| conditions.into_iter().flatten().find(|condition| condition["type"] == kind);
+    let ready = of("Ready");
     let is_ready = ready.is_some_and(|ready| ready["status"] == "True");
     let phase = text(pod, "/status/phase");
     if phase == "Succeeded" || (is_ready && restarts == 0) {
@@ -89,7 +90,7 @@ fn pod(pod: &Value, place: &str) -> Option<Finding> {
     let states = states.iter().flat_map(|state| containers.iter().map(|it| it.pointer(state)));
     let failed: Vec<_> = states.flatten().filter(|state| state["exitCode"] != 0).collect();
     let find = |field| failed.iter().map(|state| text(state, field)).find(|text| !text.is_empty());
-    let ready = ready.unwrap_or(&Value::Null);
+    let ready = ready.or_else(|| of("PodScheduled")).unwrap_or(&Value::Null);
     let readiness = if is_ready { "ready" } else { "not ready" };
     Some(Finding {
         table: Table::Pods,

@@ -1,10 +1,11 @@
 //! Finds the values of a cluster's `Secret`s in other places, whatever surrounds them.
 
-use aho_corasick::{AhoCorasick, BuildError, MatchKind};
+use aho_corasick::{AhoCorasick, MatchKind};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
+use super::output::Output;
 use super::redact::{REDACTED, is_random, is_secret_name};
 
 /// The highest number of values in memory.
@@ -15,11 +16,18 @@ const MOST: usize = 20_000;
 pub(super) struct Known(Option<AhoCorasick>);
 
 impl Known {
-    pub(super) fn new(values: impl Iterator<Item = String>) -> Result<Self, BuildError> {
-        let all = AhoCorasick::builder()
-            .match_kind(MatchKind::LeftmostLongest)
-            .build(values.take(MOST))?;
-        Ok(Self(Some(all)))
+    /// Prepares the search. If some values are left out, this is a gap of the dump.
+    pub(super) fn new(values: Vec<String>, output: &Output) -> Self {
+        let count = values.len();
+        let values = values.into_iter().take(MOST);
+        let all = AhoCorasick::builder().match_kind(MatchKind::LeftmostLongest).build(values).ok();
+        if all.is_none() || count > MOST {
+            output.add_gap(
+                "secrets",
+                "there are too many to search for; the dump may contain some of their values",
+            );
+        }
+        Self(all)
     }
 
     /// Replaces the known values in a text.

@@ -41,3 +41,8 @@ spec:
   release: {image: unknown-7}
   platform: {type: None}
   management: {upgradeType: Replace}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: hook, namespace: shop}
+stringData: {WebHookSecretKey: tenants-secret}
