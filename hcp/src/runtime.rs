@@ -20,6 +20,9 @@
 //! The address serves a status page at `/`, and `/metrics`, `/livez` and `/readyz`. [`hcp_etcd::kube`] lists the permissions and the network
 //! policy that the process needs for etcd, and [`hcp_nodepool::kube`] the permissions for node pools.
 //!
+//! Alert on the metric `hcp_attention`, which counts the problems on the page for each cluster. The metrics of etcd and of the backups are
+//! missing while their task cannot run.
+//!
 //! Clusters may come and go. Any number of replicas may run: for each cluster, one of them acts, and all of them know the state.
 //! What fails is started again after a pause, and the status page names the reason.
 
@@ -39,16 +42,17 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::stream::{BoxStream, select};
-use futures_util::{StreamExt as _, TryStreamExt as _};
-use hcp_core::api::{HostedCluster, NodePool};
+use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
+use hcp_core::api::HostedCluster;
 use hcp_core::{control_plane_namespace, kube, with_time_limit};
 use hcp_etcd::backup::{BackupStore, Backups, Schedule};
 use hcp_etcd::kube::HostedEtcd;
 use hcp_etcd::{EtcdMetrics, Monitor};
 use k8s_openapi::api::core::v1::Secret;
-use kube::api::Api;
+use kube::api::{Api, ListParams};
 use kube::config::{Config, KubeConfigOptions, Kubeconfig};
 use kube::core::DeserializeGuard;
+use kube::runtime::reflector::{ObjectRef, Store};
 use kube::runtime::watcher::Event;
 use kube::runtime::{WatchStreamExt as _, reflector, watcher};
 use kube::{Client, Resource, ResourceExt as _};
@@ -60,7 +64,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use self::board::Board;
+use self::board::{Attention, Board};
 use self::task::{Error, Work, supervise};
 
 /// The pause between two questions to the Kubernetes API, and the longest time for the answer.
@@ -170,21 +174,19 @@ impl Runtime {
         let client = self.client.clone();
         self = self.with_task("Kubernetes API", move |stop| ask_forever(client.clone(), stop));
         let metrics = EtcdMetrics::register(self.registry.sub_registry_with_prefix("etcd"));
-        let registry = Arc::new(std::mem::take(&mut self.registry));
         let (clusters, cluster_writer) = reflector::store();
         let (pools, pool_writer) = reflector::store();
         let schedule = self.backups.as_ref().map(|(_, schedule)| *schedule);
-        let board = Arc::new(Board::new(clusters.clone(), pools, schedule));
+        let board = Arc::new(Board::new(clusters.clone(), pools.clone(), schedule));
+        self.registry.register_collector(Box::new(Attention(Arc::clone(&board))));
+        let registry = Arc::new(std::mem::take(&mut self.registry));
 
-        let all =
-            watch::<HostedCluster>(self.client.clone(), Arc::clone(&board)).reflect(cluster_writer);
-        let pools = watch::<NodePool>(self.client.clone(), Arc::clone(&board)).reflect(pool_writer);
+        let all = watch(self.client.clone(), clusters.clone(), Arc::clone(&board))
+            .reflect(cluster_writer);
+        let pools = watch(self.client.clone(), pools, Arc::clone(&board)).reflect(pool_writer);
         let listener = Arc::clone(&board);
         let pools = pools.inspect_ok(move |event| listener.pass_on(event));
-        let mut changes = select(
-            all.map(|event| ("hosted clusters", event.err())).boxed(),
-            pools.map(|event| ("node pools", event.err())).boxed(),
-        );
+        let mut changes = select(outcomes("hosted clusters", all), outcomes("node pools", pools));
 
         let mut tasks = JoinSet::new();
         for (name, work) in std::mem::take(&mut self.tasks) {
@@ -322,10 +324,24 @@ impl Runtime {
     }
 }
 
+/// Returns the error of each event that ends a request. Every attempt begins with `Init`, also one that fails.
+fn outcomes<K: Send + 'static>(
+    what: &'static str,
+    events: impl Stream<Item = watcher::Result<Event<K>>> + Send + 'static,
+) -> BoxStream<'static, (&'static str, Option<watcher::Error>)> {
+    let ends =
+        events.try_filter(|event| ready(!matches!(event, Event::Init | Event::InitApply(_))));
+    ends.map(move |event| (what, event.err())).boxed()
+}
+
 /// Watches all objects of a kind. An object that cannot be read is reported, and does not hide the others.
-fn watch<K>(client: Client, board: Arc<Board>) -> BoxStream<'static, watcher::Result<Event<K>>>
+fn watch<K>(
+    client: Client,
+    known: Store<K>,
+    board: Arc<Board>,
+) -> BoxStream<'static, watcher::Result<Event<K>>>
 where
-    K: Resource<DynamicType = ()> + Clone + DeserializeOwned + fmt::Debug + Send + 'static,
+    K: Resource<DynamicType = ()> + Clone + DeserializeOwned + fmt::Debug + Send + Sync + 'static,
 {
     let read = move |object: DeserializeGuard<K>, exists: bool| {
         let name = format!(
@@ -340,7 +356,10 @@ where
             &name,
             error.map(|it| format!("cannot be read: {}; correct the object", it.error)),
         );
-        object.0.ok()
+        // The last readable version must leave the store.
+        let last =
+            ObjectRef::new(&object.name_any()).within(&object.namespace().unwrap_or_default());
+        object.0.ok().or_else(|| known.get(&last).filter(|_| !exists).map(Arc::unwrap_or_clone))
     };
     let events = watcher(Api::all(client), watcher::Config::default()).default_backoff();
     let events = events.try_filter_map(move |event| {
@@ -357,9 +376,11 @@ where
 
 /// Ends with an error when the Kubernetes API does not answer. A watch does not notice that.
 async fn ask_forever(client: Client, stop: CancellationToken) -> Result<(), Error> {
+    // Unlike a question for its version, this needs the etcd of the API server.
+    let (clusters, one) = (Api::<HostedCluster>::all(client), ListParams::default().limit(1));
     let asking = async {
         loop {
-            let answer = timeout(HEARTBEAT, client.apiserver_version()).await;
+            let answer = timeout(HEARTBEAT, clusters.list_metadata(&one)).await;
             answer.map_err(|_| "does not answer, so this page may be out of date")??;
             sleep(HEARTBEAT).await;
         }

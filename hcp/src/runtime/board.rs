@@ -1,6 +1,7 @@
 //! The reports of all tasks, for the status page.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::stream::{self, BoxStream};
@@ -10,8 +11,11 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::kube::runtime::reflector::{ObjectRef, Store};
 use hcp_core::kube::runtime::watcher::Event;
 use hcp_core::pause::{MARKER_ANNOTATION, Marker};
-use hcp_etcd::Report;
 use hcp_etcd::backup::{Backup, BackupError, Backups, Schedule};
+use hcp_etcd::{Clock as _, Report, SystemClock};
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::DescriptorEncoder;
+use prometheus_client::metrics::MetricType;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
@@ -163,6 +167,26 @@ impl Board {
         let own = notes.get("").into_iter().flat_map(|notes| &notes.problems);
         let own = own.map(|(task, problem)| format!("{task}: {problem}")).collect();
         Page::new(rows.collect(), own, self.is_complete(), now)
+    }
+}
+
+/// The metric with the number of problems on the page.
+pub(super) struct Attention(pub(super) Arc<Board>);
+
+impl Collector for Attention {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let help =
+            "The number of problems on the status page. Those of the process have no cluster.";
+        let mut family = encoder.encode_descriptor("attention", help, None, MetricType::Gauge)?;
+        self.0.page(SystemClock.now()).counts().try_for_each(|(cluster, count)| {
+            family.encode_family(&[("cluster", cluster)])?.encode_gauge(&count)
+        })
+    }
+}
+
+impl fmt::Debug for Attention {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Attention")
     }
 }
 

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::conditions::names::hosted_cluster_conditions::AVAILABLE;
-use hcp_core::conditions::{ConditionStatus, find};
+use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::jiff::{SignedDuration, Timestamp};
-use hcp_core::kube::ResourceExt as _;
+use hcp_core::kube::{Resource, ResourceExt as _};
 use hcp_core::pause::{MARKER_ANNOTATION, Marker};
+use hcp_core::platform::PlatformType;
 use hcp_core::upgrade::obstacle;
 use hcp_core::upgrade::rollout::{
     RolloutPolicy, RolloutState, cluster_rollout, pool_rollout, waits_for_nodes,
@@ -81,15 +82,22 @@ impl Row {
         if let Some(down) = down.filter(|_| version.is_some() && !needs_attention(&state)) {
             attention.push(down.to_string());
         }
-        for condition in cluster.conditions().iter().filter(|_| version.is_some()) {
-            let lasts = condition.since().is_none_or(|since| now.duration_since(since) > LASTING);
+        // Most conditions are bad during the installation, which has deadlines of its own.
+        let conditions = cluster.conditions().iter().filter(|_| version.is_some() || waits);
+        for condition in conditions.filter(|it| has_lasted(it, now)) {
             let text = condition.to_string();
-            if let Some((_, remedy)) = obstacle(condition)
-                && lasts
+            let remedy = obstacle(condition).map(|(_, remedy)| format!("; {remedy}"));
+            if (remedy.is_some() || is_bad(condition))
                 && attention.iter().all(|it| !it.contains(&text))
             {
-                attention.push(format!("{text}; {remedy}"));
+                attention.push(text + &remedy.unwrap_or_default());
             }
+        }
+        attention.extend(slow_deletion(cluster, now));
+        for pool in pools {
+            let problems =
+                [missing_nodes(pool, now), slow_deletion(&**pool, now)].into_iter().flatten();
+            attention.extend(problems.map(|it| format!("node pool {}: {it}", pool.name_any())));
         }
         // A killed runbook leaves the API down, and has stopped the operator that would report it.
         if let Some(Ok(Marker { owner, since, .. })) =
@@ -158,6 +166,12 @@ impl Page {
         rows.sort_by(|a, b| a.cluster.cmp(&b.cluster));
         Self { rows, own, is_complete, now }
     }
+
+    /// Returns the number of problems of each cluster, and those of the process under an empty name.
+    pub(super) fn counts(&self) -> impl Iterator<Item = (&str, usize)> {
+        let clusters = self.rows.iter().map(|row| (&*row.cluster, row.attention.len()));
+        clusters.chain([("", self.own.len())])
+    }
 }
 
 /// Returns `true` if a person must look at a rollout.
@@ -169,6 +183,37 @@ const fn needs_attention(state: &RolloutState) -> bool {
             | RolloutState::Unhealthy(_)
             | RolloutState::Stuck(_)
     )
+}
+
+fn has_lasted(condition: &Condition, now: Timestamp) -> bool {
+    condition.since().is_none_or(|since| now.duration_since(since) > LASTING)
+}
+
+/// Returns `true` if the name of a condition says that it should not be `False`. Newer operators add conditions.
+fn is_bad(Condition { kind, status, .. }: &Condition) -> bool {
+    let is_needed = kind.starts_with("Valid")
+        || ["Available", "Reachable", "Ready", "Found", "Succeeded"]
+            .iter()
+            .any(|end| kind.ends_with(end));
+    // The rollout judges the cluster version operator.
+    is_needed && *status == ConditionStatus::False && !kind.starts_with("ClusterVersion")
+}
+
+/// Describes a pool that has had too few nodes for some time.
+fn missing_nodes(pool: &NodePool, now: Timestamp) -> Option<String> {
+    let wanted = pool.spec.auto_scaling.as_ref().map(|it| it.min).or(pool.spec.replicas)?;
+    let present = pool.status.as_ref()?.replicas.unwrap_or(0);
+    let ready = find(pool.conditions(), "Ready").filter(|it| is_bad(it) && has_lasted(it, now))?;
+    // On this platform, the operator counts no nodes.
+    (present < wanted && pool.spec.platform.kind != PlatformType::None)
+        .then(|| format!("{present} of {wanted} nodes; {ready}"))
+}
+
+/// Describes a deletion that has taken more than an hour.
+fn slow_deletion(object: &impl Resource, now: Timestamp) -> Option<String> {
+    let since = object.meta().deletion_timestamp.as_ref()?.0;
+    (now.duration_since(since).as_hours() > 0)
+        .then(|| format!("is being deleted since {since:.0}; look at its conditions and machines"))
 }
 
 /// The state without its reason.
@@ -261,6 +306,27 @@ mod tests {
         let attention = row(&SAMPLE.replacen(next, &format!("{lost}\n    {next}"), 1)).attention;
         assert!(attention.concat().contains("disabled; restore the access"), "{attention:?}");
         assert_eq!(row(SAMPLE).attention, [""; 0]);
+        let unknown =
+            "- {type: AWSEndpointAvailable, status: \"False\", reason: AWSError, message: gone}";
+        let attention = row(&SAMPLE.replacen(next, &format!("{unknown}\n    {next}"), 1)).attention;
+        assert_eq!(attention, ["AWSEndpointAvailable is False (AWSError): gone"]);
+    }
+
+    #[test]
+    fn missing_nodes_and_a_slow_deletion_need_attention() {
+        let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+        let mut pool =
+            serde_json::to_value(fleet.clusters().next().unwrap().node_pools[0]).unwrap();
+        pool["spec"]["replicas"] = 30.into();
+        pool["status"]["conditions"] = json!([{ "type": "Ready", "status": "False" }]);
+        pool["metadata"]["deletionTimestamp"] = "2026-03-01T10:00:00Z".into();
+        let pool: NodePool = serde_json::from_value(pool).unwrap();
+        let at = |time: &str| format!("2026-03-01T{time}:00Z").parse().unwrap();
+        assert_eq!(missing_nodes(&pool, at("12:00")).unwrap(), "3 of 30 nodes; Ready is False");
+        assert!(
+            slow_deletion(&pool, at("10:59")).is_none()
+                && slow_deletion(&pool, at("11:00")).is_some()
+        );
     }
 
     #[test]

@@ -12,6 +12,7 @@ use tracing::warn;
 
 use super::board::Board;
 use crate::causes::causes;
+use crate::dump::redact;
 
 /// The pause after the first failure. It doubles with each failure that follows.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
@@ -50,7 +51,7 @@ pub(super) async fn supervise(
         }
         let problem = match ended {
             Ok(Ok(())) => "has ended by itself".to_owned(),
-            Ok(Err(error)) => causes(&*error),
+            Ok(Err(error)) => redact::text(&causes(&*error)).into_owned(),
             Err(_) => "has panicked; the log says where".to_owned(),
         };
         if began.elapsed() > STABLE {

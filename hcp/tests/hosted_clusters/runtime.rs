@@ -128,6 +128,9 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
         operator("new").create_cluster(&Specs::full(), &[]).await.unwrap();
         let nothing = "node pools: it has no kubeconfig yet";
         shows(port, &["<td>clusters/new<td>", "StatefulSet clusters-new/etcd", nothing]).await;
+        let metrics = get(port, "/metrics").await;
+        let count = metrics.split("hcp_attention{cluster=\"clusters/new\"} ").nth(1);
+        assert!(count.is_some_and(|count| !count.starts_with('0')), "{metrics}");
         let status = json!({ "status": { "kubeconfig": { "name": "new-admin" } } });
         let (status, ours) = (Patch::Merge(status), PatchParams::default());
         operator("new").api("HostedCluster").patch_status("new", &ours, &status).await.unwrap();
@@ -150,7 +153,7 @@ async fn the_page_names_what_cannot_be_read_though_other_objects_change() {
     let Some(env) = env else { return };
     env.install_crds(&definitions()).await.unwrap();
     let (client, _) = faulty_client(&env.client(), |call| match &*call.path {
-        "/version" => Some(KubeFault::Before(Harm::Hang)),
+        _ if call.query.ends_with("limit=1") => Some(KubeFault::Before(Harm::Hang)),
         path if path.ends_with("/nodepools") => Some(KubeFault::Before(Harm::Status(403))),
         _ => None,
     });
