@@ -236,11 +236,20 @@ impl<W: Serialize + DeserializeOwned> Journal<W> {
         self.save().await?;
         let (resource_version, uid) = (self.version.clone(), self.uid.clone());
         let ours = DeleteParams::default().preconditions(Preconditions { resource_version, uid });
-        match self.leases.delete(NAME, &ours).await {
-            Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
-            deleted => deleted
-                .map(drop)
-                .map_err(RunbookError::api(format!("delete Lease {}/{NAME}", self.namespace))),
+        let begun = Instant::now();
+        // After an error, the caller would run again, and so begin a second run if the Lease is gone.
+        loop {
+            match self.leases.delete(NAME, &ours).await {
+                Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => return Ok(()),
+                Ok(_) => return Ok(()),
+                Err(error) if begun.elapsed() > DURATION => {
+                    return Err(refused(format!(
+                        "the run is complete, so do not run it again; delete Lease {}/{NAME} if it is left ({error})",
+                        self.namespace
+                    )));
+                }
+                Err(_) => sleep(POLL).await,
+            }
         }
     }
 
@@ -298,7 +307,7 @@ fn record<W: DeserializeOwned>(lease: &Lease) -> Result<Option<Record<W>>, Runbo
 
 #[cfg(test)]
 mod tests {
-    use hcp_testkit::{KubeEnv, frozen_clock_client};
+    use hcp_testkit::{Harm, KubeEnv, KubeFault, faulty_client, frozen_clock_client};
     use kube::api::{Patch, PatchParams};
     use serde_json::json;
     use tokio::sync::Notify;
@@ -323,6 +332,18 @@ mod tests {
                 refused.is_final() && refused.to_string().contains("the program that began it")
             );
         }
+    }
+
+    #[tokio::test]
+    async fn a_run_ends_well_though_the_last_answer_is_lost() {
+        let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+        env.create_namespace("clusters-prod").await.unwrap();
+        let (client, faults) = faulty_client(&env.client(), |call| {
+            (call.write == Some(3)).then_some(KubeFault::After(Harm::Lost))
+        });
+        let record = Record::new("uid".to_owned(), BTreeMap::new(), ());
+        Journal::take(&client, "clusters-prod", record).await.unwrap().close().await.unwrap();
+        assert_eq!(faults.struck(), 1);
     }
 
     #[tokio::test]

@@ -26,7 +26,7 @@ use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
 use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
-use self::steps::{API_SERVER, infra_id, nodes, remove_namespace};
+use self::steps::{API_SERVER, infra_id, remove_namespace};
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
 use super::workload::{Workload, ready_of, replicas_of};
@@ -119,6 +119,7 @@ const STEPS_BACK: [(Step, &str); 10] = [
 ///
 /// If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
 /// cluster there again. From step 10 on, change the cluster only on the destination: later changes on the source are not copied.
+/// Do not let a pool grow or shrink before the end: a machine that comes or goes stops the move.
 ///
 /// A cluster cannot move if its nodes depend on the source: virtual machines of `KubeVirt` on the source, and hosts of the platform
 /// `Agent`.
@@ -141,8 +142,8 @@ pub struct MoveCluster {
 pub(super) struct Move {
     /// The UID of the destination's namespace `kube-system`, which no other cluster has.
     destination: String,
-    /// The number of ready nodes before the move.
-    nodes: i64,
+    /// The number of ready nodes in each pool before the move.
+    nodes: BTreeMap<String, i64>,
     /// The time at which the way back unpaused the source. Its status from before says nothing about the nodes.
     unpaused: Option<Timestamp>,
     /// The number of ready API servers before the move.
@@ -324,8 +325,12 @@ impl MoveCluster {
     async fn turn_back(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
         record.work.is_given_up |= self.gives_up;
         if record.undo {
-            // Later, the backup of the destination exists, and etcd on the source may be stopped.
-            if self.gives_up && record.done <= 1 {
+            if self.gives_up && record.work.has_served {
+                if record.done > 1 {
+                    return Err(refused(
+                        "the source already gets the data of the destination; undo without `giving_up_destination`",
+                    ));
+                }
                 record.work.has_served = false;
             } else if record.work.has_served
                 && steps_back(record)
@@ -479,7 +484,8 @@ impl MoveCluster {
         let hands_off = logbook.map_err(RunbookError::etcd)?.hands_off;
         let server = Workload::new(source, namespace, "Deployment", API_SERVER).get().await?;
         let servers = server.as_ref().map_or(0, ready_of);
-        let nodes = roots.iter().map(|(_, root)| nodes(root)).sum();
+        let nodes = roots.iter().filter(|(kind, _)| kind.resource.kind == "NodePool");
+        let nodes = nodes.map(|(_, pool)| (pool.name_any(), steps::nodes(pool))).collect();
         Ok(Record::new(
             uid,
             replicas,
@@ -586,7 +592,9 @@ impl fmt::Display for MoveCluster {
                 Some("the machines are the same, and all nodes have found the destination")
             }
             Step::Unpause => Some("the operators confirm the end of the pause"),
-            Step::StartChecks => Some("all nodes have found the source"),
+            Step::StartChecks => {
+                Some("the API has its names again, and health checks see all nodes")
+            }
             _ => None,
         })?;
         if let Some(bundle) =

@@ -203,6 +203,15 @@ pub(super) fn computers(graph: &Graph) -> BTreeMap<String, Option<String>> {
     machines.map(|(_, machine)| (machine.name_any(), id(machine))).collect()
 }
 
+/// Returns the machines that the destination has created, changed or deleted. The source may have lost some since they were copied.
+pub(super) fn changed_computers(old: &Graph, new: &Graph, run: &str) -> Vec<String> {
+    let (before, now) = (computers(old), computers(new));
+    let changed = before.iter().filter(|(name, computer)| now.get(*name) != Some(computer));
+    let created =
+        new.iter().filter(|(kind, it)| kind.resource.kind == "Machine" && !is_of(it, run));
+    changed.map(|(name, _)| name.clone()).chain(created.map(|(_, it)| it.name_any())).collect()
+}
+
 /// Sets the pause annotation of these objects to a value, or removes it. Machines come before their owners.
 pub(super) async fn pause_machines(graph: &Graph, value: Option<&str>) -> Result<(), RunbookError> {
     let patch = json!({ "metadata": { "annotations": { PAUSED: value } } });

@@ -30,6 +30,9 @@ const LOG: u64 = 64_000_000;
 /// Everything that writes to etcd.
 const SERVERS: [&str; 3] = ["kube-apiserver", "openshift-apiserver", "openshift-oauth-apiserver"];
 
+/// The remedy if a restore can go neither way.
+const ANEW: &str = "begin a new restore with `plan_anew`";
+
 /// The steps in their order.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 pub(super) enum Step {
@@ -91,14 +94,43 @@ impl RestoreInPlace {
         store: &BackupStore,
         backup: Option<&Backup>,
     ) -> Result<Self, RunbookError> {
+        Self::prepare(client, cluster, store, backup, false).await
+    }
+
+    /// Plans a new restore in place of one that can neither be finished nor undone, for example because somebody has deleted the
+    /// volumes. **The new restore cannot be undone.** If its process is killed, continue it with [`plan`](Self::plan).
+    ///
+    /// # Errors
+    /// As [`plan`](Self::plan).
+    pub async fn plan_anew(
+        client: &Client,
+        cluster: &str,
+        store: &BackupStore,
+        backup: Option<&Backup>,
+    ) -> Result<Self, RunbookError> {
+        Self::prepare(client, cluster, store, backup, true).await
+    }
+
+    async fn prepare(
+        client: &Client,
+        cluster: &str,
+        store: &BackupStore,
+        backup: Option<&Backup>,
+        is_anew: bool,
+    ) -> Result<Self, RunbookError> {
         let (target, namespace) = locate(cluster)?;
         let client = &with_time_limit(client, ANSWER);
         let observed = observe(client, &target).await.map_err(Box::new)?;
         let uid = observed.hosted_cluster.object.uid;
         let record = match unfinished::<Restore>(client, &namespace).await? {
-            Some(record) if record.undo || record.done > 0 => {
+            Some(mut record) if record.undo || record.done > 0 => {
                 record.check(&uid, &namespace)?;
-                if backup.is_some_and(|backup| *backup != record.work.backup) {
+                if is_anew {
+                    record.work.backup = choose(client, &target, &namespace, store, backup).await?;
+                    record.work.attempts += 1;
+                    (record.undo, record.work.is_untouched) = (false, false);
+                    record.done = Step::ForbidRepairs as usize;
+                } else if backup.is_some_and(|backup| *backup != record.work.backup) {
                     return Err(refused(format!(
                         "a restore of {cluster} from {} is not finished; continue it without naming a backup, or undo it",
                         record.work.backup
@@ -107,39 +139,7 @@ impl RestoreInPlace {
                 record
             }
             unbegun => {
-                let hosted = Api::<HostedCluster>::namespaced(client.clone(), &target.namespace);
-                let failed = RunbookError::api(format!("read HostedCluster {cluster}"));
-                let id = hosted.get(&target.name).await.map_err(failed)?.spec.cluster_id;
-                let chosen = match backup {
-                    Some(backup) => Some(backup.clone()),
-                    None => newest_of(store.list(cluster).await?, id.as_deref())?,
-                };
-                let Some(backup) = chosen else {
-                    return Err(refused(format!(
-                        "the store has no backup of {cluster} with its OpenShift id; if another one is of this cluster, name it"
-                    )));
-                };
-                if backup.cluster != cluster || !backup.may_be_of(id.as_deref()) {
-                    return Err(refused(format!(
-                        "the backup is of {} (OpenShift id {}), not of {cluster} ({}); choose one of this cluster",
-                        backup.cluster,
-                        backup.openshift_id.as_deref().unwrap_or("unknown"),
-                        id.as_deref().unwrap_or("unknown"),
-                    )));
-                }
-                // These fail now rather than when the cluster is down.
-                Workload::refuse_unfit(client, &namespace).await?;
-                if let Some(problem) = small_volume(client, &namespace, needed_space(&backup)).await
-                {
-                    return Err(refused(problem));
-                }
-                store.verify(&backup).await?;
-                store.presigned_url(&backup, URL_LIFE).await?;
-                if let Some(key) = lost_key(client, &namespace, &backup).await? {
-                    return Err(refused(format!(
-                        "Secrets in the backup cannot be read without the encryption key {key}, which the API server does not have; make it the backup key in spec.secretEncryption first"
-                    )));
-                }
+                let backup = choose(client, &target, &namespace, store, backup).await?;
                 let planned = begin(client, &namespace, uid, backup).await?;
                 // The run may have paused the cluster under its name, but has changed nothing else.
                 let run = unbegun.map_or_else(|| planned.run.clone(), |unbegun| unbegun.run);
@@ -179,21 +179,12 @@ impl RestoreInPlace {
     }
 
     async fn begin(self, progress: impl FnMut(&Progress<'_>)) -> Result<(), RunbookError> {
-        let mut journal = self.journal().await?;
+        let journal = self.journal().await?;
         if journal.record.undo {
-            let has_old_data = journal.hold(self.refill().revision().boxed()).await?
-                >= Some(journal.record.old_revision());
-            let record = &mut journal.record;
-            if has_old_data
-                || !(Step::StartEtcd as usize..Step::Unpause as usize).contains(&record.done)
-            {
-                journal.release().await;
-                return Err(refused("this restore is being undone; finish that with `undo`"));
-            }
-            // The way back has failed, so only the backup is left.
-            (record.undo, record.done) = (false, Step::ForbidRepairs as usize);
-            (record.work.is_untouched, record.work.attempts) = (false, record.work.attempts + 1);
-            journal.save().await?;
+            journal.release().await;
+            return Err(refused(format!(
+                "this restore is being undone; finish that with `undo`; if you cannot, {ANEW}"
+            )));
         }
         super::run(&self, journal, progress).await?.close().await
     }
@@ -203,7 +194,8 @@ impl RestoreInPlace {
     /// If the API has already served the restored data, restart all its clients afterwards, such as kubelets and the rest of the
     /// control plane. The old data have lower revisions, so clients that watch would see no changes.
     ///
-    /// If the old data are gone, for example because somebody has deleted the volumes, the API stays down. Call [`run`](Self::run) then.
+    /// If the old data are gone, for example because somebody has deleted the volumes, the API stays down. Use
+    /// [`plan_anew`](Self::plan_anew) then.
     ///
     /// # Errors
     /// As [`run`](Self::run).
@@ -221,6 +213,11 @@ impl RestoreInPlace {
                 self.target
             )));
         }
+        if self.record.work.attempts > 0 {
+            return Err(refused(format!(
+                "this restore replaces another one, and cannot be undone; run it to its end, or {ANEW}"
+            )));
+        }
         let mut journal = self.journal().await?;
         if !journal.record.undo && journal.record.done == STEPS.len() {
             journal.close().await?;
@@ -231,9 +228,8 @@ impl RestoreInPlace {
         let record = &mut journal.record;
         if !record.undo {
             record.undo = true;
-            let is_first = record.work.attempts == 0;
-            record.work.is_untouched = is_first && record.done < Step::AddRestore as usize;
-            record.work.has_stopped = !is_first || record.done >= Step::StopEtcd as usize;
+            record.work.is_untouched = record.done < Step::AddRestore as usize;
+            record.work.has_stopped = record.done >= Step::StopEtcd as usize;
             record.done = match record.done {
                 0 => Step::Unpause,
                 // Until the restore is added to the pods, the members have their old data.
@@ -250,7 +246,14 @@ impl RestoreInPlace {
     /// Takes the Lease. Closes a restore whose cluster has long been in use again, because the caller cannot mean that one.
     async fn journal(&self) -> Result<Journal<Restore>, RunbookError> {
         let Self { client, namespace, target, .. } = self;
-        let journal = Journal::take(client, namespace, self.record.clone()).await?;
+        let mut journal = Journal::take(client, namespace, self.record.clone()).await?;
+        if self.record.work.attempts < journal.record.work.attempts {
+            journal.release().await;
+            return Err(refused("another restore has replaced this one; plan again to see it"));
+        } else if self.record.work.attempts > journal.record.work.attempts {
+            journal.record = self.record.clone();
+            journal.save().await?;
+        }
         let Record { undo, done, work: Restore { since, .. }, .. } = journal.record;
         if undo
             || done < Step::StartServers as usize
@@ -261,8 +264,9 @@ impl RestoreInPlace {
         let cluster = Api::<HostedCluster>::namespaced(client.clone(), &target.namespace)
             .get(&target.name)
             .await;
-        if cluster.map_err(RunbookError::api(format!("read {target}")))?.spec.paused_until.is_some()
-        {
+        let cluster = cluster.map_err(RunbookError::api(format!("read {target}")))?;
+        let server = Workload::new(client, namespace, "Deployment", SERVERS[0]).get().await?;
+        if cluster.spec.paused_until.is_some() || server.as_ref().map_or(0, ready_of) == 0 {
             return Ok(journal);
         }
         unpause(client, target, &journal.record.owner()?).await.map_err(Box::new)?;
@@ -299,7 +303,7 @@ impl RestoreInPlace {
                 Ok(None)
             }
             Step::StopServers => {
-                if !record.undo && record.work.attempts == 0 {
+                if !record.undo {
                     record.work.revision = self.refill().revision().await;
                 }
                 Ok(None)
@@ -357,16 +361,15 @@ impl RestoreInPlace {
         if step < Step::AllowRepairs {
             return Ok(None);
         } else if !record.undo {
-            let remedy = "undo this restore, and begin a new one";
-            return self.refill().still_has(record.data().revision(), remedy).await;
+            return self.refill().still_has(record.data().revision(), ANEW).await;
         } else if step == Step::Unpause || !record.work.has_stopped {
             return Ok(None);
         }
-        let remedy = "the old data are gone, so call `run` to restore the backup";
-        let missing = self.refill().still_has(record.old_revision(), remedy).await?;
+        let least = record.work.revision.unwrap_or(record.work.backup.revision);
+        let missing = self.refill().still_has(least, ANEW).await?;
         // An etcd that did not serve before cannot be expected to serve now.
         let missing = missing.filter(|_| record.work.revision.is_some());
-        Ok(missing.map(|missing| format!("{missing}\nif the old data are gone, call `run`")))
+        Ok(missing.map(|missing| format!("{missing}\nif the old data are gone, {ANEW}")))
     }
 
     async fn stop_servers(&self) -> Result<Option<String>, RunbookError> {
@@ -423,7 +426,7 @@ pub(super) struct Restore {
     has_stopped: bool,
     /// The revision of the old data, or `None` if etcd did not serve.
     revision: Option<u64>,
-    /// The number of times that the run has begun again, because the way back had failed.
+    /// The number of earlier restores that this one has replaced.
     attempts: u32,
     /// The history that the guard of etcd had before the run.
     history: hcp_etcd::History,
@@ -433,11 +436,6 @@ impl Record<Restore> {
     /// Returns `false` if the members get data back with which they had no quorum.
     fn may_have_quorum(&self) -> bool {
         !self.undo || self.work.ready > self.replicas_of(ETCD) / 2
-    }
-
-    /// Returns the lowest revision that the old data can have.
-    fn old_revision(&self) -> u64 {
-        self.work.revision.unwrap_or(self.work.backup.revision)
     }
 
     fn data(&self) -> Data<'_> {
@@ -453,6 +451,50 @@ impl Record<Restore> {
             ready,
         }
     }
+}
+
+/// Returns the named backup, or else the newest one. Refuses if the restore of this backup would fail.
+async fn choose(
+    client: &Client,
+    target: &Target,
+    namespace: &str,
+    store: &BackupStore,
+    named: Option<&Backup>,
+) -> Result<Backup, RunbookError> {
+    let cluster = target.to_string();
+    let hosted = Api::<HostedCluster>::namespaced(client.clone(), &target.namespace);
+    let failed = RunbookError::api(format!("read HostedCluster {cluster}"));
+    let id = hosted.get(&target.name).await.map_err(failed)?.spec.cluster_id;
+    let chosen = match named {
+        Some(backup) => Some(backup.clone()),
+        None => newest_of(store.list(&cluster).await?, id.as_deref())?,
+    };
+    let Some(backup) = chosen else {
+        return Err(refused(format!(
+            "the store has no backup of {cluster} with its OpenShift id; if another one is of this cluster, name it"
+        )));
+    };
+    if backup.cluster != cluster || !backup.may_be_of(id.as_deref()) {
+        return Err(refused(format!(
+            "the backup is of {} (OpenShift id {}), not of {cluster} ({}); choose one of this cluster",
+            backup.cluster,
+            backup.openshift_id.as_deref().unwrap_or("unknown"),
+            id.as_deref().unwrap_or("unknown"),
+        )));
+    }
+    // These fail now rather than when the cluster is down.
+    Workload::refuse_unfit(client, namespace).await?;
+    if let Some(problem) = small_volume(client, namespace, needed_space(&backup)).await {
+        return Err(refused(problem));
+    }
+    store.verify(&backup).await?;
+    store.presigned_url(&backup, URL_LIFE).await?;
+    if let Some(key) = lost_key(client, namespace, &backup).await? {
+        return Err(refused(format!(
+            "Secrets in the backup cannot be read without the encryption key {key}, which the API server does not have; make it the backup key in spec.secretEncryption first"
+        )));
+    }
+    Ok(backup)
 }
 
 /// Returns the first backup of the cluster with that id, which is the newest. Refuses if etcd may have lost its data before it was
@@ -614,9 +656,11 @@ impl fmt::Display for RestoreInPlace {
         }
         let space = needed_space(backup).div_ceil(1_000_000);
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;
-        f.write_str(
-            "The API is down from step 3 to step 9. Until step 10 is done, `undo` gives the members their old data back.",
-        )
+        f.write_str("The API is down from step 3 to step 9. ")?;
+        f.write_str(match self.record.work.attempts {
+            0 => "Until step 10 is done, `undo` gives the members their old data back.",
+            _ => "This restore replaces another one, and cannot be undone.",
+        })
     }
 }
 

@@ -193,6 +193,12 @@ impl World {
         let clusters = self.source.operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &held).await.unwrap();
         clusters.delete("prod", &DeleteParams::default()).await.unwrap();
+        self.source
+            .operator
+            .api("NodePool")
+            .delete("workers", &DeleteParams::default())
+            .await
+            .unwrap();
         self.killed_at("remove the cluster from the source", true).await;
         assert_eq!(secrets.get("pull-secret").await.unwrap().owner_references(), []);
         // Before the process continues, somebody creates a cluster of the same name on the source.

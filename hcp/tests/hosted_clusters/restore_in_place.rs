@@ -310,6 +310,11 @@ async fn a_restore_is_undone_though_a_member_was_broken_before() {
         world.is_as_before().await;
 
         drop(world.stalled_after_step("add the restore to etcd's pods").await);
+        // Somebody deletes a node pool. Its machines cannot go during the pause.
+        let pools = world.operator.api("NodePool");
+        let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } });
+        pools.patch("workers", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();
+        pools.delete("workers", &DeleteParams::default()).await.unwrap();
         world.plan(&client).await.unwrap().undo(|progress| println!("{progress}")).await.unwrap();
         world.is_as_before().await;
     };
@@ -397,7 +402,19 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
             async || claims.list(&ListParams::default()).await.ok()?.items.is_empty().then_some(());
         eventually("the end of the volumes", Duration::from_secs(60), are_gone).await.unwrap();
         let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
-        assert!(refused.to_string().contains("the old data are gone"), "{refused}");
+        assert!(refused.to_string().contains("has lost its data"), "{refused}");
+        world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
+        let anew = async |client| {
+            RestoreInPlace::plan_anew(&client, PROD, &world.store, None).await.unwrap()
+        };
+        assert!(
+            killed_after_write(&client, 2, async |client| anew(client).await.run(|_| ()).await)
+                .await
+                .is_none()
+        );
+        forget_the_dead(&world.env).await;
+        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        assert!(refused.to_string().contains("cannot be undone"), "{refused}");
         drop(world.stalled_after_step("start the API servers").await);
     };
     world.with_operators(test.boxed_local()).await;

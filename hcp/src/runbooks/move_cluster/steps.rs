@@ -185,7 +185,7 @@ impl MoveCluster {
         Ok(None)
     }
 
-    /// Returns `true` if somebody has deleted the cluster on the source, and the destination has taken over. Only the way forward is left.
+    /// Returns `true` if somebody has deleted the cluster on the source, and the destination can take over. Only the way forward is left.
     async fn has_left_source(
         &self,
         record: &Record<Move>,
@@ -196,8 +196,10 @@ impl MoveCluster {
         }
         let name = &self.target.name;
         let old = self.clusters(&self.source).get(name).await?;
-        Ok(old.is_none_or(|it| it.metadata.deletion_timestamp.is_some())
-            && self.clusters(&self.destination).get(name).await?.is_some())
+        Ok(match old {
+            Some(old) => old.metadata.deletion_timestamp.is_some(),
+            None => self.clusters(&self.destination).get(name).await?.is_some(),
+        })
     }
 
     /// Returns `true` if the destination has a copy of the cluster, and marks it as ours. `kubectl replace` removes the mark, and Argo CD
@@ -401,10 +403,10 @@ impl MoveCluster {
             return Ok(Some(missing));
         }
         let now: i64 = self.roots(source).await?.iter().map(|(_, root)| nodes(root)).sum();
-        if now < record.work.nodes {
+        let before: i64 = record.work.nodes.values().sum();
+        if now < before {
             return Ok(Some(format!(
-                "{now} of {} nodes have found the source; if the others are gone, remove the annotation cluster.x-k8s.io/paused from the MachineHealthChecks in {namespace}",
-                record.work.nodes
+                "{now} of {before} nodes have found the source; if the others are gone, remove the annotation cluster.x-k8s.io/paused from the MachineHealthChecks in {namespace}"
             )));
         }
         objects::pause_machines(&checks, None).await.map(|()| None)
@@ -640,18 +642,14 @@ impl MoveCluster {
     /// Releases the machines and the node pools, and waits until the destination sees as many nodes as the source did.
     async fn start_pools(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
         let Self { source, destination, namespace, .. } = self;
-        // The objects of a deleted cluster prove nothing.
-        let has_left = self.has_left_source(record, Step::StartPools).await?;
         let old = objects::machines(source, namespace).await?;
         let new = objects::machines(destination, namespace).await?;
-        let (before, now) = (objects::computers(&old), objects::computers(&new));
-        if before != now && !has_left {
+        let changed = objects::changed_computers(&old, &new, &record.run);
+        if !changed.is_empty() {
             objects::pause_machines(&new, Some("true")).await?;
-            let changed = |(name, _): &(&String, _)| before.get(*name) != now.get(*name);
-            let changed = before.iter().chain(&now).filter(changed).map(|(name, _)| name.as_str());
             return Err(refused(format!(
                 "the destination has created, changed or deleted machines ({}); they are paused now; find out why, then undo the move",
-                changed.collect::<Vec<_>>().join(", ")
+                changed.join(", ")
             )));
         }
         // A health check deletes machines whose nodes it does not see, so it must wait for them.
@@ -659,42 +657,51 @@ impl MoveCluster {
         let (checks, machines): (Vec<_>, Vec<_>) =
             objects::without_held(new, &old).into_iter().partition(is_check);
         objects::pause_machines(&machines, None).await?;
-        let mut found = 0;
-        for (kind, pool) in self.roots(if has_left { destination } else { source }).await? {
-            let name = pool.name_any();
-            let Some(copy) = kind.at(destination).get(&name).await? else {
-                return Err(refused(format!("{name} on the destination is gone; undo the move")));
-            };
-            if kind.resource.kind != "NodePool" {
-                continue;
-            }
-            let is_ours = copy.data["spec"]["pausedUntil"] == PAUSED;
-            if is_ours {
-                let before = paused_before(&pool).filter(|_| !has_left);
-                let paused = json!({ "spec": { "pausedUntil": before } });
-                kind.at(destination).merge(&name, paused).await?;
-            }
-            let (before, now) = (nodes(&pool), nodes(&copy));
-            found += now;
-            if now < before {
-                let nodes = format!("{now} of {before} nodes of {name} have found the destination");
-                let is_paused = !is_ours && was_paused(&copy, SystemClock.now());
-                return Ok(Some(if is_paused { why_paused(&copy) } else { nodes }));
-            }
+        if let Some(missing) = self.release_pools(record).await? {
+            return Ok(Some(missing));
         }
-        if has_left && found < record.work.nodes {
-            return Ok(Some(format!(
-                "{found} of {} nodes have found the destination",
-                record.work.nodes
-            )));
-        }
-        if !now.is_empty()
+        if !objects::computers(&machines).is_empty()
             && let Some(missing) = self.is_available(&self.destination, NODES_REPORT).await?
         {
             return Ok(Some(missing));
         }
         objects::pause_machines(&checks, None).await?;
         Ok(None)
+    }
+
+    /// Unpauses the node pools on the destination. Returns the nodes that are missing there.
+    async fn release_pools(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
+        let (old, new) = (self.roots(&self.source).await?, self.roots(&self.destination).await?);
+        let find = |all: &objects::Graph, (kind, object): &(Objects, DynamicObject)| {
+            let mut same = all.iter().filter(|(its, _)| its.resource.kind == kind.resource.kind);
+            same.find(|(_, it)| it.metadata.name == object.metadata.name).map(|(_, it)| it.clone())
+        };
+        let stays =
+            |(_, root): &&(Objects, DynamicObject)| root.metadata.deletion_timestamp.is_none();
+        if let Some((_, gone)) = old.iter().filter(stays).find(|root| find(&new, root).is_none()) {
+            return Err(refused(format!(
+                "{} on the destination is gone; undo the move",
+                gone.name_any()
+            )));
+        }
+        let mut missing = None;
+        for pool @ (kind, copy) in new.iter().filter(|(kind, _)| kind.resource.kind == "NodePool") {
+            // Somebody may have deleted the pool on the source.
+            let (name, original) = (copy.name_any(), find(&old, pool));
+            let is_ours = copy.data["spec"]["pausedUntil"] == PAUSED;
+            if is_ours {
+                let before = original.as_ref().and_then(paused_before);
+                kind.merge(&name, json!({ "spec": { "pausedUntil": before } })).await?;
+            }
+            let noted = record.work.nodes.get(&name).copied().unwrap_or(0);
+            let (before, now) = (original.as_ref().map_or(noted, nodes), nodes(copy));
+            if now < before {
+                let nodes = format!("{now} of {before} nodes of {name} have found the destination");
+                let is_paused = !is_ours && was_paused(copy, SystemClock.now());
+                missing.get_or_insert_with(|| if is_paused { why_paused(copy) } else { nodes });
+            }
+        }
+        Ok(missing)
     }
 
     /// Refuses if another cluster depends on the control-plane namespace that the move would remove. Either its `HostedCluster` is there,
