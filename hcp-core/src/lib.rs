@@ -21,7 +21,7 @@
 //! | module | purpose |
 //! | --- | --- |
 //! | [`upgrade`] | check upgrades, plan their steps, and prove that a rollout is finished |
-//! | [`pause`] | pause hosted clusters, and prove that nothing changes them |
+//! | [`pause`] | pause hosted clusters, and prove that their operators stand still |
 //! | [`oauth`] | validate identity providers |
 //! | [`features`], [`platform`] | validate feature sets and node pools |
 //! | [`release`] | compare, mirror and read release images |

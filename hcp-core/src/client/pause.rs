@@ -19,8 +19,8 @@ pub use wait::{WaitOptions, wait_paused, wait_unpaused};
 use self::resources::Resources;
 use self::write::{Change, Writer};
 use crate::pause::{
-    Marker, Pausable, PauseExpectation, PausePlan, PauseRefusal, PauseRequest, PausedKind,
-    plan_pause,
+    Marker, Pausable, PauseExpectation, PauseOwner, PausePlan, PauseRefusal, PauseRequest,
+    PausedKind, plan_pause,
 };
 
 /// The name of a hosted cluster.
@@ -70,7 +70,7 @@ impl Paused {
     /// Returns the expectation for [`wait_paused`].
     #[must_use]
     pub fn expectation(&self) -> PauseExpectation {
-        PauseExpectation::default()
+        PauseExpectation { owner: owner_of(&self.hosted_cluster), ..PauseExpectation::default() }
             .with_uid(&self.hosted_cluster.uid)
             .with_generation(self.hosted_cluster.generation)
     }
@@ -118,8 +118,7 @@ pub async fn pause(
     let resources = Resources::new(client, target)?;
     let cluster = resources.hosted_cluster().await?;
     plan_pause(&cluster, request, now())?;
-    let marker = cluster.marker.as_deref().and_then(|text| Marker::parse(text).ok());
-    let goes_on = marker.is_some_and(|marker| marker.owner == request.owner);
+    let goes_on = owner_of(&cluster).as_ref() == Some(&request.owner);
     let change = |object: &Pausable| match plan_pause(object, request, now()) {
         Ok(PausePlan::Patch(patch)) => Ok(Some(Change::new(patch))),
         Ok(PausePlan::Held) => Ok(None),
@@ -136,6 +135,10 @@ pub async fn pause(
         Ok(hosted_cluster) => Ok(Paused { hosted_cluster, written: writer.written }),
         Err(error) => Err(error.after(writer.written)),
     }
+}
+
+fn owner_of(object: &Pausable) -> Option<PauseOwner> {
+    Some(Marker::parse(object.marker.as_ref()?).ok()?.owner)
 }
 
 async fn pause_all<D>(

@@ -103,7 +103,7 @@ crate::rules! {
         /// The operator does not pause the `Cluster` of Cluster API.
         ClusterNotPaused = "pause-without-cluster",
             "this version of the operator does not pause the Cluster: machine sets still replace machines",
-            "set spec.paused of the Cluster if no machine may be replaced";
+            "set spec.paused of the Cluster if no machine may be replaced, and remove it afterwards";
         /// Machine health checks are not paused.
         AutoRepair = "pause-auto-repair",
             "the pause of a node pool does not stop its machine health checks, which delete machines",
@@ -123,6 +123,10 @@ crate::rules! {
         } = "pause-blocked",
             "the operator will not unpause the control plane while {condition}",
             "remove this cause before you unpause";
+        /// The repair of etcd by `HyperShift` is not paused.
+        EtcdRecovery = "pause-etcd-recovery",
+            "the pause does not stop the job of HyperShift that repairs etcd, and deletes pods and volumes",
+            "wait until EtcdRecoveryActive is False";
         /// A rollout in place is not paused.
         InPlace = "pause-in-place",
             "the pause does not stop a rollout in place that has begun, so nodes can still be drained and restarted",

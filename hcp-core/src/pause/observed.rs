@@ -160,10 +160,14 @@ impl Observed {
             }
         }
         let pools = self.node_pools.iter().map(|pool| &pool.observed);
-        pools.filter(|pool| !pauses(pool) && !pool.object.deleting).find_map(|pool| {
+        pools.filter(|pool| !pauses(pool)).find_map(|pool| {
             let machines =
                 self.machines.iter().find(|it| it.paused && it.pauses_with(&pool.object))?;
             let name = format!("{} {}/{}", machines.kind, machines.namespace, machines.name);
+            if pool.object.deleting {
+                // The operator does not unpause the machines of such a pool, and Cluster API deletes nothing that is paused.
+                return Some(format!("{name} is still paused, so its pool is never deleted; remove its annotation {CAPI_PAUSED}"));
+            }
             Some(left(name, Round::of(&pool.conditions).stopped_by()))
         })
     }

@@ -107,7 +107,7 @@ pub enum PauseRefusal {
     },
     /// The object is being deleted.
     #[error(
-        "cannot pause {object}: it is being deleted, and a pause does not prevent this; wait until it is gone"
+        "cannot pause {object}: it is being deleted, and a pause does not prevent this; wait until it is gone; if a pool does not go, remove the annotation cluster.x-k8s.io/paused from its MachineDeployment"
     )]
     Deleting {
         /// The object.

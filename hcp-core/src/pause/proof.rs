@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::effective::PausedKind;
 use super::gap::{PauseGap, PauseWarning};
-use super::marker::Marker;
+use super::marker::{Marker, PauseOwner};
 use super::object::{Pausable, quoted};
 use super::observed::{Observed, ObservedNodePool, ObservedObject};
 use super::upstream::{self, UpstreamMeaning};
@@ -28,6 +28,8 @@ pub struct PauseExpectation {
     pub uid: Option<String>,
     /// The generation of the hosted cluster after it was paused. An older generation is a stale read.
     pub generation: Option<i64>,
+    /// The owner of the pause. The proof has a warning if somebody else holds the pause now.
+    pub owner: Option<PauseOwner>,
     /// The time that the pause must still last.
     pub lasting: SignedDuration,
     /// The operator. Without it, [`Observed::operator`] counts.
@@ -171,6 +173,10 @@ pub fn prove(
     if let Some(condition) = observed.blocked_by().map(ToString::to_string) {
         audit.warn(cluster, "status.conditions", PauseWarning::Blocked { condition });
     }
+    if has_status(&observed.hosted_cluster.conditions, "EtcdRecoveryActive", ConditionStatus::True)
+    {
+        audit.warn(cluster, "status.conditions", PauseWarning::EtcdRecovery);
+    }
     if observed.auto_node {
         audit.warn(cluster, "spec.autoNode", PauseWarning::AutoScaling);
     }
@@ -259,11 +265,12 @@ impl<'a> Audit<'a> {
             self.gap(&name, JsonPath::fields("metadata.deletionTimestamp"), PauseGap::Deleting);
         }
         let marker = object.marker.as_deref().and_then(|text| Marker::parse(text).ok());
-        let now = self.now;
+        let (now, owner) = (self.now, self.expectation.owner.as_ref());
         let is_shared = |marker: Marker| {
             marker.original.as_deref().is_some_and(|it| upstream::parse(it).meaning.pauses_at(now))
                 || marker.expected() != object.paused_until.as_deref()
                 || object.paused_by_oadp.is_some()
+                || owner.is_some_and(|owner| *owner != marker.owner)
         };
         if marker.is_some_and(is_shared) {
             self.warn(object, "spec.pausedUntil", PauseWarning::Shared);

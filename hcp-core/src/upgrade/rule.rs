@@ -56,7 +56,7 @@ crate::rules! {
             until: String,
         } = "paused",
             "the object is paused (pausedUntil {until:?}), so an upgrade would wait",
-            "remove spec.pausedUntil";
+            "let the owner end the pause (see the annotation hcp-core/pause), or remove spec.pausedUntil";
         /// `spec.pausedUntil` is not valid, so the object is not paused.
         PauseInvalid {
             /// The value.

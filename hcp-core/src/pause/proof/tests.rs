@@ -85,6 +85,15 @@ fn a_proof_names_what_can_act_in_spite_of_the_pause() {
 }
 
 #[test]
+fn the_machines_of_a_deleted_pool_stay_paused() {
+    let mut observed = paused("true");
+    let pool = &mut observed.node_pools[0].observed.object;
+    (pool.deleting, pool.paused_until) = (true, None);
+    let left = observed.still_paused(NOW.parse().unwrap()).unwrap();
+    assert!(left.contains("never deleted; remove its annotation"), "{left}");
+}
+
+#[test]
 fn each_level_can_be_what_is_missing() {
     let default = PauseExpectation::default();
     let whole = paused("true");
