@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use hcp_nodepool::{Effect, Manifests, check_tuning, preview};
+use hcp_nodepool::{Effect, Manifests, Preview, check_tuning, preview};
 use serde_json::{Value, json};
 
 fn pool(name: &str, spec: &Value) -> Value {
@@ -343,4 +343,18 @@ fn a_new_ssh_key_rolls_and_machines_cannot_be_left_alone() {
     assert_eq!(rolled, "rolls 2 nodes of workers: SSH key changed in Secret ssh");
     let own = state("YQ==", json!({ "hcp-nodepool/replicas": "2" }));
     assert!(preview(&own, &today).unwrap_err().to_string().contains("set it to 0 first"));
+}
+
+#[test]
+fn kernel_arguments_are_found_in_the_computed_include_of_another_pool() {
+    let state = |pages: u8| {
+        let base = format!("[bootloader] # huge pages\ncmdline_a=quiet\n  hugepages={pages}");
+        let base = map("a", "tuning", &tuned("a", "cpu-x86", &base, ""));
+        let own = tuned("b", "b", "[main]\ninclude=cpu-${f:arch}", "{profile: b, priority: 1}");
+        let of = |name| pool(name, &json!({ "tuningConfig": [{ "name": name }] }));
+        manifests(&[of("a"), of("b"), base, map("b", "tuning", &own)])
+    };
+    let effects: Vec<_> =
+        preview(&state(4), &state(8)).unwrap().iter().map(Preview::effect).collect();
+    assert_eq!(effects, [Effect::Nothing, Effect::Rolls]);
 }

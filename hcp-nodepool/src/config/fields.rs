@@ -230,7 +230,7 @@ impl Manifests {
         for document in self.config(pool)?.iter().chain(&tuning) {
             objects.push(document.object()?);
         }
-        let (place, arguments) = tuning::kernel_arguments(pool, &tuning)?;
+        let (place, arguments) = tuning::kernel_arguments(self, pool, &tuning)?;
         let tuned = json!({ "spec": { "profile": arguments } });
         objects.push(Object::new("kernel arguments", place, tuned, KERNEL_ARGUMENTS));
         Ok(objects)

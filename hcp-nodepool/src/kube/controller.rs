@@ -23,7 +23,7 @@ use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::conditions::Condition;
 use hcp_core::conditions::names::reasons::INVALID_PAUSED_UNTIL_VALUE;
 use hcp_core::pause::{PausedKind, effective_state};
-use hcp_core::{Finding, JsonPath, NODE_POOL, with_time_limit};
+use hcp_core::{Finding, JsonPath, NODE_POOL, Severity, with_time_limit};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
 use serde_json::json;
@@ -31,7 +31,7 @@ use serde_json::json;
 use super::lease::{Leadership, TERM};
 use super::machines::AnyProvider;
 use super::nodes::{self, Nodes, PARALLEL};
-use super::objection::{objection, refusal};
+use super::objection::{Objection, disagreement, objection};
 use super::{ControllerError, Machine, MachineProvider, Machines, PROGRESSING, STALLED, status};
 use crate::rollout::{self, Action, Observed, Plan, RolloutRule, STRATEGY, Strategy};
 use crate::scale::{self, REPLICAS};
@@ -46,6 +46,9 @@ const LONGEST: Duration = Duration::from_secs(120);
 /// its machines are paused, the controller changes nothing but these conditions. Deadlines go on during a pause, except for the timeout of a
 /// drain: only the time counts in which the controller continues the drain. A paused drain keeps its place in the limits on drains,
 /// so other pools may wait for it. Uncordon its node to let them go on.
+///
+/// No node is drained or deleted until `HyperShift` has answered the latest change of the spec, because that may be a rollback. While it
+/// refuses the spec, the rollout waits as outside its windows.
 ///
 /// A third condition, `NewNodesPending`, records since when the pool waits for its next good node.
 ///
@@ -343,7 +346,9 @@ impl Controller {
             .map_err(ControllerError::api(format!("read HostedCluster {}", self.cluster)))?;
         let strategy = Strategy::of(&with_repair_timeout(pool, cluster.as_ref()))
             .map_err(|error| refused(&error))?;
-        let observed = self.observe(pool, cluster, &machines, &nodes, now)?;
+        let mut observed = self.observe(pool, cluster, &machines, &nodes, now)?;
+        let objection = objection(pool, now).filter(|_| observed.paused.is_none());
+        observed.held = matches!(objection, Some(Objection::Refused(_)));
         let mut plan = rollout::plan(&observed, &strategy, now);
         if observed.paused.is_none() {
             // Such a record must not count if a person cordons the node later.
@@ -362,9 +367,17 @@ impl Controller {
             // Cluster API still has to remove the others.
             (plan.wanted, plan.finished) = (kept as usize, false);
         }
-        if observed.paused.is_none()
-            && let Some((severity, why)) = objection(pool, &plan, &observed, now)
-        {
+        let doubt = match objection {
+            Some(Objection::Refused(why)) => Some((Severity::Warning, why)),
+            Some(Objection::Unanswered(severity, why)) => {
+                // The answer usually comes within seconds, so drains only stand still.
+                plan.actions
+                    .retain(|it| matches!(it, Action::Create { .. } | Action::Uncordon { .. }));
+                Some((severity, why))
+            }
+            None => disagreement(pool, &observed, now).filter(|_| plan.finished),
+        };
+        if let Some((severity, why)) = doubt {
             plan.finished = false;
             let rule = RolloutRule::NotAccepted { why };
             plan.findings.push(Finding::new(severity, JsonPath::root(), rule));
@@ -428,7 +441,6 @@ impl Controller {
             (None, None) => scale::replicas(&pool.spec, 0),
         };
         let mut observed = Observed::new(pool.name_any(), wanted, &machines.revision, states);
-        observed.held = refusal(pool, now).is_some();
         observed.other_drains = nodes.other_drains(machines);
         let (name, until) =
             (format!("NodePool {}", observed.pool), pool.spec.paused_until.as_ref());

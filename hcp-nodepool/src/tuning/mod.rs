@@ -72,10 +72,21 @@ pub fn check_tuning(manifests: &Manifests) -> Result<Vec<PoolTuning>, ConfigErro
 
 /// Returns the `ConfigMap` with the profile of a pool, and the settings from which its kernel arguments follow.
 pub(crate) fn kernel_arguments(
+    manifests: &Manifests,
     pool: &NodePool,
     tuning: &[Document],
 ) -> Result<(String, Vec<String>), ConfigError> {
-    let profiles = PoolProfiles::read(pool, tuning)?;
+    let mut profiles = PoolProfiles::read(pool, tuning)?;
+    // A profile can include those of the cluster's other pools. Their errors are reported for these pools.
+    let is_sibling = |other: &&NodePool| {
+        (&other.metadata.namespace, &other.spec.cluster_name)
+            == (&pool.metadata.namespace, &pool.spec.cluster_name)
+            && other.metadata.name != pool.metadata.name
+    };
+    for other in manifests.pools.iter().filter(is_sibling) {
+        let theirs = manifests.tuning(other).and_then(|tuning| PoolProfiles::read(other, &tuning));
+        profiles.defined.extend(theirs.into_iter().flat_map(|theirs| theirs.defined));
+    }
     let (index, rule) = &profiles.rules[profiles.winner()];
     let place = index.map_or_else(String::new, |index| tuning[index].place());
     Ok((place, profiles.kernel_arguments(&rule.profile)))

@@ -123,6 +123,13 @@ impl PoolProfiles {
             let lines = |section| sections.get(section).into_iter().flatten().copied();
             for included in lines("main").filter_map(|line| setting(line, "include")) {
                 names.extend(included.split(',').map(|name| name.trim().trim_start_matches('-')));
+                // A name that is computed on the node may be that of any profile.
+                if let Some((start, _)) = included.split_once("${") {
+                    let start =
+                        start.rsplit(',').next().unwrap_or(start).trim().trim_start_matches('-');
+                    let all = self.defined.iter().map(|(_, it)| it.name.as_str());
+                    names.extend(all.filter(|name| name.starts_with(start)));
+                }
             }
             // A section can have any name if it names its plug-in.
             let is_of_boot =
@@ -130,10 +137,7 @@ impl PoolProfiles {
             let boot = sections
                 .iter()
                 .filter(|(name, all)| **name == "bootloader" || all.iter().any(is_of_boot));
-            let arguments = boot.flat_map(|(_, all)| all).filter(|line| {
-                ["cmdline", "enabled", "replace", "drop"].iter().any(|it| line.starts_with(it))
-            });
-            found.extend(arguments.map(|line| (*line).to_owned()));
+            found.extend(boot.flat_map(|(_, all)| all).map(|line| (*line).to_owned()));
             variables.extend(lines("variables").map(str::to_owned));
         }
         // Every profile in the chain sees the variables of all others.
@@ -160,7 +164,7 @@ fn sections(data: &str) -> BTreeMap<&str, Vec<&str>> {
     let mut sections: BTreeMap<_, Vec<_>> = BTreeMap::new();
     let mut section = "";
     for line in data.lines().map(str::trim) {
-        if let Some(name) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
+        if let Some((name, _)) = line.strip_prefix('[').and_then(|line| line.split_once(']')) {
             section = name;
         } else if !line.is_empty() && !line.starts_with(['#', ';']) {
             sections.entry(section).or_default().push(line);

@@ -975,12 +975,17 @@ async fn nothing_is_deleted_on_a_mistake(client: &Client) -> Result {
     let refused = json!({ "status": { "conditions": [{
         "type": "ValidReleaseImage", "status": "False", "reason": "ValidationFailed",
         "message": "y-stream downgrade", "lastTransitionTime": "2026-01-01T00:00:00Z",
+        "observedGeneration": pool.patch(&json!({})).await?.metadata.generation,
     }] } });
     let pools = Api::<NodePool>::namespaced(client.clone(), "clusters");
     pools.patch_status(pool.name, &PatchParams::default(), &Patch::Merge(refused)).await?;
     let plan = pool.pass(now()).await?.to_string();
     assert!(plan.contains("skip-release-image-validation"), "{plan}");
     pool.assert_whole(2).await?;
+    // Another edit hides the refusal, until HyperShift answers again.
+    pool.patch(&json!({ "spec": { "nodeDrainTimeout": "3m" } })).await?;
+    let plan = pool.pass(now()).await?;
+    assert!(plan.actions.is_empty() && finds(&plan, "not-accepted"), "{plan}");
 
     pool.nodes.set_release("4.15.9", 3).await?;
     pool.nodes.tick().await?;
