@@ -248,10 +248,15 @@ fn topology(set: &StatefulSet, namespace: &str) -> Result<Topology, KubeError> {
     let pod = spec.template.spec.as_ref().ok_or_else(|| unexpected("has no pod template"))?;
     let container = pod.containers.iter().find(|container| container.name == ETCD);
     let container = container.ok_or_else(|| unexpected("has no container etcd"))?;
+    // Older releases, such as 4.15, start etcd with flags in a script.
     let members = variable(container, "ETCD_INITIAL_CLUSTER")
+        .or_else(|| variable(container, "INITIAL_CLUSTER"))
         .ok_or_else(|| unexpected("does not set ETCD_INITIAL_CLUSTER"))?;
+    let mut words = container.command.iter().flatten().flat_map(|it| it.split_whitespace());
     let client_url = variable(container, "ETCD_ADVERTISE_CLIENT_URLS")
+        .or_else(|| words.find_map(|word| word.strip_prefix("--advertise-client-urls=")))
         .ok_or_else(|| unexpected("does not set ETCD_ADVERTISE_CLIENT_URLS"))?;
+    let client_url = client_url.replace("${", "$(").replace('}', ")");
     let members = members.split(',').map(|member| {
         let (name, peer_url) = member.split_once('=').unwrap_or((member, ""));
         let client_url = client_url.replace("$(HOSTNAME)", name).replace("$(NAMESPACE)", namespace);
