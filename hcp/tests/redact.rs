@@ -78,6 +78,11 @@ fn objects() -> Vec<(&'static str, Value, &'static str)> {
             json!({ "metadata": { "annotations": { "backup": format!(r#"{{"user":"me","password":"{PLANTED}"}}"#) } } }),
             r#"\"user\":\"me\""#,
         ),
+        (
+            "a long key in hexadecimal",
+            map("a", format!("env.1.value={{\"{}\" -> \"tcp\"}}", "9f".repeat(64))),
+            "env.1.value={\\\"<redacted>",
+        ),
         ("a kubeconfig", map("kubeconfig", kubeconfig()), "https://api:6443"),
         ("a private key", map("tls.key", private_key()), "eu-west-1"),
         ("a pull secret", map(".dockerconfigjson", pull_secret()), "a@example.com"),

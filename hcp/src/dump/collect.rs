@@ -268,7 +268,13 @@ impl Source {
                     params.continue_token = page.next;
                 }
                 Err(error) => {
-                    self.add_gap(&url, &reason(&*error));
+                    let is_secret = query.resource.kind == "Secret";
+                    let risk = if is_secret {
+                        "; logs may contain the values of these Secrets"
+                    } else {
+                        ""
+                    };
+                    self.add_gap(&url, &(reason(&*error) + risk));
                     return all;
                 }
             }
@@ -301,8 +307,6 @@ impl Source {
             if kind == "Secret" {
                 found.secrets.extend(known::values(&object));
             }
-            redact::object(&mut object);
-            self.known.object(&mut object);
             let is_private = match (is_namespaced, &**kind) {
                 // Kubernetes keeps the events of nodes in the namespace `default`.
                 (true, "Event") if text(&object, "/involvedObject/kind") == "Node" => false,
@@ -315,6 +319,9 @@ impl Source {
             if is_private {
                 outline::reduce(&mut object);
             }
+            // A pattern may remove only a part of a value, which could not be found then.
+            self.known.object(&mut object);
+            redact::object(&mut object);
             let (namespace, name) =
                 (text(&object, "/metadata/namespace"), text(&object, "/metadata/name"));
             let file = format!("{name}.yaml");
@@ -387,10 +394,9 @@ impl Source {
             let read = stream.as_mut().take(LINE).read_until(b'\n', &mut line).await?;
             if read > 0 && !is_rest {
                 let is_cut = read as u64 == LINE && !line.ends_with(b"\n");
-                let line = String::from_utf8_lossy(&line);
-                let mut line = redactor.line(line.trim_end_matches('\n')).into_owned();
+                let mut line = String::from_utf8_lossy(&line).into_owned();
                 self.known.text(&mut line);
-                chunk.extend_from_slice(line.as_bytes());
+                chunk.extend_from_slice(redactor.line(line.trim_end_matches('\n')).as_bytes());
                 chunk.extend_from_slice(if is_cut { b" <cut>\n" } else { b"\n" });
             }
             is_rest = !line.ends_with(b"\n");

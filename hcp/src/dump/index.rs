@@ -12,7 +12,7 @@ use crate::html::{HEAD, Html, write_table};
 const MESSAGE: usize = 600;
 
 /// Parts of the types of conditions that should be `False`. All others should be `True`.
-const SHOULD_BE_FALSE: &str = "Degraded Deleting Disabled Disrupt Fail Invalid Limited NonStructural \
+const SHOULD_BE_FALSE: &str = "Conflict Degraded Deleting Disabled Disrupt Fail Invalid Limited NonStructural \
     Paused Pending Pressure Progressing Recovery Remaining Resizing RollingOut Stalled Terminating \
     Unavailable Unhealthy Updating Dangling Deadlock Error Frequent Readonly Remediating ScalingDown ScalingUp";
 /// Types of conditions that say nothing about the health.
@@ -60,12 +60,15 @@ fn conditions(object: &Value, place: &str) -> Vec<Finding> {
         // A cluster without a KMS has the status `Unknown`.
         let is_neutral = NEUTRAL.split(' ').any(|neutral| kind == neutral)
             || kind.ends_with("KMSConfig") && status == "Unknown";
-        (status != expected && !is_neutral).then(|| Finding {
+        // An update or a repair that has failed is not under way either.
+        let reason = text(condition, "/reason");
+        let has_failed = reason.ends_with("Failed") || reason == "Blocked";
+        (has_failed && should_be_false || status != expected && !is_neutral).then(|| Finding {
             table: Table::Conditions,
             is_minor: !version.contains("hypershift.openshift.io"),
             since: text(condition, "/lastTransitionTime").to_owned(),
             object: name(object, &object["metadata"]),
-            state: [&*format!("{kind} is {status}"), text(condition, "/reason")].join(": "),
+            state: [&*format!("{kind} is {status}"), reason].join(": "),
             message: text(condition, "/message").to_owned(),
             place: place.to_owned(),
         })
@@ -223,6 +226,10 @@ mod tests {
             "ValidAWSKMSConfig is False",
         ];
         assert_eq!(states(&with_conditions("hypershift.openshift.io/v1beta1", &bad)), found);
+        let mut failed =
+            with_conditions("hypershift.openshift.io/v1beta1", &[("UpdatingVersion", "False")]);
+        failed["status"]["conditions"][0]["reason"] = "InplaceUpgradeFailed".into();
+        assert_eq!(states(&failed), ["UpdatingVersion is False: InplaceUpgradeFailed"]);
         let deployment = [("Progressing", "True"), ("ReplicaFailure", "True")];
         assert_eq!(states(&with_conditions("apps/v1", &deployment)), ["ReplicaFailure is True"]);
     }

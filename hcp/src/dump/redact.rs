@@ -108,7 +108,7 @@ static RULES: LazyLock<[Rule; 17]> = LazyLock::new(|| {
         \beyJ[\w-]{8,}\.[\w.-]+ | \bA[KS]IA[0-9A-Z]{16}\b | sha256~[\w-]{20,} | AGE-SECRET-KEY-[\w-]+
         | \bgh[a-z]_\w{20,} | \bgithub_pat_\w{20,} | \bglpat-[\w-]{16,} | \bxox[a-z]-[\w-]{10,}
         | \bAIza[\w-]{30,} | \bhooks\.slack\.com/services/[\w/]+ | \bdiscord\.com/api/webhooks/[\w/-]+
-        | /webhooks/[\w=-]+/(?:github|gitlab|bitbucket|generic)\b
+        | \b[0-9a-f]{96,}\b | /webhooks/[\w=-]+/(?:github|gitlab|bitbucket|generic)\b
         | \$(?:2[aby]|[156y]|apr1)\$[^\s"':]{20,}"#;
     // Go refuses a URL with a slash in the password, and repeats the URL in the error. A port has only digits before a slash.
     let user = r#"(?x) :// (?: [^\s/"'<>\\]+ | [^\s/:"'<>\\]* : \d* [^\s/"'<>\\\d] (?: [^\s"'<>\\] | \b'\b )* ) @"#;
