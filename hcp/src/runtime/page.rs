@@ -84,6 +84,8 @@ impl Row {
         }
         // Most conditions are bad during the installation, which has deadlines of its own.
         let conditions = cluster.conditions().iter().filter(|_| version.is_some() || waits);
+        // Without nodes, the operators inside the cluster fail.
+        let conditions = conditions.filter(|it| !(waits && it.kind.starts_with("ClusterVersion")));
         for condition in conditions.filter(|it| has_lasted(it, now)) {
             let text = condition.to_string();
             let remedy = obstacle(condition).map(|(_, remedy)| format!("; {remedy}"));
@@ -95,8 +97,11 @@ impl Row {
         }
         attention.extend(slow_deletion(cluster, now));
         for pool in pools {
-            let problems =
-                [missing_nodes(pool, now), slow_deletion(&**pool, now)].into_iter().flatten();
+            // The rollout judges all other conditions of a pool.
+            let unjudged = ["ClusterNetworkCIDRConflict", "SupportedVersionSkew"];
+            let bad = unjudged.iter().filter_map(|kind| find(pool.conditions(), kind));
+            let bad = bad.filter(|it| is_bad(it)).map(ToString::to_string);
+            let problems = bad.chain(missing_nodes(pool, now)).chain(slow_deletion(&**pool, now));
             attention.extend(problems.map(|it| format!("node pool {}: {it}", pool.name_any())));
         }
         // A killed runbook leaves the API down, and has stopped the operator that would report it.
@@ -189,14 +194,18 @@ fn has_lasted(condition: &Condition, now: Timestamp) -> bool {
     condition.since().is_none_or(|since| now.duration_since(since) > LASTING)
 }
 
-/// Returns `true` if the name of a condition says that it should not be `False`. Newer operators add conditions.
+/// Returns `true` if a condition has the wrong status for its name. Newer operators add conditions.
 fn is_bad(Condition { kind, status, .. }: &Condition) -> bool {
-    let is_needed = kind.starts_with("Valid")
-        || ["Available", "Reachable", "Ready", "Found", "Succeeded"]
-            .iter()
-            .any(|end| kind.ends_with(end));
-    // The rollout judges the cluster version operator.
-    is_needed && *status == ConditionStatus::False && !kind.starts_with("ClusterVersion")
+    let ends = |all: &[&str]| all.iter().any(|end| kind.ends_with(end));
+    match status {
+        ConditionStatus::True => ends(&["Degraded", "Conflict"]),
+        _ if ends(&["Succeeding"]) => true,
+        ConditionStatus::False => {
+            kind.starts_with("Valid")
+                || ends(&["Available", "Reachable", "Ready", "Found", "Succeeded", "Skew"])
+        }
+        _ => false,
+    }
 }
 
 /// Describes a pool that has had too few nodes for some time.
@@ -310,6 +319,19 @@ mod tests {
             "- {type: AWSEndpointAvailable, status: \"False\", reason: AWSError, message: gone}";
         let attention = row(&SAMPLE.replacen(next, &format!("{unknown}\n    {next}"), 1)).attention;
         assert_eq!(attention, ["AWSEndpointAvailable is False (AWSError): gone"]);
+    }
+
+    #[test]
+    fn an_upgrade_does_not_hide_a_degraded_cluster() {
+        let text = SAMPLE.replacen("state: Completed", "state: Partial", 1).replacen(
+            r#"Degraded, status: "False""#,
+            r#"Degraded, status: "True""#,
+            1,
+        );
+        // The upgrade is within its deadline.
+        let text = text.replace("2026-02-01T09:14", "2026-03-01T11:30");
+        let attention = row(&text.replace("2026-02-01T10:02", "2026-03-01T11:35")).attention;
+        assert!(attention.iter().any(|it| it.starts_with("Degraded is True")), "{attention:?}");
     }
 
     #[test]
