@@ -39,6 +39,9 @@ pub(super) struct Record<W> {
     pub(super) format: u32,
     /// A name for everything that the run makes.
     pub(super) run: String,
+    /// `true` if another process has begun the run.
+    #[serde(skip)]
+    pub(super) is_continued: bool,
     /// The UID of the `HostedCluster`.
     pub(super) uid: String,
     /// `true` if the run goes back to the state before it.
@@ -55,7 +58,12 @@ impl<W> Record<W> {
     /// Begins the record of a run on this `HostedCluster`.
     pub(super) fn new(uid: String, replicas: BTreeMap<String, i32>, work: W) -> Self {
         let run = format!("{:08x}", RandomState::new().hash_one(&uid) >> 32);
-        Self { format: FORMAT, run, uid, undo: false, done: 0, replicas, work }
+        Self { format: FORMAT, run, is_continued: false, uid, undo: false, done: 0, replicas, work }
+    }
+
+    /// Gives the record the name of a run that has not finished its first step.
+    pub(super) fn continuing(self, run: String) -> Self {
+        Self { run, is_continued: true, ..self }
     }
 
     /// Returns the name under which the run pauses the cluster.
@@ -144,7 +152,7 @@ impl<W: Serialize + DeserializeOwned> Journal<W> {
             let problem = format!("another run has begun in {namespace}; plan again to see it");
             return Err(RunbookError::Refused(problem));
         }
-        if found.is_none() && (planned.undo || planned.done > 0) {
+        if found.is_none() && planned.is_continued {
             let problem = format!("this run in {namespace} has ended since it was planned");
             return Err(RunbookError::Refused(problem));
         }
@@ -294,7 +302,7 @@ fn record<W: DeserializeOwned>(lease: &Lease) -> Result<Option<Record<W>>, Runbo
     let Some(text) = lease.annotations().get(RECORD) else { return Ok(None) };
     let found = serde_json::from_str(text).map_err(|error| error.to_string());
     let found = found.and_then(|found: Record<W>| match found.format {
-        FORMAT => Ok(found),
+        FORMAT => Ok(Record { is_continued: true, ..found }),
         other => Err(format!("format {other} instead of {FORMAT}")),
     });
     found.map(Some).map_err(|problem| {
@@ -344,6 +352,9 @@ mod tests {
         let record = Record::new("uid".to_owned(), BTreeMap::new(), ());
         Journal::take(&client, "clusters-prod", record).await.unwrap().close().await.unwrap();
         assert_eq!(faults.struck(), 1);
+        // A plan that was made during that run must not begin it again.
+        let late = Record::new("uid".to_owned(), BTreeMap::new(), ()).continuing("run".to_owned());
+        assert!(Journal::take(&client, "clusters-prod", late).await.is_err());
     }
 
     #[tokio::test]

@@ -217,7 +217,7 @@ impl MoveCluster {
             Some(record) if record.undo || record.done > 0 => record,
             // The run may have paused the cluster under its name, but has changed nothing else.
             Some(begun) => match this.begin().await {
-                Ok(planned) => Record { run: begun.run, ..planned },
+                Ok(planned) => planned.continuing(begun.run),
                 // `run` fails for the same reason, but `undo` can unpause the cluster.
                 Err(_) => begun,
             },
@@ -289,7 +289,7 @@ impl MoveCluster {
     }
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
-    /// the `HostedCluster` and its node pools on the destination do not come back. From step 10 on, all pods of etcd on the source
+    /// the `HostedCluster` and its node pools on the destination do not come back, so repeat a new encryption key on the source. From step 10 on, all pods of etcd on the source
     /// must be ready.
     ///
     /// If the destination does not answer, this depends on how far the move has come. Before step 10, the cluster works on the source
@@ -325,12 +325,7 @@ impl MoveCluster {
     async fn turn_back(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
         record.work.is_given_up |= self.gives_up;
         if record.undo {
-            if self.gives_up && record.work.has_served {
-                if record.done > 1 {
-                    return Err(refused(
-                        "the source already gets the data of the destination; undo without `giving_up_destination`",
-                    ));
-                }
+            if self.gives_up && record.done <= 1 {
                 record.work.has_served = false;
             } else if record.work.has_served
                 && steps_back(record)
@@ -343,6 +338,10 @@ impl MoveCluster {
             } else if record.may_replace_source() && self.has_returned(record).await? {
                 self.refill(&self.source).forbid_repairs(record.work.hands_off.as_deref()).await?;
                 (record.work.has_served, record.done) = (false, 1);
+            } else if self.gives_up && record.work.has_served {
+                return Err(refused(
+                    "the source already gets the data of the destination; undo without `giving_up_destination`",
+                ));
             }
             return Ok(());
         }
@@ -351,13 +350,11 @@ impl MoveCluster {
                 "the cluster is being removed from the source; run the move to its end, then move the cluster back",
             ));
         }
-        let cluster = self.clusters(&self.source).get(&self.target.name).await?;
         if record.done >= Step::StartCluster as usize
-            && cluster.is_none_or(|it| it.metadata.deletion_timestamp.is_some())
+            && let Some(deleted) = self.deleted_on_source(record).await?
         {
             return Err(refused(format!(
-                "somebody has deleted {} on the source, so there is no way back; run the move to its end",
-                self.target
+                "somebody has deleted {deleted} on the source, which would end its machines; there is no way back, so run the move to its end"
             )));
         }
         record.work.has_begun = record.done >= Step::StartCluster as usize
@@ -385,6 +382,24 @@ impl MoveCluster {
         }
         (record.undo, record.done) = (true, 0);
         Ok(())
+    }
+
+    /// Returns the cluster or a node pool that the source had before the move, and has lost or is about to lose.
+    async fn deleted_on_source(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<Option<String>, RunbookError> {
+        let roots = self.roots(&self.source).await?;
+        let is_gone = |(kind, name): &(&str, &String)| {
+            !roots.iter().any(|(its, root)| {
+                its.resource.kind == *kind
+                    && root.name_any() == **name
+                    && root.metadata.deletion_timestamp.is_none()
+            })
+        };
+        let pools = record.work.nodes.keys().map(|name| ("NodePool", name));
+        let gone = [("HostedCluster", &self.target.name)].into_iter().chain(pools).find(is_gone);
+        Ok(gone.map(|(kind, name)| format!("{kind} {name}")))
     }
 
     async fn journal(&self) -> Result<Journal<Move>, RunbookError> {

@@ -9,7 +9,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use hcp_core::api::HostedCluster;
 use hcp_core::jiff::Timestamp;
-use hcp_core::pause::{Target, observe, unpause};
+use hcp_core::pause::{PausedKind, Target, effective_state, observe, unpause};
 use hcp_core::with_time_limit;
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
@@ -132,7 +132,7 @@ impl RestoreInPlace {
                     record.done = Step::ForbidRepairs as usize;
                 } else if backup.is_some_and(|backup| *backup != record.work.backup) {
                     return Err(refused(format!(
-                        "a restore of {cluster} from {} is not finished; continue it without naming a backup, or undo it",
+                        "a restore of {cluster} from {} is not finished; continue it without naming a backup, undo it, or {ANEW}",
                         record.work.backup
                     )));
                 }
@@ -142,8 +142,10 @@ impl RestoreInPlace {
                 let backup = choose(client, &target, &namespace, store, backup).await?;
                 let planned = begin(client, &namespace, uid, backup).await?;
                 // The run may have paused the cluster under its name, but has changed nothing else.
-                let run = unbegun.map_or_else(|| planned.run.clone(), |unbegun| unbegun.run);
-                Record { run, ..planned }
+                match unbegun {
+                    Some(unbegun) => planned.continuing(unbegun.run),
+                    None => planned,
+                }
             }
         };
         Ok(Self {
@@ -254,25 +256,24 @@ impl RestoreInPlace {
             journal.record = self.record.clone();
             journal.save().await?;
         }
-        let Record { undo, done, work: Restore { since, .. }, .. } = journal.record;
-        if undo
-            || done < Step::StartServers as usize
-            || SystemClock.now().duration_since(since).unsigned_abs() < LONGEST
-        {
+        let Record { done, work: Restore { since, .. }, .. } = journal.record;
+        let now = SystemClock.now();
+        if done == 0 || now.duration_since(since).unsigned_abs() < LONGEST {
             return Ok(journal);
         }
-        let cluster = Api::<HostedCluster>::namespaced(client.clone(), &target.namespace)
-            .get(&target.name)
-            .await;
-        let cluster = cluster.map_err(RunbookError::api(format!("read {target}")))?;
+        let until =
+            observe(client, target).await.map_err(Box::new)?.hosted_cluster.object.paused_until;
         let server = Workload::new(client, namespace, "Deployment", SERVERS[0]).get().await?;
-        if cluster.spec.paused_until.is_some() || server.as_ref().map_or(0, ready_of) == 0 {
+        let has_served =
+            done > Step::StartServers as usize || server.as_ref().map_or(0, ready_of) > 0;
+        if effective_state(until.as_deref(), PausedKind::HostedCluster, now).paused || !has_served {
             return Ok(journal);
         }
+        self.refill().forbid_repairs(None).await?;
         unpause(client, target, &journal.record.owner()?).await.map_err(Box::new)?;
         journal.close().await?;
         Err(refused(format!(
-            "the restore of {since:.0} was complete, and is closed now; for a new restore, plan again"
+            "the cluster has been in use since the restore of {since:.0}, which is closed now; for a new restore, plan again"
         )))
     }
 
@@ -484,7 +485,8 @@ async fn choose(
     }
     // These fail now rather than when the cluster is down.
     Workload::refuse_unfit(client, namespace).await?;
-    if let Some(problem) = small_volume(client, namespace, needed_space(&backup)).await {
+    let etcd = HostedEtcd::of_namespace(client, namespace).await.map_err(RunbookError::etcd)?;
+    if let Some(problem) = small_volume(client, &etcd, needed_space(&backup)).await {
         return Err(refused(problem));
     }
     store.verify(&backup).await?;
@@ -532,8 +534,8 @@ const fn needed_space(backup: &Backup) -> u64 {
 
 /// Returns the problem of the first volume that is certainly too small. Data of earlier restores may also take space there, but
 /// cannot be seen from here.
-async fn small_volume(client: &Client, namespace: &str, needed: u64) -> Option<String> {
-    let etcd = HostedEtcd::of_namespace(client, namespace).await.ok()?.client().ok()?;
+async fn small_volume(client: &Client, etcd: &HostedEtcd, needed: u64) -> Option<String> {
+    let (namespace, etcd) = (etcd.namespace(), etcd.client().ok()?);
     let claims = Api::<PersistentVolumeClaim>::namespaced(client.clone(), namespace);
     for member in etcd.observe(Depth::Status).await.members {
         let name = format!("data-{}", member.name);

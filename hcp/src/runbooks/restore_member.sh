@@ -1,6 +1,9 @@
 # Gives this member the data of a backup, or its old data back. Runs in each etcd pod before etcd, after each start of the pod.
 # Nothing is deleted but unfinished copies. A move is one step, so this may be killed at any point and run again.
 set -eu
+# Older releases give these values to etcd as flags.
+: "${ETCD_DATA_DIR:=/var/lib/data}" "${ETCD_INITIAL_CLUSTER:=$INITIAL_CLUSTER}"
+: "${ETCD_INITIAL_ADVERTISE_PEER_URLS:=https://$HOSTNAME.etcd-discovery.$NAMESPACE.svc:2380}"
 old=$ETCD_DATA_DIR.before-$RESTORE_RUN
 new=$ETCD_DATA_DIR.restored-$RESTORE_RUN
 

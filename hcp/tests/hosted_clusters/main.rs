@@ -10,6 +10,7 @@ mod two_sides;
 
 use hcp_testkit::{HostedEtcd, KubeEnv};
 use k8s_openapi::api::coordination::v1::Lease;
+use kube::ResourceExt as _;
 use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
 
@@ -35,4 +36,14 @@ async fn keys(etcd: &HostedEtcd) -> Vec<String> {
     }
     assert!(all.iter().all(|keys| *keys == all[0]), "{all:?}");
     all.swap_remove(0)
+}
+
+/// Changes the record of a run.
+async fn change_record(env: &KubeEnv, change: fn(&mut Value)) {
+    let leases = Api::<Lease>::namespaced(env.client(), "clusters-prod");
+    let lease = leases.get("hcp-runbook").await.unwrap();
+    let mut record: Value = serde_json::from_str(&lease.annotations()["hcp/runbook"]).unwrap();
+    change(&mut record);
+    let patch = json!({ "metadata": { "annotations": { "hcp/runbook": record.to_string() } } });
+    leases.patch("hcp-runbook", &PatchParams::default(), &Patch::Merge(patch)).await.unwrap();
 }

@@ -19,7 +19,7 @@ use serde_json::{Value, from_value, json};
 
 use crate::played_operator::{Specs, paused_until};
 use crate::two_sides::{NAMESPACE, PATIENCE, Side, World};
-use crate::{forget_the_dead, keys};
+use crate::{change_record, forget_the_dead, keys};
 
 /// Returns `true` if the health check may delete machines.
 async fn checks_machines(side: &Side) -> bool {
@@ -137,8 +137,10 @@ impl World {
         }
         assert!(!checks_machines(&self.source).await);
         forget_the_dead(&self.source.env).await;
-        self.change_record(|record| record["work"]["unpaused"] = "2026-01-01T00:00:00Z".into())
-            .await;
+        change_record(&self.source.env, |record| {
+            record["work"]["unpaused"] = "2026-01-01T00:00:00Z".into();
+        })
+        .await;
         let ended = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
         assert!(checks_machines(&self.source).await);
         ended
@@ -168,15 +170,6 @@ impl World {
         deployments.delete("broken", &DeleteParams::default()).await.unwrap();
     }
 
-    async fn change_record(&self, change: fn(&mut Value)) {
-        let leases = Api::<Lease>::namespaced(self.source.env.client(), NAMESPACE);
-        let lease = leases.get("hcp-runbook").await.unwrap();
-        let mut record: Value = serde_json::from_str(&lease.annotations()["hcp/runbook"]).unwrap();
-        change(&mut record);
-        let patch = json!({ "metadata": { "annotations": { "hcp/runbook": record.to_string() } } });
-        leases.patch("hcp-runbook", &PatchParams::default(), &Patch::Merge(patch)).await.unwrap();
-    }
-
     /// Moves the cluster with a process that dies before it has removed the old namespace.
     async fn ends_late(&self) {
         // The cluster owns a Secret that its neighbour uses.
@@ -187,22 +180,21 @@ impl World {
         secrets.patch("pull-secret", &PatchParams::default(), &patch).await.unwrap();
         // Somebody deletes the cluster on the source as soon as the destination serves.
         self.killed_at("start the control plane on the destination", true).await;
+        let pools = self.source.operator.api("NodePool");
+        pools.delete("workers", &DeleteParams::default()).await.unwrap();
+        let (source, destination) = (self.source.env.client(), self.destination.env.client());
+        let refused =
+            self.plan(&source, &destination).await.unwrap().undo(|_| {}).await.unwrap_err();
+        assert!(refused.to_string().contains("deleted NodePool workers"), "{refused}");
         let held = Patch::Merge(
             json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } }),
         );
         let clusters = self.source.operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &held).await.unwrap();
         clusters.delete("prod", &DeleteParams::default()).await.unwrap();
-        self.source
-            .operator
-            .api("NodePool")
-            .delete("workers", &DeleteParams::default())
-            .await
-            .unwrap();
         self.killed_at("remove the cluster from the source", true).await;
         assert_eq!(secrets.get("pull-secret").await.unwrap().owner_references(), []);
         // Before the process continues, somebody creates a cluster of the same name on the source.
-        let (source, destination) = (self.source.env.client(), self.destination.env.client());
         self.source.operator.create("HostedCluster", stranger()).await.unwrap();
         let plan = self.plan(&source, &destination).await.unwrap();
         let refused = plan.run(|_| {}).await.unwrap_err().to_string();
@@ -582,7 +574,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         assert!(refused.contains("continue the move"), "{refused}");
 
         // The same loss just before the backup must not reach the destination.
-        world.change_record(|record| record["done"] = 4.into()).await;
+        change_record(&world.source.env, |record| record["done"] = 4.into()).await;
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("lost data during this move"), "{refused}");

@@ -19,7 +19,7 @@ use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use crate::played_operator::{PlayedOperator, Specs, definitions, paused_until};
-use crate::{forget_the_dead, keys};
+use crate::{change_record, forget_the_dead, keys};
 
 const PROD: &str = "clusters/prod";
 const NAMESPACE: &str = "clusters-prod";
@@ -126,6 +126,24 @@ impl World {
         }
     }
 
+    /// Starts etcd as older releases do, with flags.
+    async fn use_flags(&self) {
+        let sets = Api::<StatefulSet>::namespaced(self.env.client(), NAMESPACE);
+        let mut pod = sets.get("etcd").await.unwrap().spec.unwrap().template.spec.unwrap();
+        let etcd = &mut pod.containers[0];
+        let variables = etcd.env.as_mut().unwrap();
+        variables.retain(|it| it.name != "ETCD_DATA_DIR" && !it.name.contains("ADVERTISE"));
+        let members = variables.iter_mut().find(|it| it.name == "ETCD_INITIAL_CLUSTER");
+        "INITIAL_CLUSTER".clone_into(&mut members.unwrap().name);
+        let own = "https://${HOSTNAME}.etcd-discovery.${NAMESPACE}.svc";
+        let command = &mut etcd.command.as_mut().unwrap()[2];
+        *command = format!(
+            "{command} --data-dir=/var/lib/data --initial-cluster=${{INITIAL_CLUSTER}} --initial-advertise-peer-urls={own}:2380 --advertise-client-urls={own}:2379"
+        );
+        let patch = Patch::Merge(json!({ "spec": { "template": { "spec": pod } } }));
+        sets.patch("etcd", &PatchParams::default(), &patch).await.unwrap();
+    }
+
     /// Checks that a restore has removed everything that it had added.
     async fn is_as_before(&self) {
         let client = self.env.client();
@@ -226,6 +244,20 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap();
         assert_eq!(logbook.load().await.unwrap().hands_off.as_deref(), Some("do not touch"));
         hands_off(&logbook, None).await.unwrap();
+
+        // A person has unpaused the cluster by hand, long ago. The run that was left behind must change nothing.
+        drop(world.stalled_after_step("forbid automatic repairs of etcd").await);
+        let by_hand = Patch::Merge(json!({ "spec": { "pausedUntil": "false" } }));
+        let (clusters, ours) = (world.operator.api("HostedCluster"), PatchParams::default());
+        clusters.patch("prod", &ours, &by_hand).await.unwrap();
+        change_record(&world.env, |record| record["work"]["since"] = "2026-01-01T00:00:00Z".into())
+            .await;
+        let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
+        assert!(refused.to_string().contains("which is closed now"), "{refused}");
+        clusters
+            .patch("prod", &ours, &Patch::Merge(json!({ "spec": { "pausedUntil": null } })))
+            .await
+            .unwrap();
 
         // A pod does not end, as on a dead node. The way back needs only a majority.
         let pods = Api::<Pod>::namespaced(client.clone(), NAMESPACE);
@@ -393,6 +425,7 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
     let Some(world) = World::new().await else { return };
     world.put("before").await;
     world.back_up().await;
+    world.use_flags().await;
     let client = world.env.client();
     let test = async {
         drop(world.stalled_after_step("add the restore to etcd's pods").await);

@@ -588,7 +588,8 @@ impl MoveCluster {
         &self,
         record: &Record<Move>,
     ) -> Result<bool, RunbookError> {
-        let Some(then) = record.work.generation_back else { return Ok(false) };
+        let then = record.work.generation_back.filter(|_| !record.work.is_given_up);
+        let Some(then) = then else { return Ok(false) };
         Ok(self.generation(&self.destination).await?.is_some_and(|now| now != then))
     }
 
