@@ -12,7 +12,7 @@
 //! Without arguments, the example checks its own sample. Write a file of your own with:
 //!
 //! ```text
-//! oc get hostedclusters,nodepools -A -o yaml > fleet.yaml
+//! oc get hostedclusters,nodepools -A -o yaml --show-managed-fields > fleet.yaml
 //! echo --- >> fleet.yaml
 //! oc get configmap supported-versions -n hypershift -o yaml >> fleet.yaml
 //! ```

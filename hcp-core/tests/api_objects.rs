@@ -221,6 +221,8 @@ fn lists_and_streams_are_read_object_by_object() {
     });
     assert!(from_value(empty).is_empty(), "Go writes this null");
     assert!(from_yaml("---\n---\n").is_empty());
+    let label = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, labels: {commit: 8e41207}}}";
+    assert!(matches!(from_yaml(label)[..], [Ok(_)]));
     assert_eq!(kinds(from_yaml(&format!("%YAML 1.2\n---\n{OBJECTS}"))), ALL);
 
     let mut pool = objects().swap_remove(1);

@@ -325,7 +325,7 @@ fn a_control_plane_without_nodes_can_be_upgraded() {
     let spec = json!({ "release": { "image": image } });
     merge(&mut changed[1], &json!({ "metadata": { "generation": 5 }, "spec": spec }));
     let changed = check(changed, "4.17.20");
-    assert_eq!(findings(&changed), [""; 0], "{changed}");
+    assert_eq!(findings(&changed), ["warning age-unknown"], "{changed}");
     assert_eq!(findings(&check(objects.clone(), "4.16.30")), ["refusal minor-downgrade"]);
     objects[0]["data"]["supported-versions"] = r#"{"versions":["4.18","4.17"]}"#.into();
     assert_eq!(findings(&check(objects, "4.18.3")), ["refusal minor-skip"]);

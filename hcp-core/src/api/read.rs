@@ -128,7 +128,12 @@ pub fn from_yaml(text: &str) -> Vec<Read> {
     };
     let mut objects = Vec::new();
     for (number, document) in documents(text).into_iter().enumerate() {
-        let options = serde_saphyr::options! { with_snippet: false, budget: budget.clone() };
+        // kubectl prints a label such as 8e41207 without quotes. The label must not make the whole list unreadable.
+        let options = serde_saphyr::options! {
+            with_snippet: false,
+            budget: budget.clone(),
+            non_finite_float_policy: serde_saphyr::options::NonFiniteFloatPolicy::AsString,
+        };
         let place = format!("YAML document {}", number + 1);
         match serde_saphyr::from_multiple_with_options::<Value>(document, options) {
             Ok(values) => objects.extend(values.into_iter().flat_map(from_value).map(|read| {

@@ -14,6 +14,7 @@ use super::upstream::{self, UpstreamMeaning};
 use crate::Operator;
 use crate::conditions::names::hosted_cluster_conditions::RECONCILIATION_ACTIVE;
 use crate::conditions::names::node_pool_conditions::{UPDATING_CONFIG, UPDATING_VERSION};
+use crate::conditions::names::reasons::INPLACE_UPGRADE_FAILED;
 use crate::conditions::names::reasons::RECONCILIATION_PAUSED;
 use crate::conditions::{Condition, ConditionStatus, Round, find, has_status};
 use crate::finding::Finding;
@@ -272,7 +273,8 @@ impl<'a> Audit<'a> {
                 || object.paused_by_oadp.is_some()
                 || owner.is_some_and(|owner| *owner != marker.owner)
         };
-        if marker.is_some_and(is_shared) {
+        let lacks_marker = owner.is_some() && object.kind == PausedKind::HostedCluster;
+        if marker.map_or(lacks_marker, is_shared) {
             self.warn(object, "spec.pausedUntil", PauseWarning::Shared);
         }
         match self.value(object.paused_until.as_deref()) {
@@ -357,7 +359,11 @@ impl<'a> Audit<'a> {
             self.warn(object, "spec.autoScaling", PauseWarning::AutoScaling);
         }
         // The controller that upgrades nodes in place does not look at the pause.
-        if pool.in_place && (is_true(UPDATING_VERSION) || is_true(UPDATING_CONFIG)) {
+        let updates = |kind| {
+            let condition = find(&pool.observed.conditions, kind);
+            is_true(kind) || condition.is_some_and(|it| it.reason() == INPLACE_UPGRADE_FAILED)
+        };
+        if pool.in_place && (updates(UPDATING_VERSION) || updates(UPDATING_CONFIG)) {
             self.warn(object, "spec.management.upgradeType", PauseWarning::InPlace);
         }
     }

@@ -61,7 +61,7 @@ impl Fleet {
     /// Reads a fleet from YAML. These commands write such a text:
     ///
     /// ```text
-    /// oc get hostedclusters,nodepools -A -o yaml
+    /// oc get hostedclusters,nodepools -A -o yaml --show-managed-fields
     /// echo ---
     /// oc get configmap supported-versions -n hypershift -o yaml
     /// ```

@@ -1,9 +1,10 @@
 //! Applies the rules to a hosted cluster: to its present state, and to every step of an upgrade.
 
 use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::Value;
 
-use super::obstacle::{ETCD_RECOVERY_FAILED, obstacle};
+use super::obstacle::{ETCD_RECOVERY, obstacle};
 use super::rollout::{
     Phase, RolloutState, Stuck, cluster_rollout, cluster_state, has_no_nodes, has_own_nodes,
     is_same, loaded_architecture, node_versions, pool_rollout, pool_state, waits_for_nodes,
@@ -319,8 +320,9 @@ impl<'a> Judge<'a> {
             let path = JsonPath::fields("status.conditions").key(&condition.kind);
             let lasts = condition.since().is_some_and(|since| since < recently);
             let text = condition.to_string();
-            // The operator does not always reset this reason, so a person can accept it.
-            let gave_up = condition.reason() == ETCD_RECOVERY_FAILED;
+            // The operator does not always reset this condition, so a person can accept it.
+            let gave_up = condition.kind == ETCD_RECOVERY
+                && (lasts || condition.status != ConditionStatus::True);
             if condition.kind == RECONCILIATION_SUCCEEDED && lasts || gave_up {
                 add(Severity::Refusal, path, UpgradeRule::ReconciliationFails { condition: text });
             } else {
@@ -374,10 +376,15 @@ impl<'a> Judge<'a> {
                         pool_rollout(pool, None, &self.policy.rollout, self.now).missing();
                     (Severity::Warning, UpgradeRule::RolloutUnproven { missing })
                 }
-                state if state.is_under_way() => {
-                    let state = state.to_string();
-                    (Severity::Notice, UpgradeRule::RolloutUnfinished { state })
-                }
+                state if state.is_under_way() => untimed(&state, &pool.metadata).map_or_else(
+                    || {
+                        (
+                            Severity::Notice,
+                            UpgradeRule::RolloutUnfinished { state: state.to_string() },
+                        )
+                    },
+                    |rule| (Severity::Warning, rule),
+                ),
                 state => {
                     let state = state.to_string();
                     (Severity::Warning, UpgradeRule::PoolFailed { state })
@@ -475,6 +482,9 @@ impl<'a> Judge<'a> {
                     && !is_begun
                     && !self.has_no_nodes();
                 if wanted.as_ref() == Some(target) && !is_early {
+                    if let Some(rule) = untimed(&state, &self.object.metadata) {
+                        self.add(Severity::Warning, JsonPath::fields("metadata"), rule);
+                    }
                     return wanted;
                 }
                 let rule = UpgradeRule::RolloutUnfinished { state: state.to_string() };
@@ -589,14 +599,14 @@ impl<'a> Judge<'a> {
         let from = state.release.version();
         let path = || JsonPath::fields("spec.release.image");
         let (old, new) = (from.minor(), to.version().minor());
-        let versions = || (from.clone(), to.version().clone());
         // 4.23 and 5.0 are the same minor version, but HyperShift does not always know it.
         let [one, other] = [from, to.version()].map(ReleaseVersion::as_semver);
         if to.version() < from || other.major < one.major {
-            let (from, to) = versions();
-            self.add(Severity::Refusal, path(), downgrade(from, to));
-        } else if new > old.plus(1) {
-            let ((from, to), next) = (versions(), old.plus(1));
+            self.add(Severity::Refusal, path(), downgrade(from.clone(), to.version().clone()));
+        } else if let from = self.oldest_part(state, to)
+            && new > from.minor().plus(1)
+        {
+            let (to, next) = (to.version().clone(), from.minor().plus(1));
             self.add(Severity::Refusal, path(), UpgradeRule::MinorSkip { from, to, next });
         }
         if to.version().is_prerelease() {
@@ -610,6 +620,12 @@ impl<'a> Judge<'a> {
             self.new_minor();
         }
         if state.is_present {
+            let configuration = self.object.spec.configuration.as_ref();
+            let proxy = configuration.and_then(|it| it.other.get("proxy"));
+            if proxy.is_some_and(|it| it["httpsProxy"].as_str() > Some("")) {
+                let path = JsonPath::fields("spec.configuration.proxy");
+                self.add(Severity::Notice, path, UpgradeRule::ProxyRollsNodes);
+            }
             // The operator compares with the release that is being rolled out.
             let desired = self.version().and_then(|version| version.desired.as_ref());
             let desired = desired.and_then(version_in);
@@ -622,6 +638,15 @@ impl<'a> Judge<'a> {
             }
         }
         self.skew(state, to);
+    }
+
+    /// Returns the version of the cluster, or of its control plane if `spec.controlPlaneRelease` has kept that behind.
+    fn oldest_part(&self, state: &State, to: &Release) -> ReleaseVersion {
+        let reported =
+            self.control_plane().and_then(|it| it.history().iter().find(|it| it.is_completed()));
+        let reported = reported.and_then(|it| it.version().parse().ok());
+        let own = reported.or_else(|| self.pinned_version(to)).filter(|_| state.is_present);
+        own.into_iter().fold(state.release.version().clone(), Ord::min)
     }
 
     fn operator(&mut self, to: &Release) {
@@ -951,6 +976,12 @@ impl<'a> Judge<'a> {
 /// Returns `true` if Kubernetes allows nodes of the version `pool` with a control plane of the version `cluster`.
 pub(super) fn fits(cluster: &ReleaseVersion, pool: &ReleaseVersion) -> bool {
     SkewPolicy::Kubernetes.allows(cluster.minor(), pool.minor())
+}
+
+/// Describes a rollout that has not started, if the object does not show for how long.
+fn untimed(state: &RolloutState, metadata: &ObjectMeta) -> Option<UpgradeRule> {
+    (*state == RolloutState::NotStarted && metadata.managed_fields.is_none())
+        .then_some(UpgradeRule::AgeUnknown)
 }
 
 /// Describes an object that cannot be used.

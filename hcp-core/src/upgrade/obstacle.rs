@@ -9,8 +9,8 @@ use crate::conditions::names::hosted_cluster_conditions::{
 };
 use crate::conditions::names::reasons::SECRET_NOT_FOUND;
 
-/// The reason of `EtcdRecoveryActive` if a person must repair a member.
-pub(super) const ETCD_RECOVERY_FAILED: &str = "EtcdRecoveryJobFailed";
+/// The condition that is `True` while the operator replaces a member of etcd.
+pub(super) const ETCD_RECOVERY: &str = "EtcdRecoveryActive";
 
 /// Returns the severity of a condition for an upgrade, and the remedy, or `None` if the condition shows no problem.
 ///
@@ -20,11 +20,12 @@ pub(super) const ETCD_RECOVERY_FAILED: &str = "EtcdRecoveryJobFailed";
 #[must_use]
 pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
     Some(match (&*condition.kind, condition.status) {
-        ("EtcdRecoveryActive", status)
-            if status == True || condition.reason() == ETCD_RECOVERY_FAILED =>
+        (ETCD_RECOVERY, status)
+            if status == True || condition.reason() == "EtcdRecoveryJobFailed" =>
         {
             (Refusal, "wait until etcd is repaired, then take a backup")
         }
+        ("RolloutStalled", True) => (Warning, "do what the message says before the next step"),
         // Most conditions are good, so this comes early.
         _ if condition.status == True => return None,
         // The operators stop before they come to the release.
@@ -55,6 +56,9 @@ pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
         }
         (IGNITION_ENDPOINT_AVAILABLE, False) => {
             (Warning, "repair the ignition server, which new nodes need")
+        }
+        ("ValidProxyConfiguration" | "ValidGCPCredentials" | "ValidIDPConfiguration", False) => {
+            (Warning, "correct the configuration")
         }
         ("ValidReleaseInfo", False) => (Warning, "use a release that has all images"),
         ("EtcdDataEncryptionUpToDate", False) => {

@@ -75,7 +75,8 @@ crate::rules! {
         ReconciliationFails {
             /// The condition.
             condition: String,
-        } = "reconciliation-fails", "{condition}", "remove the cause first";
+        } = "reconciliation-fails", "{condition}",
+            "remove the cause first; accept this rule if the cause is gone, such as the Job etcd-recovery";
         /// The operator refuses the present spec, so it would refuse the next one too.
         SpecRefused {
             /// The condition.
@@ -112,13 +113,17 @@ crate::rules! {
             version: ReleaseVersion,
         } = "may-have-begun",
             "the control plane may already run {version}, and must not go back then",
-            "read spec.releaseImage of the HostedControlPlane; if that is not {version}, accept this rule";
+            "read spec.releaseImage of the HostedControlPlane; if that is not newer than the target, accept this rule";
         /// The last rollout is not finished.
         RolloutUnfinished {
             /// The state of the rollout.
             state: String,
         } = "rollout-unfinished",
             "the last rollout is not finished: {state}", "wait until it is finished";
+        /// The operator has not started the rollout, and only `metadata.managedFields` shows for how long.
+        AgeUnknown = "age-unknown",
+            "the operator has not started the rollout, and the object does not show since when",
+            "check that the operator runs, or export the objects with --show-managed-fields";
         /// The last rollout failed, takes too long, or left something unhealthy.
         RolloutFailed {
             /// The state of the rollout.
@@ -308,7 +313,11 @@ crate::rules! {
         /// `HyperShift` only replaces the machines of the pool that a person deletes.
         OnDelete = "on-delete",
             "the nodes keep their release until somebody deletes their machines",
-            "delete the machines one by one after the step of this pool, or use the strategy RollingUpdate";
+            "unless a controller replaces them, delete the machines one by one after the step of this pool";
+        /// The configuration of the nodes names an image of the control plane, if they reach the API server through a proxy.
+        ProxyRollsNodes = "proxy-rolls-nodes",
+            "the cluster uses a proxy, so the step of the control plane may roll the nodes of all pools at once",
+            "plan that step as a rollout of nodes";
         /// On the platforms `None` and `IBMCloud`, `HyperShift` reports the version in the spec, and never looks at the nodes.
         /// The nodes of Karpenter belong to no pool, and can be pinned to an old release.
         NodesUnknown = "nodes-unknown",

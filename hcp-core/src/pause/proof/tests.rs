@@ -200,6 +200,9 @@ fn a_rollout_in_place_is_not_paused() {
     assert_eq!(rules(&observed), [PauseWarning::AutoRepair]);
     observed.node_pools[0].in_place = true;
     assert_eq!(rules(&observed), [PauseWarning::AutoRepair, PauseWarning::InPlace]);
+    let failed = observed.node_pools[0].observed.conditions.last_mut().unwrap();
+    (failed.status, failed.reason) = (ConditionStatus::False, Some("InplaceUpgradeFailed".into()));
+    assert_eq!(rules(&observed), [PauseWarning::AutoRepair, PauseWarning::InPlace]);
 }
 
 #[test]

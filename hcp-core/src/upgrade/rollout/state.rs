@@ -34,7 +34,7 @@ pub enum RolloutState {
     ControlPlaneRolling,
     /// The operators in the hosted cluster, or the nodes of the pool, are being updated.
     DataPlaneRolling,
-    /// An in-place upgrade failed. The controller does not try again.
+    /// An in-place upgrade failed. The controller continues when the node is no longer degraded.
     Failed(Condition),
     /// The rollout is complete, but something is not healthy.
     Unhealthy(Condition),

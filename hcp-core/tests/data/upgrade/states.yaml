@@ -131,7 +131,7 @@
     spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64"}}
     conditions:
       Degraded: {status: "True", reason: UnavailableReplicas, message: kube-apiserver deployment has 1 unavailable replicas}
-  finds: [refusal rollout-failed]
+  finds: [refusal rollout-failed, warning age-unknown]
   steps: []
 
 - name: not upgradeable
@@ -480,7 +480,7 @@
     metadata: {generation: 5}
     spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64"}}
   workers: {status: {version: 4.13.50}}
-  finds: [refusal spec-not-allowed, refusal pool-too-old NodePool clusters/prod-workers]
+  finds: [warning age-unknown NodePool clusters/prod-workers, refusal spec-not-allowed, refusal pool-too-old NodePool clusters/prod-workers]
   steps: []
 
 - name: an accepted rule that does not exist
@@ -545,7 +545,7 @@
       ClusterVersionUpgradeable: {status: "False", reason: UpdateInProgress, message: An update is already in progress}
       Degraded: {status: "True", reason: UnavailableReplicas, message: kube-apiserver deployment has 1 unavailable replicas}
   target: 4.19.4
-  finds: []
+  finds: [warning age-unknown]
   steps:
     - hosted cluster 4.18.9 -> 4.19.4 (in progress)
     - node pool prod-metal 4.18.9 -> 4.19.4
@@ -906,6 +906,34 @@
     conditions: {ValidReleaseImage: {message: valid}}
   finds: [refusal control-plane-pinned]
   steps: []
+
+- name: a forgotten release of the control plane is two minor versions behind the target
+  operator: ["4.18", "4.17", "4.16", "4.15", "4.14"]
+  running: 4.17.12
+  target: 4.18.5
+  cluster: {spec: {controlPlaneRelease: {image: "quay.io/openshift-release-dev/ocp-release:4.16.21-x86_64"}}}
+  finds: [refusal minor-skip, refusal control-plane-pinned]
+  says: 4.16.21 to 4.18.5 skips 4.17
+  steps: []
+
+- name: the operator has not reset the condition after a repair of etcd
+  cluster: {conditions: {EtcdRecoveryActive: {status: "True", reason: AsExpected, lastTransitionTime: "2026-02-01T10:00:00Z"}}}
+  accepted: [reconciliation-fails]
+  finds: [warning reconciliation-fails]
+  steps:
+    - hosted cluster 4.16.20 -> 4.17.12
+    - node pool prod-metal 4.16.20 -> 4.17.12
+    - node pool prod-workers 4.16.20 -> 4.17.12
+
+- name: the nodes reach the API server through a proxy, and the controller of one pool has stopped
+  cluster: {spec: {configuration: {proxy: {httpsProxy: "http://proxy:3128"}}}}
+  workers: {conditions: {RolloutStalled: {status: "True", reason: Deadline, message: a new node has not joined}}}
+  finds: [warning obstacle NodePool clusters/prod-workers]
+  says: proxy-rolls-nodes
+  steps:
+    - hosted cluster 4.16.20 -> 4.17.12
+    - node pool prod-metal 4.16.20 -> 4.17.12
+    - node pool prod-workers 4.16.20 -> 4.17.12
 
 - name: the release has failed on one pool
   running: 4.17.12
