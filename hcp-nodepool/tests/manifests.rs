@@ -281,6 +281,32 @@ fn kernel_arguments_follow_included_profiles_and_variables() {
 }
 
 #[test]
+fn an_include_can_be_written_in_every_way_that_tuned_reads() {
+    for include in ["a;huge", "a,huge # ours", "a,\n  huge"] {
+        let state = |pages: u8| {
+            let huge =
+                tuned("a", "huge", &format!("[bootloader]\ncmdline_a=hugepages={pages}"), "");
+            let own = format!("[main]\ninclude={include}");
+            let own = tuned("b", "b", &own, "{profile: b, priority: 1}");
+            let pool = pool("a", &json!({ "tuningConfig": [{ "name": "a" }, { "name": "b" }] }));
+            manifests(&[pool, map("a", "tuning", &huge), map("b", "tuning", &own)])
+        };
+        assert_eq!(preview(&state(4), &state(8)).unwrap()[0].effect(), Effect::Rolls, "{include}");
+    }
+}
+
+#[test]
+fn a_leading_separator_of_a_mirror_set_rolls_nodes_and_a_final_newline_does_not() {
+    let set = "{apiVersion: config.openshift.io/v1, kind: ImageDigestMirrorSet, metadata: {name: a}, spec: {}}";
+    let state = |text: &str| {
+        manifests(&[pool("a", &json!({ "config": [{ "name": "a" }] })), map("a", "config", text)])
+    };
+    let effect = |text: String| preview(&state(set), &state(&text)).unwrap()[0].effect();
+    assert_eq!(effect(format!("---\n{set}")), Effect::Rolls);
+    assert_eq!(effect(format!("{set}\n")), Effect::Nothing);
+}
+
+#[test]
 fn a_release_may_be_named_by_its_digest() {
     let digest = format!("quay.io/ocp@sha256:{}", "1".repeat(64));
     let both = format!("quay.io/ocp:4.16.2-x86_64@sha256:{}", "2".repeat(64));

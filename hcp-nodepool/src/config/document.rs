@@ -40,14 +40,16 @@ impl Document {
             text: String::new(),
             value: Value::Null,
         };
-        for (line, content) in (1..).zip(text.split_inclusive('\n')) {
-            let Some(rest) = content.strip_prefix("---") else {
-                document.text.push_str(content);
-                continue;
-            };
-            if !rest.trim_start().is_empty() && !rest.trim_start().starts_with('#') {
+        for (line, content) in (1..).zip(text.lines()) {
+            let rest = content.strip_prefix("---").map(str::trim_start);
+            if rest.is_some_and(|rest| !rest.is_empty() && !rest.starts_with('#')) {
                 let cause = "text follows the separator; put it on a line of its own";
                 return Err(document.error(line, cause));
+            }
+            // Go's `YAMLReader` keeps a separator that begins a document. HyperShift hashes some documents as text.
+            if rest.is_none() || document.text.is_empty() {
+                document.text.extend([content, "\n"]);
+                continue;
             }
             documents.push(document.clone());
             document.position += usize::from(!document.text.trim().is_empty());

@@ -9,6 +9,7 @@ use ::kube::api::{
 };
 use ::kube::{Client, ResourceExt as _};
 use hcp_core::api::{NodePool, UpgradeType};
+use hcp_core::version::ReleaseVersion;
 use hcp_core::{CAPI_PAUSED, NODE_POOL};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
@@ -386,6 +387,9 @@ impl ClusterApi {
             "uid": deployment.uid(),
         });
 
+        // HyperShift finds machines by this label when it updates their AWS tags.
+        machine["metadata"]["labels"]["cluster.x-k8s.io/deployment-name"] =
+            deployment.name_any().into();
         let mut infrastructure = source.data["spec"]["template"].clone();
         infrastructure["apiVersion"] = reference["apiVersion"].clone();
         infrastructure["kind"] = kind.trim_end_matches("Template").into();
@@ -532,11 +536,16 @@ fn provider_id(node: &KubeNode) -> Option<&str> {
 /// Reads the state of an update in place, if there has been one. The update changes the configuration of the node, and not its machine.
 fn read_update(state: &mut Node, node: &KubeNode) {
     let annotation = |name: &str| node.annotations().get(&format!("{DAEMON}/{name}")).cloned();
-    let Some(started) = node.annotations().get(UPDATE_STARTED) else { return };
     let (current, desired) = (annotation("currentConfig"), annotation("desiredConfig"));
+    let started = node.annotations().get(UPDATE_STARTED);
+    // A node that has registered again has lost the annotation, but its daemon still reports a release and a hash.
+    let is_ours = |name: &str| parts(name).0.parse::<ReleaseVersion>().is_ok();
+    if started.is_none() && !current.as_deref().is_some_and(is_ours) {
+        return;
+    }
     let progress = annotation("state");
     let done = current == desired && progress.as_deref().is_none_or(|it| it == "Done");
-    let started = started.parse().unwrap_or(state.created);
+    let started = started.and_then(|it| it.parse().ok()).unwrap_or(state.created);
     if done {
         // The node stays ready during an update without a reboot, and has to prove itself afterwards nevertheless.
         state.since = started.max(state.created);

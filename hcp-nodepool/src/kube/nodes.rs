@@ -389,7 +389,7 @@ fn has_unasked_pods(node: &KubeNode, drain: &Drain, pods: &[Pod], now: Timestamp
 fn is_unasked(error: &ControllerError) -> bool {
     match error {
         ControllerError::Api { source: ::kube::Error::Api(status), .. } => {
-            matches!(status.code, 401 | 403) && !status.message.contains("admission")
+            matches!(status.code, 401 | 403) && !status.message.to_lowercase().contains("admission")
         }
         _ => true,
     }

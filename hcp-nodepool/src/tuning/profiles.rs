@@ -121,12 +121,10 @@ impl PoolProfiles {
             };
             let sections = sections(data);
             let lines = |section| sections.get(section).into_iter().flatten().copied();
-            for included in lines("main").filter_map(|line| setting(line, "include")) {
-                names.extend(included.split(',').map(|name| name.trim().trim_start_matches('-')));
+            for included in includes(lines("main")) {
+                names.push(included);
                 // A name that is computed on the node may be that of any profile.
                 if let Some((start, _)) = included.split_once("${") {
-                    let start =
-                        start.rsplit(',').next().unwrap_or(start).trim().trim_start_matches('-');
                     let all = self.defined.iter().map(|(_, it)| it.name.as_str());
                     names.extend(all.filter(|name| name.starts_with(start)));
                 }
@@ -171,6 +169,20 @@ fn sections(data: &str) -> BTreeMap<&str, Vec<&str>> {
         }
     }
     sections
+}
+
+/// Returns the names in the setting `include`, which can continue on the next lines.
+///
+/// Source: `TuneD`, `tuned/profiles/loader.py`.
+fn includes<'a>(main: impl Iterator<Item = &'a str>) -> impl Iterator<Item = &'a str> {
+    let mut continues = false;
+    let values = main.filter_map(|line| line.split('#').next()).filter_map(move |line| {
+        let value =
+            setting(line, "include").or_else(|| (continues && !line.contains('=')).then_some(line));
+        continues = value.is_some();
+        value
+    });
+    values.flat_map(|it| it.split([',', ';'])).map(|name| name.trim().trim_start_matches('-'))
 }
 
 fn setting<'a>(line: &'a str, key: &str) -> Option<&'a str> {

@@ -178,7 +178,8 @@ async fn a_new_timeout_reaches_existing_machines(pool: &Pool) -> Result {
             .patch(pool.name, &PatchParams::default(), &Patch::Merge(patch))
             .await?;
         assert!(pool.pass(now()).await?.finished);
-        let machines = of("Machine").list(&ListParams::default()).await?;
+        let machines = ListParams::default().labels("cluster.x-k8s.io/deployment-name");
+        let machines = of("Machine").list(&machines).await?;
         assert_eq!(machines.items[0].data["spec"]["nodeDrainTimeout"], timeout);
     }
     Ok(())
@@ -590,6 +591,13 @@ async fn an_update_in_place_leaves_the_machines_alone(client: &Client) -> Result
     let pool = Pool::create(client, "sized", 2, None).await?;
     let in_place = json!({ "update": { "inPlace": { "maxUnavailable": 1 } } });
     pool.roll(&in_place, "4.16.2").await?;
+    // A node that registers again has only the annotations of its daemon.
+    let lost = json!({ "metadata": { "annotations": { "hcp-nodepool/update-started": null } } });
+    let name = pool.all_nodes().await?[0].name_any();
+    Api::<Node>::all(client.clone())
+        .patch(&name, &PatchParams::default(), &Patch::Merge(lost))
+        .await?;
+    assert!(pool.pass(now()).await?.finished);
     let template = json!({ "spec": { "template": { "spec": { "failureDomain": "b" } } } });
     let deployments = objects(client, CLUSTER_API, "MachineDeployment", "clusters-sized");
     deployments.patch("sized", &PatchParams::default(), &Patch::Merge(template)).await?;
