@@ -38,6 +38,7 @@ mod move_cluster;
 mod objects;
 mod refill;
 mod restore;
+mod space;
 mod workload;
 
 use std::fmt;

@@ -26,7 +26,7 @@ use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
 use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
-use self::steps::{API_SERVER, infra_id, remove_namespace};
+use self::steps::{API_SERVER, infra_id, lost_early, remove_namespace};
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
 use super::workload::{Workload, ready_of, replicas_of};
@@ -252,6 +252,9 @@ impl MoveCluster {
 
     /// Lets [`undo`](Self::undo) go back to the data that the source has. **All writes on the destination are lost.** Use this if etcd
     /// there is broken, or if somebody has started the source again and its writes matter more.
+    ///
+    /// Afterwards, restart all clients that have used the destination, such as kubelets and operators. The source has lower
+    /// revisions, so clients that watch would see no changes.
     #[must_use]
     pub const fn giving_up_destination(mut self) -> Self {
         self.gives_up = true;
@@ -371,7 +374,7 @@ impl MoveCluster {
                     self.namespace
                 )));
             }
-            self.try_way_back().await?;
+            self.try_way_back(record).await?;
         } else if let Some(backup) = &record.work.backup
             && let Some(problem) =
                 self.refill(&self.source).still_has(backup.revision, "continue the move").await?
@@ -379,6 +382,12 @@ impl MoveCluster {
             return Err(refused(format!(
                 "repair etcd on the source first, or continue the move: {problem}"
             )));
+        } else if let Some(trial) = &record.work.trial
+            && record.done >= Step::StopSource as usize
+            && let Err(lost @ RunbookError::Refused(_)) =
+                self.refill(&self.source).still_has(trial.revision, &lost_early(trial)).await
+        {
+            return Err(lost);
         }
         (record.undo, record.done) = (true, 0);
         Ok(())
@@ -621,7 +630,9 @@ impl fmt::Display for MoveCluster {
                 bundle.directory.display()
             )?;
         }
-        f.write_str(if undo {
+        f.write_str(if self.gives_up || self.record.work.is_given_up {
+            "`undo` loses all writes on the destination. Afterwards, restart the kubelets and all other clients that have used it."
+        } else if undo {
             "This move is being undone."
         } else {
             "The API is down from step 4 to step 11. Until step 13 begins, `undo` brings the cluster back."

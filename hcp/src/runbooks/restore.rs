@@ -12,21 +12,20 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{PausedKind, Target, effective_state, observe, unpause};
 use hcp_core::with_time_limit;
 use hcp_etcd::backup::{Backup, BackupStore};
-use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
-use hcp_etcd::recovery::{Depth, LogbookStore as _};
+use hcp_etcd::kube::LeaseLogbook;
+use hcp_etcd::recovery::LogbookStore as _;
 use hcp_etcd::{Clock as _, SystemClock};
-use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
+use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::journal::{Journal, Record, unfinished};
 use super::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
+use super::space::{needed_space, refuse_small_volumes};
 use super::workload::{Workload, ready_of, replicas_of};
 use super::{ANSWER, LONGEST, Progress, Runbook, RunbookError, TURN, locate, refused, write_steps};
 
-/// The size of the write-ahead log with which a restored member starts, in bytes.
-const LOG: u64 = 64_000_000;
 /// Everything that writes to etcd.
 const SERVERS: [&str; 3] = ["kube-apiserver", "openshift-apiserver", "openshift-oauth-apiserver"];
 
@@ -249,10 +248,13 @@ impl RestoreInPlace {
     async fn journal(&self) -> Result<Journal<Restore>, RunbookError> {
         let Self { client, namespace, target, .. } = self;
         let mut journal = Journal::take(client, namespace, self.record.clone()).await?;
-        if self.record.work.attempts < journal.record.work.attempts {
+        let (ours, found) = (&self.record.work, &journal.record.work);
+        if ours.attempts < found.attempts
+            || ours.attempts == found.attempts && ours.backup != found.backup
+        {
             journal.release().await;
             return Err(refused("another restore has replaced this one; plan again to see it"));
-        } else if self.record.work.attempts > journal.record.work.attempts {
+        } else if ours.attempts > found.attempts {
             journal.record = self.record.clone();
             journal.save().await?;
         }
@@ -315,8 +317,10 @@ impl RestoreInPlace {
                 Ok(None)
             }
             Step::StopEtcd => {
-                // Another restore may have ended since the plan.
-                record.work.since = SystemClock.now();
+                if !record.undo {
+                    // Another restore may have ended since the plan.
+                    record.work.since = SystemClock.now();
+                }
                 self.refill().etcd().stop().await
             }
             Step::AddRestore => self.refill().add(&record.data()).await,
@@ -368,6 +372,13 @@ impl RestoreInPlace {
         }
         let least = record.work.revision.unwrap_or(record.work.backup.revision);
         let missing = self.refill().still_has(least, ANEW).await?;
+        let restored = record.data().revision();
+        if least < restored && self.refill().revision().await >= Some(restored) {
+            return Err(refused(format!(
+                "etcd in {} still has the restored data, because the directories data.before-… are gone from its volumes; {ANEW}",
+                self.namespace
+            )));
+        }
         // An etcd that did not serve before cannot be expected to serve now.
         let missing = missing.filter(|_| record.work.revision.is_some());
         Ok(missing.map(|missing| format!("{missing}\nif the old data are gone, {ANEW}")))
@@ -485,10 +496,7 @@ async fn choose(
     }
     // These fail now rather than when the cluster is down.
     Workload::refuse_unfit(client, namespace).await?;
-    let etcd = HostedEtcd::of_namespace(client, namespace).await.map_err(RunbookError::etcd)?;
-    if let Some(problem) = small_volume(client, &etcd, needed_space(&backup)).await {
-        return Err(refused(problem));
-    }
+    refuse_small_volumes(client, namespace, &backup).await?;
     store.verify(&backup).await?;
     store.presigned_url(&backup, URL_LIFE).await?;
     if let Some(key) = lost_key(client, namespace, &backup).await? {
@@ -525,51 +533,6 @@ fn was_undone(backup: &Backup, older: &[Backup], newest: &Backup) -> bool {
             && older.revision <= newest.revision
     };
     backup.cluster_id != newest.cluster_id && newest.born.is_some() && older.iter().any(is_same)
-}
-
-/// Returns the free space that the restore needs on each volume, in bytes: for the download, and for the data that are made of it.
-const fn needed_space(backup: &Backup) -> u64 {
-    backup.size.saturating_mul(2).saturating_add(LOG)
-}
-
-/// Returns the problem of the first volume that is certainly too small. Data of earlier restores may also take space there, but
-/// cannot be seen from here.
-async fn small_volume(client: &Client, etcd: &HostedEtcd, needed: u64) -> Option<String> {
-    let (namespace, etcd) = (etcd.namespace(), etcd.client().ok()?);
-    let claims = Api::<PersistentVolumeClaim>::namespaced(client.clone(), namespace);
-    for member in etcd.observe(Depth::Status).await.members {
-        let name = format!("data-{}", member.name);
-        let claim = claims.get_opt(&name).await.ok().flatten();
-        let capacity = claim.and_then(|claim| claim.status?.capacity?.remove("storage"));
-        let used = member.status.map_or(0, |status| status.db_size);
-        if let Some(capacity) = capacity.and_then(|capacity| bytes(&capacity.0))
-            && capacity < used.saturating_add(needed)
-        {
-            let [capacity, used, needed] = [capacity, used, needed].map(|bytes| bytes / 1_000_000);
-            return Some(format!(
-                "claim {namespace}/{name} has {capacity} MB, of which etcd uses {used} MB, and the restore needs {needed} MB more; enlarge it"
-            ));
-        }
-    }
-    None
-}
-
-/// Returns the number of bytes in a quantity such as `8Gi`, or `None` if it is written in an unusual way.
-fn bytes(quantity: &str) -> Option<u64> {
-    let number = quantity.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    let unit = match quantity.strip_prefix(number)? {
-        "" => 1,
-        "Ki" => 1 << 10,
-        "Mi" => 1 << 20,
-        "Gi" => 1 << 30,
-        "Ti" => 1 << 40,
-        "k" => 1_000,
-        "M" => 1_000_000,
-        "G" => 1_000_000_000,
-        "T" => 1_000_000_000_000,
-        _ => return None,
-    };
-    number.parse::<u64>().ok()?.checked_mul(unit)
 }
 
 /// Returns an encryption key that the backup needs and the API server does not have.
@@ -696,20 +659,6 @@ mod tests {
         let refused =
             newest_of(vec![backup(4), backup(3), backup(9)], None).unwrap_err().to_string();
         assert!(refused.contains("etcd has lost data"), "{refused}");
-    }
-
-    #[test]
-    fn sizes_of_volumes_are_read_as_kubernetes_writes_them() {
-        for (quantity, expected) in [
-            ("8Gi", Some(8 << 30)),
-            ("8589934592", Some(8 << 30)),
-            ("10G", Some(10_000_000_000)),
-            ("1.5Gi", None),
-            ("8e9", None),
-            ("99999999999Gi", None),
-        ] {
-            assert_eq!(bytes(quantity), expected, "{quantity}");
-        }
     }
 
     #[test]

@@ -96,13 +96,22 @@ impl World {
         deployments.create(&PostParams::default(), &from_value(broken).unwrap()).await.unwrap();
     }
 
-    /// Undoes a move whose destination serves. The store must work first.
+    /// Undoes a move whose destination serves. The store must work first, and the data must fit.
     async fn undoes_with_care(&self) {
         let (source, destination) = (self.source.env.client(), self.destination.env.client());
         let directory = tempfile::tempdir().unwrap();
         let unfit = BackupStore::directory(directory.path()).unwrap();
         let plan = MoveCluster::plan(&source, &destination, "clusters/prod", &unfit).await.unwrap();
         plan.undo(|_| {}).await.unwrap_err();
+        let claims = self.source.objects("v1", "PersistentVolumeClaim");
+        let resize = async |size: &str| {
+            let size = Patch::Merge(json!({ "status": { "capacity": { "storage": size } } }));
+            claims.patch_status("data-etcd-1", &PatchParams::default(), &size).await.unwrap();
+        };
+        resize("10Mi").await;
+        let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("data-etcd-1 has 10 MB"));
+        resize("8Gi").await;
         assert!(self.destination.serves().await);
         // A person replaces the copy with a file, and deletes its API server to get a new one.
         let replaced = json!({ "metadata": { "annotations": { "hcp/run": null } }, "spec": { "pausedUntil": "true" } });
@@ -578,6 +587,11 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("lost data during this move"), "{refused}");
+        // Nor may the way back start the control plane on the empty etcd.
+        change_record(&world.source.env, |record| record["work"]["backup"] = Value::Null).await;
+        let plan = world.plan(&source, &destination).await.unwrap();
+        let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("has lost its data during this run"), "{refused}");
     };
     world.with_operators(test).await;
 }

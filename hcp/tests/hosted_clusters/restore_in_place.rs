@@ -449,6 +449,19 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
         let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("cannot be undone"), "{refused}");
         drop(world.stalled_after_step("start the API servers").await);
+
+        // To the script, the directories with the old data are gone if their name is another one.
+        change_record(&world.env, |record| record["work"]["attempts"] = 0.into()).await;
+        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        assert!(refused.to_string().contains("still has the restored data"), "{refused}");
+        change_record(&world.env, |record| record["work"]["attempts"] = 1.into()).await;
+        assert!(
+            killed_after_write(&client, 2, async |client| anew(client).await.run(|_| ()).await)
+                .await
+                .is_none()
+        );
+        forget_the_dead(&world.env).await;
+        drop(world.stalled_after_step("start the API servers").await);
     };
     world.with_operators(test.boxed_local()).await;
     assert_eq!(keys(&world.etcd).await, ["before"]);

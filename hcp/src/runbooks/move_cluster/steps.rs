@@ -20,6 +20,7 @@ use crate::causes::causes;
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
+use crate::runbooks::space::{refuse_small_template, refuse_small_volumes};
 use crate::runbooks::workload::{Workload, replicas_of};
 use crate::runbooks::{
     LONGEST, PATIENCE, POLL, Runbook, RunbookError, TURN, pause, refused, unpause,
@@ -29,6 +30,12 @@ use crate::runbooks::{
 pub(super) const API_SERVER: &str = "kube-apiserver";
 /// `ConfigMaps` that every cluster writes into its namespaces itself.
 const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
+/// The annotations of Secrets that only their own management cluster trusts: tokens of service accounts, and certificates of its service CA.
+const ISSUED: [&str; 3] = [
+    "kubernetes.io/service-account.name",
+    "service.alpha.openshift.io/originating-service-name",
+    "service.beta.openshift.io/originating-service-name",
+];
 /// The pause of the copies on the destination. No person sets such a time, so the pause of a person is recognised, and stays.
 const PAUSED: &str = "2100-01-01T00:00:00Z";
 /// The finalizer of the control-plane operator, which stands still when its cluster is removed.
@@ -130,6 +137,7 @@ impl MoveCluster {
             Step::TryStore => {
                 let backup = self.back_up_source().await?;
                 store.presigned_url(&backup, URL_LIFE).await?;
+                refuse_small_template(self.refill(source).etcd().get().await?.as_ref(), &backup)?;
                 record.work.trial = Some(backup);
             }
             Step::CopyConfiguration => {
@@ -144,7 +152,8 @@ impl MoveCluster {
                 };
                 if let Some(trial) = record.work.trial.as_ref().filter(is_fuller) {
                     return Err(refused(format!(
-                        "etcd on the source has lost data during this move; undo the move, and restore {trial}"
+                        "etcd on the source has lost data during this move; {}",
+                        lost_early(trial)
                     )));
                 }
                 record.work.backup = Some(backup);
@@ -367,13 +376,14 @@ impl MoveCluster {
         Ok(None)
     }
 
-    /// Backs up a destination that serves. The way back must not stop it and then find that the store fails.
-    pub(super) async fn try_way_back(&self) -> Result<(), RunbookError> {
+    /// Backs up a destination that serves. The way back must not stop it and then find that the store fails, or that the data do not fit.
+    pub(super) async fn try_way_back(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        let mut backup = record.data()?.backup.clone();
         if matches!(self.is_available(&self.destination, Duration::ZERO).await, Ok(None)) {
-            let backup = self.back_up(&self.destination).await?;
+            backup = self.back_up(&self.destination).await?;
             self.store.presigned_url(&backup, URL_LIFE).await?;
         }
-        Ok(())
+        refuse_small_volumes(&self.source, &self.namespace, &backup).await
     }
 
     /// Releases the health checks that the way back has paused, when the source sees its nodes again.
@@ -658,7 +668,10 @@ impl MoveCluster {
         let (checks, machines): (Vec<_>, Vec<_>) =
             objects::without_held(new, &old).into_iter().partition(is_check);
         objects::pause_machines(&machines, None).await?;
-        if let Some(missing) = self.release_pools(record).await? {
+        if let Some(mut missing) = self.release_pools(record).await? {
+            if objects::computers(&machines).len() < objects::computers(&old).len() {
+                missing += "; a Machine that a person had paused does not report its node, so remove its annotation cluster.x-k8s.io/paused on the destination";
+            }
             return Ok(Some(missing));
         }
         if !objects::computers(&machines).is_empty()
@@ -898,6 +911,13 @@ impl Record<Move> {
     }
 }
 
+/// Returns the remedy if the source has lost its data while the move has only the backup of step 2.
+pub(super) fn lost_early(trial: &Backup) -> String {
+    format!(
+        "delete the Lease hcp-runbook on the source, restore {trial} there, and only then release the cluster as in \"Giving a run up by hand\" in the documentation of hcp::runbooks"
+    )
+}
+
 /// Returns the number of ready nodes of a pool.
 pub(super) fn nodes(pool: &DynamicObject) -> i64 {
     pool.data["status"]["replicas"].as_i64().unwrap_or(0)
@@ -921,8 +941,7 @@ fn is_needed(kind: &str, object: &DynamicObject) -> bool {
     match kind {
         "Service" => name.starts_with("etcd-"),
         "ServiceAccount" => name.starts_with("etcd"),
-        // Tokens and pull secrets of service accounts.
-        "Secret" => !object.annotations().contains_key("kubernetes.io/service-account.name"),
+        "Secret" => ISSUED.iter().all(|key| !object.annotations().contains_key(*key)),
         _ => !LOCAL.contains(&name.as_str()),
     }
 }
@@ -961,6 +980,15 @@ mod tests {
     use hcp_testkit::KubeEnv;
 
     use super::*;
+
+    #[test]
+    fn a_certificate_of_the_service_ca_is_not_copied() {
+        let secret = |annotations| {
+            serde_json::from_value(json!({ "metadata": { "annotations": annotations } })).unwrap()
+        };
+        let issued = json!({ "service.beta.openshift.io/originating-service-name": "metrics" });
+        assert!(!is_needed("Secret", &secret(issued)) && is_needed("Secret", &secret(json!({}))));
+    }
 
     #[tokio::test]
     async fn a_process_that_wakes_up_late_leaves_a_new_namespace_alone() {
