@@ -57,6 +57,11 @@ fn objects() -> Vec<(&'static str, Value, &'static str)> {
             "Opaque",
         ),
         (
+            "an annotation of a Secret",
+            json!({ "kind": "Secret", "metadata": { "annotations": { "kopf.zalando.org/last": PLANTED } } }),
+            "kopf.zalando.org/last",
+        ),
+        (
             "a Secret in a Template",
             json!({ "kind": "Template", "objects": [{ "kind": "Secret", "stringData": { "a.txt": PLANTED } }] }),
             "a.txt",

@@ -18,7 +18,7 @@ use super::index::{container_statuses, inspect, text};
 use super::known::{self, Known};
 use super::outline;
 use super::output::{Output, place};
-use super::redact::{self, LogRedactor};
+use super::redact::LogRedactor;
 
 /// The number of requests at the same time.
 const PARALLEL: usize = 8;
@@ -319,9 +319,7 @@ impl Source {
             if is_private {
                 outline::reduce(&mut object);
             }
-            // A pattern may remove only a part of a value, which could not be found then.
-            self.known.object(&mut object);
-            redact::object(&mut object);
+            self.known.redact_object(&mut object);
             let (namespace, name) =
                 (text(&object, "/metadata/namespace"), text(&object, "/metadata/name"));
             let file = format!("{name}.yaml");
@@ -394,9 +392,8 @@ impl Source {
             let read = stream.as_mut().take(LINE).read_until(b'\n', &mut line).await?;
             if read > 0 && !is_rest {
                 let is_cut = read as u64 == LINE && !line.ends_with(b"\n");
-                let mut line = String::from_utf8_lossy(&line).into_owned();
-                self.known.text(&mut line);
-                chunk.extend_from_slice(redactor.line(line.trim_end_matches('\n')).as_bytes());
+                let line = String::from_utf8_lossy(&line).trim_end_matches('\n').to_owned();
+                chunk.extend_from_slice(self.known.redact_line(&mut redactor, line).as_bytes());
                 chunk.extend_from_slice(if is_cut { b" <cut>\n" } else { b"\n" });
             }
             is_rest = !line.ends_with(b"\n");

@@ -1,15 +1,22 @@
 //! Finds the values of a cluster's `Secret`s in other places, whatever surrounds them.
 
+use std::collections::BTreeSet;
+
 use aho_corasick::{AhoCorasick, MatchKind};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
 use super::output::Output;
-use super::redact::{REDACTED, is_random, is_secret_name};
+use super::redact::{self, LogRedactor, REDACTED, is_random, is_secret_name};
 
 /// The highest number of values in memory.
-const MOST: usize = 20_000;
+const MOST: usize = 40_000;
+/// The highest number of bytes in a field of a `Secret` that is searched.
+const FILE: usize = 256 << 10;
+/// The characters that Go escapes in a query.
+const IN_URL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
 /// The passwords and tokens that a cluster keeps in `Secret`s.
 #[derive(Clone, Default)]
@@ -17,7 +24,9 @@ pub(super) struct Known(Option<AhoCorasick>);
 
 impl Known {
     /// Prepares the search. If some values are left out, this is a gap of the dump.
-    pub(super) fn new(values: Vec<String>, output: &Output) -> Self {
+    pub(super) fn new(mut values: Vec<String>, output: &Output) -> Self {
+        let mut seen = BTreeSet::new();
+        values.retain(|it| seen.insert(it.clone()));
         let count = values.len();
         let values = values.into_iter().take(MOST);
         let all = AhoCorasick::builder().match_kind(MatchKind::LeftmostLongest).build(values).ok();
@@ -30,41 +39,105 @@ impl Known {
         Self(all)
     }
 
-    /// Replaces the known values in a text.
-    pub(super) fn text(&self, text: &mut String) {
+    /// Removes the known values and all other secrets from a line of a log.
+    pub(super) fn redact_line(&self, redactor: &mut LogRedactor, mut line: String) -> String {
+        self.replace(&mut line, is_no_name);
+        let mut line = redactor.line(&line).into_owned();
+        self.replace(&mut line, |_| true);
+        line
+    }
+
+    /// Removes the known values and all other secrets from an object.
+    pub(super) fn redact_object(&self, object: &mut Value) {
+        self.replace_in(object, is_no_name);
+        redact::object(object);
+        self.replace_in(object, |_| true);
+    }
+
+    fn replace(&self, text: &mut String, which: fn(&str) -> bool) {
         let Some(all) = self.0.as_ref().filter(|all| all.is_match(&*text)) else { return };
-        all.replace_all_with(&std::mem::take(text), text, |_, _, clean| {
-            clean.push_str(REDACTED);
+        all.replace_all_with(&std::mem::take(text), text, |_, found, clean| {
+            clean.push_str(if which(found) { REDACTED } else { found });
             true
         });
     }
 
-    /// Replaces the known values in an object. Names stay, because later requests need them.
-    pub(super) fn object(&self, value: &mut Value) {
+    /// Replaces values in an object. Names stay, because later requests need them.
+    fn replace_in(&self, value: &mut Value, which: fn(&str) -> bool) {
         match value {
-            Value::String(text) => self.text(text),
-            Value::Array(items) => items.iter_mut().for_each(|item| self.object(item)),
+            Value::String(text) => self.replace(text, which),
+            Value::Array(items) => items.iter_mut().for_each(|item| self.replace_in(item, which)),
             Value::Object(fields) => {
                 let others = fields
                     .iter_mut()
                     .filter(|(key, _)| !["name", "namespace"].contains(&key.as_str()));
-                others.for_each(|(_, value)| self.object(value));
+                others.for_each(|(_, value)| self.replace_in(value, which));
             }
             _ => {}
         }
     }
 }
 
-/// Returns the passwords and tokens of a `Secret`, each also in base64. Short values and ordinary words occur everywhere, so they are left out.
-pub(super) fn values(secret: &Value) -> impl Iterator<Item = String> {
-    let data = secret["data"].as_object().into_iter().flatten();
-    let forms = data.filter_map(|(key, code)| {
-        let code = code.as_str().filter(|code| code.len() <= 256)?;
-        let value = String::from_utf8(STANDARD.decode(code).ok()?).ok()?.trim().to_owned();
-        let is_secret =
-            is_secret_name(key) || key.to_ascii_lowercase().ends_with("key") || is_random(&value);
-        let is_word = value.len() < 12 && value.bytes().all(|byte| byte.is_ascii_lowercase());
-        (is_secret && value.len() >= 8 && !is_word).then(|| [value, code.to_owned()])
-    });
-    forms.flatten()
+/// Returns `true` for a value that is removed before the patterns run, which might remove only a part of it. A value such as `PASSWORD`
+/// must wait, because the patterns need the names that contain it.
+fn is_no_name(value: &str) -> bool {
+    is_random(value) || !value.bytes().all(|it| it.is_ascii_alphanumeric() || b"_-.".contains(&it))
+}
+
+/// Returns the passwords and tokens of a `Secret`, also those inside its configuration files, in the forms in which programs print them.
+/// Short values and ordinary words occur everywhere, so they are left out.
+pub(super) fn values(secret: &Value) -> Vec<String> {
+    let mut found = Vec::new();
+    for (key, code) in secret["data"].as_object().into_iter().flatten() {
+        let bytes =
+            code.as_str().filter(|it| it.len() <= FILE).and_then(|it| STANDARD.decode(it).ok());
+        let Some(text) = bytes.and_then(|it| String::from_utf8(it).ok()) else { continue };
+        let whole = Some(text.trim()).filter(|it| {
+            is_secret_name(key) || key.to_ascii_lowercase().ends_with("key") || is_random(it)
+        });
+        for value in whole.into_iter().chain(redact::settings(&text)) {
+            let is_word = value.len() < 12 && value.bytes().all(|byte| byte.is_ascii_lowercase());
+            if is_word || !(8..=192).contains(&value.len()) {
+                continue;
+            }
+            let quoted = Value::from(value).to_string();
+            found.extend(BTreeSet::from([
+                value.to_owned(),
+                STANDARD.encode(if Some(value) == whole { &text } else { value }),
+                quoted[1..quoted.len() - 1].to_owned(),
+                utf8_percent_encode(value, IN_URL).to_string(),
+            ]));
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn clean(key: &str, value: &str, line: &str) -> String {
+        let values = values(&json!({ "data": { key: STANDARD.encode(value) } }));
+        Known(AhoCorasick::new(values).ok())
+            .redact_line(&mut LogRedactor::default(), line.to_owned())
+    }
+
+    #[test]
+    fn a_placeholder_does_not_hide_the_name_of_another_secret() {
+        assert_eq!(
+            clean("password", "PASSWORD", "DB_PASSWORD=hunter2"),
+            "DB_<redacted>=<redacted>"
+        );
+        assert_eq!(clean("password", "two words", "a password=two words"), "a password=<redacted>");
+    }
+
+    #[test]
+    fn a_token_inside_a_file_is_known_in_all_its_forms() {
+        let file = "receivers:\n- bot_token: '1234:AAbbCC-dd'\n  url: https://me:pass!word9@example.com\n  name: telegram-bot";
+        let line = "telegram-bot: POST /bot1234:AAbbCC-dd/send, 1234%3AAAbbCC-dd, pass!word9";
+        let expected = "telegram-bot: POST /bot<redacted>/send, <redacted>, <redacted>";
+        assert_eq!(clean("alertmanager.yaml", file, line), expected);
+    }
 }

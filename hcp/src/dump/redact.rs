@@ -222,6 +222,18 @@ fn redact_fields(fields: &mut Map<String, Value>, depth: u8) {
         Some("ConfigMap") => &["binaryData"],
         _ => &[],
     };
+    if opaque.contains(&"data")
+        && let Some(annotations) =
+            fields.get_mut("metadata").and_then(|it| it.get_mut("annotations"))
+    {
+        // Tools such as kapp and kopf repeat the data there, each in its own encoding.
+        for (key, value) in annotations.as_object_mut().into_iter().flatten() {
+            let domain = key.split('/').next().unwrap_or_default();
+            if !["kubernetes.io", "openshift.io"].iter().any(|it| domain.ends_with(it)) {
+                hide(value);
+            }
+        }
+    }
     // Environment variables, and other lists of names and values.
     let text = |key| fields.get(key).and_then(Value::as_str).unwrap_or_default();
     let is_secret_pair = ["name", "key"].into_iter().any(|key| is_secret_name(text(key)))
@@ -297,6 +309,15 @@ pub fn text(text: &str) -> Cow<'_, str> {
         Cow::Borrowed(text) => regex.replace_all(text, replace),
         Cow::Owned(text) => Cow::Owned(regex.replace_all(&text, replace).into_owned()),
     })
+}
+
+/// Returns the secrets in a configuration file: values with the name of a secret, and passwords in URLs.
+pub(super) fn settings(file: &str) -> impl Iterator<Item = &str> {
+    static URL: LazyLock<Regex> = LazyLock::new(|| regex(r"://[^\s/:]*:(?<value>\S+)@"));
+    let named = ASSIGNMENT.captures_iter(file).filter(|found| assignment(found) != found[0]);
+    let values = named.chain(URL.captures_iter(file)).filter_map(|found| found.name("value"));
+    values
+        .map(|it| it.as_str().trim_start_matches(['|', '>', '-']).trim().trim_matches(['"', '\'']))
 }
 
 /// Removes the secrets of a log, line by line. It remembers whether a private key has begun.
@@ -456,6 +477,7 @@ fn encoded(found: &Captures<'_>) -> String {
             .is_some_and(|head| head.windows(3).any(|field| matches!(field, [2, 1, 0 | 1 | 3])));
     let decoded = String::from_utf8_lossy(&bytes);
     if bytes.starts_with(&[0x1f, 0x8b])
+        || bytes.starts_with(b"PK\x03\x04")
         || is_private_key
         || TEMPLATE.is_match(&decoded)
         || text(&decoded) != decoded
