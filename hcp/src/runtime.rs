@@ -20,7 +20,8 @@
 //! The address serves a status page at `/`, and `/metrics`, `/livez` and `/readyz`. [`hcp_etcd::kube`] lists the permissions and the network
 //! policy that the process needs for etcd, and [`hcp_nodepool::kube`] the permissions for node pools.
 //!
-//! Alert on the metric `hcp_attention`, which counts the problems on the page for each cluster. The metrics of etcd and of the backups are
+//! Alert on the metric `hcp_attention`, which counts the problems on the page for each cluster. Some problems end by themselves, so
+//! give the alert a `for` of ten minutes. The metrics of etcd and of the backups are
 //! missing while their task cannot run.
 //!
 //! Clusters may come and go. Any number of replicas may run: for each cluster, one of them acts, and all of them know the state.
@@ -41,9 +42,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use futures_util::stream::{BoxStream, select};
+use futures_util::stream::{BoxStream, select, unfold};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
-use hcp_core::api::HostedCluster;
+use hcp_core::api::{EtcdManagementType, HostedCluster};
 use hcp_core::{control_plane_namespace, kube, with_time_limit};
 use hcp_etcd::backup::{BackupStore, Backups, Schedule};
 use hcp_etcd::kube::HostedEtcd;
@@ -258,7 +259,10 @@ impl Runtime {
     ) -> Vec<(&'static str, Work)> {
         let mut all = Vec::new();
         let client = &self.client;
-        if let Some(directory) = &self.repairs {
+        // Somebody else runs an unmanaged etcd.
+        let etcd = cluster.object.spec.etcd.as_ref();
+        let has_etcd = etcd.is_none_or(|it| it.management_type != EtcdManagementType::Unmanaged);
+        if let Some(directory) = self.repairs.as_ref().filter(|_| has_etcd) {
             let parts = (client.clone(), cluster.clone(), directory.clone());
             let (board, metrics) = (Arc::clone(board), metrics.clone());
             let permits = Arc::clone(&self.replacements);
@@ -276,7 +280,7 @@ impl Runtime {
             });
             all.push(("etcd", work));
         }
-        if let Some((store, schedule)) = &self.backups {
+        if let Some((store, schedule)) = self.backups.as_ref().filter(|_| has_etcd) {
             let parts = (client.clone(), cluster.clone(), store.clone(), *schedule);
             let (board, metrics) = (Arc::clone(board), metrics.clone());
             let work: Work = Arc::new(move |stop| {
@@ -331,7 +335,13 @@ fn outcomes<K: Send + 'static>(
 ) -> BoxStream<'static, (&'static str, Option<watcher::Error>)> {
     let ends =
         events.try_filter(|event| ready(!matches!(event, Event::Init | Event::InitApply(_))));
-    ends.map(move |event| (what, event.err())).boxed()
+    let outcomes = unfold(ends.boxed(), move |mut ends| async move {
+        // A watch that works again reports nothing until an object changes. One that fails repeats its error sooner than this.
+        let error =
+            timeout(2 * ANSWER, ends.next()).await.map_or(Some(None), |end| Some(end?.err()))?;
+        Some(((what, error), ends))
+    });
+    outcomes.boxed()
 }
 
 /// Watches all objects of a kind. An object that cannot be read is reported, and does not hide the others.

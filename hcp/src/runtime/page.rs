@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::conditions::names::hosted_cluster_conditions::AVAILABLE;
+use hcp_core::conditions::names::hosted_cluster_conditions::{AVAILABLE, RECONCILIATION_SUCCEEDED};
 use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_core::kube::{Resource, ResourceExt as _};
@@ -45,6 +45,8 @@ pub(super) struct Row {
     pools: String,
     etcd: String,
     backup: String,
+    /// `true` if some resources are kept in other etcd clusters, which are neither watched nor saved.
+    has_shards: bool,
     pub(super) attention: Vec<String>,
 }
 
@@ -113,6 +115,8 @@ impl Row {
                 owner.as_str()
             ));
         }
+        let etcd = cluster.spec.etcd.as_ref().and_then(|it| it.managed.as_ref());
+        let shards = etcd.and_then(|it| it.other.get("shards")?.as_array());
         Self {
             cluster: id(cluster),
             version: version
@@ -121,6 +125,7 @@ impl Row {
             pools: format!("{finished} of {} up to date", pools.len()),
             etcd: "not watched".to_owned(),
             backup: "not watched".to_owned(),
+            has_shards: shards.is_some_and(|shards| !shards.is_empty()),
             attention,
         }
     }
@@ -132,6 +137,9 @@ impl Row {
             diagnosis.cluster.name(),
             diagnosis.quorum.fault_tolerance().max(0)
         );
+        if self.has_shards {
+            self.etcd.push_str("; shards are not watched");
+        }
         if diagnosis.cluster != ClusterState::Healthy || report.plan.is_refusal() {
             self.attention.push(format!("etcd: {diagnosis}\n{}", report.plan));
         }
@@ -154,6 +162,11 @@ impl Row {
                 self.backup,
                 age(due, now)
             ));
+        }
+        if self.has_shards {
+            self.attention.push(
+                "backup: the shards of etcd are not saved; save them in another way".to_owned(),
+            );
         }
         if newest.is_some_and(|newest| !newest.unsaved_keys.is_empty()) {
             self.backup.push_str(", but its encryption key is not saved");
@@ -191,7 +204,10 @@ const fn needs_attention(state: &RolloutState) -> bool {
 }
 
 fn has_lasted(condition: &Condition, now: Timestamp) -> bool {
-    condition.since().is_none_or(|since| now.duration_since(since) > LASTING)
+    // The operator resets the time of this condition with each new message, for example for each new port in a network error.
+    let has_no_age = condition.kind == RECONCILIATION_SUCCEEDED
+        && !condition.message().contains("the object has been modified");
+    has_no_age || condition.since().is_none_or(|since| now.duration_since(since) > LASTING)
 }
 
 /// Returns `true` if a condition has the wrong status for its name. Newer operators add conditions.
@@ -214,8 +230,14 @@ fn missing_nodes(pool: &NodePool, now: Timestamp) -> Option<String> {
     let present = pool.status.as_ref()?.replicas.unwrap_or(0);
     let ready = find(pool.conditions(), "Ready").filter(|it| is_bad(it) && has_lasted(it, now))?;
     // On this platform, the operator counts no nodes.
-    (present < wanted && pool.spec.platform.kind != PlatformType::None)
-        .then(|| format!("{present} of {wanted} nodes; {ready}"))
+    if pool.spec.platform.kind == PlatformType::None {
+        None
+    } else if present < wanted {
+        Some(format!("{present} of {wanted} nodes; {ready}"))
+    } else {
+        // Only the condition shows how many nodes the autoscaler wants.
+        pool.spec.auto_scaling.as_ref().map(|_| ready.to_string())
+    }
 }
 
 /// Describes a deletion that has taken more than an hour.
@@ -349,6 +371,30 @@ mod tests {
             slow_deletion(&pool, at("10:59")).is_none()
                 && slow_deletion(&pool, at("11:00")).is_some()
         );
+    }
+
+    #[test]
+    fn a_fresh_error_dead_nodes_of_an_autoscaled_pool_and_shards_need_attention() {
+        let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+        let prod = fleet.clusters().next().unwrap();
+        let (mut cluster, mut pool) =
+            (json!(prod.hosted_cluster.unwrap()), json!(prod.node_pools[0]));
+        let now = "2026-03-01T12:00:00Z";
+        cluster["status"]["conditions"] = json!([{
+            "type": "ReconciliationSucceeded", "status": "False", "message": "no DNS", "lastTransitionTime": now,
+        }]);
+        let managed =
+            json!({ "storage": { "type": "PersistentVolume" }, "shards": [{ "name": "events" }] });
+        cluster["spec"]["etcd"] = json!({ "managementType": "Managed", "managed": managed });
+        pool["spec"]["autoScaling"] = json!({ "min": 2, "max": 30 });
+        pool["status"]["conditions"] =
+            json!([{ "type": "Ready", "status": "False", "message": "3 of 20" }]);
+        let (now, pool) = (now.parse().unwrap(), serde_json::from_value(pool).unwrap());
+        let mut row = Row::new(&serde_json::from_value(cluster).unwrap(), &[Arc::new(pool)], now);
+        row.set_backup(None, &Schedule::daily(time(3, 0, 0, 0)), now);
+        for expected in ["no DNS", "3 of 20", "shards of etcd are not saved"] {
+            assert!(row.attention.concat().contains(expected), "{:?}", row.attention);
+        }
     }
 
     #[test]
