@@ -13,8 +13,8 @@
 //!
 //! ```text
 //! oc get hostedclusters,nodepools -A -o yaml --show-managed-fields > fleet.yaml
-//! echo --- >> fleet.yaml
-//! oc get configmap supported-versions -n hypershift -o yaml >> fleet.yaml
+//! (echo ---; oc get configmap supported-versions -n hypershift -o yaml) >> fleet.yaml
+//! (echo ---; oc get statefulsets -A --field-selector metadata.name=etcd -o yaml) >> fleet.yaml
 //! ```
 //!
 //! Exit code: 0 if all upgrades are allowed, 1 if there are warnings, 2 if an upgrade is refused or an object cannot be read. With
@@ -31,7 +31,8 @@ use jiff::Timestamp;
 use kube::Client;
 use kube::config::{Config, KubeConfigOptions, Kubeconfig};
 
-const SAMPLE: &str = include_str!("data/preflight.yaml");
+const SAMPLE: &str =
+    concat!(include_str!("data/preflight.yaml"), include_str!("data/preflight_etcd.yaml"));
 const USAGE: &str = "write VERSION IMAGE FILE, or VERSION IMAGE cluster KUBECONFIG; \
                      then, as often as needed, via VERSION IMAGE, and accept RULE";
 

@@ -8,7 +8,10 @@ use hcp_core::Operator;
 use hcp_core::api::crds;
 use hcp_core::upgrade::{Fleet, FleetError, Release, UpgradePolicy};
 use hcp_testkit::KubeEnv;
-use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, PostParams};
+use k8s_openapi::api::apps::v1::StatefulSet;
+use kube::api::{
+    Api, ApiResource, DynamicObject, GroupVersionKind, Patch, PatchParams, PostParams,
+};
 use kube::{Client, ResourceExt};
 use serde_json::{Value, json};
 
@@ -96,6 +99,24 @@ async fn a_cluster_and_a_file_give_the_same_answers() {
     );
     let elsewhere = Fleet::read_namespace(&client, "hypershift").await.unwrap();
     assert_eq!((elsewhere.clusters().count(), elsewhere.operator), (0, fleet.operator));
+
+    // The conditions stay good while one member of etcd is down.
+    assert!(reports(&fleet)[0].contains("etcd-unknown"));
+    env.create_namespace("clusters-prod").await.unwrap();
+    let pod = json!({ "metadata": { "labels": { "app": "etcd" } }, "spec": { "containers": [{ "name": "etcd", "image": "etcd" }] } });
+    let spec =
+        json!({ "replicas": 3, "selector": { "matchLabels": { "app": "etcd" } }, "template": pod });
+    let set =
+        serde_json::from_value(json!({ "metadata": { "name": "etcd" }, "spec": spec })).unwrap();
+    let sets = Api::<StatefulSet>::namespaced(client.clone(), "clusters-prod");
+    sets.create(&PostParams::default(), &set).await.unwrap();
+    for (ready, expected) in [(2, "REFUSED\n  refusal etcd-member-down"), (3, "allowed\n  step 1")]
+    {
+        let status = Patch::Merge(json!({ "status": { "replicas": 3, "readyReplicas": ready } }));
+        sets.patch_status("etcd", &PatchParams::default(), &status).await.unwrap();
+        let reports = reports(&Fleet::read(&client).await.unwrap());
+        assert!(reports[0].contains(expected), "{}", reports[0]);
+    }
 }
 
 #[tokio::test]

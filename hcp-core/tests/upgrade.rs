@@ -143,7 +143,8 @@ fn every_state_that_hypershift_writes_gets_the_right_answer() {
 
 #[test]
 fn a_check_is_printed_with_its_findings_and_steps() {
-    let fleet = fleet(sample());
+    let etcd = include_str!("../../examples/data/preflight_etcd.yaml");
+    let fleet = Fleet::from_yaml(&[SAMPLE, etcd].concat()).unwrap();
     let target = release("4.17.12");
     let checks = fleet.clusters().map(|cluster| {
         cluster.check_upgrade(&target, &UpgradePolicy::default(), now()).to_string()

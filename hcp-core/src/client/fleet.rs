@@ -2,10 +2,12 @@
 
 use ::kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, ListParams};
 use ::kube::{Client, Error};
+use k8s_openapi::api::apps::v1::StatefulSet;
 
 use super::retry::{Attempts, is_not_served, is_retryable};
 use super::{ANSWER, with_time_limit};
 use crate::api::read::{ApiObject, ReadError, from_value};
+use crate::api::{HostedCluster, NodePool};
 use crate::operator::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
 use crate::upgrade::Fleet;
 
@@ -47,7 +49,8 @@ impl Fleet {
     /// Reads all hosted clusters, their node pools and the operator's `ConfigMap` from a management cluster.
     ///
     /// This needs the permission to list `hostedclusters` and `nodepools`, and to get the `ConfigMap` `supported-versions` in the namespace
-    /// `hypershift`. If the `ConfigMap` cannot be read, [`Fleet::operator`] is `None`, and you can set it yourself.
+    /// `hypershift`. If the `ConfigMap` cannot be read, [`Fleet::operator`] is `None`, and you can set it yourself. Without the permission
+    /// to list `statefulsets` in all namespaces, each check says that the members of etcd are unknown.
     ///
     /// # Errors
     ///
@@ -68,8 +71,15 @@ impl Fleet {
     async fn read_from(client: &Client, namespace: Option<&str>) -> Result<Self, FleetError> {
         let client = &with_time_limit(client, ANSWER);
         // Node pools come last, so that none is missing for a cluster that was just created.
-        let mut objects = list(client, "HostedCluster", "hostedclusters", namespace).await?;
-        objects.extend(list(client, "NodePool", "nodepools", namespace).await?);
+        let mut objects =
+            list(client, &ApiResource::erase::<HostedCluster>(&()), namespace, "").await?;
+        objects.extend(list(client, &ApiResource::erase::<NodePool>(&()), namespace, "").await?);
+        match list(client, &ApiResource::erase::<StatefulSet>(&()), None, "metadata.name=etcd")
+            .await
+        {
+            Ok(sets) => objects.extend(sets),
+            Err(error) => tracing::warn!(%error, "the members of etcd are unknown"),
+        }
         objects.extend(config_map(client).await);
         let mut fleet = Self::from_objects(objects);
         fleet.complete = true;
@@ -103,22 +113,21 @@ pub(super) async fn read_operator(client: &Client) -> Option<Operator> {
 /// Lists all objects of a kind, page by page.
 async fn list(
     client: &Client,
-    kind: &str,
-    plural: &str,
+    resource: &ApiResource,
     namespace: Option<&str>,
+    fields: &str,
 ) -> Result<Vec<Result<ApiObject, ReadError>>, FleetError> {
-    let kind = GroupVersionKind::gvk("hypershift.openshift.io", "v1beta1", kind);
-    let resource = ApiResource::from_gvk_with_plural(&kind, plural);
+    let plural = &resource.plural;
     let api: Api<DynamicObject> = match namespace {
-        Some(namespace) => Api::namespaced_with(client.clone(), namespace, &resource),
-        None => Api::all_with(client.clone(), &resource),
+        Some(namespace) => Api::namespaced_with(client.clone(), namespace, resource),
+        None => Api::all_with(client.clone(), resource),
     };
-    let mut params = ListParams::default().limit(PAGE_SIZE);
+    let mut params = ListParams::default().fields(fields).limit(PAGE_SIZE);
     let (mut objects, mut attempts) = (Vec::new(), Attempts::default());
     loop {
         match api.list(&params).await {
             Ok(page) => {
-                objects.extend(page.items.into_iter().flat_map(|object| read(object, &resource)));
+                objects.extend(page.items.into_iter().flat_map(|object| read(object, resource)));
                 params.continue_token = page.metadata.continue_.filter(|token| !token.is_empty());
                 if params.continue_token.is_none() {
                     return Ok(objects);
@@ -128,7 +137,7 @@ async fn list(
             // The token has expired. A list without pages does not need one.
             Err(Error::Api(status)) if status.code == 410 && params.continue_token.is_some() => {
                 objects.clear();
-                params = ListParams::default();
+                params = ListParams::default().fields(fields);
             }
             Err(Error::Api(status)) if is_not_served(&status) => {
                 let resource = format!("{plural}.{}", resource.group);

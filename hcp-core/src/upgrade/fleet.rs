@@ -6,10 +6,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_core::Resource;
 use serde_json::Value;
 
-use crate::JsonPath;
 use crate::api::read::{ApiObject, ReadError, ReadRule};
 use crate::api::{HostedCluster, NodePool};
 use crate::operator::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
+use crate::{JsonPath, control_plane_namespace};
 
 /// The hosted clusters of a management cluster, with their node pools and their operator.
 #[derive(Debug)]
@@ -30,6 +30,8 @@ pub struct Fleet {
     clusters: Vec<HostedCluster>,
     /// Sorted by namespace, cluster and name.
     pools: Vec<NodePool>,
+    /// The number of members of etcd that are not ready, by the namespace of their control plane.
+    etcd: BTreeMap<String, u64>,
 }
 
 /// The input has no `HostedCluster` that can be read.
@@ -53,6 +55,8 @@ pub struct Cluster<'a> {
     pub operator: Option<Operator>,
     /// [`Fleet::complete`].
     pub complete: bool,
+    /// The number of pods of the `StatefulSet` `etcd` that are not ready, or `None` if it was not given. No condition shows this.
+    pub etcd_members_down: Option<u64>,
     /// Other unreadable objects that may belong to this cluster.
     pub unreadable: Vec<&'a ReadError>,
 }
@@ -64,6 +68,8 @@ impl Fleet {
     /// oc get hostedclusters,nodepools -A -o yaml --show-managed-fields
     /// echo ---
     /// oc get configmap supported-versions -n hypershift -o yaml
+    /// echo ---
+    /// oc get statefulsets -A --field-selector metadata.name=etcd -o yaml
     /// ```
     ///
     /// An object that cannot be read only affects its own cluster.
@@ -85,11 +91,13 @@ impl Fleet {
     pub fn from_objects(objects: impl IntoIterator<Item = Result<ApiObject, ReadError>>) -> Self {
         let (mut clusters, mut pools) = (Vec::new(), Vec::new());
         let (mut maps, mut unreadable) = (Vec::new(), Vec::new());
+        let mut etcd = BTreeMap::new();
         for object in objects {
             match object {
                 Ok(ApiObject::HostedCluster(cluster)) => clusters.push(*cluster),
                 Ok(ApiObject::NodePool(pool)) => pools.push(*pool),
                 Ok(ApiObject::Foreign(map)) if is_supported_versions(&map) => maps.push(map),
+                Ok(ApiObject::Foreign(other)) => etcd.extend(members_down(&other)),
                 Ok(_) => {}
                 Err(error) => unreadable.push(error),
             }
@@ -109,7 +117,7 @@ impl Fleet {
                 (None, Some(ReadError::new(object, JsonPath::fields(path), rule)))
             }
         };
-        Self { operator, complete: false, unreadable, operator_error, clusters, pools }
+        Self { operator, complete: false, unreadable, operator_error, clusters, pools, etcd }
     }
 
     /// Returns the hosted clusters, sorted by namespace and name.
@@ -127,7 +135,9 @@ impl Fleet {
             let pools = self.pools[first..].iter().take_while(|pool| key(pool).is_eq());
             let unreadable = self.unreadable.iter().filter(|error| concerns(error, cluster));
             let of_operator = self.operator_error.iter().filter(|_| self.operator.is_none());
+            let plane = control_plane_namespace(namespace.as_deref().unwrap_or_default(), name);
             Cluster {
+                etcd_members_down: plane.ok().and_then(|plane| self.etcd.get(&plane).copied()),
                 hosted_cluster: Ok(cluster),
                 node_pools: pools.collect(),
                 operator: self.operator,
@@ -141,6 +151,7 @@ impl Fleet {
             .filter(|error| !self.clusters.iter().any(|cluster| concerns(error, cluster)));
         readable.chain(others.map(|error| Cluster {
             hosted_cluster: Err(error),
+            etcd_members_down: None,
             node_pools: Vec::new(),
             operator: self.operator,
             complete: self.complete,
@@ -193,6 +204,7 @@ impl<'a> Cluster<'a> {
         };
         Self {
             hosted_cluster: Ok(hosted_cluster),
+            etcd_members_down: None,
             node_pools: node_pools.into_iter().filter(is_own).collect(),
             operator: Some(operator),
             complete: false,
@@ -208,6 +220,16 @@ fn is_supported_versions(object: &Value) -> bool {
         && object["kind"] == "ConfigMap"
         && metadata["namespace"] == OPERATOR_NAMESPACE
         && metadata["name"] == SUPPORTED_VERSIONS
+}
+
+/// Returns the namespace of a `StatefulSet` `etcd`, and the number of its pods that are not ready.
+fn members_down(set: &Value) -> Option<(String, u64)> {
+    let metadata = &set["metadata"];
+    let namespace = metadata["namespace"]
+        .as_str()
+        .filter(|_| set["kind"] == "StatefulSet" && metadata["name"] == "etcd")?;
+    let ready = set["status"]["readyReplicas"].as_u64().unwrap_or(0);
+    Some((namespace.to_owned(), set["spec"]["replicas"].as_u64()?.saturating_sub(ready)))
 }
 
 /// Reads the operator's `ConfigMap`, if there is one.

@@ -17,8 +17,8 @@ use crate::api::annotations::{
 };
 use crate::api::read::ReadError;
 use crate::api::{
-    ClusterVersionStatus, ControlPlaneVersionStatus, HostedCluster, NodePool, ReportedRelease,
-    UpdateHistory, UpgradeStrategy,
+    AvailabilityPolicy, ClusterVersionStatus, ControlPlaneVersionStatus, HostedCluster, NodePool,
+    ReportedRelease, UpdateHistory, UpgradeStrategy,
 };
 use crate::conditions::names::hosted_cluster_conditions::{
     AVAILABLE, CLUSTER_VERSION_RELEASE_ACCEPTED, CLUSTER_VERSION_SUCCEEDING,
@@ -620,6 +620,7 @@ impl<'a> Judge<'a> {
             self.new_minor();
         }
         if state.is_present {
+            self.etcd();
             let configuration = self.object.spec.configuration.as_ref();
             let proxy = configuration.and_then(|it| it.other.get("proxy"));
             if proxy.is_some_and(|it| it["httpsProxy"].as_str() > Some("")) {
@@ -638,6 +639,22 @@ impl<'a> Judge<'a> {
             }
         }
         self.skew(state, to);
+    }
+
+    /// Judges the members of etcd, which a new control plane restarts one by one.
+    fn etcd(&mut self) {
+        let spec = &self.object.spec;
+        if spec.controller_availability_policy == Some(AvailabilityPolicy::SingleReplica)
+            || spec.etcd.as_ref().is_some_and(|etcd| etcd.unmanaged.is_some())
+        {
+            return;
+        }
+        let (severity, rule) = match self.cluster.etcd_members_down {
+            Some(0) => return,
+            Some(_) => (Severity::Refusal, UpgradeRule::EtcdMemberDown),
+            None => (Severity::Notice, UpgradeRule::EtcdUnknown),
+        };
+        self.add(severity, JsonPath::fields("spec.etcd"), rule);
     }
 
     /// Returns the version of the cluster, or of its control plane if `spec.controlPlaneRelease` has kept that behind.
@@ -924,7 +941,9 @@ impl<'a> Judge<'a> {
             it.status == ConditionStatus::True || it.reason() == INPLACE_UPGRADE_FAILED
         })?;
         let told = || update.message.as_ref()?.split_once("Target version: ")?.1.parse().ok();
-        self.version_of(&pool.spec.release.image, known).or_else(told)
+        let is_refused = has_status(pool.conditions(), VALID_RELEASE_IMAGE, ConditionStatus::False);
+        let wanted = self.version_of(&pool.spec.release.image, known);
+        if is_refused { told().or(wanted) } else { wanted.or_else(told) }
     }
 
     /// Returns the version in the spec of a pool that has got the release, but does not show yet that the release works.

@@ -314,6 +314,14 @@ crate::rules! {
         OnDelete = "on-delete",
             "the nodes keep their release until somebody deletes their machines",
             "unless a controller replaces them, delete the machines one by one after the step of this pool";
+        /// The `StatefulSet` controller restarts a healthy member without waiting for the others, and etcd then loses its quorum.
+        EtcdMemberDown = "etcd-member-down",
+            "a member of etcd is not ready, so the restart of the others would stop the API",
+            "repair the pods of the StatefulSet etcd first";
+        /// The `StatefulSet` `etcd` was not given.
+        EtcdUnknown = "etcd-unknown",
+            "the input does not show whether all members of etcd are ready",
+            "add the StatefulSet etcd to the input, or look at its pods before the first step";
         /// The configuration of the nodes names an image of the control plane, if they reach the API server through a proxy.
         ProxyRollsNodes = "proxy-rolls-nodes",
             "the cluster uses a proxy, so the step of the control plane may roll the nodes of all pools at once",

@@ -139,6 +139,14 @@ pub(super) async fn nothing_is_written_where_one_pool_is_held_by_another_owner(e
     assert!(unpaused.written.is_empty());
     assert_eq!(unpaused.left, ["NodePool clusters/b: held by run-2 since 2026-01-01T00:00:00Z"]);
     assert_eq!(written(&operator).await, before);
+
+    // A pause without a marker is shared, and stays at the end.
+    let by_hand =
+        Patch::Merge(json!({ "metadata": { "annotations": { MARKER_ANNOTATION: null } } }));
+    operator.api("NodePool").patch("b", &PatchParams::default(), &by_hand).await.unwrap();
+    pause(&env.client(), &target(), &request(), now).await.unwrap();
+    let left = unpause(&env.client(), &target(), &owner()).await.unwrap().left;
+    assert!(matches!(&*left, [one] if one.contains("b: somebody else had set")), "{left:?}");
 }
 
 pub(super) async fn another_cluster_of_that_name_is_left_alone(env: &KubeEnv) {
@@ -188,5 +196,9 @@ pub(super) async fn a_pause_that_somebody_ends_is_not_waited_for(env: &KubeEnv) 
     let Err(WaitError::Hopeless { missing }) = error else { panic!("{error:?}") };
     assert!(missing.to_string().contains("pause-not-set"), "{missing}");
     let unpaused = unpause(&client, &target(), &owner()).await.unwrap();
-    assert_eq!(unpaused.left, ["HostedCluster clusters/one: somebody has ended the pause before"]);
+    let shared = "NodePool clusters/b: somebody else had set pausedUntil to \"2026-01-01T12:00:00Z\", and this pause stays";
+    assert_eq!(
+        unpaused.left,
+        [shared, "HostedCluster clusters/one: somebody has ended the pause before"]
+    );
 }

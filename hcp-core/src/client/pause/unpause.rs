@@ -4,7 +4,9 @@ use super::Target;
 use super::error::PauseError;
 use super::resources::Resources;
 use super::write::{Change, Writer};
-use crate::pause::{Pausable, PauseOwner, PauseRefusal, UnpausePlan, plan_unpause, upstream};
+use crate::pause::{
+    Marker, Pausable, PauseOwner, PauseRefusal, UnpausePlan, plan_unpause, upstream,
+};
 
 /// The result of [`unpause`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -70,7 +72,17 @@ fn decide(
         }
     };
     match plan_unpause(object, owner) {
-        Ok(UnpausePlan::Restore { patch, fallback }) => Ok(Some(Change::new(patch).or(fallback))),
+        Ok(UnpausePlan::Restore { patch, fallback }) => {
+            if let Some(Ok(Marker { original: Some(text), since, .. })) =
+                object.marker.as_deref().map(Marker::parse)
+                && upstream::parse(&text).meaning.pauses_at(since)
+            {
+                note(format!(
+                    "somebody else had set pausedUntil to {text:?}, and this pause stays"
+                ));
+            }
+            Ok(Some(Change::new(patch).or(fallback)))
+        }
         Ok(UnpausePlan::Release { patch, found }) => {
             note(match found {
                 Some(found) => format!("somebody else has set pausedUntil to {found:?}"),
