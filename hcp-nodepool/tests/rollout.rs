@@ -679,6 +679,17 @@ fn a_drain_of_another_pool_that_does_not_end_is_reported() {
 }
 
 #[test]
+fn a_repair_does_not_wait_for_a_drain_that_may_wait_for_the_dead_node() {
+    let mut strategy = Strategy::new(Update::rolling(0, 2));
+    (strategy.max_drains, strategy.repair_after) = (Some(1), Some(MINUTE * 8));
+    let mut dead = node("b", "old", false);
+    dead.since = START + MINUTE;
+    let others = [node("c", "old", true), node("d", "old", true)];
+    let plan = plan(&strategy, 4, [[draining("a", "old"), dead], others].concat());
+    assert!(does(&plan).iter().any(|it| it.starts_with("drain b")), "{plan}");
+}
+
+#[test]
 fn no_node_goes_in_favour_of_one_that_refuses_pods() {
     let mut nodes = vec![node("a", "old", true), node("b", "new", true)];
     let strategy = Strategy::new(Update::rolling(1, 0));

@@ -186,6 +186,7 @@ fn broken_promise(
             } else if serves(node) && in_service + failed <= least? {
                 Some(format!("only {in_service} nodes are in service"))
             } else if !is_stale
+                && node.ready
                 && (strategy.max_drains.is_some_and(|most| drains.len() >= most as usize)
                     || strategy.max_drains_per_zone.is_some_and(|most| in_zone >= most as usize))
             {

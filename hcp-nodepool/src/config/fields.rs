@@ -196,7 +196,9 @@ impl Manifests {
             Some(_) => "rhel-10",
             None => "",
         };
-        if spec["spec"]["osImageStream"]["name"] == default_stream {
+        // Without a stream in the spec, machines boot that of the status.
+        let booted = spec["status"]["osImageStream"]["name"].as_str().unwrap_or(default_stream);
+        if spec["spec"]["osImageStream"]["name"] == default_stream && booted == default_stream {
             spec["spec"]["osImageStream"].take();
         }
         let has_proxy_pod = self.cluster_of(pool).is_some_and(has_proxy_pod);

@@ -237,9 +237,11 @@ impl MachineProvider for ClusterApi {
                 machine.possible_nodes =
                     nodes.iter().filter(may_be).map(KubeNode::name_any).collect();
             }
+            // Only the node knew the revision of its update. It may register again, so the machine must not go for being outdated.
+            let is_unknown = in_place && machine.node.is_none() && vanished(object).is_some();
             let state = &mut machine.state;
             // The name of the release is only metadata, and no reason to replace a node.
-            if state.revision.rsplit('-').nth(1) == revision.rsplit('-').nth(1) {
+            if is_unknown || state.revision.rsplit('-').nth(1) == revision.rsplit('-').nth(1) {
                 state.revision = format!("{}-{}", parts(&revision).0, parts(&state.revision).1);
             }
             state.skip_repair |= has_health_check && (state.revision == revision || !has_strategy);

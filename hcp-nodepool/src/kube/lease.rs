@@ -67,7 +67,12 @@ impl Leadership {
 
     /// Takes or renews the lease. Returns `true` if this replica may act for the next seconds.
     pub(super) async fn leads(&self, now: Timestamp) -> Result<bool, ControllerError> {
-        timeout(RENEWAL, self.look(now)).await.unwrap_or(Ok(false))
+        timeout(RENEWAL, self.look(now)).await.map_err(|_| {
+            ControllerError::Refused(format!(
+                "the API server needs more than {RENEWAL:?} for lease {}, so no node is changed; check its load and its admission webhooks",
+                self.name
+            ))
+        })?
     }
 
     async fn look(&self, now: Timestamp) -> Result<bool, ControllerError> {

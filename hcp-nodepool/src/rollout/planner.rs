@@ -591,9 +591,11 @@ impl<'a> Pass<'a> {
             let returns = !self.is_fresh(node) && self.returns(node, self.in_service);
             let is_needed =
                 serves && self.in_service <= floor || would_return || is_busy || returns;
+            // Other drains may wait for the pods of a dead node, so its repair must not wait for them.
+            let is_repair = matches!(why(node), Why::Broken(_));
             if drained.len() == most {
                 break;
-            } else if is_needed || !self.may_drain(&node.zone) {
+            } else if is_needed || !is_repair && !self.may_drain(&node.zone) {
                 limited |= !is_needed;
                 // No other node may go instead of the one that somebody has chosen.
                 most -= usize::from(node.delete_first && why(node) == Why::Surplus);
@@ -669,7 +671,11 @@ impl<'a> Pass<'a> {
             use RolloutRule::{Cordoned, DrainLimit, WindowClosed};
             is_stuck && matches!(it.rule, DrainLimit { .. } | Cordoned { .. } | WindowClosed { .. })
         });
-        if !self.plan.finished && self.plan.actions.is_empty() && is_unexplained {
+        // A dead node may be the reason why a budget blocks a drain.
+        let may_block =
+            self.plan.findings.iter().any(|it| matches!(it.rule, RolloutRule::DrainBlocked { .. }))
+                && nodes.iter().any(|node| !node.ready && node.drain.is_none() && is_dead(node));
+        if may_block || !self.plan.finished && self.plan.actions.is_empty() && is_unexplained {
             self.explain_wait();
         }
         let mut unchanged = nodes.iter().filter(|node| node.old_machine);

@@ -48,7 +48,8 @@ pub struct Strategy {
     /// `HyperShift` has the default 2; its annotation `machine-health-check-max-unhealthy` sets this limit too.
     pub max_unhealthy: Option<Amount>,
     /// The largest number of nodes that are drained at the same time, other pools included. A drained node that waits for its replacement
-    /// does not count, and neither do the drains of `HyperShift`'s own updates in place.
+    /// does not count, and neither do the drains of `HyperShift`'s own updates in place. The repair of a dead node does not wait for this
+    /// limit, because other drains may wait for its pods.
     pub max_drains: Option<u32>,
     /// The same for each zone.
     pub max_drains_per_zone: Option<u32>,

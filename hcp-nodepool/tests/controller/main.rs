@@ -39,9 +39,9 @@ async fn pools_roll_on_a_real_api_server() -> Result {
     env.install_crds(&[crds(), PlayedNodes::definitions()?].concat()).await?;
     env.create_namespace("clusters").await?;
     for pool in [
-        "large", "killed", "bad", "paused", "drained", "kept", "empty", "sized", "shared",
-        "opened", "lost", "silent", "foreign", "mixed", "pruned", "late", "behind", "moved",
-        "left", "own", "timed",
+        "large", "killed", "bad", "paused", "drained", "kept", "empty", "sized", "vanished",
+        "shared", "opened", "lost", "silent", "foreign", "mixed", "pruned", "late", "behind",
+        "moved", "left", "own", "timed",
     ] {
         env.create_namespace(&machines_of(pool)).await?;
     }
@@ -606,6 +606,14 @@ async fn an_update_in_place_leaves_the_machines_alone(client: &Client) -> Result
     // Another strategy replaces them.
     pool.start(&rolling(0, 1), "4.16.2").await?;
     assert!(draining(&pool.pass(now()).await?).is_some());
+
+    // Somebody deletes a node, so that it registers again. Its machine still has the first revision.
+    let pool = Pool::create(client, "vanished", 2, None).await?;
+    pool.roll(&in_place, "4.16.2").await?;
+    let name = pool.all_nodes().await?[0].name_any();
+    Api::<Node>::all(client.clone()).delete(&name, &DeleteParams::default()).await?;
+    let plan = pool.pass(now()).await?;
+    assert!(plan.actions.is_empty() && !plan.finished, "{plan}");
     Ok(())
 }
 
