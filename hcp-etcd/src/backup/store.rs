@@ -49,8 +49,6 @@ const SCRATCH: &str = ".hcp-tmp-7f3a-";
 const LOCKED_AFTER: Duration = Duration::from_secs(60);
 /// The key of the object in which OpenShift keeps the id of its cluster, as JSON.
 const CLUSTER_VERSION: &str = "/kubernetes.io/config.openshift.io/clusterversions/version";
-/// The greatest length of a `restoreSnapshotURL` that `HyperShift` accepts.
-const URL_LENGTH: usize = 1024;
 /// The longest life of a URL that S3 accepts.
 const URL_LIFE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
@@ -368,12 +366,13 @@ impl BackupStore {
         Ok(restoring.await.map_err(|panic| failed(panic.into()))??)
     }
 
-    /// Returns a URL that `HyperShift` accepts as `restoreSnapshotURL`. Everybody who knows the URL can download the
-    /// backup until it expires.
+    /// Returns a URL of the backup. Everybody who knows the URL can download the backup until it expires.
+    ///
+    /// With temporary credentials, the URL expires with them, and is longer than the 1024 characters that `HyperShift` accepts as
+    /// `restoreSnapshotURL`.
     ///
     /// # Errors
-    /// [`BackupError::Config`] if the store is not S3, if the URL would last longer than 7 days, or if it has more than
-    /// 1024 characters. Temporary credentials make it that long.
+    /// [`BackupError::Config`] if the store is not S3, or if the URL would last longer than 7 days.
     pub async fn presigned_url(
         &self,
         backup: &Backup,
@@ -386,10 +385,6 @@ impl BackupStore {
         }
         let path = backup.path();
         let url = self.ask("sign", &path, signer.signed_url(Method::GET, &path, valid)).await?;
-        if url.as_str().len() > URL_LENGTH {
-            let problem = "HyperShift accepts 1024 characters, and temporary credentials need more; use an access key";
-            return Err(refused(problem));
-        }
         Ok(Secret::new(url))
     }
 

@@ -175,7 +175,7 @@ impl<'a> Planner<'a> {
         for member in &self.diagnosis.members {
             let Some(due) = self.restart_due(member) else { continue };
             let due = self.others_elect_by(member).map_or(due, |by| due.max(by));
-            if self.now >= due {
+            if self.now >= due && !self.is_beyond_restarts(member) {
                 let why = Reason::MemberFailed { member: member.name.clone(), state: member.state };
                 return Some(Plan::new(Action::Restart(member.name.clone()), vec![why]));
             }
@@ -184,6 +184,18 @@ impl<'a> Planner<'a> {
             }
         }
         None
+    }
+
+    /// Returns `true` if restarts have not helped, and the member can be replaced now. If its supervisor lets it join, the
+    /// replacement waits for the same time as the next restart, and must go first.
+    fn is_beyond_restarts(&self, member: &MemberDiagnosis) -> bool {
+        member.history.restarts > 0
+            && member.process.as_ref().is_some_and(|process| process.joins_by_itself)
+            && self.now >= self.patience_ends(member)
+            && self.diagnosis.is_quorum_proved()
+            && self.calls.is_empty()
+            && self.candidates().iter().any(|candidate| candidate.name == member.name)
+            && self.replace(member, self.stage(member)).is_ok()
     }
 
     fn restart_due(&self, member: &MemberDiagnosis) -> Option<Timestamp> {

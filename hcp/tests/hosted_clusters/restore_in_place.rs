@@ -479,3 +479,37 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
     world.with_operators(run).await.unwrap();
     world.is_as_before().await;
 }
+
+/// An empty member starts under the cluster id from before the restore, so it looks different from one in an ordinary cluster.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_that_loses_its_data_after_a_restore_is_replaced() {
+    let Some(world) = World::new().await else { return };
+    world.put("before").await;
+    world.back_up().await;
+    let client = world.env.client();
+    let plan = world.plan(&client).await.unwrap();
+    world.with_operators(plan.run(|_| ())).await.unwrap();
+    world.etcd.destroy_volume("etcd-2").await.unwrap();
+
+    let mut policy = hcp::etcd::recovery::RecoveryPolicy::default();
+    (policy.hung_after, policy.replace_after) = (Duration::from_secs(15), Duration::from_secs(25));
+    let directory = tempfile::tempdir().unwrap();
+    let found = Found::of_namespace(&client, NAMESPACE).await.unwrap();
+    let monitor = hcp::etcd::Monitor::recovering(
+        found.executor(directory.path()).unwrap().with_policy(policy),
+    );
+    let (mut reports, stop) = (monitor.subscribe(), tokio_util::sync::CancellationToken::new());
+    let test = async {
+        let mut was_ill = false;
+        let healed = reports.wait_for(|report| {
+            let Some(report) = report else { return false };
+            println!("{}\n{}", report.diagnosis, report.plan);
+            let is_healthy = report.diagnosis.cluster == hcp::etcd::ClusterState::Healthy;
+            was_ill |= !is_healthy;
+            was_ill && is_healthy
+        });
+        tokio::time::timeout(Duration::from_secs(300), healed).await.unwrap().unwrap();
+        stop.cancel();
+    };
+    tokio::join!(monitor.run(stop.clone()), test);
+}
