@@ -118,7 +118,7 @@ const STEPS_BACK: [(Step, &str); 10] = [
 /// destination must support the version of the cluster, and must not be older than that of the source.
 ///
 /// If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
-/// cluster there again. From step 10 on, change the cluster only on the destination: later changes on the source are not copied.
+/// cluster there again; before an undo, do the same on the destination. From step 10 on, change the cluster only on the destination: later changes on the source are not copied.
 /// Do not let a pool grow or shrink before the end: a machine that comes or goes stops the move.
 ///
 /// A cluster cannot move if its nodes depend on the source: virtual machines of `KubeVirt` on the source, and hosts of the platform
@@ -329,7 +329,8 @@ impl MoveCluster {
         record.work.is_given_up |= self.gives_up;
         if record.undo {
             if self.gives_up && record.done <= 1 {
-                record.work.has_served = false;
+                record.work.has_served &=
+                    record.work.generation_back.is_some() && !self.has_returned(record).await?;
             } else if record.work.has_served
                 && steps_back(record)
                     .get(record.done)

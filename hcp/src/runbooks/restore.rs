@@ -12,8 +12,8 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{PausedKind, Target, effective_state, observe, unpause};
 use hcp_core::with_time_limit;
 use hcp_etcd::backup::{Backup, BackupStore};
-use hcp_etcd::kube::LeaseLogbook;
-use hcp_etcd::recovery::LogbookStore as _;
+use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
+use hcp_etcd::recovery::{Depth, LogbookStore as _};
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
@@ -64,6 +64,9 @@ const STEPS: [(Step, &str); 10] = [
 ///
 /// The API of the hosted cluster is down meanwhile. Nodes and their pods go on running. What was written after the backup is
 /// lost to the cluster; each volume keeps the old data in the directory `data.before-…`, until you delete it.
+///
+/// A node that has joined after the backup is unknown to the cluster afterwards. Restart its kubelet, so that it registers again. In a pool
+/// with `autoRepair`, its machine is replaced instead; switch that off first if the node has data of its own.
 ///
 /// The backup must be in S3, because the members download it themselves. Your program must reach the pods of etcd, and each of
 /// them must be able to start: look at their nodes and volumes before you begin. The API servers start with their newest template,
@@ -497,6 +500,7 @@ async fn choose(
     // These fail now rather than when the cluster is down.
     Workload::refuse_unfit(client, namespace).await?;
     refuse_small_volumes(client, namespace, &backup).await?;
+    refuse_unreachable(client, namespace).await?;
     store.verify(&backup).await?;
     store.presigned_url(&backup, URL_LIFE).await?;
     if let Some(key) = lost_key(client, namespace, &backup).await? {
@@ -507,6 +511,19 @@ async fn choose(
     Ok(backup)
 }
 
+/// Refuses if pods of etcd are ready, but none answers. This process could not check the restored members either.
+async fn refuse_unreachable(client: &Client, namespace: &str) -> Result<(), RunbookError> {
+    let set = Workload::new(client, namespace, "StatefulSet", ETCD).get().await?;
+    let etcd = HostedEtcd::of_namespace(client, namespace).await.map_err(RunbookError::etcd)?;
+    let seen = etcd.client().map_err(RunbookError::etcd)?.observe(Depth::Status).await;
+    if set.as_ref().map_or(0, ready_of) == 0 || seen.members.iter().any(|it| it.status.is_ok()) {
+        return Ok(());
+    }
+    Err(refused(format!(
+        "pods of etcd in {namespace} are ready, but none answers this program; give it the network access and the permissions that hcp_etcd::kube lists"
+    )))
+}
+
 /// Returns the first backup of the cluster with that id, which is the newest. Refuses if etcd may have lost its data before it was
 /// taken.
 fn newest_of(mut backups: Vec<Backup>, id: Option<&str>) -> Result<Option<Backup>, RunbookError> {
@@ -515,7 +532,9 @@ fn newest_of(mut backups: Vec<Backup>, id: Option<&str>) -> Result<Option<Backup
     backups.retain(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
     let Some(newest) = backups.first() else { return Ok(None) };
     let fuller = backups.iter().enumerate().find(|(index, backup)| {
-        backup.revision > newest.revision && !was_undone(backup, &backups[index + 1..], newest)
+        let is_reborn = backup.born.zip(newest.born).is_some_and(|(old, new)| old != new);
+        (is_reborn || backup.revision > newest.revision)
+            && !was_undone(backup, &backups[index + 1..], newest)
     });
     if let Some((_, fuller)) = fuller {
         return Err(refused(format!(
@@ -659,6 +678,9 @@ mod tests {
         let refused =
             newest_of(vec![backup(4), backup(3), backup(9)], None).unwrap_err().to_string();
         assert!(refused.contains("etcd has lost data"), "{refused}");
+        let (mut emptied, mut young) = (backup(9), backup(4));
+        (emptied.born, young.born) = (Some(6), Some(3));
+        newest_of(vec![emptied, young], None).unwrap_err();
     }
 
     #[test]

@@ -81,7 +81,20 @@ impl Workload {
     ) -> Result<Option<String>, RunbookError> {
         let all = Self::all(client, namespace).await?;
         let stopped = try_join_all(all.iter().map(|(workload, _)| workload.stop())).await?;
-        let missing: Vec<_> = stopped.into_iter().flatten().collect();
+        let mut missing: Vec<_> = stopped.into_iter().flatten().collect();
+        // The pods of a Deployment that somebody has deleted may still serve.
+        let servers = ListParams::default()
+            .labels("app in (kube-apiserver,openshift-apiserver,openshift-oauth-apiserver)");
+        let servers = Api::<Pod>::namespaced(client.clone(), namespace).list(&servers).await;
+        let servers = servers.map_err(RunbookError::api(format!("list pods in {namespace}")))?;
+        if missing.is_empty() {
+            missing.extend(
+                servers
+                    .iter()
+                    .filter(|pod| runs(pod))
+                    .map(|pod| format!("{} must end", pod.name_any())),
+            );
+        }
         Ok((!missing.is_empty()).then(|| missing.join("; ")))
     }
 
@@ -106,14 +119,8 @@ impl Workload {
         keeps_volumes(&object)?;
         self.scale(&object, 0).await?;
         let pods = self.pods(&object).await?;
-        // An evicted pod has ended, but nobody deletes it.
-        let runs = |pod: &&Pod| {
-            !matches!(
-                pod.status.as_ref().and_then(|it| it.phase.as_deref()),
-                Some("Failed" | "Succeeded")
-            )
-        };
-        let names: Vec<_> = pods.iter().filter(runs).map(ResourceExt::name_any).collect();
+        let names: Vec<_> =
+            pods.iter().filter(|pod| runs(pod)).map(ResourceExt::name_any).collect();
         let is_late = |pod: &Pod| {
             pod.metadata
                 .deletion_timestamp
@@ -237,6 +244,11 @@ fn why_not_ready(pod: &Pod) -> Option<String> {
         Some(format!("container {} failed: {message}", container.name))
     });
     Some(format!("{} {}", pod.name_any(), failed.unwrap_or_else(|| "is not ready".to_owned())))
+}
+
+/// Returns `false` for a pod that has ended. Nobody deletes an evicted pod.
+fn runs(pod: &Pod) -> bool {
+    !matches!(pod.status.as_ref().and_then(|it| it.phase.as_deref()), Some("Failed" | "Succeeded"))
 }
 
 #[cfg(test)]

@@ -160,8 +160,10 @@ impl Side {
         let deployments = self.objects("apps/v1", "Deployment");
         for (name, replicas) in DEPLOYMENTS {
             let labels = json!({ "app": name, "plane": "true" });
+            let finalizer =
+                (name == "cluster-api").then_some("hypershift.openshift.io/component-finalizer");
             let deployment = json!({
-                "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": name },
+                "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": name, "finalizers": finalizer.as_slice() },
                 "spec": {
                     "replicas": replicas, "selector": { "matchLabels": labels },
                     "template": {

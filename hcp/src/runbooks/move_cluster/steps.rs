@@ -38,8 +38,11 @@ const ISSUED: [&str; 3] = [
 ];
 /// The pause of the copies on the destination. No person sets such a time, so the pause of a person is recognised, and stays.
 const PAUSED: &str = "2100-01-01T00:00:00Z";
-/// The finalizer of the control-plane operator, which stands still when its cluster is removed.
-const STOPPED: &str = "hypershift.openshift.io/control-plane-operator-finalizer";
+/// The finalizers of the operators, which do nothing more when their cluster is removed.
+const STOPPED: [&str; 2] = [
+    "hypershift.openshift.io/control-plane-operator-finalizer",
+    "hypershift.openshift.io/component-finalizer",
+];
 /// The time after which a new control plane has marked the nodes that do not reach it, and their pools show this.
 const NODES_REPORT: Duration = Duration::from_secs(2 * 60);
 /// The remedy if the destination has lost its data.
@@ -144,20 +147,7 @@ impl MoveCluster {
                 self.copy_configuration(record).await?;
                 new.forbid_repairs(Some(&format!("{OURS} moves the cluster here"))).await?;
             }
-            Step::BackUp => {
-                record.work.generation = self.generation(source).await?;
-                let backup = self.back_up_source().await?;
-                let is_fuller = |it: &&Backup| {
-                    it.revision > backup.revision || it.born.is_some() && it.born != backup.born
-                };
-                if let Some(trial) = record.work.trial.as_ref().filter(is_fuller) {
-                    return Err(refused(format!(
-                        "etcd on the source has lost data during this move; {}",
-                        lost_early(trial)
-                    )));
-                }
-                record.work.backup = Some(backup);
-            }
+            Step::BackUp => self.take_last_backup(record).await?,
             Step::AddData => return new.add(&record.data()?).await,
             Step::StartEtcd => return new.start_with_script(&record.data()?).await,
             Step::RemoveRestore => {
@@ -192,6 +182,30 @@ impl MoveCluster {
             back => return self.advance_back(record, back).await,
         }
         Ok(None)
+    }
+
+    /// Backs up the stopped source, and notes how it is now.
+    async fn take_last_backup(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
+        // A pool that has gone before the stop does not close the way back.
+        let roots = self.roots(&self.source).await?;
+        record.work.nodes.retain(|name, _| {
+            roots
+                .iter()
+                .any(|(kind, it)| kind.resource.kind == "NodePool" && it.name_any() == *name)
+        });
+        record.work.generation = self.generation(&self.source).await?;
+        let backup = self.back_up_source().await?;
+        let is_fuller = |it: &&Backup| {
+            it.revision > backup.revision || it.born.is_some() && it.born != backup.born
+        };
+        if let Some(trial) = record.work.trial.as_ref().filter(is_fuller) {
+            return Err(refused(format!(
+                "etcd on the source has lost data during this move; {}",
+                lost_early(trial)
+            )));
+        }
+        record.work.backup = Some(backup);
+        Ok(())
     }
 
     /// Returns `true` if somebody has deleted the cluster on the source, and the destination can take over. Only the way forward is left.
@@ -283,30 +297,16 @@ impl MoveCluster {
         let Self { source, destination, namespace, target, .. } = self;
         match step {
             Step::StopDestination => {
-                let roots = self.copied_roots(record).await?;
-                if roots.iter().any(|(kind, _)| kind.resource.kind == "HostedCluster")
-                    && self.namespace_on(destination).await?.is_some()
-                {
-                    // If somebody has deleted the namespace, the operator has created it again for our copy.
-                    let ours =
-                        Patch::Merge(json!({ "metadata": { "annotations": { RUN: record.run } } }));
-                    let namespaces = Api::<Namespace>::all(destination.clone());
-                    let marked = namespaces.patch(namespace, &PatchParams::default(), &ours).await;
-                    marked.map_err(RunbookError::api(format!("annotate namespace {namespace}")))?;
-                }
-                // Without these, nobody starts the control plane again.
-                self.forget_roots(destination, &roots).await?;
-                if self.created_namespace(record).await?.is_none() {
-                    // The data of the destination are gone. A control plane of this name there is not ours.
-                    record.work.has_served = false;
-                    return Ok(None);
-                }
-                if let Some(missing) = Workload::stop_all(destination, namespace).await? {
+                if let Some(missing) = self.stop_destination(record).await? {
                     return Ok(Some(missing));
                 }
-                self.remove_names(destination).await?;
-                record.work.has_served &= self.destination_has_started(record).await?;
+                if record.work.generation_back.is_none() {
+                    record.work.has_served &= self.created_namespace(record).await?.is_some()
+                        && self.destination_has_started(record).await?;
+                }
             }
+            // The source may have lost its own data to the earlier backup of the destination, so it gets that one.
+            Step::BackUpDestination if record.work.is_given_up => {}
             Step::BackUpDestination => {
                 if let Some(missing) = Workload::stop_all(destination, namespace).await? {
                     return Ok(Some(missing));
@@ -353,6 +353,12 @@ impl MoveCluster {
             Step::StartChecks => return self.start_checks(record).await,
             Step::StartSource => {
                 if record.work.has_begun {
+                    // A tool such as Argo CD may have created the cluster there again. The source does not wait for a dead destination.
+                    if self.has_copy(record).await.unwrap_or(false)
+                        && let Some(missing) = self.stop_destination(record).await?
+                    {
+                        return Ok(Some(missing));
+                    }
                     // Until DNS leads back, healthy nodes look dead to the source.
                     let checks =
                         objects::health_checks(objects::machines(source, namespace).await?, None);
@@ -374,6 +380,33 @@ impl MoveCluster {
             }
         }
         Ok(None)
+    }
+
+    /// Stops the control plane on the destination, so that nobody starts it again. Returns the pods that are still there.
+    async fn stop_destination(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<Option<String>, RunbookError> {
+        let Self { destination, namespace, .. } = self;
+        let roots = self.copied_roots(record).await?;
+        if roots.iter().any(|(kind, _)| kind.resource.kind == "HostedCluster")
+            && self.namespace_on(destination).await?.is_some()
+        {
+            // If somebody has deleted the namespace, the operator has created it again for our copy.
+            let ours = Patch::Merge(json!({ "metadata": { "annotations": { RUN: record.run } } }));
+            let namespaces = Api::<Namespace>::all(destination.clone());
+            let marked = namespaces.patch(namespace, &PatchParams::default(), &ours).await;
+            marked.map_err(RunbookError::api(format!("annotate namespace {namespace}")))?;
+        }
+        self.forget_roots(destination, &roots).await?;
+        if self.created_namespace(record).await?.is_none() {
+            // The data of the destination are gone. A control plane of this name there is not ours.
+            return Ok(None);
+        }
+        if let Some(missing) = Workload::stop_all(destination, namespace).await? {
+            return Ok(Some(missing));
+        }
+        self.remove_names(destination).await.map(|()| None)
     }
 
     /// Backs up a destination that serves. The way back must not stop it and then find that the store fails, or that the data do not fit.
@@ -786,11 +819,16 @@ impl MoveCluster {
         self.forget_roots(side, roots).await?;
         // The operator on the other side replaces the endpoints in the network of the nodes. What belongs to this side goes with the
         // namespace.
-        let endpoints = Objects::new(side, &self.namespace, HYPERSHIFT, "AWSEndpointService");
-        for endpoint in endpoints.list().await? {
-            let others = endpoint.finalizers().iter().filter(|it| *it != STOPPED);
-            let others = json!({ "finalizers": others.collect::<Vec<_>>(), "resourceVersion": endpoint.resource_version() });
-            endpoints.merge(&endpoint.name_any(), json!({ "metadata": others })).await?;
+        for (api_version, kind) in [(HYPERSHIFT, "AWSEndpointService"), ("apps/v1", "Deployment")] {
+            let kind = Objects::new(side, &self.namespace, api_version, kind);
+            for object in kind.list().await? {
+                let (ours, others): (Vec<_>, Vec<_>) =
+                    object.finalizers().iter().partition(|it| STOPPED.contains(&it.as_str()));
+                if !ours.is_empty() {
+                    let others = json!({ "finalizers": others, "resourceVersion": object.resource_version() });
+                    kind.merge(&object.name_any(), json!({ "metadata": others })).await?;
+                }
+            }
         }
         Ok(())
     }
@@ -902,7 +940,7 @@ impl Record<Move> {
         let backup = self.work.backup.as_ref().ok_or_else(|| refused("the run has no backup"))?;
         // The volumes keep replaced data under this name, so each way has its own.
         let run = if self.undo {
-            format!("{}-back-{}", self.run, backup.revision)
+            format!("{}-back-{}", self.run, backup.time.as_millisecond())
         } else {
             self.run.clone()
         };
