@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{OptionFuture, join};
+use futures_util::future::{OptionFuture, join, join3};
 use hcp_core::{NameError, control_plane_namespace};
 use kube::Client;
 use tokio::time::Instant;
@@ -29,7 +29,8 @@ use self::output::Output;
 ///
 /// Inside the hosted cluster, the dump is complete for the namespaces `openshift-*` and `kube-*`. Of the users' namespaces, it has only
 /// names, labels, numbers and states, because nobody can recognise the secrets of every application. Add those that support needs to
-/// [`namespaces`](Self::namespaces). For the same reason, the dump has no audit logs. It also leaves out the namespace of the `HyperShift`
+/// [`namespaces`](Self::namespaces). For the same reason, the dump has only the outline of cluster-wide resources that do not
+/// configure OpenShift, and no audit logs. It also leaves out the namespace of the `HyperShift`
 /// operator, which serves other clusters too.
 ///
 /// ```no_run
@@ -168,12 +169,19 @@ impl Dump {
         };
         // The logs of the control plane can contain secrets of the hosted cluster, which may not answer.
         let (management, hosted) = sources(Known::default(), time / 4);
-        let (ours, theirs) = join(
-            management.secrets(Some(&control_plane)),
-            OptionFuture::from(hosted.as_ref().map(|hosted| hosted.secrets(None))),
+        if hosted.is_none() {
+            output.add_gap(
+                format!("hostedcluster-{name}"),
+                "there is no client for `Dump::hosted`; logs may contain the values of its Secrets",
+            );
+        }
+        let (ours, shared, theirs) = join3(
+            management.secrets(Some(&control_plane), false),
+            management.secrets(Some(namespace), true),
+            OptionFuture::from(hosted.as_ref().map(|hosted| hosted.secrets(None, false))),
         )
         .await;
-        let known = Known::new([ours, theirs.unwrap_or_default()].concat(), &output);
+        let known = Known::new([ours, theirs.unwrap_or_default(), shared].concat(), &output);
         let (management, hosted) = sources(known, time);
         join(
             management.collect_management(namespace, name, &control_plane),

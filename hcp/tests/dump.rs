@@ -84,7 +84,7 @@ async fn a_dump_has_everything_of_one_cluster_and_no_secrets() {
     let directory = directory.path().join("dump");
     let mut dump = Dump::new(client.clone(), "clusters/prod").hosted(client);
     // The same server plays the hosted cluster.
-    dump.namespaces = vec!["clusters".to_owned(), "clusters-prod".to_owned()];
+    dump.namespaces = ["clusters", "clusters-prod", "default"].map(str::to_owned).into();
     let report = dump.write_to(&directory).await.unwrap();
     let files = files(&directory);
     assert!(report.gaps.is_empty(), "{report}");
@@ -167,7 +167,7 @@ async fn the_namespaces_of_users_show_only_their_outline() {
     for needed in ["app: db", "nodeName: worker-1", "restartCount: 3", "OOMKilled", "no node has"] {
         assert!(shop.contains(needed), "{needed}: {shop}");
     }
-    for gap in ["in 2 namespaces of users", "containers audit-logs"] {
+    for gap in ["in 4 namespaces of users", "containers audit-logs"] {
         assert!(report.to_string().contains(gap), "{report}");
     }
     assert!(!files.keys().any(|name| name.contains("audit-logs")));
@@ -191,7 +191,8 @@ async fn missing_parts_are_named() {
     assert!(files["index.html"].contains("User &quot;nobody&quot; cannot list"));
 
     let (report, _) = dump(Dump::new(env.client(), "clusters/prdo")).await;
-    assert_eq!(gaps(&report), ["hostedclusters/prdo: not found; check the name"]);
+    assert!(gaps(&report)[0].starts_with("hostedcluster-prdo: there is no client"), "{report}");
+    assert_eq!(gaps(&report)[1..], ["hostedclusters/prdo: not found; check the name"]);
 
     let (client, _) = faulty_client(&env.client(), |call| match &*call.path {
         path if path.ends_with("/log") => Some(KubeFault::Before(Harm::Hang)),
@@ -201,11 +202,11 @@ async fn missing_parts_are_named() {
     let mut slow = Dump::new(client, "clusters/prod");
     slow.time = Duration::from_secs(10);
     let (report, files) = dump(slow).await;
-    assert_eq!(report.gaps.len(), 5, "{report}");
+    assert_eq!(report.gaps.len(), 6, "{report}");
     let failed = "api/v1/namespaces/clusters-prod/configmaps: a fault of the test (500)";
-    assert_eq!(gaps(&report)[0], failed);
+    assert_eq!(gaps(&report)[1], failed);
     assert!(
-        gaps(&report)[1].ends_with("/current.log: there was no time for the whole log"),
+        gaps(&report)[2].ends_with("/current.log: there was no time for the whole log"),
         "{report}"
     );
     assert!(files.contains_key("namespaces/clusters-prod/core/secrets.yaml"));

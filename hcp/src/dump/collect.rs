@@ -103,7 +103,7 @@ struct Found {
     secrets: Vec<String>,
     names: Vec<String>,
     logs: Vec<Log>,
-    /// The namespaces whose logs are left out.
+    /// The namespaces, and the cluster-wide resources, of which the dump has only the outline.
     private: BTreeSet<String>,
     /// The token for the next page.
     next: Option<String>,
@@ -176,13 +176,12 @@ impl Source {
         !outline::is_platform(namespace) && self.namespaces.as_ref().is_some_and(is_other)
     }
 
-    /// Writes the `Secret`s of a namespace, or all. Returns their values.
-    pub(super) async fn secrets(&self, namespace: Option<&str>) -> Vec<String> {
+    /// Returns the values of the `Secret`s in a namespace, or of all. Writes the `Secret`s unless other clusters share the namespace.
+    pub(super) async fn secrets(&self, namespace: Option<&str>, is_shared: bool) -> Vec<String> {
+        let only = is_shared.then(|| ("/metadata/uid", Vec::new()));
         let [group, version, name, kind] = ["core", "v1", "secrets", "Secret"].map(str::to_owned);
         let resource = Resource { group, version, name, kind, is_namespaced: true };
-        self.list(Query { resource, namespace: namespace.map(str::to_owned), only: None })
-            .await
-            .secrets
+        self.list(Query { resource, namespace: namespace.map(str::to_owned), only }).await.secrets
     }
 
     /// Writes the objects except for the `Secret`s, and then the logs, which are large.
@@ -197,11 +196,20 @@ impl Source {
             let why = "these logs repeat the commands and objects of users; get them with `oc logs` if you need them";
             self.add_gap(&format!("containers {AUDIT}"), why);
         }
-        if let count @ 1.. = private.into_iter().flatten().count() {
+        let (resources, namespaces): (BTreeSet<_>, BTreeSet<_>) =
+            private.into_iter().flatten().partition(|it| it.contains('.'));
+        if let count @ 1.. = namespaces.len() {
             let why = format!(
                 "logs and settings in {count} namespaces of users may contain secrets; add those that you need to `Dump::namespaces`"
             );
             self.add_gap("namespaces", &why);
+        }
+        if !resources.is_empty() {
+            let why = format!(
+                "these may contain secrets of applications, and have only names and states; get them with `oc get` if you need them: {}",
+                Vec::from_iter(resources).join(", ")
+            );
+            self.add_gap("cluster-scoped-resources", &why);
         }
         stream::iter(logs).for_each_concurrent(PARALLEL, |log| self.write_log(log)).await;
     }
@@ -294,6 +302,9 @@ impl Source {
         let mut lists: BTreeMap<String, String> = BTreeMap::new();
         let objects = list.get_mut("items").and_then(Value::as_array_mut).map(std::mem::take);
         for mut object in objects.unwrap_or_default() {
+            if kind == "Secret" {
+                found.secrets.extend(known::values(&object));
+            }
             if let Some((field, values)) = &query.only
                 && !values.iter().any(|value| value == text(&object, field))
             {
@@ -303,9 +314,6 @@ impl Source {
             if let Value::Object(fields) = &mut object {
                 fields.insert("apiVersion".to_owned(), version.as_str().into());
                 fields.insert("kind".to_owned(), kind.as_str().into());
-            }
-            if kind == "Secret" {
-                found.secrets.extend(known::values(&object));
             }
             let is_private = match (is_namespaced, &**kind) {
                 // Kubernetes keeps the events of nodes in the namespace `default`.
@@ -317,6 +325,11 @@ impl Source {
                 (false, _) => self.namespaces.is_some() && !outline::is_platform_group(group),
             };
             if is_private {
+                match text(&object, "/metadata/namespace") {
+                    "" if matches!(&**kind, "Namespace" | "Project") => false,
+                    "" => found.private.insert(format!("{plural}.{group}")),
+                    namespace => found.private.insert(namespace.to_owned()),
+                };
                 outline::reduce(&mut object);
             }
             self.known.redact_object(&mut object);
@@ -339,9 +352,7 @@ impl Source {
                 details = self.place(&["namespaces", namespace, "pods", name]) + "/";
                 let place = details.clone() + &place(&[&file]);
                 self.output.append(&place, "---\n", yaml(&object)?.as_bytes())?;
-                if is_private {
-                    found.private.insert(namespace.to_owned());
-                } else {
+                if !is_private {
                     found.logs.extend(logs(&object));
                 }
             }

@@ -16,7 +16,8 @@ const SHOULD_BE_FALSE: &str = "Conflict Degraded Deleting Disabled Disrupt Fail 
     Paused Pending Pressure Progressing Recovery Remaining Resizing RollingOut Stalled Terminating \
     Unavailable Unhealthy Updating Dangling Deadlock Error Frequent Readonly Remediating ScalingDown ScalingUp";
 /// Types of conditions that say nothing about the health.
-const NEUTRAL: &str = "AutorepairEnabled AutoscalingEnabled DisruptionAllowed RetrievedUpdates";
+const NEUTRAL: &str = "AutorepairEnabled AutoscalingEnabled DisruptionAllowed RetrievedUpdates \
+    ClusterVersionRetrievedUpdates ClusterSizeTransitionRequired";
 
 /// A table of the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,9 +58,10 @@ fn conditions(object: &Value, place: &str) -> Vec<Finding> {
         let should_be_false = SHOULD_BE_FALSE.split(' ').any(|part| kind.contains(part))
             && !(version.starts_with("apps/") && kind == "Progressing");
         let expected = if should_be_false { "False" } else { "True" };
-        // A cluster without a KMS has the status `Unknown`.
+        // A cluster without a KMS or external DNS has the status `Unknown`.
         let is_neutral = NEUTRAL.split(' ').any(|neutral| kind == neutral)
-            || kind.ends_with("KMSConfig") && status == "Unknown";
+            || (kind.ends_with("KMSConfig") || kind == "ExternalDNSReachable")
+                && status == "Unknown";
         // An update or a repair that has failed is not under way either.
         let reason = text(condition, "/reason");
         let has_failed = reason.ends_with("Failed") || reason == "Blocked";

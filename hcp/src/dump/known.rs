@@ -12,7 +12,7 @@ use super::output::Output;
 use super::redact::{self, LogRedactor, REDACTED, is_random, is_secret_name};
 
 /// The highest number of values in memory.
-const MOST: usize = 40_000;
+const MOST: usize = 80_000;
 /// The highest number of bytes in a field of a `Secret` that is searched.
 const FILE: usize = 256 << 10;
 /// The characters that Go escapes in a query.
@@ -84,7 +84,7 @@ fn is_no_name(value: &str) -> bool {
     is_random(value) || !value.bytes().all(|it| it.is_ascii_alphanumeric() || b"_-.".contains(&it))
 }
 
-/// Returns the passwords and tokens of a `Secret`, also those inside its configuration files, in the forms in which programs print them.
+/// Returns the passwords and tokens of a `Secret`, also those inside its configuration files, in all their forms.
 /// Short values and ordinary words occur everywhere, so they are left out.
 pub(super) fn values(secret: &Value) -> Vec<String> {
     let mut found = Vec::new();
@@ -95,21 +95,39 @@ pub(super) fn values(secret: &Value) -> Vec<String> {
         let whole = Some(text.trim()).filter(|it| {
             is_secret_name(key) || key.to_ascii_lowercase().ends_with("key") || is_random(it)
         });
-        for value in whole.into_iter().chain(redact::settings(&text)) {
+        let named: Vec<_> = whole.into_iter().chain(redact::settings(&text)).collect();
+        let decoded: Vec<_> = named.iter().filter_map(|it| password_in(it)).collect();
+        for value in named.into_iter().chain(decoded.iter().map(String::as_str)) {
             let is_word = value.len() < 12 && value.bytes().all(|byte| byte.is_ascii_lowercase());
-            if is_word || !(8..=192).contains(&value.len()) {
-                continue;
+            // The patterns find private keys and the tokens of service accounts, of which there are thousands.
+            if !is_word
+                && (8..=4096).contains(&value.len())
+                && redact::text(value).trim() != REDACTED
+            {
+                found.extend(forms(value));
             }
-            let quoted = Value::from(value).to_string();
-            found.extend(BTreeSet::from([
-                value.to_owned(),
-                STANDARD.encode(if Some(value) == whole { &text } else { value }),
-                quoted[1..quoted.len() - 1].to_owned(),
-                utf8_percent_encode(value, IN_URL).to_string(),
-            ]));
         }
     }
     found
+}
+
+/// Returns the password in base64 of `user:password`, as a pull secret has it.
+fn password_in(code: &str) -> Option<String> {
+    Some(String::from_utf8(STANDARD.decode(code).ok()?).ok()?.split_once(':')?.1.to_owned())
+}
+
+/// Returns the forms in which programs print a value: as it is, in JSON, in a URL, and at any place of a text in base64.
+fn forms(value: &str) -> BTreeSet<String> {
+    let quoted = Value::from(value).to_string();
+    let quoted = &quoted[1..quoted.len() - 1];
+    let by_go = quoted.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e");
+    let in_url = utf8_percent_encode(value, IN_URL).to_string();
+    let codes = (0..3).map(|before| {
+        // The characters at both ends also depend on the neighbours.
+        let code = STANDARD.encode([&"  "[..before], value].concat());
+        code[(before * 4).div_ceil(3)..(before + value.len()) * 4 / 3].to_owned()
+    });
+    codes.chain([value.to_owned(), quoted.to_owned(), by_go, in_url]).collect()
 }
 
 #[cfg(test)]
@@ -131,6 +149,26 @@ mod tests {
             "DB_<redacted>=<redacted>"
         );
         assert_eq!(clean("password", "two words", "a password=two words"), "a password=<redacted>");
+    }
+
+    #[test]
+    fn a_value_is_known_whatever_encodes_it() {
+        let auth = json!({ "auths": { "quay.io": { "auth": STANDARD.encode("me:pa&&word-1") } } })
+            .to_string();
+        assert_eq!(
+            clean(".dockerconfigjson", &auth, r"pa&&word-1 pa\u0026\u0026word-1"),
+            "<redacted> <redacted>"
+        );
+        assert_eq!(
+            clean("a.yaml", "url: https://nosnch.in/c2354d53d2", "POST /c2354d53d2"),
+            "POST /<redacted>"
+        );
+        for script in ["echo hunter-22 | a", "echo  hunter-22 | a", "echo   hunter-22 | a"] {
+            assert!(
+                clean("password", "hunter-22", &STANDARD.encode(script)).contains(REDACTED),
+                "{script}"
+            );
+        }
     }
 
     #[test]

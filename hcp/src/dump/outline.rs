@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 /// The API groups with the settings of OpenShift.
 const GROUPS: &str = "config.openshift.io operator.openshift.io imageregistry.operator.openshift.io \
-    machineconfiguration.openshift.io security.openshift.io k8s.ovn.org operators.coreos.com";
+    machineconfiguration.openshift.io security.openshift.io k8s.ovn.org operators.coreos.com \
+    samples.operator.openshift.io console.openshift.io quota.openshift.io";
 /// Fields whose text is a name, a state or an amount.
 const TEXTS: &str = "apiVersion kind name namespace uid resourceVersion type status reason phase image nodeName \
     storageClassName volumeName claimName minAvailable maxUnavailable unhealthyPodEvictionPolicy cpu memory storage";

@@ -4,7 +4,8 @@
 //! (private keys, tokens, signed URLs, passwords in URLs). When in doubt, the value is removed.
 //!
 //! A [`Dump`](super::Dump) also reads the `Secret`s of the cluster first, and removes their passwords and tokens from all other objects and
-//! from the logs. Any other secret stays if its form is not known here, for example in a sentence, a script or a rare file format.
+//! from the logs. It looks for values of 8 to 4,096 bytes that have the name of a secret or look random, except for short words.
+//! Any other secret stays if its form is not known here, for example in a sentence, a script or a rare file format.
 //! So give a dump only to people whom you trust.
 //!
 //! ```
@@ -52,7 +53,7 @@ const VALUE: &str = r#"(?:
     """ .*? (?: """ | $ ) | ''' .*? (?: ''' | $ )
     | (?: [bru] | [\w.*\[\]]+\( )? (?: \\+" .*? (?: \\+" | $ ) | " (?: \\. | [^"\\] )* "? | ' (?: [^'] | '' )* '? )
     | [|>][-+0-9]* [\ \t]* (?: \n[\ \t]+[^\n]* )+
-    | \[\]\w+\{ [^}]* \} | \[ [^\]]+ \] [^\s"'\\,}]* | \{ \\*"value\\*" [^}]* \}
+    | \[\]\w+\{ [^}]* \} | \[ [^\]]+ (?: \] | $ ) [^\s"'\\,}]* | \{ \\*"value\\*" [^}]* \}
     | [^\s"'\\]+ (?: '\w [^\s"'\\]* )* )"#;
 
 /// A name that ends like the name of a secret, a separator, and a value. Logs contain JSON in JSON, and URLs in URLs: quotes can have
@@ -311,13 +312,19 @@ pub fn text(text: &str) -> Cow<'_, str> {
     })
 }
 
-/// Returns the secrets in a configuration file: values with the name of a secret, and passwords in URLs.
-pub(super) fn settings(file: &str) -> impl Iterator<Item = &str> {
-    static URL: LazyLock<Regex> = LazyLock::new(|| regex(r"://[^\s/:]*:(?<value>\S+)@"));
+/// Returns the secrets in a configuration file: values with the name of a secret, passwords in URLs, and the tokens with which the URLs
+/// of webhooks end.
+pub(super) fn settings<'a>(file: &'a str) -> impl Iterator<Item = &'a str> {
+    static URL: LazyLock<[Regex; 2]> = LazyLock::new(|| {
+        [r"://[^\s/:]*:(?<value>\S+)@", r#"https?://[^\s"']+/(?<value>[\w-]{10,})(?:[\s"'?]|$)"#]
+            .map(regex)
+    });
+    let value = |found: Captures<'a>| Some(found.name("value")?.as_str());
     let named = ASSIGNMENT.captures_iter(file).filter(|found| assignment(found) != found[0]);
-    let values = named.chain(URL.captures_iter(file)).filter_map(|found| found.name("value"));
-    values
-        .map(|it| it.as_str().trim_start_matches(['|', '>', '-']).trim().trim_matches(['"', '\'']))
+    let tokens =
+        URL[1].captures_iter(file).filter_map(value).filter(|it| it.contains(char::is_numeric));
+    let values = named.chain(URL[0].captures_iter(file)).filter_map(value).chain(tokens);
+    values.map(|it| it.trim_start_matches(['|', '>', '-']).trim().trim_matches(['"', '\'']))
 }
 
 /// Removes the secrets of a log, line by line. It remembers whether a private key has begun.

@@ -72,7 +72,13 @@ impl Row {
             judge(&format!("node pool {}", pool.name_any()), &state);
             state
         });
-        let finished = states.filter(RolloutState::is_finished).count();
+        let states: Vec<_> = states.collect();
+        let finished = states.iter().filter(|state| state.is_finished()).count();
+        let ignored =
+            pools.iter().zip(&states).filter(|(pool, state)| is_ignored(pool, state, now));
+        attention.extend(ignored.map(|(pool, _)| {
+            format!("node pool {}: is not as its spec asks, and no condition says why; look at its events", pool.name_any())
+        }));
         let stalled = pools.iter().filter_map(|pool| {
             let condition = find(pool.conditions(), STALLED)?;
             (condition.status != ConditionStatus::False)
@@ -100,8 +106,10 @@ impl Row {
         attention.extend(slow_deletion(cluster, now));
         for pool in pools {
             // The rollout judges all other conditions of a pool.
-            let unjudged = ["ClusterNetworkCIDRConflict", "SupportedVersionSkew"];
-            let bad = unjudged.iter().filter_map(|kind| find(pool.conditions(), kind));
+            let is_unjudged = |it: &&Condition| {
+                ["Conflict", "Skew", "Degraded"].iter().any(|end| it.kind.ends_with(end))
+            };
+            let bad = pool.conditions().iter().filter(is_unjudged);
             let bad = bad.filter(|it| is_bad(it)).map(ToString::to_string);
             let problems = bad.chain(missing_nodes(pool, now)).chain(slow_deletion(&**pool, now));
             attention.extend(problems.map(|it| format!("node pool {}: {it}", pool.name_any())));
@@ -238,6 +246,19 @@ fn missing_nodes(pool: &NodePool, now: Timestamp) -> Option<String> {
         // Only the condition shows how many nodes the autoscaler wants.
         pool.spec.auto_scaling.as_ref().map(|_| ready.to_string())
     }
+}
+
+/// Returns `true` if the operator should have worked on a pool by now. It reports many of its errors only in events.
+fn is_ignored(pool: &NodePool, state: &RolloutState, now: Timestamp) -> bool {
+    let edits =
+        pool.managed_fields().iter().filter(|it| it.subresource.as_deref() != Some("status"));
+    let edited = edits.filter_map(|it| Some(it.time.as_ref()?.0)).max();
+    let present = pool.status.as_ref().and_then(|it| it.replicas).unwrap_or(0);
+    let is_short = pool.spec.replicas > Some(present)
+        && find(pool.conditions(), "Ready").is_none_or(|it| !is_bad(it));
+    edited.is_some_and(|it| now.duration_since(it) > LASTING)
+        && pool.spec.platform.kind != PlatformType::None
+        && (*state == RolloutState::Unproven || state.is_finished() && is_short)
 }
 
 /// Describes a deletion that has taken more than an hour.
@@ -395,6 +416,18 @@ mod tests {
         for expected in ["no DNS", "3 of 20", "shards of etcd are not saved"] {
             assert!(row.attention.concat().contains(expected), "{:?}", row.attention);
         }
+    }
+
+    #[test]
+    fn a_pool_that_does_not_grow_needs_attention_though_its_conditions_are_good() {
+        let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+        let mut pool = json!(fleet.clusters().next().unwrap().node_pools[1]);
+        pool["spec"]["replicas"] = 30.into();
+        pool["metadata"]["managedFields"] =
+            json!([{ "time": "2026-03-01T12:00:00Z", "subresource": "scale" }]);
+        let pool = serde_json::from_value(pool).unwrap();
+        let at = |now: &str| is_ignored(&pool, &RolloutState::Finished, now.parse().unwrap());
+        assert_eq!([at("2026-03-01T12:09:00Z"), at("2026-03-01T12:11:00Z")], [false, true]);
     }
 
     #[test]

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use hcp_metrics::proxy::{ProxyConfig, ProxyMetrics, ProxyService, serve};
 use tokio::net::TcpListener;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
-use super::Runtime;
 use super::task::Error;
+use super::{ANSWER, Runtime};
 
 /// The time after which the configuration is read again.
 const REREAD: Duration = Duration::from_secs(30);
@@ -64,7 +64,10 @@ impl Runtime {
             async move {
                 let reading = async {
                     loop {
-                        service.set_config(configure().await.map_err(Into::into)?)?;
+                        let config = timeout(ANSWER, configure()).await;
+                        let config =
+                            config.map_err(|_| "cannot be read in time; the last ones stay")?;
+                        service.set_config(config.map_err(Into::into)?)?;
                         sleep(REREAD).await;
                     }
                 };

@@ -160,8 +160,12 @@ async fn the_page_names_what_cannot_be_read_though_other_objects_change() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let stop = CancellationToken::new();
+    env.create_namespace("hypershift").await.unwrap();
+    let stopped =
+        ["create", "deployment", "operator", "--image=a", "--replicas=0", "--namespace=hypershift"];
+    assert!(env.kubectl().args(stopped).output().unwrap().status.success());
     let test = async {
-        shows(port, &["node pools: cannot be read"]).await;
+        shows(port, &["node pools: cannot be read", "HyperShift operator: has no ready pod"]).await;
         for name in ["clusters", "clusters-prod"] {
             env.create_namespace(name).await.unwrap();
         }
