@@ -19,8 +19,8 @@ pub use wait::{WaitOptions, wait_paused, wait_unpaused};
 use self::resources::Resources;
 use self::write::{Change, Writer};
 use crate::pause::{
-    Marker, Pausable, PauseExpectation, PauseOwner, PausePlan, PauseRefusal, PauseRequest,
-    PausedKind, plan_pause,
+    Marker, ObservedObject, Pausable, PauseExpectation, PauseOwner, PausePlan, PauseRefusal,
+    PauseRequest, PausedKind, plan_pause,
 };
 
 /// The name of a hosted cluster.
@@ -43,6 +43,9 @@ pub struct Paused {
     pub hosted_cluster: Pausable,
     /// The changed objects, in order.
     pub written: Vec<String>,
+    /// The condition at which the operator stopped or failed before this call. The pause hides it, and the operator cannot pass on the end of
+    /// the pause until its cause is gone. The proof has a warning then.
+    pub blocked_by: Option<String>,
 }
 
 impl Target {
@@ -70,9 +73,13 @@ impl Paused {
     /// Returns the expectation for [`wait_paused`].
     #[must_use]
     pub fn expectation(&self) -> PauseExpectation {
-        PauseExpectation { owner: owner_of(&self.hosted_cluster), ..PauseExpectation::default() }
-            .with_uid(&self.hosted_cluster.uid)
-            .with_generation(self.hosted_cluster.generation)
+        PauseExpectation {
+            owner: owner_of(&self.hosted_cluster),
+            blocked_by: self.blocked_by.clone(),
+            ..PauseExpectation::default()
+        }
+        .with_uid(&self.hosted_cluster.uid)
+        .with_generation(self.hosted_cluster.generation)
     }
 }
 
@@ -82,7 +89,7 @@ const ROUNDS: usize = 4;
 /// Pauses a hosted cluster and all its node pools.
 ///
 /// If another owner has paused one of the objects, or if one of them is being deleted, the function changes nothing. A node pool
-/// whose deletion began during the owner's pause is left out: it cannot go before the pause ends.
+/// whose deletion began during the owner's pause is left out: its machines cannot go before the pause ends.
 ///
 /// You can stop these functions at any time and call them again. They find their progress in the objects.
 ///
@@ -116,7 +123,11 @@ pub async fn pause(
     now: impl Fn() -> Timestamp,
 ) -> Result<Paused, PauseError> {
     let resources = Resources::new(client, target)?;
-    let cluster = resources.hosted_cluster().await?;
+    let found = resources.hosted_cluster_json().await?;
+    let found = found.ok_or_else(|| PauseError::NotFound { object: resources.describe() })?;
+    let cluster = resources.identified(&found)?;
+    let before = ObservedObject::from_json(PausedKind::HostedCluster, &found).ok();
+    let blocked_by = before.and_then(|it| Some(it.obstacle()?.to_string()));
     plan_pause(&cluster, request, now())?;
     let goes_on = owner_of(&cluster).as_ref() == Some(&request.owner);
     let change = |object: &Pausable| match plan_pause(object, request, now()) {
@@ -132,7 +143,7 @@ pub async fn pause(
     }
     let mut writer = Writer::new(change);
     match pause_all(&resources, &cluster, &mut writer).await {
-        Ok(hosted_cluster) => Ok(Paused { hosted_cluster, written: writer.written }),
+        Ok(hosted_cluster) => Ok(Paused { hosted_cluster, written: writer.written, blocked_by }),
         Err(error) => Err(error.after(writer.written)),
     }
 }

@@ -120,14 +120,7 @@ impl Observed {
     /// Source: `HyperShift`, `hostedcluster_controller.go`.
     #[must_use]
     pub fn blocked_by(&self) -> Option<&Condition> {
-        self.hosted_cluster.conditions.iter().find(|condition| {
-            let is_gate = GATES.contains(&&*condition.kind)
-                || condition.kind == PROGRESSING
-                    && condition.reason() == BLOCKED
-                    // Every pause gives this condition.
-                    && !condition.message().contains(RECONCILIATION_ACTIVE);
-            is_gate && condition.status == ConditionStatus::False
-        })
+        self.hosted_cluster.gate()
     }
 
     /// Returns an object that is still paused although its `HostedCluster` or `NodePool` is not, with the remedy.
@@ -142,9 +135,7 @@ impl Observed {
             None => format!("{object} is still paused; check that the HyperShift operator runs"),
         };
         if !pauses(&self.hosted_cluster) {
-            let failure = find(&self.hosted_cluster.conditions, RECONCILIATION_SUCCEEDED);
-            let failure = failure.filter(|it| it.status == ConditionStatus::False);
-            let cause = self.blocked_by().or(failure);
+            let cause = self.hosted_cluster.obstacle();
             let is_operators = self.operator.is_none_or(|it| it.pauses_cluster_api());
             if let Some(cluster) = self.cluster.as_ref().filter(|it| it.paused && is_operators) {
                 return Some(left(format!("Cluster {}", cluster.name), cause));
@@ -160,6 +151,21 @@ impl Observed {
             }
         }
         let pools = self.node_pools.iter().map(|pool| &pool.observed);
+        // A pool without machines can be deleted during a pause.
+        let is_orphan = |it: &&ObservedMachines| {
+            let pool = it.node_pool.as_deref().and_then(|pool| pool.split_once('/'));
+            it.paused
+                && pool.is_some_and(|(_, name)| {
+                    name == it.name && pools.clone().all(|it| it.object.name != name)
+                })
+        };
+        if let Some(ObservedMachines { kind, namespace, name, .. }) =
+            self.machines.iter().find(is_orphan)
+        {
+            return Some(format!(
+                "{kind} {namespace}/{name} is still paused, and its pool is gone; remove its annotation {CAPI_PAUSED}"
+            ));
+        }
         pools.filter(|pool| !pauses(pool)).find_map(|pool| {
             let machines =
                 self.machines.iter().find(|it| it.paused && it.pauses_with(&pool.object))?;
@@ -174,6 +180,23 @@ impl Observed {
 }
 
 impl ObservedObject {
+    fn gate(&self) -> Option<&Condition> {
+        self.conditions.iter().find(|condition| {
+            let is_gate = GATES.contains(&&*condition.kind)
+                || condition.kind == PROGRESSING
+                    && condition.reason() == BLOCKED
+                    // Every pause gives this condition.
+                    && !condition.message().contains(RECONCILIATION_ACTIVE);
+            is_gate && condition.status == ConditionStatus::False
+        })
+    }
+
+    /// Returns the condition at which the operator of a `HostedCluster` stops or fails.
+    pub(crate) fn obstacle(&self) -> Option<&Condition> {
+        let failure = find(&self.conditions, RECONCILIATION_SUCCEEDED);
+        self.gate().or_else(|| failure.filter(|it| it.status == ConditionStatus::False))
+    }
+
     /// Reads an object.
     ///
     /// # Errors

@@ -31,6 +31,8 @@ pub struct PauseExpectation {
     pub generation: Option<i64>,
     /// The owner of the pause. The proof has a warning if somebody else holds the pause now.
     pub owner: Option<PauseOwner>,
+    /// The condition at which the operator stopped before the pause. The proof repeats it in a warning.
+    pub blocked_by: Option<String>,
     /// The time that the pause must still last.
     pub lasting: SignedDuration,
     /// The operator. Without it, [`Observed::operator`] counts.
@@ -171,7 +173,9 @@ pub fn prove(
     let mut audit = Audit::new(expectation, now);
     audit.hosted_cluster(&observed.hosted_cluster);
     let cluster = &observed.hosted_cluster.object;
-    if let Some(condition) = observed.blocked_by().map(ToString::to_string) {
+    if let Some(condition) =
+        observed.blocked_by().map(ToString::to_string).or_else(|| expectation.blocked_by.clone())
+    {
         audit.warn(cluster, "status.conditions", PauseWarning::Blocked { condition });
     }
     if has_status(&observed.hosted_cluster.conditions, "EtcdRecoveryActive", ConditionStatus::True)

@@ -404,7 +404,7 @@ impl<'a> Judge<'a> {
     ) -> Option<Release> {
         let (running, wanted) = (present.release.version(), self.release_of_spec(target));
         if let Some(wanted) = &wanted
-            && let Some(cause) = self.forbidden(&rollout, present, wanted)
+            && let Some(cause) = self.forbidden(&rollout, present, wanted, target)
         {
             let (running, wanted) = (running.clone(), wanted.version().clone());
             // The target may be what puts the spec right.
@@ -545,8 +545,21 @@ impl<'a> Judge<'a> {
         rollout: &RolloutState,
         present: &State,
         wanted: &Release,
+        target: &Release,
     ) -> Option<String> {
         let (running, wanted_version) = (present.release.version(), wanted.version());
+        if let RolloutState::Refused(by) = rollout {
+            // The end of a pause, or an acknowledgement, would start this release, and the operator does not know all rules.
+            let is_held = [PROGRESSING, RECONCILIATION_ACTIVE].contains(&&*by.kind)
+                && ![running, target.version()].contains(&wanted_version)
+                && !self.is_handed_over(rollout)
+                && self.begun().all(|version| version != *wanted_version);
+            let findings = is_held.then(|| self.preview(present, wanted))?;
+            let is_ours = |it: &&Finding<UpgradeRule>| {
+                it.severity == Severity::Refusal && it.rule.source() != Source::HyperShift
+            };
+            return Some(findings.iter().find(is_ours)?.rule.to_string());
+        }
         let is_reversible = match rollout {
             // Any edit of the object leads to this state, also in the middle of a rollout.
             RolloutState::NotStarted

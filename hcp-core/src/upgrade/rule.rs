@@ -317,7 +317,7 @@ crate::rules! {
         /// The `StatefulSet` controller restarts a healthy member without waiting for the others, and etcd then loses its quorum.
         EtcdMemberDown = "etcd-member-down",
             "a member of etcd is not ready, so the restart of the others would stop the API",
-            "repair the pods of the StatefulSet etcd first";
+            "wait if etcd is being restarted; otherwise repair the pods of the StatefulSet etcd";
         /// The `StatefulSet` `etcd` was not given.
         EtcdUnknown = "etcd-unknown",
             "the input does not show whether all members of etcd are ready",

@@ -124,6 +124,12 @@ async fn a_pause_that_the_operator_leaves_behind_is_an_error(
     assert!(left().await.starts_with("HostedControlPlane"));
     operator.control_plane(None).await.unwrap();
     assert!(left().await.starts_with("MachineDeployment"));
+    let mut without_pools = observe(&env.client(), &target()).await.unwrap();
+    without_pools.node_pools.clear();
+    for machines in &mut without_pools.machines {
+        machines.node_pool = Some(format!("clusters/{}", machines.name));
+    }
+    assert!(without_pools.still_paused(now()).unwrap().contains("its pool is gone"));
     let (client, target, brief) =
         (env.client(), target(), options().with_timeout(Duration::from_secs(1)));
     wait_unpaused(&client, &target, &brief, now).await.unwrap_err();

@@ -109,6 +109,16 @@ pub(super) async fn lost_watches_cost_only_time(env: &KubeEnv) {
 pub(super) async fn stale_reads_are_waited_out(env: &KubeEnv) {
     let operator = fresh(env).await;
     let client = env.client();
+    // The next round of the operator hides this failure, so the proof must remember it.
+    let failure = json!({
+        "type": "ReconciliationSucceeded", "status": "False", "reason": "Error", "message": "no SSH key", "lastTransitionTime": now(),
+    });
+    let failure = Patch::Merge(json!({ "status": { "conditions": [failure] } }));
+    operator
+        .api("HostedCluster")
+        .patch_status("one", &PatchParams::default(), &failure)
+        .await
+        .unwrap();
     let paused = pause(&client, &target(), &request(), now).await.unwrap();
     operator.reconcile().await.unwrap();
     // Everything that the server shows is older than this write, until it is made.
@@ -121,7 +131,7 @@ pub(super) async fn stale_reads_are_waited_out(env: &KubeEnv) {
     };
     let (target, options) = (target(), options());
     let (proof, ()) = tokio::join!(wait_paused(&client, &target, &later, &options, now), write);
-    proof.unwrap();
+    assert!(proof.unwrap().warnings().iter().any(|it| it.to_string().contains("no SSH key")));
 }
 
 pub(super) async fn nothing_is_written_where_one_pool_is_held_by_another_owner(env: &KubeEnv) {

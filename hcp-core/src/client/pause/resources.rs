@@ -72,13 +72,6 @@ impl Resources {
         get(&self.api(PausedKind::HostedCluster), &self.target.name, &self.describe()).await
     }
 
-    /// Reads the hosted cluster, and checks its UID.
-    pub(super) async fn hosted_cluster(&self) -> Result<Pausable, PauseError> {
-        let object = self.hosted_cluster_json().await?;
-        let object = object.ok_or_else(|| PauseError::NotFound { object: self.describe() })?;
-        self.identified(&object)
-    }
-
     /// Returns an error if the UID is not the expected one.
     pub(super) fn identified(&self, object: &Value) -> Result<Pausable, PauseError> {
         let cluster = Pausable::from_json(PausedKind::HostedCluster, object)?;

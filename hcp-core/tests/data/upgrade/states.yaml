@@ -140,6 +140,13 @@
   finds: [refusal not-upgradeable]
   steps: []
 
+- name: only a pause holds back a release that skips a minor version
+  cluster:
+    spec: {pausedUntil: "true", release: {image: "quay.io/openshift-release-dev/ocp-release:4.18.5-x86_64"}}
+    conditions: {ReconciliationActive: {status: "False", reason: ReconciliationPaused}}
+  finds: [refusal paused, refusal spec-not-allowed]
+  steps: []
+
 - name: not upgradeable, and forced
   cluster:
     metadata: {annotations: {hypershift.openshift.io/force-upgrade-to: "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64"}}
