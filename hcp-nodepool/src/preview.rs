@@ -154,6 +154,16 @@ fn changes(
     for object in &come {
         add(format!("{} added", object.key), object, JsonPath::root(), object.reach());
     }
+    let is_in_place = |update| matches!(update, Update::InPlace { .. });
+    if self::update(old).is_ok_and(is_in_place) && !is_in_place(update) {
+        changes.push(Change {
+            effect: effect(Reach::Machine, update).0,
+            what: "updates in place end, so machines that were created with earlier settings are replaced".to_owned(),
+            object: format!("NodePool {}", new.name_any()),
+            path: JsonPath::root().field("metadata").field("annotations"),
+            why: None,
+        });
+    }
     if new.annotations().contains_key(REPLICAS)
         && new.spec.replicas.unwrap_or(0) == 0
         && new.spec.auto_scaling.is_none()

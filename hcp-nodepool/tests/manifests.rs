@@ -384,3 +384,31 @@ fn kernel_arguments_are_found_in_the_computed_include_of_another_pool() {
         preview(&state(4), &state(8)).unwrap().iter().map(Preview::effect).collect();
     assert_eq!(effects, [Effect::Nothing, Effect::Rolls]);
 }
+
+#[test]
+fn the_end_of_updates_in_place_may_replace_every_machine() {
+    let state = |strategy: &str| {
+        let mut pool = pool("a", &json!({ "replicas": 0 }));
+        pool["metadata"]["annotations"] =
+            json!({ "hcp-nodepool/replicas": "3", "hcp-nodepool/strategy": strategy });
+        manifests(&[pool])
+    };
+    let (in_place, rolling) =
+        (state("{update: {inPlace: {maxUnavailable: 1}}}"), state("{soak: 1m}"));
+    assert_eq!(preview(&in_place, &rolling).unwrap()[0].effect(), Effect::Rolls);
+    assert_eq!(preview(&rolling, &in_place).unwrap()[0].effect(), Effect::Nothing);
+}
+
+#[test]
+fn kernel_arguments_may_come_when_a_rule_with_labels_goes() {
+    let state = |first: &str| {
+        let rules = format!("{first}{{profile: a, priority: 20}}");
+        let own = tuned("a", "a", "[main]\ninclude=openshift-node,aws", &rules);
+        manifests(&[
+            pool("a", &json!({ "tuningConfig": [{ "name": "a" }] })),
+            map("a", "tuning", &own),
+        ])
+    };
+    let hidden = state("{profile: openshift-node, priority: 10, match: [{label: worker}]}, ");
+    assert_eq!(preview(&hidden, &state("")).unwrap()[0].effect(), Effect::Rolls);
+}

@@ -517,8 +517,12 @@ fn a_node_that_serves_after_a_failed_update_is_drained_before_the_next_one() {
     failed.updating = Some(Updating::new("bad", START));
     let mut other = failed.clone();
     other.name = "b".to_owned();
-    let plan = plan(&Strategy::new(Update::in_place(1)), 2, vec![failed, other]);
-    assert_eq!(does(&plan), ["drain a (outdated: old)"]);
+    for ready in [true, false] {
+        failed.ready = ready;
+        let plan =
+            plan(&Strategy::new(Update::in_place(1)), 2, vec![failed.clone(), other.clone()]);
+        assert_eq!(does(&plan), ["drain a (outdated: old)"]);
+    }
 }
 
 #[test]

@@ -169,11 +169,10 @@ impl<'a> Pass<'a> {
         node.revision == *target && node.updating.as_ref().is_none_or(|it| it.to == *target)
     }
 
-    /// Returns `true` if the node is being drained or updated. One that serves after the failed update to another revision must wait for
-    /// its turn like every old node.
+    /// Returns `true` if the node is being drained or updated. One that a person has uncordoned after the failed update to another
+    /// revision may have pods, even if it is not ready. It waits for its turn like every old node.
     fn is_busy(&self, node: &Node) -> bool {
-        let is_out =
-            |it: &Updating| !node.ready || node.cordoned || it.to == self.observed.revision;
+        let is_out = |it: &Updating| node.cordoned || it.to == self.observed.revision;
         node.drain.is_some() || node.updating.as_ref().is_some_and(is_out)
     }
 
@@ -391,14 +390,14 @@ impl<'a> Pass<'a> {
 
     /// Takes the next step of an update in place.
     fn update(&mut self, node: &Node, drained: bool) {
-        let is_empty = match &node.updating {
-            Some(updating) if updating.to == self.observed.revision => return,
-            // A person may have put the node back into service after a failed update.
-            Some(_) => drained || !node.ready,
-            None if self.is_fresh(node) || self.halted => return,
-            None => drained,
-        };
-        if is_empty {
+        let waits = node.updating.as_ref().map_or_else(
+            || self.is_fresh(node) || self.halted,
+            |it| it.to == self.observed.revision,
+        );
+        if waits {
+            return;
+        }
+        if drained {
             self.plan.actions.push(Action::Update { node: node.name.clone() });
         } else {
             self.go_on_draining(node);

@@ -89,7 +89,13 @@ pub(crate) fn kernel_arguments(
     }
     let (index, rule) = &profiles.rules[profiles.winner()];
     let place = index.map_or_else(String::new, |index| tuning[index].place());
-    Ok((place, profiles.kernel_arguments(&rule.profile)))
+    let mut arguments = profiles.kernel_arguments(&rule.profile);
+    if !arguments.is_empty() {
+        // A rule with labels may match all nodes. The pool gets no kernel arguments then.
+        let earlier = profiles.rules[..profiles.winner()].iter().flat_map(|(_, it)| &it.labels);
+        arguments.extend(earlier.map(|it| format!("unless {}", it.label)));
+    }
+    Ok((place, arguments))
 }
 
 fn check_rules(pool: &NodePool, profiles: &PoolProfiles) -> Vec<Finding<TuningRule>> {

@@ -149,8 +149,8 @@ impl PoolProfiles {
 /// The start of the name of the profile that the Node Tuning Operator makes of a `PerformanceProfile`.
 const GENERATED: &str = "openshift-node-performance-";
 /// Parts of the names of profiles that come with `TuneD` and set kernel arguments.
-const SHIPPED_WITH_ARGUMENTS: [&str; 5] =
-    [GENERATED, "network-latency", "intel-sst", "realtime", "cpu-partitioning"];
+const SHIPPED_WITH_ARGUMENTS: [&str; 6] =
+    [GENERATED, "aws", "network-latency", "intel-sst", "realtime", "cpu-partitioning"];
 
 const fn for_all(profile: String, priority: u64) -> Recommend {
     let labels = Vec::new();
