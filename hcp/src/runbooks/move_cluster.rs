@@ -342,6 +342,12 @@ impl MoveCluster {
             } else if record.may_replace_source() && self.has_returned(record).await? {
                 self.refill(&self.source).forbid_repairs(record.work.hands_off.as_deref()).await?;
                 (record.work.has_served, record.done) = (false, 1);
+            } else if let Some(backup) =
+                record.work.backup.as_ref().filter(|_| record.may_replace_source())
+                && self.store.verify(backup).await.is_err()
+            {
+                // The backup is damaged, or in another store. The destination still has the data.
+                record.done = 0;
             } else if self.gives_up && record.work.has_served {
                 return Err(refused(
                     "the source already gets the data of the destination; undo without `giving_up_destination`",

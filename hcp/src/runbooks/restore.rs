@@ -531,27 +531,17 @@ fn newest_of(mut backups: Vec<Backup>, id: Option<&str>) -> Result<Option<Backup
     // etcd has lost its data, backups have no id.
     backups.retain(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
     let Some(newest) = backups.first() else { return Ok(None) };
-    let fuller = backups.iter().enumerate().find(|(index, backup)| {
-        let is_reborn = backup.born.zip(newest.born).is_some_and(|(old, new)| old != new);
-        (is_reborn || backup.revision > newest.revision)
-            && !was_undone(backup, &backups[index + 1..], newest)
-    });
-    if let Some((_, fuller)) = fuller {
+    let is_fuller = |backup: &&Backup| {
+        backup.revision > newest.revision
+            || backup.born.zip(newest.born).is_some_and(|(old, new)| old != new)
+    };
+    // The source of a move, or a restore that was undone, looks the same. Only a person knows which data count.
+    if let Some(fuller) = backups.iter().find(is_fuller) {
         return Err(refused(format!(
-            "etcd has lost data since {fuller}; the newest backup is {newest}; name the right one"
+            "etcd has lost data, or has gone back to older ones, since {fuller}; the newest backup is {newest}; name the right one"
         )));
     }
     Ok(backups.into_iter().next())
-}
-
-/// Returns `true` if the backup was taken during a restore that was undone. The cluster of the newest backup then had the same
-/// data before that restore, which the `older` backups show.
-fn was_undone(backup: &Backup, older: &[Backup], newest: &Backup) -> bool {
-    let is_same = |older: &Backup| {
-        (older.cluster_id, older.born) == (newest.cluster_id, newest.born)
-            && older.revision <= newest.revision
-    };
-    backup.cluster_id != newest.cluster_id && newest.born.is_some() && older.iter().any(is_same)
 }
 
 /// Returns an encryption key that the backup needs and the API server does not have.
@@ -684,22 +674,13 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_from_a_restore_that_was_undone_does_not_count() {
-        let of = |cluster_id: u64, born, revision| {
+    fn a_late_backup_of_the_source_of_a_move_is_not_restored_by_default() {
+        let of = |cluster_id: u64, revision| {
             let mut backup = backup(revision);
-            (backup.cluster_id, backup.born) = (ClusterId::new(cluster_id), born);
+            (backup.cluster_id, backup.born) = (ClusterId::new(cluster_id), Some(3));
             backup
         };
-        let newest = |newest: &Backup| {
-            newest_of(vec![newest.clone(), of(2, Some(3), 1_000), of(1, Some(3), 8)], None).ok()
-        };
-        let undone = of(1, Some(3), 9);
-        assert_eq!(newest(&undone), Some(Some(undone.clone())));
-        // etcd has lost its data since the restore, and has started again under its first id.
-        assert_eq!(newest(&of(1, Some(4), 9)), None);
-        assert_eq!(newest(&of(1, None, 9)), None);
-        // The data are those of a third cluster.
-        assert_eq!(newest(&of(4, Some(3), 9)), None);
+        newest_of(vec![of(1, 9), of(2, 1_000), of(1, 9)], None).unwrap_err();
     }
 
     #[test]

@@ -117,6 +117,11 @@ impl World {
         let replaced = json!({ "metadata": { "annotations": { "hcp/run": null } }, "spec": { "pausedUntil": "true" } });
         let clusters = self.destination.operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &Patch::Merge(replaced)).await.unwrap();
+        let unmarked = Patch::Merge(json!({ "metadata": { "annotations": { "hcp/run": null } } }));
+        Api::<Namespace>::all(destination.clone())
+            .patch(NAMESPACE, &PatchParams::default(), &unmarked)
+            .await
+            .unwrap();
         let planes = self.destination.operator.api("HostedControlPlane");
         let is_paused = async || paused_until(&planes.get("prod").await.ok()?);
         eventually("the pause", PATIENCE, is_paused).await.unwrap();

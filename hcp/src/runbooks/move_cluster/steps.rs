@@ -232,9 +232,11 @@ impl MoveCluster {
         let Some(copy) = clusters.get(&self.target.name).await? else { return Ok(false) };
         if objects::is_of(&copy, &record.run) {
             return Ok(true);
-        } else if infra_id(&copy).is_none_or(|id| Some(id) != record.work.infra_id)
-            || self.created_namespace(record).await?.is_none()
-        {
+        }
+        let lease = self.leases(&self.destination).get(journal::NAME).await?;
+        let is_marked = lease.is_some_and(|it| objects::is_of(&it, &record.run))
+            || self.created_namespace(record).await?.is_some();
+        if !is_marked || infra_id(&copy).is_none_or(|id| Some(id) != record.work.infra_id) {
             return Ok(false);
         }
         let ours = json!({ "metadata": { "uid": copy.uid(), "annotations": { RUN: record.run } } });
@@ -414,8 +416,8 @@ impl MoveCluster {
         let mut backup = record.data()?.backup.clone();
         if matches!(self.is_available(&self.destination, Duration::ZERO).await, Ok(None)) {
             backup = self.back_up(&self.destination).await?;
-            self.store.presigned_url(&backup, URL_LIFE).await?;
         }
+        self.store.presigned_url(&backup, URL_LIFE).await?;
         refuse_small_volumes(&self.source, &self.namespace, &backup).await
     }
 
