@@ -20,9 +20,9 @@
 //! The address serves a status page at `/`, and `/metrics`, `/livez` and `/readyz`. [`hcp_etcd::kube`] lists the permissions and the network
 //! policy that the process needs for etcd, and [`hcp_nodepool::kube`] the permissions for node pools.
 //!
-//! The page relies on the conditions that the `HyperShift` operator writes. So the process must list and watch `hostedclusters` and
-//! `nodepools`, and get the Deployment `hypershift/operator`.
-//! If your operator has another name, alert on its pods yourself.
+//! The page relies on the conditions that the operators write, and says if one of them does not run. So the process must list and watch
+//! `hostedclusters` and `nodepools`, and get and list `deployments`. If the `HyperShift` operator is not the Deployment `hypershift/operator`,
+//! alert on its pods yourself.
 //!
 //! Alert on the metric `hcp_attention`, which counts the problems on the page for each cluster. Some problems end by themselves, so
 //! give the alert a `for` of ten minutes. The metrics of etcd and of the backups are
@@ -33,6 +33,7 @@
 
 mod admin;
 mod board;
+mod operators;
 mod page;
 mod pools;
 mod proxy;
@@ -49,11 +50,10 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{BoxStream, select, unfold};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
 use hcp_core::api::{EtcdManagementType, HostedCluster};
-use hcp_core::{OPERATOR_NAMESPACE, control_plane_namespace, kube, with_time_limit};
+use hcp_core::{control_plane_namespace, kube, with_time_limit};
 use hcp_etcd::backup::{BackupStore, Backups, Schedule};
 use hcp_etcd::kube::HostedEtcd;
 use hcp_etcd::{EtcdMetrics, Monitor};
-use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, ListParams};
 use kube::config::{Config, KubeConfigOptions, Kubeconfig};
@@ -179,9 +179,7 @@ impl Runtime {
         self.client = with_time_limit(&self.client, ANSWER);
         let client = self.client.clone();
         self = self.with_task("Kubernetes API", move |stop| ask_forever(client.clone(), stop));
-        let client = self.client.clone();
-        self = self
-            .with_task("HyperShift operator", move |stop| expect_operator(client.clone(), stop));
+        self = self.with_operators();
         let metrics = EtcdMetrics::register(self.registry.sub_registry_with_prefix("etcd"));
         let (clusters, cluster_writer) = reflector::store();
         let (pools, pool_writer) = reflector::store();
@@ -402,22 +400,6 @@ async fn ask_forever(client: Client, stop: CancellationToken) -> Result<(), Erro
             answer.map_err(|_| "does not answer, so this page may be out of date")??;
             sleep(HEARTBEAT).await;
         }
-    };
-    stop.run_until_cancelled(asking).await.unwrap_or(Ok(()))
-}
-
-/// Ends with an error when the operator does not run. All conditions keep their last values then.
-async fn expect_operator(client: Client, stop: CancellationToken) -> Result<(), Error> {
-    let deployments = Api::<Deployment>::namespaced(client, OPERATOR_NAMESPACE);
-    let asking = async {
-        while deployments
-            .get_opt("operator")
-            .await?
-            .is_none_or(|it| it.status.and_then(|it| it.ready_replicas) > Some(0))
-        {
-            sleep(HEARTBEAT).await;
-        }
-        Err(format!("has no ready pod, so the conditions of all clusters are out of date; repair Deployment {OPERATOR_NAMESPACE}/operator").into())
     };
     stop.run_until_cancelled(asking).await.unwrap_or(Ok(()))
 }

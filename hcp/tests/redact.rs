@@ -502,3 +502,11 @@ fn documents_in_documents_are_not_read_without_end() {
     object(&mut map);
     assert!(!map.to_string().contains("innermost"), "{map}");
 }
+
+/// Without a limit, each level doubles the time.
+#[test]
+fn encodings_inside_encodings_are_not_followed_for_ever() {
+    let nested =
+        (0..24).fold("harmless text".to_owned(), |text, _| format!("data:,%20.{}", base64(&text)));
+    assert_eq!(text(&nested), "data:,<redacted>");
+}

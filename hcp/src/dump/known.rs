@@ -95,20 +95,29 @@ pub(super) fn values(secret: &Value) -> Vec<String> {
         let whole = Some(text.trim()).filter(|it| {
             is_secret_name(key) || key.to_ascii_lowercase().ends_with("key") || is_random(it)
         });
-        let named: Vec<_> = whole.into_iter().chain(redact::settings(&text)).collect();
+        let document = serde_saphyr::from_str(&text).unwrap_or_default();
+        let mut named: Vec<_> = whole.into_iter().chain(redact::settings(&text)).collect();
+        add_fields(&document, &mut named);
         let decoded: Vec<_> = named.iter().filter_map(|it| password_in(it)).collect();
         for value in named.into_iter().chain(decoded.iter().map(String::as_str)) {
             let is_word = value.len() < 12 && value.bytes().all(|byte| byte.is_ascii_lowercase());
             // The patterns find private keys and the tokens of service accounts, of which there are thousands.
-            if !is_word
-                && (8..=4096).contains(&value.len())
-                && redact::text(value).trim() != REDACTED
-            {
+            let has_pattern = value.len() > 256 && redact::text(value).trim() == REDACTED;
+            if !is_word && !has_pattern && (8..=4096).contains(&value.len()) {
                 found.extend(forms(value));
             }
         }
     }
     found
+}
+
+/// Adds the texts of a document in YAML or JSON that have the name of a secret.
+fn add_fields<'a>(document: &'a Value, found: &mut Vec<&'a str>) {
+    for (key, value) in document.as_object().into_iter().flatten() {
+        found.extend(value.as_str().filter(|_| is_secret_name(key)));
+        add_fields(value, found);
+    }
+    document.as_array().into_iter().flatten().for_each(|item| add_fields(item, found));
 }
 
 /// Returns the password in base64 of `user:password`, as a pull secret has it.
@@ -163,6 +172,12 @@ mod tests {
             clean("a.yaml", "url: https://nosnch.in/c2354d53d2", "POST /c2354d53d2"),
             "POST /<redacted>"
         );
+        assert_eq!(
+            clean("a.yaml", "a: [{bindPassword: two long words}]", "two long words"),
+            REDACTED
+        );
+        let admin = "Ab3dE-fG4hI-jK5mN-pQ6rS";
+        assert_eq!(clean("password", admin, &format!("%22{admin}")), "%22<redacted>");
         for script in ["echo hunter-22 | a", "echo  hunter-22 | a", "echo   hunter-22 | a"] {
             assert!(
                 clean("password", "hunter-22", &STANDARD.encode(script)).contains(REDACTED),

@@ -33,7 +33,7 @@ const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The number of lines without base64 after which a private key has ended, even if its last line is missing. An encrypted key has three
 /// such lines at its beginning.
 const PATIENCE: u8 = 4;
-/// The number of documents in each other that are read. Hostile input must not exhaust the stack.
+/// The number of documents or encodings in each other that are read. Hostile input must not exhaust the stack or the time.
 const DEPTH: u8 = 4;
 
 /// An expression, and the function that replaces its matches.
@@ -102,7 +102,7 @@ static TEMPLATE: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// The forms of secrets in a text, in the order in which they are looked for.
-static RULES: LazyLock<[Rule; 17]> = LazyLock::new(|| {
+static RULES: LazyLock<[Rule; 15]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
     let known_tokens = r#"(?x)
@@ -125,7 +125,6 @@ static RULES: LazyLock<[Rule; 17]> = LazyLock::new(|| {
           \\*["']? [,\s]+ \\*["']? value \\*["']? [\ \t]*[:=][\ \t]* ) ( {VALUE} )"#
     );
     [
-        (regex(r#"(\bdata:[\w/;=+.-]*,)([^\s"]*%[^\s"]*)"#), data_url),
         (regex(&private_key), |_| REDACTED.to_owned()),
         (regex(known_tokens), |_| REDACTED.to_owned()),
         (regex(user), |_| format!("://{REDACTED}@")),
@@ -158,7 +157,6 @@ static RULES: LazyLock<[Rule; 17]> = LazyLock::new(|| {
         (regex(setting), second),
         (regex(&pair), second),
         (ASSIGNMENT.clone(), assignment),
-        (regex(r"[A-Za-z0-9+/]{16,}(?:\s*\n\s*[A-Za-z0-9+/]+)*={0,2}"), encoded),
     ]
 });
 
@@ -303,13 +301,34 @@ fn document(value: &str, depth: u8) -> Option<String> {
 /// Removes the secrets of a text, such as a message.
 #[must_use]
 pub fn text(text: &str) -> Cow<'_, str> {
+    decoded_text(text, 0)
+}
+
+/// Redacts a text that was decoded `depth` times.
+fn decoded_text(text: &str, depth: u8) -> Cow<'_, str> {
+    static URL: LazyLock<Regex> =
+        LazyLock::new(|| regex(r#"(\bdata:[\w/;=+.-]*,)([^\s"]*%[^\s"]*)"#));
+    static BASE64: LazyLock<Regex> =
+        LazyLock::new(|| regex(r"[A-Za-z0-9+/]{16,}(?:\s*\n\s*[A-Za-z0-9+/]+)*={0,2}"));
+    if depth > DEPTH {
+        return Cow::Borrowed(REDACTED);
+    }
     let [kind, data] = &*SECRET;
-    let is_secret = kind.is_match(text);
-    let text = if is_secret { data.replace_all(text, "$1") } else { Cow::Borrowed(text) };
-    RULES.iter().fold(text, |text, (regex, replace)| match text {
-        Cow::Borrowed(text) => regex.replace_all(text, replace),
-        Cow::Owned(text) => Cow::Owned(regex.replace_all(&text, replace).into_owned()),
-    })
+    let text = if kind.is_match(text) { data.replace_all(text, "$1") } else { Cow::Borrowed(text) };
+    let text = replace(text, &URL, |found| data_url(found, depth));
+    let text = RULES.iter().fold(text, |text, (regex, with)| replace(text, regex, with));
+    replace(text, &BASE64, |found| encoded(found, depth))
+}
+
+fn replace<'a>(
+    text: Cow<'a, str>,
+    regex: &Regex,
+    with: impl Fn(&Captures<'_>) -> String,
+) -> Cow<'a, str> {
+    match text {
+        Cow::Borrowed(text) => regex.replace_all(text, with),
+        Cow::Owned(text) => Cow::Owned(regex.replace_all(&text, with).into_owned()),
+    }
 }
 
 /// Returns the secrets in a configuration file: values with the name of a secret, passwords in URLs, and the tokens with which the URLs
@@ -465,16 +484,13 @@ fn redacted(value: &str) -> String {
 }
 
 /// Replaces the content of a file in a `data:` URL, as Ignition has them, if it contains a secret.
-fn data_url(found: &Captures<'_>) -> String {
+fn data_url(found: &Captures<'_>, depth: u8) -> String {
     let decoded = percent_decode_str(&found[2]).decode_utf8_lossy();
-    // A URL in a URL is not checked, so that hostile input cannot exhaust the stack.
-    let is_clean = !decoded.split_whitespace().any(|it| it.contains("data:") && it.contains('%'))
-        && text(&decoded) == decoded;
-    if is_clean { found[0].to_owned() } else { second(found) }
+    if decoded_text(&decoded, depth + 1) == decoded { found[0].to_owned() } else { second(found) }
 }
 
 /// Replaces base64 that contains a secret, or something compressed that cannot be checked.
-fn encoded(found: &Captures<'_>) -> String {
+fn encoded(found: &Captures<'_>, depth: u8) -> String {
     let code: String = found[0].trim_end_matches('=').split_whitespace().collect();
     let bytes = STANDARD.decode(&code[..code.len() / 4 * 4]).unwrap_or_default();
     // The first field of a private key is a small version number. A certificate has none there.
@@ -487,7 +503,7 @@ fn encoded(found: &Captures<'_>) -> String {
         || bytes.starts_with(b"PK\x03\x04")
         || is_private_key
         || TEMPLATE.is_match(&decoded)
-        || text(&decoded) != decoded
+        || decoded_text(&decoded, depth + 1) != decoded
     {
         return REDACTED.to_owned();
     }

@@ -146,7 +146,7 @@ impl Board {
         let notes = self.notes();
         let rows = self.clusters.state().into_iter().map(|cluster| {
             let id = id(&cluster);
-            let mut row = Row::new(&cluster, pools.get(&id).map_or(&[], Vec::as_slice), now);
+            let mut row = Row::new(&cluster, &pools.remove(&id).unwrap_or_default(), now);
             let Some(notes) = notes.get(&id) else { return row };
             if let Some(report) = notes.etcd.as_ref().and_then(|reports| reports.borrow().clone()) {
                 row.set_etcd(&report);
@@ -164,9 +164,14 @@ impl Board {
             }
             row
         });
+        let rows = rows.collect();
+        let orphans = pools.keys().filter(|_| self.is_complete());
+        let orphans = orphans.map(|id| {
+            format!("node pools name the cluster {id}, which is unknown; correct spec.clusterName")
+        });
         let own = notes.get("").into_iter().flat_map(|notes| &notes.problems);
-        let own = own.map(|(task, problem)| format!("{task}: {problem}")).collect();
-        Page::new(rows.collect(), own, self.is_complete(), now)
+        let own = own.map(|(task, problem)| format!("{task}: {problem}")).chain(orphans).collect();
+        Page::new(rows, own, self.is_complete(), now)
     }
 }
 

@@ -161,11 +161,21 @@ async fn the_page_names_what_cannot_be_read_though_other_objects_change() {
     let port = listener.local_addr().unwrap().port();
     let stop = CancellationToken::new();
     env.create_namespace("hypershift").await.unwrap();
-    let stopped =
-        ["create", "deployment", "operator", "--image=a", "--replicas=0", "--namespace=hypershift"];
-    assert!(env.kubectl().args(stopped).output().unwrap().status.success());
+    for name in ["operator", "control-plane-operator"] {
+        let stopped =
+            ["create", "deployment", name, "--image=a", "--replicas=0", "--namespace=hypershift"];
+        assert!(env.kubectl().args(stopped).output().unwrap().status.success());
+    }
     let test = async {
-        shows(port, &["node pools: cannot be read", "HyperShift operator: has no ready pod"]).await;
+        shows(
+            port,
+            &[
+                "node pools: cannot be read",
+                "HyperShift operator: has no ready pod",
+                "plane operator: has no ready pod in",
+            ],
+        )
+        .await;
         for name in ["clusters", "clusters-prod"] {
             env.create_namespace(name).await.unwrap();
         }
