@@ -70,7 +70,7 @@ impl Fleet {
 
     async fn read_from(client: &Client, namespace: Option<&str>) -> Result<Self, FleetError> {
         let client = &with_time_limit(client, ANSWER);
-        // Node pools come last, so that none is missing for a cluster that was just created.
+        // Node pools come after the clusters, so that none is missing for a cluster that was just created.
         let mut objects =
             list(client, &ApiResource::erase::<HostedCluster>(&()), namespace, "").await?;
         objects.extend(list(client, &ApiResource::erase::<NodePool>(&()), namespace, "").await?);

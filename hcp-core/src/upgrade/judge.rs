@@ -129,12 +129,16 @@ impl<'a> Judge<'a> {
             .chain(self.ahead().filter(|_| follows))
     }
 
-    /// Returns the version that the control plane has last completed, if the rest of the cluster is a minor version behind it.
-    fn ahead(&self) -> Option<ReleaseVersion> {
+    /// Returns the version that the control plane has last completed.
+    fn control_plane_completed(&self) -> Option<ReleaseVersion> {
         let last = self.control_plane()?.history().iter().find(|entry| entry.is_completed())?;
-        let [last, rest] =
-            [last, self.completed()?].map(|it| it.version().parse::<ReleaseVersion>().ok());
-        last.filter(|last| rest.is_some_and(|rest| rest.minor() < last.minor()))
+        last.version().parse().ok()
+    }
+
+    /// Returns the version of the control plane, if the rest of the cluster is a minor version behind it.
+    fn ahead(&self) -> Option<ReleaseVersion> {
+        let rest: ReleaseVersion = self.completed()?.version().parse().ok()?;
+        self.control_plane_completed().filter(|last| rest.minor() < last.minor())
     }
 
     /// Returns the newest version that a component begins to run because of `spec.release`.
@@ -376,15 +380,13 @@ impl<'a> Judge<'a> {
                         pool_rollout(pool, None, &self.policy.rollout, self.now).missing();
                     (Severity::Warning, UpgradeRule::RolloutUnproven { missing })
                 }
-                state if state.is_under_way() => untimed(&state, &pool.metadata).map_or_else(
-                    || {
-                        (
-                            Severity::Notice,
-                            UpgradeRule::RolloutUnfinished { state: state.to_string() },
-                        )
-                    },
-                    |rule| (Severity::Warning, rule),
-                ),
+                state if is_untimed(&state, &pool.metadata) => {
+                    (Severity::Warning, UpgradeRule::AgeUnknown)
+                }
+                state if state.is_under_way() => {
+                    let state = state.to_string();
+                    (Severity::Notice, UpgradeRule::RolloutUnfinished { state })
+                }
                 state => {
                     let state = state.to_string();
                     (Severity::Warning, UpgradeRule::PoolFailed { state })
@@ -482,8 +484,12 @@ impl<'a> Judge<'a> {
                     && !is_begun
                     && !self.has_no_nodes();
                 if wanted.as_ref() == Some(target) && !is_early {
-                    if let Some(rule) = untimed(&state, &self.object.metadata) {
-                        self.add(Severity::Warning, JsonPath::fields("metadata"), rule);
+                    if is_untimed(&state, &self.object.metadata) {
+                        self.add(
+                            Severity::Warning,
+                            JsonPath::fields("metadata"),
+                            UpgradeRule::AgeUnknown,
+                        );
                     }
                     return wanted;
                 }
@@ -672,10 +678,8 @@ impl<'a> Judge<'a> {
 
     /// Returns the version of the cluster, or of its control plane if `spec.controlPlaneRelease` has kept that behind.
     fn oldest_part(&self, state: &State, to: &Release) -> ReleaseVersion {
-        let reported =
-            self.control_plane().and_then(|it| it.history().iter().find(|it| it.is_completed()));
-        let reported = reported.and_then(|it| it.version().parse().ok());
-        let own = reported.or_else(|| self.pinned_version(to)).filter(|_| state.is_present);
+        let own = self.control_plane_completed().or_else(|| self.pinned_version(to));
+        let own = own.filter(|_| state.is_present);
         own.into_iter().fold(state.release.version().clone(), Ord::min)
     }
 
@@ -1010,10 +1014,9 @@ pub(super) fn fits(cluster: &ReleaseVersion, pool: &ReleaseVersion) -> bool {
     SkewPolicy::Kubernetes.allows(cluster.minor(), pool.minor())
 }
 
-/// Describes a rollout that has not started, if the object does not show for how long.
-fn untimed(state: &RolloutState, metadata: &ObjectMeta) -> Option<UpgradeRule> {
-    (*state == RolloutState::NotStarted && metadata.managed_fields.is_none())
-        .then_some(UpgradeRule::AgeUnknown)
+/// Returns `true` if a rollout has not started, and the object does not show for how long.
+fn is_untimed(state: &RolloutState, metadata: &ObjectMeta) -> bool {
+    *state == RolloutState::NotStarted && metadata.managed_fields.is_none()
 }
 
 /// Describes an object that cannot be used.

@@ -34,7 +34,7 @@ pub enum RolloutState {
     ControlPlaneRolling,
     /// The operators in the hosted cluster, or the nodes of the pool, are being updated.
     DataPlaneRolling,
-    /// An in-place upgrade failed. The controller continues when the node is no longer degraded.
+    /// An in-place upgrade failed. The controller waits until somebody repairs the degraded node.
     Failed(Condition),
     /// The rollout is complete, but something is not healthy.
     Unhealthy(Condition),
