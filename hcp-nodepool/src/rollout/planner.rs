@@ -390,17 +390,11 @@ impl<'a> Pass<'a> {
 
     /// Takes the next step of an update in place.
     fn update(&mut self, node: &Node, drained: bool) {
-        let waits = node.updating.as_ref().map_or_else(
-            || self.is_fresh(node) || self.halted,
-            |it| it.to == self.observed.revision,
-        );
-        if waits {
-            return;
-        }
-        if drained {
-            self.plan.actions.push(Action::Update { node: node.name.clone() });
-        } else {
-            self.go_on_draining(node);
+        match &node.updating {
+            Some(updating) if updating.to == self.observed.revision => {}
+            None if self.is_fresh(node) || self.halted => {}
+            _ if drained => self.plan.actions.push(Action::Update { node: node.name.clone() }),
+            _ => self.go_on_draining(node),
         }
     }
 
