@@ -343,8 +343,10 @@ fn outcomes<K: Send + 'static>(
         events.try_filter(|event| ready(!matches!(event, Event::Init | Event::InitApply(_))));
     let outcomes = unfold(ends.boxed(), move |mut ends| async move {
         // A watch that works again reports nothing until an object changes. One that fails repeats its error sooner than this.
-        let error =
-            timeout(2 * ANSWER, ends.next()).await.map_or(Some(None), |end| Some(end?.err()))?;
+        let error = match timeout(2 * ANSWER, ends.next()).await {
+            Ok(end) => end?.err(),
+            Err(_quiet) => None,
+        };
         Some(((what, error), ends))
     });
     outcomes.boxed()

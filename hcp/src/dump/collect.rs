@@ -103,7 +103,7 @@ struct Found {
     secrets: Vec<String>,
     names: Vec<String>,
     logs: Vec<Log>,
-    /// The namespaces, and the cluster-wide resources, of which the dump has only the outline.
+    /// The namespaces and cluster-wide resources that are reduced to their outline. Only the name of a resource has a dot.
     private: BTreeSet<String>,
     /// The token for the next page.
     next: Option<String>,
@@ -325,11 +325,11 @@ impl Source {
                 (false, _) => self.namespaces.is_some() && !outline::is_platform_group(group),
             };
             if is_private {
-                match text(&object, "/metadata/namespace") {
-                    "" if matches!(&**kind, "Namespace" | "Project") => false,
-                    "" => found.private.insert(format!("{plural}.{group}")),
-                    namespace => found.private.insert(namespace.to_owned()),
-                };
+                found.private.extend(match text(&object, "/metadata/namespace") {
+                    "" if matches!(&**kind, "Namespace" | "Project") => None,
+                    "" => Some(format!("{plural}.{group}")),
+                    namespace => Some(namespace.to_owned()),
+                });
                 outline::reduce(&mut object);
             }
             self.known.redact_object(&mut object);

@@ -101,7 +101,7 @@ pub(super) fn values(secret: &Value) -> Vec<String> {
         let decoded: Vec<_> = named.iter().filter_map(|it| password_in(it)).collect();
         for value in named.into_iter().chain(decoded.iter().map(String::as_str)) {
             let is_word = value.len() < 12 && value.bytes().all(|byte| byte.is_ascii_lowercase());
-            // The patterns find private keys and the tokens of service accounts, of which there are thousands.
+            // A cluster has thousands of private keys and tokens of service accounts. The patterns already find these.
             let has_pattern = value.len() > 256 && redact::text(value).trim() == REDACTED;
             if !is_word && !has_pattern && (8..=4096).contains(&value.len()) {
                 found.extend(forms(value));

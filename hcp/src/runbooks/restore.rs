@@ -12,6 +12,7 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{PausedKind, Target, effective_state, observe, unpause};
 use hcp_core::with_time_limit;
 use hcp_etcd::backup::{Backup, BackupStore};
+use hcp_etcd::health::MemberObservation;
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
 use hcp_etcd::recovery::{Depth, LogbookStore as _};
 use hcp_etcd::{Clock as _, SystemClock};
@@ -23,11 +24,8 @@ use serde_json::Value;
 use super::journal::{Journal, Record, unfinished};
 use super::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
 use super::space::{needed_space, refuse_small_volumes};
-use super::workload::{Workload, ready_of, replicas_of};
+use super::workload::{SERVERS, Workload, ready_of, replicas_of};
 use super::{ANSWER, LONGEST, Progress, Runbook, RunbookError, TURN, locate, refused, write_steps};
-
-/// Everything that writes to etcd.
-const SERVERS: [&str; 3] = ["kube-apiserver", "openshift-apiserver", "openshift-oauth-apiserver"];
 
 /// The remedy if a restore can go neither way.
 const ANEW: &str = "begin a new restore with `plan_anew`";
@@ -499,8 +497,10 @@ async fn choose(
     }
     // These fail now rather than when the cluster is down.
     Workload::refuse_unfit(client, namespace).await?;
-    refuse_small_volumes(client, namespace, &backup).await?;
-    refuse_unreachable(client, namespace).await?;
+    let etcd = HostedEtcd::of_namespace(client, namespace).await.map_err(RunbookError::etcd)?;
+    let members = etcd.client().map_err(RunbookError::etcd)?.observe(Depth::Status).await.members;
+    refuse_small_volumes(client, namespace, &members, &backup).await?;
+    refuse_unreachable(client, namespace, &members).await?;
     store.verify(&backup).await?;
     store.presigned_url(&backup, URL_LIFE).await?;
     if let Some(key) = lost_key(client, namespace, &backup).await? {
@@ -512,11 +512,13 @@ async fn choose(
 }
 
 /// Refuses if pods of etcd are ready, but none answers. This process could not check the restored members either.
-async fn refuse_unreachable(client: &Client, namespace: &str) -> Result<(), RunbookError> {
+async fn refuse_unreachable(
+    client: &Client,
+    namespace: &str,
+    members: &[MemberObservation],
+) -> Result<(), RunbookError> {
     let set = Workload::new(client, namespace, "StatefulSet", ETCD).get().await?;
-    let etcd = HostedEtcd::of_namespace(client, namespace).await.map_err(RunbookError::etcd)?;
-    let seen = etcd.client().map_err(RunbookError::etcd)?.observe(Depth::Status).await;
-    if set.as_ref().map_or(0, ready_of) == 0 || seen.members.iter().any(|it| it.status.is_ok()) {
+    if set.as_ref().map_or(0, ready_of) == 0 || members.iter().any(|it| it.status.is_ok()) {
         return Ok(());
     }
     Err(refused(format!(

@@ -1,8 +1,7 @@
 //! Checks that a backup fits on the volumes of etcd, before anything is stopped.
 
 use hcp_etcd::backup::Backup;
-use hcp_etcd::kube::HostedEtcd;
-use hcp_etcd::recovery::Depth;
+use hcp_etcd::health::MemberObservation;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::api::DynamicObject;
 use kube::{Api, Client};
@@ -21,17 +20,16 @@ pub(super) const fn needed_space(backup: &Backup) -> u64 {
 pub(super) async fn refuse_small_volumes(
     client: &Client,
     namespace: &str,
+    members: &[MemberObservation],
     backup: &Backup,
 ) -> Result<(), RunbookError> {
-    let etcd = HostedEtcd::of_namespace(client, namespace).await.map_err(RunbookError::etcd)?;
-    let Ok(etcd) = etcd.client() else { return Ok(()) };
     let claims = Api::<PersistentVolumeClaim>::namespaced(client.clone(), namespace);
     let needed = needed_space(backup);
-    for member in etcd.observe(Depth::Status).await.members {
+    for member in members {
         let name = format!("data-{}", member.name);
         let claim = claims.get_opt(&name).await.ok().flatten();
         let capacity = claim.and_then(|claim| claim.status?.capacity?.remove("storage"));
-        let used = member.status.map_or(0, |status| status.db_size);
+        let used = member.status.as_ref().map_or(0, |status| status.db_size);
         if let Some(capacity) = capacity.and_then(|capacity| bytes(&capacity.0))
             && capacity < used.saturating_add(needed)
         {

@@ -11,6 +11,10 @@ use super::RunbookError;
 use super::objects::Objects;
 use super::refill::ETCD;
 
+/// Everything that writes to etcd.
+pub(super) const SERVERS: [&str; 3] =
+    ["kube-apiserver", "openshift-apiserver", "openshift-oauth-apiserver"];
+
 /// A Deployment or a `StatefulSet`.
 pub(super) struct Workload {
     pub(super) name: String,
@@ -82,18 +86,13 @@ impl Workload {
         let all = Self::all(client, namespace).await?;
         let stopped = try_join_all(all.iter().map(|(workload, _)| workload.stop())).await?;
         let mut missing: Vec<_> = stopped.into_iter().flatten().collect();
-        // The pods of a Deployment that somebody has deleted may still serve.
-        let servers = ListParams::default()
-            .labels("app in (kube-apiserver,openshift-apiserver,openshift-oauth-apiserver)");
-        let servers = Api::<Pod>::namespaced(client.clone(), namespace).list(&servers).await;
-        let servers = servers.map_err(RunbookError::api(format!("list pods in {namespace}")))?;
         if missing.is_empty() {
-            missing.extend(
-                servers
-                    .iter()
-                    .filter(|pod| runs(pod))
-                    .map(|pod| format!("{} must end", pod.name_any())),
-            );
+            // The pods of a Deployment that somebody has deleted may still serve.
+            let servers = ListParams::default().labels(&format!("app in ({})", SERVERS.join(",")));
+            let pods = Api::<Pod>::namespaced(client.clone(), namespace).list(&servers).await;
+            let pods = pods.map_err(RunbookError::api(format!("list pods in {namespace}")))?;
+            let running = pods.into_iter().filter(runs);
+            missing.extend(running.map(|pod| format!("{} must end", pod.name_any())));
         }
         Ok((!missing.is_empty()).then(|| missing.join("; ")))
     }

@@ -7,6 +7,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, try_join_all};
 use hcp_etcd::backup::Backup;
 use hcp_etcd::kube::HostedEtcd;
+use hcp_etcd::recovery::Depth;
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, PostParams, Preconditions};
@@ -400,6 +401,7 @@ impl MoveCluster {
             let marked = namespaces.patch(namespace, &PatchParams::default(), &ours).await;
             marked.map_err(RunbookError::api(format!("annotate namespace {namespace}")))?;
         }
+        // Without the cluster and its pools, no operator starts the control plane again.
         self.forget_roots(destination, &roots).await?;
         if self.created_namespace(record).await?.is_none() {
             // The data of the destination are gone. A control plane of this name there is not ours.
@@ -418,7 +420,10 @@ impl MoveCluster {
             backup = self.back_up(&self.destination).await?;
         }
         self.store.presigned_url(&backup, URL_LIFE).await?;
-        refuse_small_volumes(&self.source, &self.namespace, &backup).await
+        let etcd = HostedEtcd::of_namespace(&self.source, &self.namespace).await;
+        let Ok(etcd) = etcd.map_err(RunbookError::etcd)?.client() else { return Ok(()) };
+        let members = etcd.observe(Depth::Status).await.members;
+        refuse_small_volumes(&self.source, &self.namespace, &members, &backup).await
     }
 
     /// Releases the health checks that the way back has paused, when the source sees its nodes again.
