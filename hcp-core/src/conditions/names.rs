@@ -8,6 +8,8 @@ pub mod hosted_cluster_conditions {
     pub const PROGRESSING: &str = "Progressing";
     /// A Deployment of the control plane lacks replicas. `StatefulSet`s such as etcd do not count.
     pub const DEGRADED: &str = "Degraded";
+    /// The operator is replacing a member of etcd.
+    pub const ETCD_RECOVERY_ACTIVE: &str = "EtcdRecoveryActive";
     /// The configuration is valid.
     pub const VALID_CONFIGURATION: &str = "ValidConfiguration";
     /// The operator is set up for this kind of cluster.

@@ -12,7 +12,9 @@ use super::object::{Pausable, quoted};
 use super::observed::{Observed, ObservedNodePool, ObservedObject};
 use super::upstream::{self, UpstreamMeaning};
 use crate::Operator;
-use crate::conditions::names::hosted_cluster_conditions::RECONCILIATION_ACTIVE;
+use crate::conditions::names::hosted_cluster_conditions::{
+    ETCD_RECOVERY_ACTIVE, RECONCILIATION_ACTIVE,
+};
 use crate::conditions::names::node_pool_conditions::{UPDATING_CONFIG, UPDATING_VERSION};
 use crate::conditions::names::reasons::{INPLACE_UPGRADE_FAILED, RECONCILIATION_PAUSED};
 use crate::conditions::{Condition, ConditionStatus, Round, find, has_status};
@@ -177,7 +179,7 @@ pub fn prove(
     {
         audit.warn(cluster, "status.conditions", PauseWarning::Blocked { condition });
     }
-    if has_status(&observed.hosted_cluster.conditions, "EtcdRecoveryActive", ConditionStatus::True)
+    if has_status(&observed.hosted_cluster.conditions, ETCD_RECOVERY_ACTIVE, ConditionStatus::True)
     {
         audit.warn(cluster, "status.conditions", PauseWarning::EtcdRecovery);
     }

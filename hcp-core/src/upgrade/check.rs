@@ -216,7 +216,9 @@ fn update_pools(
         let is_due = !fits(version)
             && *version < *to
             && judge.can_update(pool, image)
-            && next.as_ref().is_none_or(|next| next <= to);
+            && next
+                .as_ref()
+                .map_or_else(|| !judge.rolls_to_unknown(pool, &state.release), |next| next <= to);
         let mut trial =
             state.is_present.then(|| judge.trial(pool, version, &state.release)).flatten();
         let goes_on = trial.take_if(|wanted| is_due && wanted == to).is_some();
@@ -253,7 +255,8 @@ impl UpgradeCheck {
     /// Returns the steps to the target, in order. The first one can be made now.
     ///
     /// The list can have steps although [`Self::is_allowed`] is `false`, for example if a node pool or another release must come first. The list is
-    /// empty if the upgrade is impossible, or if the cluster already has the target, except for pools that are paused.
+    /// empty if the upgrade is impossible, or if the cluster already has the target, except for pools that are paused or
+    /// get an unknown release.
     ///
     /// If a node pool has got a release and is not healthy with it, other pools wait. Accept `pool-failed` to let them go on.
     /// The objects do not remember a release that was taken back completely, so stop asking for a release that has failed.

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::Value;
 
-use super::obstacle::{ETCD_RECOVERY, obstacle};
+use super::obstacle::obstacle;
 use super::rollout::{
     Phase, RolloutState, Stuck, cluster_rollout, cluster_state, has_no_nodes, has_own_nodes,
     is_same, loaded_architecture, node_versions, pool_rollout, pool_state, waits_for_nodes,
@@ -22,8 +22,8 @@ use crate::api::{
 };
 use crate::conditions::names::hosted_cluster_conditions::{
     AVAILABLE, CLUSTER_VERSION_RELEASE_ACCEPTED, CLUSTER_VERSION_SUCCEEDING,
-    CLUSTER_VERSION_UPGRADEABLE, DEGRADED, ETCD_AVAILABLE, PROGRESSING, RECONCILIATION_ACTIVE,
-    RECONCILIATION_SUCCEEDED, VALID_RELEASE_IMAGE,
+    CLUSTER_VERSION_UPGRADEABLE, DEGRADED, ETCD_AVAILABLE, ETCD_RECOVERY_ACTIVE, PROGRESSING,
+    RECONCILIATION_ACTIVE, RECONCILIATION_SUCCEEDED, VALID_RELEASE_IMAGE,
 };
 use crate::conditions::names::node_pool_conditions::UPDATING_VERSION;
 use crate::conditions::names::reasons::INPLACE_UPGRADE_FAILED;
@@ -325,7 +325,7 @@ impl<'a> Judge<'a> {
             let lasts = condition.since().is_some_and(|since| since < recently);
             let text = condition.to_string();
             // The operator does not always reset this condition, so a person can accept it.
-            let gave_up = condition.kind == ETCD_RECOVERY
+            let gave_up = condition.kind == ETCD_RECOVERY_ACTIVE
                 && (lasts || condition.status != ConditionStatus::True);
             if condition.kind == RECONCILIATION_SUCCEEDED && lasts || gave_up {
                 add(Severity::Refusal, path, UpgradeRule::ReconciliationFails { condition: text });
@@ -371,6 +371,12 @@ impl<'a> Judge<'a> {
             if matches!(pool.spec.platform.kind, PlatformType::None | PlatformType::IbmCloud) {
                 let path = JsonPath::fields("status.version");
                 self.add_to_pool(pool, Severity::Warning, path, UpgradeRule::NodesUnknown);
+            }
+            if self.rolls_to_unknown(pool, target) {
+                let rule =
+                    UpgradeRule::PoolReleaseUnknown { image: pool.spec.release.image.clone() };
+                let path = JsonPath::fields("spec.release.image");
+                self.add_to_pool(pool, Severity::Warning, path, rule);
             }
             let (severity, rule) = match pool_state(pool, &self.policy.rollout, self.now) {
                 RolloutState::Finished | RolloutState::Deleting => continue,
@@ -599,7 +605,8 @@ impl<'a> Judge<'a> {
         }
         let desired = self.version().and_then(|version| version.desired.as_ref()).into_iter();
         let control_plane = self.control_plane().and_then(|version| version.desired.as_ref());
-        let reported = desired.chain(control_plane);
+        let updates = self.version().and_then(|version| version.available_updates.value());
+        let reported = desired.chain(control_plane).chain(updates.into_iter().flatten());
         let mut reported = reported.filter(|release| is_same(release.image(), image));
         let earlier = || {
             self.version()?
@@ -954,13 +961,20 @@ impl<'a> Judge<'a> {
 
     /// Returns the version that some nodes of a pool already have, if the pool is being updated.
     fn rolls_to(&self, pool: &NodePool, known: &Release) -> Option<ReleaseVersion> {
-        let update = find(pool.conditions(), UPDATING_VERSION).filter(|it| {
-            it.status == ConditionStatus::True || it.reason() == INPLACE_UPGRADE_FAILED
-        })?;
+        let update = version_update(pool)?;
         let told = || update.message.as_ref()?.split_once("Target version: ")?.1.parse().ok();
         let is_refused = has_status(pool.conditions(), VALID_RELEASE_IMAGE, ConditionStatus::False);
         let wanted = self.version_of(&pool.spec.release.image, known);
         if is_refused { told().or(wanted) } else { wanted.or_else(told) }
+    }
+
+    /// Returns `true` if nodes may be getting a release whose version is not known. Another release could be a downgrade for them.
+    pub(super) fn rolls_to_unknown(&self, pool: &NodePool, known: &Release) -> bool {
+        let is_unanswered =
+            || pool_state(pool, &self.policy.rollout, self.now).phase() == Some(Phase::NotStarted);
+        self.version_of(&pool.spec.release.image, known).is_none()
+            && self.rolls_to(pool, known).is_none()
+            && (version_update(pool).is_some() || is_unanswered())
     }
 
     /// Returns the version in the spec of a pool that has got the release, but does not show yet that the release works.
@@ -1012,6 +1026,12 @@ impl<'a> Judge<'a> {
 /// Returns `true` if Kubernetes allows nodes of the version `pool` with a control plane of the version `cluster`.
 pub(super) fn fits(cluster: &ReleaseVersion, pool: &ReleaseVersion) -> bool {
     SkewPolicy::Kubernetes.allows(cluster.minor(), pool.minor())
+}
+
+/// Returns the condition `UpdatingVersion` if the nodes of a pool have different versions because of it.
+fn version_update(pool: &NodePool) -> Option<&Condition> {
+    find(pool.conditions(), UPDATING_VERSION)
+        .filter(|it| it.status == ConditionStatus::True || it.reason() == INPLACE_UPGRADE_FAILED)
 }
 
 /// Returns `true` if a rollout has not started, and the object does not show for how long.

@@ -4,13 +4,10 @@ use crate::Severity::{self, Refusal, Warning};
 use crate::conditions::Condition;
 use crate::conditions::ConditionStatus::{False, True, Unknown};
 use crate::conditions::names::hosted_cluster_conditions::{
-    ETCD_AVAILABLE, IGNITION_ENDPOINT_AVAILABLE, KUBE_API_SERVER_AVAILABLE, RECONCILIATION_ACTIVE,
-    RECONCILIATION_SUCCEEDED, VALID_RELEASE_IMAGE,
+    ETCD_AVAILABLE, ETCD_RECOVERY_ACTIVE, IGNITION_ENDPOINT_AVAILABLE, KUBE_API_SERVER_AVAILABLE,
+    RECONCILIATION_ACTIVE, RECONCILIATION_SUCCEEDED, VALID_RELEASE_IMAGE,
 };
 use crate::conditions::names::reasons::SECRET_NOT_FOUND;
-
-/// The condition that is `True` while the operator replaces a member of etcd.
-pub(super) const ETCD_RECOVERY: &str = "EtcdRecoveryActive";
 
 /// Returns the severity of a condition for an upgrade, and the remedy, or `None` if the condition shows no problem.
 ///
@@ -20,7 +17,7 @@ pub(super) const ETCD_RECOVERY: &str = "EtcdRecoveryActive";
 #[must_use]
 pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
     Some(match (&*condition.kind, condition.status) {
-        (ETCD_RECOVERY, status)
+        (ETCD_RECOVERY_ACTIVE, status)
             if status == True || condition.reason() == "EtcdRecoveryJobFailed" =>
         {
             (Refusal, "wait until etcd is repaired, then take a backup")

@@ -338,6 +338,13 @@ crate::rules! {
         } = "pool-version-unknown",
             "the version of the nodes is not known (status.version is {version:?})",
             "wait until the rollout of the pool is finished";
+        /// The nodes may be getting a release whose version is not known. The target could be older, so the pool gets no step.
+        PoolReleaseUnknown {
+            /// The image in the spec.
+            image: String,
+        } = "pool-release-unknown",
+            "the nodes may be getting {image}, whose version is not known, so the pool gets no step",
+            "check again after this rollout, or add this release with its version to UpgradePolicy::via";
         /// The nodes are newer than the control plane.
         PoolAhead {
             /// The version of the nodes.

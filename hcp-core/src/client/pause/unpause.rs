@@ -78,7 +78,7 @@ fn decide(
                 && upstream::parse(&text).meaning.pauses_at(since)
             {
                 note(format!(
-                    "somebody else had set pausedUntil to {text:?}, and this pause stays"
+                    "somebody else had set pausedUntil to {text:?}, and this value stays"
                 ));
             }
             Ok(Some(Change::new(patch).or(fallback)))

@@ -1061,3 +1061,22 @@
     - hosted cluster 4.16.20 -> 4.17.12
     - node pool prod-metal 4.16.20 -> 4.17.12
     - node pool prod-workers 4.16.20 -> 4.17.12
+
+- name: a pool that is updated in place to an unknown digest, which may be newer than the target
+  target: 4.16.20
+  metal: &unknown_digest
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release@sha256:5555555555555555555555555555555555555555555555555555555555555555"}}
+    status: {version: 4.16.18}
+    conditions:
+      ValidReleaseImage: {message: "Using release image: quay.io/openshift-release-dev/ocp-release@sha256:5555555555555555555555555555555555555555555555555555555555555555"}
+      UpdatingVersion: {status: "True", message: "Nodepool update in progress. Target Config version: 1a2b3c4d. Total Nodes: 3. Upgraded: 1", lastTransitionTime: "2026-03-01T11:50:00Z"}
+  finds: [warning pool-release-unknown NodePool clusters/prod-metal]
+  steps: []
+
+- name: the update service knows the digest of that pool
+  target: 4.16.20
+  cluster:
+    status: {version: {availableUpdates: [{version: 4.16.25, image: "quay.io/openshift-release-dev/ocp-release@sha256:5555555555555555555555555555555555555555555555555555555555555555"}]}}
+  metal: *unknown_digest
+  finds: [warning pool-ahead NodePool clusters/prod-metal]
+  steps: []
