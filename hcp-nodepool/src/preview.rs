@@ -72,7 +72,7 @@ pub struct Preview {
 /// # Errors
 ///
 /// [`ConfigError`] if a `ConfigMap` of a pool is missing, if a `ConfigMap` or the strategy of a pool cannot be read, or if only
-/// one state has the `HostedCluster`.
+/// one state has the `HostedCluster` or its SSH key.
 pub fn preview(before: &Manifests, after: &Manifests) -> Result<Vec<Preview>, ConfigError> {
     let of_pool = |old: &NodePool| {
         let id = |pool: &NodePool| (pool.metadata.namespace.clone(), pool.metadata.name.clone());
@@ -107,9 +107,8 @@ fn changes(
 ) -> Result<Vec<Change>, ConfigError> {
     if before.cluster_of(old).is_some() != after.cluster_of(new).is_some() {
         let namespace = old.metadata.namespace.as_deref().unwrap_or_default();
-        return Err(ConfigError::OneSided {
-            name: format!("{namespace}/{}", old.spec.cluster_name),
-        });
+        let object = format!("HostedCluster {namespace}/{}", old.spec.cluster_name);
+        return Err(ConfigError::OneSided { object });
     }
     if old.annotations().get(REPLICAS).is_some_and(|it| it != "0")
         && !new.annotations().contains_key(REPLICAS)
@@ -129,9 +128,17 @@ fn changes(
         gone.extend(generated.0);
         come.extend(generated.1);
     }
-    if let (Some(old), Some(new)) = (before.ssh_key(old), after.ssh_key(new)) {
-        gone.push(old);
-        come.push(new);
+    let secret = |state: &Manifests, pool| state.cluster_of(pool)?.spec.ssh_key.clone();
+    match (before.ssh_key(old), after.ssh_key(new)) {
+        (Some(old), Some(new)) => {
+            gone.push(old);
+            come.push(new);
+        }
+        // Another name is a change of the `HostedCluster`.
+        (Some(only), None) | (None, Some(only)) if secret(before, old) == secret(after, new) => {
+            return Err(ConfigError::OneSided { object: only.place });
+        }
+        _ => {}
     }
     // Equal manifests first: HyperShift ignores the names of ConfigMaps.
     gone.retain(|object| take(&mut come, |other| other.is_same(object)).is_none());

@@ -367,6 +367,8 @@ fn a_new_ssh_key_rolls_and_machines_cannot_be_left_alone() {
     assert!(!format!("{today:?}").contains("cHJpdmF0ZQ"));
     let rolled = preview(&today, &state("Yg==", json!({}))).unwrap()[0].to_string();
     assert_eq!(rolled, "rolls 2 nodes of workers: SSH key changed in Secret ssh");
+    let without = manifests(&[cluster.clone(), pool("workers", &json!({}))]);
+    assert!(preview(&without, &today).unwrap_err().to_string().starts_with("Secret ssh is in one"));
     let own = state("YQ==", json!({ "hcp-nodepool/replicas": "2" }));
     assert!(preview(&own, &today).unwrap_err().to_string().contains("set it to 0 first"));
 }

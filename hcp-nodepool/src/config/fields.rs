@@ -156,6 +156,7 @@ const CLUSTER: &[Field] = &[
     nothing("/spec/networking/apiServer/allowedCIDRBlocks", "applied to the load balancer"),
     config("/spec/networking/apiServer"),
     config("/spec/platform/aws/endpointAccess"),
+    config("/spec/platform/azure/topology"),
     machine("/metadata/annotations/hypershift.openshift.io~1aws-machine-public-ips"),
     machine("/metadata/annotations/hypershift.openshift.io~1kubevirt-vm-jsonpatch"),
     named("release", nothing("/spec/release", "pools have their own")),
@@ -246,7 +247,8 @@ fn has_proxy_pod(cluster: &HostedCluster) -> bool {
     let cluster = to_json(cluster);
     let (spec, proxy) = (&cluster["spec"], &cluster["spec"]["configuration"]["proxy"]);
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let access = ["aws", "azure"].map(|platform| &spec["platform"][platform]["endpointAccess"]);
+    let (aws, azure) = (&spec["platform"]["aws"], &spec["platform"]["azure"]);
+    let access = [&aws["endpointAccess"], &azure["endpointAccess"], &azure["topology"]];
     let is_public = access.iter().all(|it| matches!(&*text(it), "" | "Public"));
     let networking = &spec["networking"];
     let addresses = [

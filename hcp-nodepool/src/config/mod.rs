@@ -90,11 +90,11 @@ pub enum ConfigError {
         /// The mistake and the remedy.
         cause: String,
     },
-    /// One of two states lacks the hosted cluster, so that its changes are unknown.
-    #[error("HostedCluster {name} is in one of the two states only; add it to the other one")]
+    /// One of two states lacks the hosted cluster or its SSH key, so that their changes are unknown.
+    #[error("{object} is in one of the two states only; add it to the other one")]
     OneSided {
-        /// Namespace and name.
-        name: String,
+        /// The kind and the name.
+        object: String,
     },
 }
 

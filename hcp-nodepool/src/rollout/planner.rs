@@ -764,7 +764,8 @@ impl<'a> Pass<'a> {
 
 /// Returns `true` if the node has been dead since before its update. Then it says nothing about the revision.
 fn was_dead(node: &Node, update: &Updating) -> bool {
-    !node.ready && node.since < update.started
+    // Kubernetes cuts the time of a condition to seconds.
+    !node.ready && node.since.as_second() < update.started.as_second()
 }
 
 fn is_cordoned_by_hand(node: &Node) -> bool {

@@ -280,6 +280,10 @@ cases:
     both_clusters: {spec: {configuration: {proxy: {httpsProxy: "http://proxy:3128", noProxy: "kubernetes,.example.com"}}}}
     cluster: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.1-x86_64"}}}
     expect: "leaves 12 nodes of workers as they are: release changed in HostedCluster prod (pools have their own)"
+  - name: the same, if nodes reach a private cluster on Azure directly
+    both_clusters: {spec: {platform: {type: Azure, aws: null, azure: {topology: Private}}, configuration: {proxy: {httpsProxy: "http://proxy:3128"}}}}
+    cluster: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.1-x86_64"}}}
+    expect: "leaves 12 nodes of workers as they are: release changed in HostedCluster prod (pools have their own)"
   - name: autoscaling, where the status tells the number
     both: {spec: {replicas: null, autoScaling: {min: 1, max: 5}}, status: {replicas: 1}}
     cluster: {spec: {pullSecret: {name: pull-2}}}
