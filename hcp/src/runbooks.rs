@@ -18,6 +18,8 @@
 //! values that no later process can read, such as the number of replicas before a shutdown. Only the process that holds this
 //! Lease works on the cluster. After a process was killed, the next one waits 30 seconds for the Lease, and reports no progress meanwhile.
 //!
+//! Use the client of a cluster administrator. A runbook reads Secrets and changes the pods of etcd, and a move creates and deletes namespaces.
+//!
 //! # Giving a run up by hand
 //!
 //! Do this only if neither `run` nor `undo` can end. First choose the side of a move that keeps the cluster: **from step 10 on, only the
@@ -47,7 +49,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use hcp_core::control_plane_namespace;
 use hcp_core::pause::{self, PauseError, PauseGap, PauseRequest, PausedUntil, Target};
-use hcp_etcd::backup::BackupError;
+use hcp_etcd::backup::{Backup, BackupError};
 use hcp_etcd::{Clock as _, SystemClock};
 use kube::Client;
 use serde::Serialize;
@@ -235,6 +237,11 @@ fn locate(cluster: &str) -> Result<(Target, String), RunbookError> {
         .ok_or_else(|| refused(format!("\"{cluster}\" is no cluster; write NAMESPACE/NAME")))?;
     let namespace = control_plane_namespace(own, name).map_err(|it| refused(it.to_string()))?;
     Ok((Target::new(own, name), namespace))
+}
+
+/// Returns `true` if etcd has lost data between two backups, or has gone back to older ones.
+fn has_lost(older: &Backup, newer: &Backup) -> bool {
+    older.revision > newer.revision || older.born.is_some() && older.born != newer.born
 }
 
 fn refused(problem: impl Into<String>) -> RunbookError {

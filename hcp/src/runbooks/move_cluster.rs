@@ -292,8 +292,8 @@ impl MoveCluster {
     }
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
-    /// the `HostedCluster` and its node pools on the destination do not come back, so repeat a new encryption key on the source. From step 10 on, all pods of etcd on the source
-    /// must be ready.
+    /// the `HostedCluster` and its node pools on the destination do not come back. From step 10 on, all pods of etcd on the source
+    /// must be ready, and the encryption keys must be the same.
     ///
     /// If the destination does not answer, this depends on how far the move has come. Before step 10, the cluster works on the source
     /// again at once, and only the last step waits for the destination. Later, the destination may own the machines, so the source must
@@ -339,7 +339,7 @@ impl MoveCluster {
             {
                 // The backup lacks writes.
                 record.done = 0;
-            } else if record.may_replace_source() && self.has_returned(record).await? {
+            } else if self.has_returned_in_time(record).await? {
                 self.refill(&self.source).forbid_repairs(record.work.hands_off.as_deref()).await?;
                 (record.work.has_served, record.done) = (false, 1);
             } else if let Some(backup) =

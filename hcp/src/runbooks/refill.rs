@@ -122,7 +122,7 @@ impl Refill<'_> {
         &self,
         data: &Data<'_>,
     ) -> Result<Option<String>, RunbookError> {
-        if !has_restore(&self.set().await?)
+        if !self.has_script().await?
             && let Some(missing) = self.add(data).await?
         {
             return Ok(Some(missing));
@@ -132,10 +132,7 @@ impl Refill<'_> {
 
     /// Starts all members, and waits until they hold the same data. With their old data, only the pods must be ready.
     pub(super) async fn start(&self, data: &Data<'_>) -> Result<Option<String>, RunbookError> {
-        if !data.undo
-            && !self.has_written.load(Ordering::Relaxed)
-            && has_restore(&self.set().await?)
-        {
+        if !data.undo && !self.has_written.load(Ordering::Relaxed) && self.has_script().await? {
             self.write_secret(data).await?;
         }
         let missing = self.etcd().start(data.replicas, data.ready).await?;
@@ -143,7 +140,7 @@ impl Refill<'_> {
             return Ok(missing);
         }
         if data.undo {
-            let is_moving = has_restore(&self.set().await?);
+            let is_moving = self.has_script().await?;
             return if is_moving { self.etcd().wait_for(RESTORE).await } else { Ok(None) };
         }
         let (client, diagnosis) = self.diagnose(Depth::Everyone).await?;
@@ -154,7 +151,7 @@ impl Refill<'_> {
             )));
         }
         // When the pods start once more, etcd has removed the history.
-        if diagnosis.alarms.is_empty() || has_restore(&self.set().await?) {
+        if diagnosis.alarms.is_empty() || self.has_script().await? {
             return Ok(None);
         }
         disarm(&client, &diagnosis).await?;
@@ -220,6 +217,11 @@ impl Refill<'_> {
                 deleted.map(|_| None).map_err(RunbookError::api(what))
             }
         }
+    }
+
+    /// Returns `true` between [`Self::add`] and [`Self::remove`].
+    pub(super) async fn has_script(&self) -> Result<bool, RunbookError> {
+        Ok(has_restore(&self.set().await?))
     }
 
     fn secrets(&self) -> Api<Secret> {

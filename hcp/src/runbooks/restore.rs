@@ -533,12 +533,8 @@ fn newest_of(mut backups: Vec<Backup>, id: Option<&str>) -> Result<Option<Backup
     // etcd has lost its data, backups have no id.
     backups.retain(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
     let Some(newest) = backups.first() else { return Ok(None) };
-    let is_fuller = |backup: &&Backup| {
-        backup.revision > newest.revision
-            || backup.born.zip(newest.born).is_some_and(|(old, new)| old != new)
-    };
     // The source of a move, or a restore that was undone, looks the same. Only a person knows which data count.
-    if let Some(fuller) = backups.iter().find(is_fuller) {
+    if let Some(fuller) = backups.iter().find(|it| super::has_lost(it, newest)) {
         return Err(refused(format!(
             "etcd has lost data, or has gone back to older ones, since {fuller}; the newest backup is {newest}; name the right one"
         )));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::LeaseLogbook;
 use hcp::etcd::recovery::{LogbookStore as _, hands_off};
-use hcp::runbooks::{Bundle, MoveCluster, RunbookError};
+use hcp::runbooks::{Bundle, MoveCluster, Progress, RunbookError};
 use hcp_testkit::{
     Harm, HostedEtcd, KubeFault, eventually, faulty_client, find_asset, killed_after_write,
 };
@@ -37,16 +37,29 @@ fn stranger() -> Value {
 impl World {
     /// Runs a move until this step has begun or ended, and kills it then.
     async fn killed_at(&self, step: &str, is_done: bool) {
+        self.killed_in(MoveCluster::run, step, is_done).await;
+    }
+
+    /// Does the same with `run` or `undo`.
+    async fn killed_in<'a, F: Future<Output = Result<(), RunbookError>>>(
+        &self,
+        way: fn(MoveCluster, Box<dyn FnMut(&Progress<'_>) + Send + 'a>) -> F,
+        step: &'a str,
+        is_done: bool,
+    ) {
         let (source, destination) = (self.source.env.client(), self.destination.env.client());
         let plan = self.plan(&source, &destination).await.unwrap();
         let (dies, death) = tokio::sync::oneshot::channel();
         let mut dies = Some(dies);
-        let run = plan.run(move |progress| {
-            eprintln!("{progress}");
-            if progress.step == step && progress.missing.is_none() == is_done {
-                dies.take().into_iter().for_each(|dies| dies.send(()).unwrap());
-            }
-        });
+        let run = way(
+            plan,
+            Box::new(move |progress| {
+                eprintln!("{progress}");
+                if progress.step == step && progress.missing.is_none() == is_done {
+                    dies.take().into_iter().for_each(|dies| dies.send(()).unwrap());
+                }
+            }),
+        );
         tokio::select! {
             ended = run => panic!("{ended:?}"),
             _ = death => {}
@@ -112,10 +125,17 @@ impl World {
         let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("data-etcd-1 has 10 MB"));
         resize("8Gi").await;
+        let clusters = self.destination.operator.api("HostedCluster");
+        let key = json!({ "type": "aescbc", "aescbc": { "activeKey": { "name": "new" } } });
+        let key = Patch::Merge(json!({ "spec": { "secretEncryption": key } }));
+        clusters.patch("prod", &PatchParams::default(), &key).await.unwrap();
+        let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("secretEncryption differs"));
+        let old = self.source.operator.api("HostedCluster");
+        old.patch("prod", &PatchParams::default(), &key).await.unwrap();
         assert!(self.destination.serves().await);
         // A person replaces the copy with a file, and deletes its API server to get a new one.
         let replaced = json!({ "metadata": { "annotations": { "hcp/run": null } }, "spec": { "pausedUntil": "true" } });
-        let clusters = self.destination.operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &Patch::Merge(replaced)).await.unwrap();
         let unmarked = Patch::Merge(json!({ "metadata": { "annotations": { "hcp/run": null } } }));
         Api::<Namespace>::all(destination.clone())
@@ -128,6 +148,14 @@ impl World {
         self.new.client("etcd-0").await.unwrap().put("last", "write", None).await.unwrap();
         let deployments = self.destination.objects("apps/v1", "Deployment");
         deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
+        // An impatient person starts the old API server while its etcd waits for the data. That gives the source no writes to keep.
+        self.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
+        let one = Patch::Merge(json!({ "spec": { "replicas": 1 } }));
+        let deployments = self.source.objects("apps/v1", "Deployment");
+        deployments.patch("kube-apiserver", &PatchParams::default(), &one).await.unwrap();
+        let plan = self.plan(&source, &destination).await.unwrap();
+        let refused = plan.giving_up_destination().undo(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("already gets the data"), "{refused}");
         self.undo_without_waiting().await.unwrap();
     }
 

@@ -24,7 +24,7 @@ use crate::runbooks::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
 use crate::runbooks::space::{refuse_small_template, refuse_small_volumes};
 use crate::runbooks::workload::{Workload, replicas_of};
 use crate::runbooks::{
-    LONGEST, PATIENCE, POLL, Runbook, RunbookError, TURN, pause, refused, unpause,
+    LONGEST, PATIENCE, POLL, Runbook, RunbookError, TURN, has_lost, pause, refused, unpause,
 };
 
 /// The Deployment through which all writes come.
@@ -130,6 +130,10 @@ impl MoveCluster {
         }
         // The side that gets the data of the other one.
         let new = self.refill(if record.undo { source } else { destination });
+        if step == Step::StartSource {
+            // The way back may have stopped etcd before a person chose its data.
+            new.etcd().start(record.replicas_of(ETCD), 0).await?;
+        }
         if let Some(revision) = record.least_revision(step)
             && let Some(missing) =
                 new.still_has(revision, if record.undo { LOST_BACK } else { LOST }).await?
@@ -196,10 +200,7 @@ impl MoveCluster {
         });
         record.work.generation = self.generation(&self.source).await?;
         let backup = self.back_up_source().await?;
-        let is_fuller = |it: &&Backup| {
-            it.revision > backup.revision || it.born.is_some() && it.born != backup.born
-        };
-        if let Some(trial) = record.work.trial.as_ref().filter(is_fuller) {
+        if let Some(trial) = record.work.trial.as_ref().filter(|it| has_lost(it, &backup)) {
             return Err(refused(format!(
                 "etcd on the source has lost data during this move; {}",
                 lost_early(trial)
@@ -281,8 +282,8 @@ impl MoveCluster {
                 self.namespace
             )));
         }
-        if (!record.undo && step >= Step::AddData || record.may_replace_source())
-            && self.has_returned(record).await?
+        if !record.undo && step >= Step::AddData && self.has_returned(record).await?
+            || self.has_returned_in_time(record).await?
         {
             return Err(refused(
                 "somebody has started the API server on the source since the last backup; undo the move, which keeps all writes, and begin again",
@@ -415,6 +416,16 @@ impl MoveCluster {
 
     /// Backs up a destination that serves. The way back must not stop it and then find that the store fails, or that the data do not fit.
     pub(super) async fn try_way_back(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        let encryption = async |side| {
+            let cluster = self.clusters(side).get(&self.target.name).await?;
+            Ok::<_, RunbookError>(cluster.map(|it| it.data["spec"]["secretEncryption"].clone()))
+        };
+        let (old, new) = (encryption(&self.source).await?, encryption(&self.destination).await?);
+        if new.is_some() && new != old {
+            return Err(refused(
+                "spec.secretEncryption differs on the destination, so the source might not read its Secrets; continue the move, and then move the cluster back",
+            ));
+        }
         let mut backup = record.data()?.backup.clone();
         if matches!(self.is_available(&self.destination, Duration::ZERO).await, Ok(None)) {
             backup = self.back_up(&self.destination).await?;
@@ -631,6 +642,17 @@ impl MoveCluster {
             "somebody has started the API server on the source, so both sides may have new writes; either {GIVE_UP}; or give up those on the source: pause the cluster there, delete Deployment {}/{API_SERVER} there, and undo or continue the move",
             self.namespace
         )))
+    }
+
+    /// Returns `true` if the source has served from its own data, which the way back is about to replace. While its etcd has the
+    /// script, it only starts with the data of the destination.
+    pub(super) async fn has_returned_in_time(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<bool, RunbookError> {
+        Ok(record.may_replace_source()
+            && !self.refill(&self.source).has_script().await?
+            && self.has_returned(record).await?)
     }
 
     /// Returns `true` if somebody has started the API server on the destination since its backup.
