@@ -7,7 +7,7 @@ use std::error::Error as _;
 use hcp_core::Operator;
 use hcp_core::api::crds;
 use hcp_core::upgrade::{Fleet, FleetError, Release, UpgradePolicy};
-use hcp_testkit::KubeEnv;
+use hcp_testkit::{Harm, KubeEnv, KubeFault, faulty_client};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::api::{
     Api, ApiResource, DynamicObject, GroupVersionKind, Patch, PatchParams, PostParams,
@@ -117,6 +117,10 @@ async fn a_cluster_and_a_file_give_the_same_answers() {
         let reports = reports(&Fleet::read(&client).await.unwrap());
         assert!(reports[0].contains(expected), "{}", reports[0]);
     }
+    let (failing, _) = faulty_client(&client, |call| {
+        call.path.contains("statefulsets").then_some(KubeFault::Before(Harm::Lost))
+    });
+    assert!(Fleet::read(&failing).await.unwrap_err().is_retryable());
 }
 
 #[tokio::test]

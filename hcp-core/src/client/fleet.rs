@@ -78,7 +78,11 @@ impl Fleet {
             .await
         {
             Ok(sets) => objects.extend(sets),
-            Err(error) => tracing::warn!(%error, "the members of etcd are unknown"),
+            Err(FleetError::Api { cause, .. }) if matches!(&*cause, Error::Api(it) if it.code == 403) =>
+            {
+                tracing::warn!(error = %cause, "the members of etcd are unknown");
+            }
+            Err(error) => return Err(error),
         }
         objects.extend(config_map(client).await);
         let mut fleet = Self::from_objects(objects);

@@ -129,7 +129,8 @@ pub async fn pause(
     let before = ObservedObject::from_json(PausedKind::HostedCluster, &found).ok();
     let blocked_by = before.and_then(|it| Some(it.obstacle()?.to_string()));
     plan_pause(&cluster, request, now())?;
-    let goes_on = owner_of(&cluster).as_ref() == Some(&request.owner);
+    let goes_on =
+        request.skips_deleted_pools || owner_of(&cluster).as_ref() == Some(&request.owner);
     let change = |object: &Pausable| match plan_pause(object, request, now()) {
         Ok(PausePlan::Patch(patch)) => Ok(Some(Change::new(patch))),
         Ok(PausePlan::Held) => Ok(None),

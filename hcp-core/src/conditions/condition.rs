@@ -1,10 +1,12 @@
 //! A condition of a `HostedCluster`, a `HostedControlPlane` or a `NodePool`.
 
 use std::fmt;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::names::hosted_cluster_conditions::RECONCILIATION_SUCCEEDED;
 use crate::{Other, Time};
 
 /// The status of a condition.
@@ -95,6 +97,17 @@ impl Condition {
     #[must_use]
     pub fn since(&self) -> Option<Timestamp> {
         self.last_transition_time.as_ref().map(Time::timestamp)
+    }
+
+    /// Returns `true` if the status may have been the same for longer than this time.
+    ///
+    /// `HyperShift` resets the time of `ReconciliationSucceeded` with each edit and each new message, such as another port in a network
+    /// error. So only a conflict between two writes counts as new there.
+    #[must_use]
+    pub fn may_have_lasted(&self, time: Duration, now: Timestamp) -> bool {
+        self.kind == RECONCILIATION_SUCCEEDED
+            && !self.message().contains("the object has been modified")
+            || self.since().is_none_or(|since| now.checked_sub(time).is_ok_and(|then| since < then))
     }
 }
 

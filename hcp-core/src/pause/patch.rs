@@ -17,6 +17,9 @@ pub struct PauseRequest {
     pub owner: PauseOwner,
     /// The end of the pause.
     pub until: PausedUntil,
+    /// `true` to leave out node pools that are being deleted, instead of refusing. Their machines cannot go while the API of the hosted
+    /// cluster is down. The proof still names these pools.
+    pub skips_deleted_pools: bool,
 }
 
 /// The way to pause an object.
@@ -119,7 +122,7 @@ impl PauseRequest {
     /// Creates a request.
     #[must_use]
     pub const fn new(owner: PauseOwner, until: PausedUntil) -> Self {
-        Self { owner, until }
+        Self { owner, until, skips_deleted_pools: false }
     }
 }
 

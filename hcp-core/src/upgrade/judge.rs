@@ -298,8 +298,9 @@ impl<'a> Judge<'a> {
         paused_until: Option<&str>,
         conditions: &[Condition],
     ) {
-        let now = self.now;
-        let recently = now.checked_sub(self.policy.rollout.start).unwrap_or(Timestamp::MIN);
+        let (now, patience) = (self.now, self.policy.rollout.start);
+        // A release that the operator refuses is a finding of its own, and the target may be the remedy.
+        let has_cause = has_status(conditions, VALID_RELEASE_IMAGE, ConditionStatus::False);
         let mut add = |severity, path, rule| match pool {
             // The upgrade of the control plane does not need the pool.
             Some(pool) => self.add_to_pool(pool, Severity::Warning, path, rule),
@@ -322,12 +323,13 @@ impl<'a> Judge<'a> {
                 continue;
             }
             let path = JsonPath::fields("status.conditions").key(&condition.kind);
-            let lasts = condition.since().is_some_and(|since| since < recently);
+            let lasts = condition.may_have_lasted(patience, now);
             let text = condition.to_string();
             // The operator does not always reset this condition, so a person can accept it.
             let gave_up = condition.kind == ETCD_RECOVERY_ACTIVE
                 && (lasts || condition.status != ConditionStatus::True);
-            if condition.kind == RECONCILIATION_SUCCEEDED && lasts || gave_up {
+            let is_explained = has_cause && condition.message().contains("release");
+            if condition.kind == RECONCILIATION_SUCCEEDED && lasts && !is_explained || gave_up {
                 add(Severity::Refusal, path, UpgradeRule::ReconciliationFails { condition: text });
             } else {
                 add(severity, path, UpgradeRule::Obstacle { condition: text, remedy });
@@ -927,6 +929,7 @@ impl<'a> Judge<'a> {
                 self.add_to_pool(pool, serious, JsonPath::fields("status.version"), rule);
             }
             let Some(version) = version.clone() else { continue };
+            self.held_release(pool, state, to);
             let version = next.clone().filter(|next| next > cluster && fits).unwrap_or(version);
             let (minor, cluster) = (version.minor(), cluster.clone());
             let (severity, rule) = if version > cluster {
@@ -956,6 +959,23 @@ impl<'a> Judge<'a> {
                 continue;
             };
             self.add_to_pool(pool, severity, JsonPath::fields("status.version"), rule);
+        }
+    }
+
+    /// Refuses if the step makes the operator accept another release that it refuses for a pool now. The pool would roll at once.
+    fn held_release(&mut self, pool: &NodePool, state: &State, to: &Release) {
+        let minor = to.version().minor();
+        if has_status(pool.conditions(), VALID_RELEASE_IMAGE, ConditionStatus::False)
+            && state.release.version().minor() < minor
+            && let Ok(running) = pool.version().parse()
+            && let Some(wanted) = self.version_of(&pool.spec.release.image, to)
+            && wanted.minor() == minor
+            && wanted != *to.version()
+        {
+            let cause =
+                format!("the nodes would get it as soon as the cluster has {}", to.version());
+            let rule = UpgradeRule::SpecNotAllowed { running, wanted, cause };
+            self.add_to_pool(pool, Severity::Refusal, JsonPath::fields("spec.release.image"), rule);
         }
     }
 

@@ -71,12 +71,12 @@ crate::rules! {
             /// An instruction for the user.
             remedy: &'static str,
         } = "obstacle", "{condition}", "{remedy}";
-        /// The operator has failed for a long time to apply the spec, so it may not apply the next one either.
+        /// The operator may have failed for a long time to apply the spec, so it may not apply the next one either.
         ReconciliationFails {
             /// The condition.
             condition: String,
         } = "reconciliation-fails", "{condition}",
-            "remove the cause first; accept this rule if the cause is gone, such as the Job etcd-recovery";
+            "check again, and remove the cause if this stays; accept this rule if the cause is gone, such as the Job etcd-recovery";
         /// The operator refuses the present spec, so it would refuse the next one too.
         SpecRefused {
             /// The condition.

@@ -65,6 +65,17 @@ pub(super) async fn failed_writes_are_made_again(env: &KubeEnv) {
     }
 }
 
+pub(super) async fn a_pause_without_an_answer_is_named(env: &KubeEnv) {
+    let _operator = fresh(env).await;
+    let mut is_gone = false;
+    let (client, _) = faulty_client(&env.client(), move |call| {
+        is_gone |= call.method == Method::PATCH;
+        is_gone.then_some(KubeFault::After(Harm::Lost))
+    });
+    let error = pause(&client, &target(), &request(), now).await.unwrap_err().to_string();
+    assert!(error.contains("after changing HostedCluster clusters/one (perhaps)"), "{error}");
+}
+
 pub(super) async fn a_webhook_that_always_fails_is_reported(env: &KubeEnv) {
     let operator = fresh(env).await;
     let before = written(&operator).await;

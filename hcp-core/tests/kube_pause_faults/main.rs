@@ -26,6 +26,7 @@ async fn a_pause_survives_faults() {
         env.create_namespace(namespace).await.unwrap();
     }
     faults::failed_writes_are_made_again(&env).await;
+    faults::a_pause_without_an_answer_is_named(&env).await;
     faults::a_webhook_that_always_fails_is_reported(&env).await;
     faults::random_faults_do_not_change_the_result(&env).await;
     faults::lost_watches_cost_only_time(&env).await;

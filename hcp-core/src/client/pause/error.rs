@@ -57,7 +57,7 @@ pub enum PauseError {
     /// Some objects were changed before the error. Call the function again to continue.
     #[error("stopped after changing {}; try again to continue", written.join(", "))]
     Interrupted {
-        /// The changed objects.
+        /// The changed objects. The last one ends with "(perhaps)" if the answer to its change was lost.
         written: Vec<String>,
         /// The cause.
         #[source]

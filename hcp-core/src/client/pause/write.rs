@@ -61,6 +61,7 @@ impl<D: FnMut(&Pausable) -> Result<Option<Change>, PauseError>> Writer<D> {
         first: &Pausable,
     ) -> Result<Option<Pausable>, PauseError> {
         let described = first.describe();
+        let perhaps = || format!("{} (perhaps)", first.describe());
         let mut object = first.clone();
         for attempt in 0..ATTEMPTS {
             let Some(change) = (self.decide)(&object)? else {
@@ -80,9 +81,18 @@ impl<D: FnMut(&Pausable) -> Result<Option<Change>, PauseError>> Writer<D> {
                     back_off(attempt, &error).await;
                 }
                 Err(Error::Api(status)) if status.is_not_found() => return Ok(None),
-                Err(cause) => return Err(PauseError::api(format!("write {described}"), cause)),
+                Err(cause) => {
+                    // Without an answer, the change may have arrived.
+                    if !matches!(&cause, Error::Api(status) if status.code != 504) {
+                        self.written.push(perhaps());
+                    }
+                    return Err(PauseError::api(format!("write {described}"), cause));
+                }
             }
-            match read_again(api, first).await? {
+            match read_again(api, first)
+                .await
+                .inspect_err(|it| self.written.extend(it.is_retryable().then(perhaps)))?
+            {
                 Some(found) => object = found,
                 None => return Ok(None),
             }

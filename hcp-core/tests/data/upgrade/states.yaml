@@ -311,7 +311,7 @@
   steps: []
 
 - name: a member of etcd is being replaced
-  cluster: {conditions: {EtcdRecoveryActive: {status: "True", reason: AsExpected, message: Etcd recovery job is running}}}
+  cluster: {conditions: {EtcdRecoveryActive: {status: "True", reason: AsExpected, message: Etcd recovery job is running, lastTransitionTime: "2026-03-01T11:58:00Z"}}}
   finds: [refusal obstacle]
   steps: []
 
@@ -397,7 +397,7 @@
 - name: conditions that may keep the upgrade from finishing
   cluster:
     conditions:
-      ReconciliationSucceeded: {status: "False", reason: ReconciliationError, message: failed to get pull secret, lastTransitionTime: "2026-03-01T11:55:00Z"}
+      ReconciliationSucceeded: {status: "False", reason: ReconciliationError, message: the object has been modified, lastTransitionTime: "2026-03-01T11:55:00Z"}
       DataPlaneConnectionAvailable: {status: "False", reason: NotFound, message: no agent is connected}
       ValidAWSIdentityProvider: {status: "False", reason: InvalidIdentityProvider, message: WebIdentityErr}
   workers:
@@ -1079,4 +1079,29 @@
     status: {version: {availableUpdates: [{version: 4.16.25, image: "quay.io/openshift-release-dev/ocp-release@sha256:5555555555555555555555555555555555555555555555555555555555555555"}]}}
   metal: *unknown_digest
   finds: [warning pool-ahead NodePool clusters/prod-metal]
+  steps: []
+
+- name: an error whose text changes in each round, which resets the time of the condition
+  cluster:
+    conditions: {ReconciliationSucceeded: {status: "False", reason: ReconciliationError, message: "read udp 10.0.0.7:41234: i/o timeout", lastTransitionTime: "2026-03-01T11:59:00Z"}}
+  finds: [refusal reconciliation-fails]
+  steps: []
+
+- name: the correction of a mistyped image, at which the operator has failed for days
+  cluster:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.120-x86_64"}}
+    conditions:
+      ValidReleaseImage: {status: "False", reason: InvalidImage, message: manifest unknown}
+      ReconciliationSucceeded: {status: "False", reason: ReconciliationError, message: failed to lookup release image}
+  finds: [warning obstacle, warning release-refused]
+  steps:
+    - hosted cluster 4.16.20 -> 4.17.12
+    - node pool prod-metal 4.16.20 -> 4.17.12
+    - node pool prod-workers 4.16.20 -> 4.17.12
+
+- name: a pool asks for another release, which the operator would accept after the first step
+  workers:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.20-x86_64"}}
+    conditions: {ValidReleaseImage: {status: "False", reason: ValidationFailed, message: "the latest version supported is: 4.16.20"}}
+  finds: [warning pool-failed NodePool clusters/prod-workers, refusal spec-not-allowed NodePool clusters/prod-workers]
   steps: []
