@@ -197,7 +197,15 @@ fn take(objects: &mut Vec<Object>, is_meant: impl Fn(&Object) -> bool) -> Option
 fn update(pool: &NodePool) -> Result<Update, StrategyError> {
     let strategy = Strategy::of(pool)?;
     let by_spec = Strategy::of_spec(pool)?.update;
-    let is_ours = by_spec == Update::OnDelete || pool.annotations().contains_key(REPLICAS);
+    let spec = &pool.spec;
+    // The controller refuses all other pools.
+    let is_ours = if pool.annotations().contains_key(REPLICAS) {
+        spec.replicas.unwrap_or(0) == 0
+            && spec.auto_scaling.is_none()
+            && !matches!(by_spec, Update::InPlace { .. })
+    } else {
+        by_spec == Update::OnDelete && strategy.update.only_deletes()
+    };
     Ok(if is_ours { strategy.update } else { by_spec })
 }
 

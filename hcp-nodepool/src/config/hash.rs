@@ -12,7 +12,8 @@ use super::{ConfigError, Manifests};
 ///
 /// The hash does not depend on the names and the order of ConfigMaps, on comments, or on fields that leave nodes alone.
 /// Different configurations have different hashes: each value is hashed with its type and its length. Hashes can be compared
-/// only if all of them were made with the `HostedCluster`, or all without. A release image that is named by its tag and later by its digest
+/// only if all of them were made with the `HostedCluster`, or all without; the same holds for the `Secret` of its SSH key. The `ConfigMaps` that
+/// operators generate do not count. A release image that is named by its tag and later by its digest
 /// changes the hash, because only a registry knows that both are the same.
 ///
 /// # Errors
@@ -21,7 +22,7 @@ use super::{ConfigError, Manifests};
 pub fn config_hash(manifests: &Manifests, pool: &NodePool) -> Result<String, ConfigError> {
     let in_place = pool.spec.management.upgrade_type == UpgradeType::InPlace;
     let mut hashes = Vec::new();
-    for object in manifests.objects(pool)? {
+    for object in manifests.objects(pool)?.into_iter().chain(manifests.ssh_key(pool)) {
         let fields = object.effective(in_place);
         if !fields.is_empty() {
             hashes.push(digest(&Value::from(vec![object.key.into(), Value::Object(fields)])));

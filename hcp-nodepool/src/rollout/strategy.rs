@@ -54,7 +54,7 @@ pub struct Strategy {
     /// The same for each zone.
     pub max_drains_per_zone: Option<u32>,
     /// The times at which a node may be replaced or updated; any time if empty. When a window closes, nodes that are still being drained
-    /// return to service. Scaling and repairs do not wait.
+    /// return to service. Scaling and repairs do not wait, but a pool that shrinks keeps as many new nodes as its surge allows.
     pub windows: Vec<Window>,
 }
 
@@ -281,7 +281,6 @@ impl Update {
     }
 
     /// Returns `true` if a rollout neither adds nor updates machines.
-    #[cfg(feature = "kube")]
     pub(crate) const fn only_deletes(self) -> bool {
         matches!(
             self,
@@ -289,10 +288,11 @@ impl Update {
         )
     }
 
-    /// The numbers of nodes that may exist beyond the `wanted` ones, and that may be out of service.
+    /// Returns the numbers of nodes that may exist beyond the `wanted` ones, and that may be out of service.
     ///
     /// Source: Cluster API, `ResolveFenceposts`, `MaxUnavailable`.
-    pub(super) fn resolve(self, wanted: u32) -> (u32, u32) {
+    #[must_use]
+    pub fn resolve(self, wanted: u32) -> (u32, u32) {
         match self {
             Self::Rolling { max_surge, max_unavailable } => {
                 let surge = max_surge.of(wanted, 99);

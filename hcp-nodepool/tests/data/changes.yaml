@@ -292,6 +292,10 @@ cases:
     both: {spec: {platform: {type: Agent, aws: null, agent: {agentLabelSelector: {matchLabels: {rack: a}}}}}}
     pool: {spec: {platform: {agent: {agentLabelSelector: {matchLabels: {infra: ""}}}}}}
     expect: "rolls 12 nodes of workers: spec.platform.agent.agentLabelSelector.matchLabels.infra changed in NodePool workers"
+  - name: Cluster API ignores the annotations as long as it keeps machines
+    both: {metadata: {annotations: {hcp-nodepool/strategy: "{update: onDelete}", hcp-nodepool/replicas: "12"}}}
+    cluster: {spec: {pullSecret: {name: pull-2}}}
+    expect: "rolls 12 nodes of workers: spec.pullSecret.name changed in HostedCluster prod"
   - name: a pool with nodes gets its own number
     pool: {metadata: {annotations: {hcp-nodepool/replicas: "12"}}, spec: {replicas: 0}}
     expect: "deletes 12 nodes of workers: Cluster API removes all its machines at once, because spec.replicas is 0 in NodePool workers; also scales to 12 nodes"
