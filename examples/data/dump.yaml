@@ -35,6 +35,12 @@ spec:
   platform: {type: None}
   replicas: 3
   management: {upgradeType: Replace}
+  config: [{name: prod-chrony}]
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: prod-chrony, namespace: clusters}
+data: {config: "kind: MachineConfig"}
 ---
 apiVersion: v1
 kind: Pod

@@ -126,7 +126,7 @@ impl Dump {
         }
     }
 
-    /// Adds the objects and the logs inside the hosted cluster.
+    /// Adds the objects and the logs inside the hosted cluster. The dump does not check that the client belongs to this cluster.
     #[must_use]
     pub fn hosted(mut self, client: Client) -> Self {
         self.hosted = Some(client);

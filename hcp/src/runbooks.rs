@@ -256,14 +256,15 @@ async fn pause<W>(
     record: &Record<W>,
     is_stopped: bool,
 ) -> Result<Option<String>, RunbookError> {
-    let request = PauseRequest::new(record.owner()?, PausedUntil::Indefinite);
+    let mut request = PauseRequest::new(record.owner()?, PausedUntil::Indefinite);
+    request.skips_deleted_pools = true;
     let now = || SystemClock.now();
     let paused = pause::pause(client, target, &request, now).await.map_err(Box::new)?;
     let mut observed = pause::observe(client, target).await.map_err(Box::new)?;
-    if record.undo || record.done > 0 {
-        // A pool that somebody has broken or deleted since the first proof must not keep the cluster down.
-        observed.node_pools.clear();
-    }
+    // A pool that is being deleted, or that somebody has broken since the first proof, must not keep the cluster down.
+    observed
+        .node_pools
+        .retain(|it| !record.undo && record.done == 0 && !it.observed.object.deleting);
     let proof = pause::prove(&observed, &paused.expectation(), now());
     let Err(mut missing) = proof else { return Ok(None) };
     missing.gaps.retain(|gap| {

@@ -105,6 +105,7 @@ async fn a_dump_has_everything_of_one_cluster_and_no_secrets() {
             "namespaces/clusters-prod/pods/kube-apiserver-7d9c/kube-apiserver-7d9c.yaml",
             "namespaces/clusters-prod/pods/kube-apiserver-7d9c/kube-apiserver/kube-apiserver/logs/current.log",
             "namespaces/clusters-prod/pods/kube-apiserver-7d9c/kube-apiserver/kube-apiserver/logs/previous.log",
+            "namespaces/clusters/core/configmaps.yaml",
             "namespaces/clusters/hypershift.openshift.io/hostedclusters.yaml",
             "namespaces/clusters/hypershift.openshift.io/nodepools.yaml",
         ]
@@ -196,7 +197,7 @@ async fn missing_parts_are_named() {
 
     let (client, _) = faulty_client(&env.client(), |call| match &*call.path {
         path if path.ends_with("/log") => Some(KubeFault::Before(Harm::Hang)),
-        path if path.ends_with("/configmaps") => Some(KubeFault::Before(Harm::Status(500))),
+        path if path.ends_with("prod/configmaps") => Some(KubeFault::Before(Harm::Status(500))),
         _ => None,
     });
     let mut slow = Dump::new(client, "clusters/prod");

@@ -510,3 +510,11 @@ fn encodings_inside_encodings_are_not_followed_for_ever() {
         (0..24).fold("harmless text".to_owned(), |text, _| format!("data:,%20.{}", base64(&text)));
     assert_eq!(text(&nested), "data:,<redacted>");
 }
+
+#[test]
+fn an_escape_before_base64_does_not_hide_a_token() {
+    let code = base64(&format!("me:eyJhbGciOiJSUzUxMiJ9.{}.signature", "Ab1".repeat(40)));
+    for escape in [r"\n", "%3D", r"\u003d", "\x1b[32m"] {
+        assert!(text(&format!("got {escape}{code}")).ends_with("<redacted>"), "{escape}");
+    }
+}

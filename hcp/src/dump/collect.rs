@@ -87,6 +87,13 @@ struct Resource {
     is_namespaced: bool,
 }
 
+impl Resource {
+    fn core(plural: &str, kind: &str) -> Self {
+        let [group, version, name, kind] = ["core", "v1", plural, kind].map(str::to_owned);
+        Self { group, version, name, kind, is_namespaced: true }
+    }
+}
+
 /// A request for objects.
 #[derive(Debug)]
 struct Query {
@@ -102,6 +109,8 @@ struct Query {
 struct Found {
     secrets: Vec<String>,
     names: Vec<String>,
+    /// The `ConfigMaps` to which node pools refer.
+    maps: BTreeSet<String>,
     logs: Vec<Log>,
     /// The namespaces and cluster-wide resources that are reduced to their outline. Only the name of a resource has a dot.
     private: BTreeSet<String>,
@@ -141,11 +150,18 @@ impl Source {
             };
             let only = Some((field, names.clone()));
             let query = Query { resource, namespace: Some(namespace.to_owned()), only };
-            let found = self.list(query).await.names;
-            if plural == "hostedclusters" && found.is_empty() {
+            let found = self.list(query).await;
+            if plural == "hostedclusters" && found.names.is_empty() {
                 self.add_gap(&format!("{plural}/{name}"), "not found; check the name");
             }
-            names.extend(found);
+            names.extend(found.names);
+            for map in found.maps {
+                let (resource, only) = (
+                    Resource::core("configmaps", "ConfigMap"),
+                    Some(("/metadata/name", vec![map])),
+                );
+                self.list(Query { resource, namespace: Some(namespace.to_owned()), only }).await;
+            }
         }
         let queries = resources.into_iter().filter_map(|resource| {
             let field = match (&*resource.group, &*resource.name) {
@@ -179,8 +195,7 @@ impl Source {
     /// Returns the values of the `Secret`s in a namespace, or of all. Writes the `Secret`s unless other clusters share the namespace.
     pub(super) async fn secrets(&self, namespace: Option<&str>, is_shared: bool) -> Vec<String> {
         let only = is_shared.then(|| ("/metadata/uid", Vec::new()));
-        let [group, version, name, kind] = ["core", "v1", "secrets", "Secret"].map(str::to_owned);
-        let resource = Resource { group, version, name, kind, is_namespaced: true };
+        let resource = Resource::core("secrets", "Secret");
         self.list(Query { resource, namespace: namespace.map(str::to_owned), only }).await.secrets
     }
 
@@ -270,6 +285,7 @@ impl Source {
             match page.await {
                 Ok(page) => {
                     all.names.extend(page.names);
+                    all.maps.extend(page.maps);
                     all.logs.extend(page.logs);
                     all.private.extend(page.private);
                     all.secrets.extend(page.secrets);
@@ -302,6 +318,9 @@ impl Source {
         let mut lists: BTreeMap<String, String> = BTreeMap::new();
         let objects = list.get_mut("items").and_then(Value::as_array_mut).map(std::mem::take);
         for mut object in objects.unwrap_or_default() {
+            if Instant::now() > self.deadline {
+                return Err("there was no time for all objects".into());
+            }
             if kind == "Secret" {
                 found.secrets.extend(known::values(&object));
             }
@@ -356,6 +375,9 @@ impl Source {
                     found.logs.extend(logs(&object));
                 }
             }
+            let maps =
+                ["config", "tuningConfig"].iter().filter_map(|it| object["spec"][it].as_array());
+            found.maps.extend(maps.flatten().map(|it| text(it, "/name").to_owned()));
             self.output.add_findings(inspect(&object, &details));
             found.names.push(name.to_owned());
         }

@@ -17,6 +17,9 @@ const MOST: usize = 80_000;
 const FILE: usize = 256 << 10;
 /// The characters that Go escapes in a query.
 const IN_URL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+/// The characters that Ignition and JavaScript escape.
+const IN_FILE: &AsciiSet =
+    &IN_URL.remove(b'!').remove(b'*').remove(b'\'').remove(b'(').remove(b')');
 
 /// The passwords and tokens that a cluster keeps in `Secret`s.
 #[derive(Clone, Default)]
@@ -130,13 +133,13 @@ fn forms(value: &str) -> BTreeSet<String> {
     let quoted = Value::from(value).to_string();
     let quoted = &quoted[1..quoted.len() - 1];
     let by_go = quoted.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e");
-    let in_url = utf8_percent_encode(value, IN_URL).to_string();
+    let in_urls = [IN_URL, IN_FILE].map(|set| utf8_percent_encode(value, set).to_string());
     let codes = (0..3).map(|before| {
         // The characters at both ends also depend on the neighbours.
         let code = STANDARD.encode([&"  "[..before], value].concat());
         code[(before * 4).div_ceil(3)..(before + value.len()) * 4 / 3].to_owned()
     });
-    codes.chain([value.to_owned(), quoted.to_owned(), by_go, in_url]).collect()
+    codes.chain([value.to_owned(), quoted.to_owned(), by_go]).chain(in_urls).collect()
 }
 
 #[cfg(test)]

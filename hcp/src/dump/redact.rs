@@ -4,7 +4,8 @@
 //! (private keys, tokens, signed URLs, passwords in URLs). When in doubt, the value is removed.
 //!
 //! A [`Dump`](super::Dump) also reads the `Secret`s of the cluster first, and removes their passwords and tokens from all other objects and
-//! from the logs. It looks for values of 8 to 4,096 bytes that have the name of a secret or look random, except for short words.
+//! from the logs. In fields of up to 192 KiB, it looks for values of 8 to 4,096 bytes that have the name of a secret or look random,
+//! except for short words.
 //! Any other secret stays if its form is not known here, for example in a sentence, a script or a rare file format.
 //! So give a dump only to people whom you trust.
 //!
@@ -492,6 +493,13 @@ fn data_url(found: &Captures<'_>, depth: u8) -> String {
 /// Replaces base64 that contains a secret, or something compressed that cannot be checked.
 fn encoded(found: &Captures<'_>, depth: u8) -> String {
     let code: String = found[0].trim_end_matches('=').split_whitespace().collect();
+    // The match may begin with the end of an escape, such as `\n` or `%3D`. Short matches are mostly names.
+    let starts = if code.len() > 64 { 4 } else { 1 };
+    let is_secret = (0..starts).any(|start| has_secret(&code[start..], depth));
+    if is_secret { REDACTED } else { &found[0] }.to_owned()
+}
+
+fn has_secret(code: &str, depth: u8) -> bool {
     let bytes = STANDARD.decode(&code[..code.len() / 4 * 4]).unwrap_or_default();
     // The first field of a private key is a small version number. A certificate has none there.
     let is_private_key = bytes.first() == Some(&0x30)
@@ -499,15 +507,11 @@ fn encoded(found: &Captures<'_>, depth: u8) -> String {
             .get(2..7)
             .is_some_and(|head| head.windows(3).any(|field| matches!(field, [2, 1, 0 | 1 | 3])));
     let decoded = String::from_utf8_lossy(&bytes);
-    if bytes.starts_with(&[0x1f, 0x8b])
+    bytes.starts_with(&[0x1f, 0x8b])
         || bytes.starts_with(b"PK\x03\x04")
         || is_private_key
         || TEMPLATE.is_match(&decoded)
         || decoded_text(&decoded, depth + 1) != decoded
-    {
-        return REDACTED.to_owned();
-    }
-    found[0].to_owned()
 }
 
 /// Compiles an expression of this file.

@@ -26,7 +26,7 @@ use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
 use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
-use self::steps::{API_SERVER, infra_id, lost_early, remove_namespace};
+use self::steps::{API_SERVER, infra_id, lost_early, releases, remove_namespace};
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
 use super::workload::{Workload, ready_of, replicas_of};
@@ -161,10 +161,15 @@ pub(super) struct Move {
     has_begun: bool,
     /// `true` if the API may have served from the destination before the way back began.
     has_served: bool,
+    /// `true` if the way back may have replaced the data of the source.
+    #[serde(default)]
+    has_replaced: bool,
     /// `true` if a person has given up the writes on the destination.
     is_given_up: bool,
     /// `spec.infraID`, which only this cluster and its copy have.
     infra_id: Option<String>,
+    /// The releases in the spec when the move began.
+    releases: Option<String>,
 }
 
 impl MoveCluster {
@@ -293,7 +298,7 @@ impl MoveCluster {
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
     /// the `HostedCluster` and its node pools on the destination do not come back. From step 10 on, all pods of etcd on the source
-    /// must be ready, and the encryption keys must be the same.
+    /// must be ready, and both sides must have the same release and encryption keys.
     ///
     /// If the destination does not answer, this depends on how far the move has come. Before step 10, the cluster works on the source
     /// again at once, and only the last step waits for the destination. Later, the destination may own the machines, so the source must
@@ -328,32 +333,7 @@ impl MoveCluster {
     async fn turn_back(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
         record.work.is_given_up |= self.gives_up;
         if record.undo {
-            if self.gives_up && record.done <= 1 {
-                record.work.has_served &=
-                    record.work.generation_back.is_some() && !self.has_returned(record).await?;
-            } else if record.work.has_served
-                && steps_back(record)
-                    .get(record.done)
-                    .is_some_and(|(step, _)| *step <= Step::StartSource)
-                && self.has_served_again(record).await.unwrap_or(false)
-            {
-                // The backup lacks writes.
-                record.done = 0;
-            } else if self.has_returned_in_time(record).await? {
-                self.refill(&self.source).forbid_repairs(record.work.hands_off.as_deref()).await?;
-                (record.work.has_served, record.done) = (false, 1);
-            } else if let Some(backup) =
-                record.work.backup.as_ref().filter(|_| record.may_replace_source())
-                && self.store.verify(backup).await.is_err()
-            {
-                // The backup is damaged, or in another store. The destination still has the data.
-                record.done = 0;
-            } else if self.gives_up && record.work.has_served {
-                return Err(refused(
-                    "the source already gets the data of the destination; undo without `giving_up_destination`",
-                ));
-            }
-            return Ok(());
+            return self.turn_again(record).await;
         }
         if record.done >= LAST {
             return Err(refused(
@@ -400,6 +380,43 @@ impl MoveCluster {
         Ok(())
     }
 
+    /// Decides again which data the source gets, when a way back is continued.
+    async fn turn_again(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
+        let step = steps_back(record).get(record.done).map(|(step, _)| *step);
+        let (true, Some(step)) = (record.work.has_served, step) else { return Ok(()) };
+        if !self.gives_up
+            && step <= Step::StartSource
+            && self.has_served_again(record).await.unwrap_or(false)
+        {
+            // The backup lacks writes.
+            record.done = 0;
+            return Ok(());
+        }
+        let source = self.refill(&self.source);
+        let is_whole = !record.work.has_replaced && !source.has_script().await?;
+        let has_backup = async || match &record.work.backup {
+            Some(backup) => self.store.verify(backup).await.is_ok(),
+            None => false,
+        };
+        if self.gives_up && is_whole || self.has_returned_in_time(record, step).await? {
+            source.forbid_repairs(record.work.hands_off.as_deref()).await?;
+            (record.work.has_served, record.done) = (false, record.done.min(1));
+        } else if self.gives_up {
+            // If the destination fails before its second backup, the first one must do.
+            if record.done > 1 || !has_backup().await {
+                return Err(refused(
+                    "the source already gets the data of the destination; undo without `giving_up_destination`",
+                ));
+            }
+        } else if (record.may_replace_source() || record.work.is_given_up && record.done <= 1)
+            && !has_backup().await
+        {
+            // The backup is damaged, or in another store. The destination still has the data.
+            (record.work.is_given_up, record.done) = (false, 0);
+        }
+        Ok(())
+    }
+
     /// Returns the cluster or a node pool that the source had before the move, and has lost or is about to lose.
     async fn deleted_on_source(
         &self,
@@ -440,7 +457,7 @@ impl MoveCluster {
         Workload::refuse_rollouts(source, namespace).await?;
         self.refuse_others(source, |_| true).await?;
         let machines = objects::machines(source, namespace).await?;
-        if let Some(machine) = unsettled(&machines) {
+        if let Some(machine) = unsettled(&machines).or(unsettled(&self.roots(source).await?)) {
             return Err(refused(format!(
                 "{machine} is being created or deleted; wait for the end, or repair it"
             )));
@@ -525,6 +542,7 @@ impl MoveCluster {
                 servers,
                 hands_off,
                 infra_id: infra_id(&cluster),
+                releases: Some(releases(&cluster)),
                 ..self.record.work.clone()
             },
         ))
@@ -624,7 +642,7 @@ impl fmt::Display for MoveCluster {
             }
             Step::Unpause => Some("the operators confirm the end of the pause"),
             Step::StartChecks => {
-                Some("the API has its names again, and health checks see all nodes")
+                Some("the API has its names again, and all nodes have found the source")
             }
             _ => None,
         })?;

@@ -20,6 +20,7 @@ pub(super) struct Workload {
     pub(super) name: String,
     objects: Objects,
     pods: Api<Pod>,
+    claims: Objects,
 }
 
 impl Workload {
@@ -28,6 +29,7 @@ impl Workload {
             name: name.to_owned(),
             objects: Objects::new(client, namespace, "apps/v1", kind),
             pods: Api::namespaced(client.clone(), namespace),
+            claims: Objects::new(client, namespace, "v1", "PersistentVolumeClaim"),
         }
     }
 
@@ -52,6 +54,7 @@ impl Workload {
     pub(super) async fn refuse_unfit(client: &Client, namespace: &str) -> Result<(), RunbookError> {
         let sets = Objects::new(client, namespace, "apps/v1", "StatefulSet").list().await?;
         sets.iter().try_for_each(keeps_volumes)?;
+        Self::new(client, namespace, "StatefulSet", ETCD).refuse_deleted_claims().await?;
         let Some(shard) = sets.iter().map(ResourceExt::name_any).find(|it| it.starts_with("etcd-"))
         else {
             return Ok(());
@@ -97,6 +100,17 @@ impl Workload {
         Ok((!missing.is_empty()).then(|| missing.join("; ")))
     }
 
+    /// Refuses if only its pod still keeps the volume of a member.
+    async fn refuse_deleted_claims(&self) -> Result<(), RunbookError> {
+        let all = self.claims.list().await?;
+        let is_deleted = |it: &&DynamicObject| it.metadata.deletion_timestamp.is_some();
+        let mut names = all.iter().filter(is_deleted).map(ResourceExt::name_any);
+        let Some(claim) = names.find(|it| it.starts_with("data-etcd-")) else { return Ok(()) };
+        Err(RunbookError::Refused(format!(
+            "claim {claim} is being deleted, so a stop of etcd would destroy its data; take a backup if etcd serves, then delete the pod that uses the claim"
+        )))
+    }
+
     /// Returns the object, or `None` if the cluster has no such workload.
     pub(super) async fn get(&self) -> Result<Option<DynamicObject>, RunbookError> {
         self.objects.get(&self.name).await
@@ -116,6 +130,9 @@ impl Workload {
     pub(super) async fn stop(&self) -> Result<Option<String>, RunbookError> {
         let Some(object) = self.get().await? else { return Ok(None) };
         keeps_volumes(&object)?;
+        if self.name == ETCD && replicas_of(&object) > 0 {
+            self.refuse_deleted_claims().await?;
+        }
         self.scale(&object, 0).await?;
         let pods = self.pods(&object).await?;
         let names: Vec<_> =
@@ -242,6 +259,16 @@ fn why_not_ready(pod: &Pod) -> Option<String> {
         let message = message.lines().last().unwrap_or("no message");
         Some(format!("container {} failed: {message}", container.name))
     });
+    // Kubernetes says here why it cannot pull an image, or find a node.
+    let waits = || {
+        let containers =
+            status.init_container_statuses.iter().chain(&status.container_statuses).flatten();
+        let mut waiting =
+            containers.filter_map(|it| it.state.as_ref()?.waiting.as_ref()?.message.as_ref());
+        let unplaced = status.conditions.iter().flatten().find(|it| it.type_ == "PodScheduled");
+        Some(format!("waits: {}", waiting.next().or(unplaced.and_then(|it| it.message.as_ref()))?))
+    };
+    let failed = failed.or_else(waits);
     Some(format!("{} {}", pod.name_any(), failed.unwrap_or_else(|| "is not ready".to_owned())))
 }
 
@@ -269,6 +296,22 @@ mod tests {
         let spec = json!({ "selector": { "matchLabels": metadata["labels"] }, "template": pod });
         let set = json!({ "metadata": metadata, "spec": spec });
         Workload::refuse_unfit(&client, "prod").await.unwrap();
+        let claim = json!({
+            "metadata": { "name": "data-etcd-0", "finalizers": ["kubernetes.io/pvc-protection"] },
+            "spec": { "accessModes": ["ReadWriteOnce"], "resources": { "requests": { "storage": "1Gi" } } },
+        });
+        shard.claims.create("test", from_value(claim).unwrap()).await.unwrap();
+        shard
+            .claims
+            .delete(&shard.claims.get("data-etcd-0").await.unwrap().unwrap())
+            .await
+            .unwrap();
+        Workload::refuse_unfit(&client, "prod").await.unwrap_err();
+        shard
+            .claims
+            .merge("data-etcd-0", json!({ "metadata": { "finalizers": null } }))
+            .await
+            .unwrap();
         shard.objects.create("test", from_value(set).unwrap()).await.unwrap();
         Workload::refuse_unfit(&client, "prod").await.unwrap_err();
 

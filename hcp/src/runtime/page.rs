@@ -2,9 +2,11 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::conditions::names::hosted_cluster_conditions::{AVAILABLE, RECONCILIATION_SUCCEEDED};
+use hcp_core::conditions::names::hosted_cluster_conditions::AVAILABLE;
+use hcp_core::conditions::names::node_pool_conditions::ALL_NODES_HEALTHY;
 use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_core::kube::{Resource, ResourceExt as _};
@@ -17,6 +19,7 @@ use hcp_core::upgrade::rollout::{
 use hcp_etcd::backup::{Backup, Schedule};
 use hcp_etcd::{ClusterState, Report};
 use hcp_nodepool::kube::STALLED;
+use hcp_nodepool::rollout::Strategy;
 
 use super::id;
 use crate::dump::redact;
@@ -26,7 +29,7 @@ use crate::html::{HEAD, Html, write_table};
 const LATE: SignedDuration = SignedDuration::from_hours(2);
 
 /// The time after which a bad condition needs attention. Many end by themselves.
-const LASTING: SignedDuration = SignedDuration::from_mins(10);
+const LASTING: Duration = Duration::from_secs(10 * 60);
 
 /// The page. Its text form is HTML.
 pub(super) struct Page {
@@ -94,7 +97,7 @@ impl Row {
         let conditions = cluster.conditions().iter().filter(|_| version.is_some() || waits);
         // Without nodes, the operators inside the cluster fail.
         let conditions = conditions.filter(|it| !(waits && it.kind.starts_with("ClusterVersion")));
-        for condition in conditions.filter(|it| has_lasted(it, now)) {
+        for condition in conditions.filter(|it| it.may_have_lasted(LASTING, now)) {
             let text = condition.to_string();
             let remedy = obstacle(condition).map(|(_, remedy)| format!("; {remedy}"));
             if (remedy.is_some() || is_bad(condition))
@@ -211,13 +214,6 @@ const fn needs_attention(state: &RolloutState) -> bool {
     )
 }
 
-fn has_lasted(condition: &Condition, now: Timestamp) -> bool {
-    // The operator resets the time of this condition with each new message, for example for each new port in a network error.
-    let has_no_age = condition.kind == RECONCILIATION_SUCCEEDED
-        && !condition.message().contains("the object has been modified");
-    has_no_age || condition.since().is_none_or(|since| now.duration_since(since) > LASTING)
-}
-
 /// Returns `true` if a condition has the wrong status for its name. Newer operators add conditions.
 fn is_bad(Condition { kind, status, .. }: &Condition) -> bool {
     let ends = |all: &[&str]| all.iter().any(|end| kind.ends_with(end));
@@ -236,7 +232,15 @@ fn is_bad(Condition { kind, status, .. }: &Condition) -> bool {
 fn missing_nodes(pool: &NodePool, now: Timestamp) -> Option<String> {
     let wanted = pool.spec.auto_scaling.as_ref().map(|it| it.min).or(pool.spec.replicas)?;
     let present = pool.status.as_ref()?.replicas.unwrap_or(0);
-    let ready = find(pool.conditions(), "Ready").filter(|it| is_bad(it) && has_lasted(it, now))?;
+    let bad = |kind| {
+        find(pool.conditions(), kind)
+            .filter(|it| it.status == ConditionStatus::False && it.may_have_lasted(LASTING, now))
+    };
+    // `Ready` of a pool that is updated in place does not depend on its nodes. A rollout only explains some unhealthy ones.
+    let (_, may_be_out) =
+        Strategy::of(pool).unwrap_or_default().update.resolve(wanted.unsigned_abs());
+    let is_short = present.saturating_add_unsigned(may_be_out) < wanted;
+    let ready = bad("Ready").or_else(|| bad(ALL_NODES_HEALTHY).filter(|_| is_short))?;
     // On this platform, the operator counts no nodes.
     if pool.spec.platform.kind == PlatformType::None {
         None
@@ -256,7 +260,7 @@ fn is_ignored(pool: &NodePool, state: &RolloutState, now: Timestamp) -> bool {
     let present = pool.status.as_ref().and_then(|it| it.replicas).unwrap_or(0);
     let is_short = pool.spec.replicas > Some(present)
         && find(pool.conditions(), "Ready").is_none_or(|it| !is_bad(it));
-    edited.is_some_and(|it| now.duration_since(it) > LASTING)
+    edited.is_some_and(|it| it < now - LASTING)
         && pool.spec.platform.kind != PlatformType::None
         && (*state == RolloutState::Unproven || state.is_finished() && is_short)
 }
@@ -392,6 +396,19 @@ mod tests {
             slow_deletion(&pool, at("10:59")).is_none()
                 && slow_deletion(&pool, at("11:00")).is_some()
         );
+    }
+
+    #[test]
+    fn a_rollout_in_place_does_not_hide_dead_nodes() {
+        let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+        let mut pool = json!(fleet.clusters().next().unwrap().node_pools[0]);
+        pool["spec"]["management"] = json!({ "upgradeType": "InPlace" });
+        pool["status"]["conditions"] = json!([{ "type": "AllNodesHealthy", "status": "False" }]);
+        for (ready, is_missing) in [(2, false), (1, true)] {
+            pool["status"]["replicas"] = ready.into();
+            let pool = serde_json::from_value(pool.clone()).unwrap();
+            assert_eq!(missing_nodes(&pool, Timestamp::UNIX_EPOCH).is_some(), is_missing);
+        }
     }
 
     #[test]

@@ -33,11 +33,11 @@ pub(super) async fn supervise(
     stop: CancellationToken,
     work: Work,
 ) {
-    let mut pause = FIRST_PAUSE;
+    let (mut pause, mut stable) = (FIRST_PAUSE, STABLE);
     while !stop.is_cancelled() {
         let began = Instant::now();
         let works = async {
-            sleep(STABLE).await;
+            sleep(stable).await;
             board.report(&cluster, &name, None);
             std::future::pending::<()>().await;
         };
@@ -57,6 +57,9 @@ pub(super) async fn supervise(
         if began.elapsed() > STABLE {
             pause = FIRST_PAUSE;
         }
+        // A task that always fails after the same time must stay on the page.
+        stable =
+            STABLE + Some(began.elapsed()).filter(|it| *it < LONGEST_PAUSE).unwrap_or_default();
         warn!(hosted_cluster = cluster, task = name, problem, ?pause, "a task is started again");
         board.report(&cluster, &name, Some(problem));
         tokio::select! {

@@ -159,6 +159,21 @@ impl World {
         self.undo_without_waiting().await.unwrap();
     }
 
+    /// Changes the release on the source just before it is copied.
+    async fn refuses_another_release(&self) {
+        self.killed_at("copy the machines, paused", true).await;
+        let clusters = self.source.operator.api("HostedCluster");
+        let set = async |release: Value| {
+            let patch = Patch::Merge(json!({ "spec": { "release": release } }));
+            clusters.patch("prod", &PatchParams::default(), &patch).await.unwrap();
+        };
+        set(json!({ "image": "quay.io/openshift-release-dev/ocp-release:4.19.0-x86_64" })).await;
+        let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
+        let refused = plan.unwrap().run(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("changed the release"), "{refused}");
+        set(Specs::full().hosted_cluster["release"].take()).await;
+    }
+
     /// Undoes a move. Checks that repairs wait for the nodes, and skips that time.
     async fn undo_without_waiting(&self) -> Result<(), RunbookError> {
         self.undo_with(|plan| plan).await
@@ -510,6 +525,17 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
     };
     let test = async {
         world.is_ready().await;
+        world.refuses_another_release().await;
+        world.killed_at("start the control plane on the destination", true).await;
+        // The way back has stopped etcd on the source, and its backup is gone. The source still has its own data.
+        world.killed_in(MoveCluster::undo, "stop etcd on the source", true).await;
+        change_record(&world.source.env, |record| {
+            record["work"]["backup"]["file"] = "gone.db".into()
+        })
+        .await;
+        world.undo_with(MoveCluster::giving_up_destination).await.unwrap();
+        world.is_ready().await;
+
         world.killed_at("start the control plane on the destination", true).await;
         pause(&world.destination, "true".into()).await;
         let deployments = world.destination.objects("apps/v1", "Deployment");

@@ -348,6 +348,9 @@ async fn a_restore_is_undone_though_a_member_was_broken_before() {
         pools.patch("workers", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();
         pools.delete("workers", &DeleteParams::default()).await.unwrap();
         world.plan(&client).await.unwrap().undo(|progress| println!("{progress}")).await.unwrap();
+        // Nor does this pool keep the next restore from beginning.
+        drop(world.stalled_after_step("forbid automatic repairs of etcd").await);
+        world.plan(&client).await.unwrap().undo(|_| {}).await.unwrap();
         world.is_as_before().await;
     };
     world.with_operators(test.boxed_local()).await;

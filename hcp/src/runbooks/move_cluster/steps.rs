@@ -153,7 +153,10 @@ impl MoveCluster {
                 new.forbid_repairs(Some(&format!("{OURS} moves the cluster here"))).await?;
             }
             Step::BackUp => self.take_last_backup(record).await?,
-            Step::AddData => return new.add(&record.data()?).await,
+            Step::AddData => {
+                record.work.has_replaced = record.undo;
+                return new.add(&record.data()?).await;
+            }
             Step::StartEtcd => return new.start_with_script(&record.data()?).await,
             Step::RemoveRestore => {
                 let missing = new.remove(&record.data()?).await?;
@@ -283,7 +286,7 @@ impl MoveCluster {
             )));
         }
         if !record.undo && step >= Step::AddData && self.has_returned(record).await?
-            || self.has_returned_in_time(record).await?
+            || record.may_replace_source() && self.has_returned_in_time(record, step).await?
         {
             return Err(refused(
                 "somebody has started the API server on the source since the last backup; undo the move, which keeps all writes, and begin again",
@@ -416,15 +419,16 @@ impl MoveCluster {
 
     /// Backs up a destination that serves. The way back must not stop it and then find that the store fails, or that the data do not fit.
     pub(super) async fn try_way_back(&self, record: &Record<Move>) -> Result<(), RunbookError> {
-        let encryption = async |side| {
-            let cluster = self.clusters(side).get(&self.target.name).await?;
-            Ok::<_, RunbookError>(cluster.map(|it| it.data["spec"]["secretEncryption"].clone()))
-        };
-        let (old, new) = (encryption(&self.source).await?, encryption(&self.destination).await?);
-        if new.is_some() && new != old {
-            return Err(refused(
-                "spec.secretEncryption differs on the destination, so the source might not read its Secrets; continue the move, and then move the cluster back",
-            ));
+        let name = &self.target.name;
+        let old = self.clusters(&self.source).get(name).await?;
+        if let Some((old, new)) = old.zip(self.clusters(&self.destination).get(name).await?)
+            && let Some(field) = ["release", "controlPlaneRelease", "secretEncryption"]
+                .into_iter()
+                .find(|field| old.data["spec"][field] != new.data["spec"][field])
+        {
+            return Err(refused(format!(
+                "spec.{field} differs on the destination, so the source might not read its data; continue the move, and then move the cluster back"
+            )));
         }
         let mut backup = record.data()?.backup.clone();
         if matches!(self.is_available(&self.destination, Duration::ZERO).await, Ok(None)) {
@@ -445,9 +449,12 @@ impl MoveCluster {
                 "the operators have not created the routes and load balancers again".to_owned(),
             ));
         }
-        let checks =
-            objects::health_checks(objects::machines(source, namespace).await?, Some(&record.run));
-        if checks.is_empty() {
+        let machines = objects::machines(source, namespace).await?;
+        // A pool may have shrunk since the end of the pause.
+        let most = i64::try_from(objects::computers(&machines).len()).unwrap_or(i64::MAX);
+        let before = most.min(record.work.nodes.values().sum());
+        let checks = objects::health_checks(machines, Some(&record.run));
+        if checks.is_empty() && (before == 0 || record.work.servers == 0) {
             return Ok(self
                 .is_available(source, Duration::ZERO)
                 .await?
@@ -464,10 +471,9 @@ impl MoveCluster {
             return Ok(Some(missing));
         }
         let now: i64 = self.roots(source).await?.iter().map(|(_, root)| nodes(root)).sum();
-        let before: i64 = record.work.nodes.values().sum();
         if now < before {
             return Ok(Some(format!(
-                "{now} of {before} nodes have found the source; if the others are gone, remove the annotation cluster.x-k8s.io/paused from the MachineHealthChecks in {namespace}"
+                "{now} of {before} nodes have found the source; check DNS; if the others are gone, delete their Machines in {namespace}"
             )));
         }
         objects::pause_machines(&checks, None).await.map(|()| None)
@@ -591,7 +597,17 @@ impl MoveCluster {
         let name = &self.target.name;
         let found = clusters.get(name).await?.filter(|it| objects::is_of(it, &record.run));
         let Some(cluster) = found else {
-            for (kind, object) in self.roots(&self.source).await? {
+            let roots = self.roots(&self.source).await?;
+            // The operator takes the copy for a new installation, and so checks no upgrade.
+            if let Some(before) = &record.work.releases
+                && roots.last().is_some_and(|(_, it)| releases(it) != *before)
+            {
+                return Err(refused(format!(
+                    "somebody has changed the release of {} on the source; write {before} back, and upgrade after the move",
+                    self.target
+                )));
+            }
+            for (kind, object) in roots {
                 let mut copy = objects::copy(&object);
                 copy.data["spec"]["pausedUntil"] = PAUSED.into();
                 kind.at(&self.destination).create(&record.run, copy).await?;
@@ -649,8 +665,11 @@ impl MoveCluster {
     pub(super) async fn has_returned_in_time(
         &self,
         record: &Record<Move>,
+        step: Step,
     ) -> Result<bool, RunbookError> {
-        Ok(record.may_replace_source()
+        let is_chosen = record.work.is_given_up
+            && matches!(step, Step::StopDestination | Step::BackUpDestination);
+        Ok((is_chosen || record.may_replace_source())
             && !self.refill(&self.source).has_script().await?
             && self.has_returned(record).await?)
     }
@@ -993,6 +1012,13 @@ pub(super) fn nodes(pool: &DynamicObject) -> i64 {
 /// Returns `spec.infraID` of a `HostedCluster`.
 pub(super) fn infra_id(cluster: &DynamicObject) -> Option<String> {
     cluster.data["spec"]["infraID"].as_str().map(str::to_owned)
+}
+
+/// Returns the images of the releases in the spec of a `HostedCluster`.
+pub(super) fn releases(cluster: &DynamicObject) -> String {
+    let images =
+        ["release", "controlPlaneRelease"].map(|it| cluster.data["spec"][it]["image"].as_str());
+    images.into_iter().flatten().collect::<Vec<_>>().join(" and ")
 }
 
 /// Says that a person has paused an object on the destination.
