@@ -149,6 +149,13 @@ impl Observed {
                     ));
                 }
             }
+            // The operator may be about to pass the pause on.
+            let cluster = &self.hosted_cluster;
+            if !cluster.object.deleting
+                && cluster.conditions.iter().any(|it| it.reason() == RECONCILIATION_PAUSED)
+            {
+                return Some(left(cluster.object.describe(), cause));
+            }
         }
         let pools = self.node_pools.iter().map(|pool| &pool.observed);
         // A pool without machines can be deleted during a pause.

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::Value;
 
-use super::obstacle::obstacle;
+use super::obstacle::{RISKS, obstacle};
 use super::rollout::{
     Phase, RolloutState, Stuck, cluster_rollout, cluster_state, has_no_nodes, has_own_nodes,
     is_same, loaded_architecture, node_versions, pool_rollout, pool_state, waits_for_nodes,
@@ -107,7 +107,8 @@ impl<'a> Judge<'a> {
             self.control_plane().filter(|_| follows).map_or(&[][..], |version| version.history());
         let history = self.version()?.history();
         let completed = history.iter().chain(control_plane).find(|entry| entry.is_completed());
-        completed.or_else(|| history.first().filter(|_| self.has_no_nodes()))
+        let is_enough = || self.has_no_nodes() || self.policy.accepted.contains("not-installed");
+        completed.or_else(|| history.first().filter(|_| is_enough()))
     }
 
     /// Returns the versions that are being rolled out because of `spec.release`, as far as the status reports them.
@@ -218,7 +219,9 @@ impl<'a> Judge<'a> {
         self.obstacles(None, self.object.spec.paused_until.as_deref(), conditions);
         let Some(release) = release else {
             let path = JsonPath::fields("status.version.history");
-            self.add(Severity::Refusal, path, UpgradeRule::NotInstalled);
+            // Without a version, no other rule applies. So nobody can accept this.
+            let finding = Finding::new(Severity::Refusal, path, UpgradeRule::NotInstalled);
+            self.findings.push(finding.of(format!("HostedCluster {}", self.cluster.name())));
             return None;
         };
         let begun = self.newest_begun(&rollout, target);
@@ -331,6 +334,8 @@ impl<'a> Judge<'a> {
             let is_explained = has_cause && condition.message().contains("release");
             if condition.kind == RECONCILIATION_SUCCEEDED && lasts && !is_explained || gave_up {
                 add(Severity::Refusal, path, UpgradeRule::ReconciliationFails { condition: text });
+            } else if RISKS.contains(&&*condition.kind) {
+                add(severity, path, UpgradeRule::ServersAtRisk { condition: text, remedy });
             } else {
                 add(severity, path, UpgradeRule::Obstacle { condition: text, remedy });
             }
@@ -455,7 +460,10 @@ impl<'a> Judge<'a> {
         }
         let is_explained = |finding: &Finding<_>| {
             finding.severity == Severity::Refusal
-                && matches!(finding.rule, UpgradeRule::Obstacle { .. })
+                && matches!(
+                    finding.rule,
+                    UpgradeRule::Obstacle { .. } | UpgradeRule::ServersAtRisk { .. }
+                )
         };
         let (severity, rule) = match rollout {
             RolloutState::Finished if find(self.object.conditions(), ETCD_AVAILABLE).is_none() => {
@@ -677,9 +685,13 @@ impl<'a> Judge<'a> {
         {
             return;
         }
+        let shards = spec.etcd.as_ref().and_then(|it| it.managed.as_ref()?.other.get("shards"));
         let (severity, rule) = match self.cluster.etcd_members_down {
-            Some(0) => return,
-            Some(_) => (Severity::Refusal, UpgradeRule::EtcdMemberDown),
+            Some(1..) => (Severity::Refusal, UpgradeRule::EtcdMemberDown),
+            _ if shards.is_some_and(|it| it.get(0).is_some()) => {
+                (Severity::Warning, UpgradeRule::ShardsUnknown)
+            }
+            Some(_) => return,
             None => (Severity::Notice, UpgradeRule::EtcdUnknown),
         };
         self.add(severity, JsonPath::fields("spec.etcd"), rule);
@@ -965,18 +977,20 @@ impl<'a> Judge<'a> {
     /// Refuses if the step makes the operator accept another release that it refuses for a pool now. The pool would roll at once.
     fn held_release(&mut self, pool: &NodePool, state: &State, to: &Release) {
         let minor = to.version().minor();
-        if has_status(pool.conditions(), VALID_RELEASE_IMAGE, ConditionStatus::False)
-            && state.release.version().minor() < minor
-            && let Ok(running) = pool.version().parse()
-            && let Some(wanted) = self.version_of(&pool.spec.release.image, to)
-            && wanted.minor() == minor
-            && wanted != *to.version()
-        {
-            let cause =
-                format!("the nodes would get it as soon as the cluster has {}", to.version());
-            let rule = UpgradeRule::SpecNotAllowed { running, wanted, cause };
-            self.add_to_pool(pool, Severity::Refusal, JsonPath::fields("spec.release.image"), rule);
-        }
+        let is_held = state.release.version().minor() < minor
+            && has_status(pool.conditions(), VALID_RELEASE_IMAGE, ConditionStatus::False);
+        let Some(running) = is_held.then(|| pool.version().parse().ok()).flatten() else { return };
+        let image = &pool.spec.release.image;
+        let rule = match self.version_of(image, to) {
+            None => UpgradeRule::PoolReleaseUnknown { image: image.clone() },
+            Some(wanted) if wanted.minor() == minor && wanted != *to.version() => {
+                let cause =
+                    format!("the nodes would get it as soon as the cluster has {}", to.version());
+                UpgradeRule::SpecNotAllowed { running, wanted, cause }
+            }
+            Some(_) => return,
+        };
+        self.add_to_pool(pool, Severity::Refusal, JsonPath::fields("spec.release.image"), rule);
     }
 
     /// Returns the version that some nodes of a pool already have, if the pool is being updated.

@@ -9,6 +9,9 @@ use crate::conditions::names::hosted_cluster_conditions::{
 };
 use crate::conditions::names::reasons::SECRET_NOT_FOUND;
 
+/// The conditions with which new API servers may not start. The operator rolls a release out nevertheless.
+pub(super) const RISKS: [&str; 3] = [ETCD_AVAILABLE, "ValidAWSKMSConfig", "ValidAzureKMSConfig"];
+
 /// Returns the severity of a condition for an upgrade, and the remedy, or `None` if the condition shows no problem.
 ///
 /// [`rollout`](super::rollout) judges the conditions that tell how far the last rollout is.
@@ -33,9 +36,8 @@ pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
         (VALID_RELEASE_IMAGE, False) if condition.reason() == SECRET_NOT_FOUND => {
             (Refusal, "restore the pull secret")
         }
-        // New API servers would not start.
         (ETCD_AVAILABLE, False | Unknown) => (Refusal, "repair etcd, then take a backup"),
-        ("ValidAWSKMSConfig" | "ValidAzureKMSConfig", False) => {
+        (kind, False) if RISKS.contains(&kind) => {
             (Refusal, "restore the access to the encryption key")
         }
         // The upgrade may not begin or not finish. Errors of a single round are frequent and harmless.
@@ -57,7 +59,9 @@ pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
         ("ValidProxyConfiguration" | "ValidGCPCredentials" | "ValidIDPConfiguration", False) => {
             (Warning, "correct the configuration")
         }
-        ("ValidReleaseInfo", False) => (Warning, "use a release that has all images"),
+        ("ValidReleaseInfo" | "IgnitionServerValidReleaseInfo", False) => {
+            (Warning, "use a release that has all images")
+        }
         ("EtcdDataEncryptionUpToDate", False) => {
             (Warning, "let the change of the encryption key finish")
         }

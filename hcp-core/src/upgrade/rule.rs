@@ -48,7 +48,8 @@ crate::rules! {
         BeingDeleted = "being-deleted", "the object is being deleted", "wait until it is gone";
         /// No version is completely rolled out yet.
         NotInstalled = "not-installed",
-            "no version is completely installed yet", "wait until the installation is finished";
+            "no version is completely installed yet",
+            "wait until the installation is finished; accept this rule if it needs another release";
 
         /// The object is paused.
         Paused {
@@ -71,6 +72,13 @@ crate::rules! {
             /// An instruction for the user.
             remedy: &'static str,
         } = "obstacle", "{condition}", "{remedy}";
+        /// A condition says that new API servers may not start.
+        ServersAtRisk {
+            /// The condition.
+            condition: String,
+            /// An instruction for the user.
+            remedy: &'static str,
+        } = "servers-at-risk", "{condition}", "{remedy}; accept this rule if the condition is wrong";
         /// The operator may have failed for a long time to apply the spec, so it may not apply the next one either.
         ReconciliationFails {
             /// The condition.
@@ -322,6 +330,10 @@ crate::rules! {
         EtcdUnknown = "etcd-unknown",
             "the input does not show whether all members of etcd are ready",
             "add the StatefulSet etcd to the input, or look at its pods before the first step";
+        /// The cluster keeps some resources in further etcd clusters, which the check does not read.
+        ShardsUnknown = "shards-unknown",
+            "the check does not see whether all members of etcd's shards are ready",
+            "look at the pods of the StatefulSets etcd-… before the first step";
         /// The configuration of the nodes names an image of the control plane, if they reach the API server through a proxy.
         ProxyRollsNodes = "proxy-rolls-nodes",
             "the cluster uses a proxy, so the step of the control plane may roll the nodes of all pools at once",
@@ -338,13 +350,13 @@ crate::rules! {
         } = "pool-version-unknown",
             "the version of the nodes is not known (status.version is {version:?})",
             "wait until the rollout of the pool is finished";
-        /// The nodes may be getting a release whose version is not known. The target could be older, so the pool gets no step.
+        /// The nodes may get a release whose version is not known. While they are being updated to it, the pool gets no step.
         PoolReleaseUnknown {
             /// The image in the spec.
             image: String,
         } = "pool-release-unknown",
-            "the nodes may be getting {image}, whose version is not known, so the pool gets no step",
-            "check again after this rollout, or add this release with its version to UpgradePolicy::via";
+            "the nodes may get {image}, whose version is not known, so the target could be older",
+            "add this release with its version to UpgradePolicy::via, or check again when the pool runs the release of its spec";
         /// The nodes are newer than the control plane.
         PoolAhead {
             /// The version of the nodes.
@@ -384,8 +396,7 @@ impl UpgradeRule {
     #[must_use]
     pub const fn source(&self) -> Source {
         match self {
-            Self::NotInstalled
-            | Self::Paused { .. }
+            Self::Paused { .. }
             | Self::PauseInvalid { .. }
             | Self::Obstacle { .. }
             | Self::SpecRefused { .. }

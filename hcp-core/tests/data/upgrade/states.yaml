@@ -167,7 +167,7 @@
 - name: etcd without quorum
   cluster:
     conditions: {EtcdAvailable: {status: "False", reason: EtcdWaitingForQuorum, message: Waiting for etcd to reach quorum}}
-  finds: [refusal obstacle]
+  finds: [refusal servers-at-risk]
   steps: []
 
 - name: nodes that are too old for the target
@@ -387,10 +387,9 @@
       PlatformCredentialsFound: {status: "False", reason: PlatformCredentialsNotFound, message: secret is missing}
       ReconciliationActive: {status: "False", reason: ReconciliationPaused, message: the pause has ended}
       UnmanagedEtcdAvailable: {status: "False", reason: UnmanagedEtcdMisconfigured, message: missing TLS client secret}
-      ValidAWSKMSConfig: {status: "False", reason: InvalidIAMRole, message: access denied}
       ValidHostedControlPlaneConfiguration: {status: "False", reason: InsufficientClusterCapabilities, message: no Routes}
       ValidReleaseImage: {status: "False", reason: SecretNotFound, message: 'secrets "prod-pull-secret" not found'}
-  finds: [refusal obstacle, refusal obstacle, refusal obstacle, refusal obstacle, refusal obstacle, refusal obstacle]
+  finds: [refusal obstacle, refusal obstacle, refusal obstacle, refusal obstacle, refusal obstacle]
   says: 'secrets "prod-pull-secret" not found'
   steps: []
 
@@ -1104,4 +1103,40 @@
     spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.20-x86_64"}}
     conditions: {ValidReleaseImage: {status: "False", reason: ValidationFailed, message: "the latest version supported is: 4.16.20"}}
   finds: [warning pool-failed NodePool clusters/prod-workers, refusal spec-not-allowed NodePool clusters/prod-workers]
+  steps: []
+
+- name: the same with a digest
+  workers:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release@sha256:5555555555555555555555555555555555555555555555555555555555555555"}}
+    conditions: {ValidReleaseImage: {status: "False", reason: ValidationFailed, message: "the latest version supported is: 4.16.20"}}
+  finds: [warning pool-failed NodePool clusters/prod-workers, refusal pool-release-unknown NodePool clusters/prod-workers]
+  steps: []
+
+- name: a patch corrects the operator that reports a wrong condition, in a cluster with shards
+  target: 4.16.25
+  cluster:
+    spec: {etcd: {managementType: Managed, managed: {storage: {type: PersistentVolume}, shards: [{name: leases}]}}}
+    conditions: {ValidAzureKMSConfig: {status: "False", reason: AzureError, message: cannot reach the vault}}
+  accepted: [servers-at-risk]
+  finds: [warning servers-at-risk, warning shards-unknown]
+  steps:
+    - hosted cluster 4.16.20 -> 4.16.25
+    - node pool prod-metal 4.16.20 -> 4.16.25
+    - node pool prod-workers 4.16.20 -> 4.16.25
+
+- name: an installation that only a patch can finish
+  target: 4.16.25
+  cluster:
+    status: {version: {history: [{state: Partial, version: 4.16.20, image: "quay.io/openshift-release-dev/ocp-release:4.16.20-x86_64", startedTime: "2026-02-01T09:14:00Z"}]}}
+  accepted: [not-installed, rollout-failed]
+  finds: [warning rollout-failed]
+  steps:
+    - hosted cluster 4.16.20 -> 4.16.25
+    - node pool prod-metal 4.16.20 -> 4.16.25
+    - node pool prod-workers 4.16.20 -> 4.16.25
+
+- name: nobody can accept that a cluster has no version at all
+  cluster: {status: {version: {history: []}}}
+  accepted: [not-installed]
+  finds: [refusal not-installed]
   steps: []
