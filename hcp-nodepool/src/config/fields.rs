@@ -126,9 +126,10 @@ const POOL: &[Field] = &[
     nothing("/spec/platform/agent", "not part of the machines"),
     machine("/spec/platform"),
     machine("/metadata/annotations/hypershift.openshift.io~1ec2-instance-metadata-http-tokens"),
-    machine("/metadata/annotations/hypershift.openshift.io~1enable-spot"),
+    Field { exact: true, ..machine("/metadata/annotations/hypershift.openshift.io~1enable-spot") },
     machine("/metadata/annotations/hypershift.openshift.io~1kubevirt-vm-jsonpatch"),
     config("/metadata/annotations/hypershift.openshift.io~1haproxy-image"),
+    config("/metadata/annotations/hypershift.openshift.io~1canonical-data-plane-images"),
     count("/spec/replicas"),
     count("/spec/autoScaling"),
     count("/metadata/annotations/hcp-nodepool~1replicas"),
@@ -157,12 +158,13 @@ const CLUSTER: &[Field] = &[
     config("/spec/networking/apiServer"),
     config("/spec/platform/aws/endpointAccess"),
     config("/spec/platform/azure/topology"),
+    machine("/spec/platform/azure/containerRegistry"),
     machine("/metadata/annotations/hypershift.openshift.io~1aws-machine-public-ips"),
     machine("/metadata/annotations/hypershift.openshift.io~1kubevirt-vm-jsonpatch"),
     named("release", nothing("/spec/release", "pools have their own")),
     nothing("/spec/fips", FIXED),
     nothing("/spec/pausedUntil", PAUSED),
-    nothing("/spec", "nodes do not depend on it"),
+    nothing("/spec", "no rollout is known to follow from it"),
 ];
 
 /// The static pod through which nodes reach the API server over a proxy. Its image comes with the control plane.
@@ -203,8 +205,10 @@ impl Manifests {
             spec["spec"]["osImageStream"].take();
         }
         let has_proxy_pod = self.cluster_of(pool).is_some_and(has_proxy_pod);
-        if has_proxy_pod {
-            // HyperShift runs the image of the control plane instead.
+        let has_exceptions =
+            |it| to_json(it)["spec"]["configuration"]["proxy"]["noProxy"].as_str() > Some("");
+        if has_proxy_pod && !self.cluster_of(pool).is_some_and(has_exceptions) {
+            // HyperShift runs the image of the control plane instead. With `noProxy`, this depends on its version.
             spec["metadata"]["annotations"][HAPROXY_IMAGE].take();
         }
         let name = pool.metadata.name.as_deref().unwrap_or_default();
@@ -240,7 +244,7 @@ impl Manifests {
     }
 }
 
-/// Returns `true` if nodes need a pod of the control-plane operator to reach the API server.
+/// Returns `true` if nodes may need a pod of the control-plane operator to reach the API server.
 ///
 /// Source: `HyperShift`, `apiServerProxyConfig`, `ConnectsThroughInternetToControlplane`.
 fn has_proxy_pod(cluster: &HostedCluster) -> bool {

@@ -63,7 +63,8 @@ const DAEMON: &str = "machineconfiguration.openshift.io";
 /// The health check works even then: only `autoRepair: false` turns it off. Cluster API repairs no outdated machines, so the controller
 /// does if the pool has the annotation [`STRATEGY`].
 ///
-/// The controller drains a node before it deletes the machine, and does not read `MachineDrainRules`. A pre-drain hook needs the opposite
+/// The controller drains a node before it deletes the machine, and reads neither `MachineDrainRules` nor the annotation
+/// `exclude-node-draining`. A pre-drain hook needs the opposite
 /// order, so the pool counts as paused while a machine has one.
 ///
 /// An update in place sets the annotation `machineconfiguration.openshift.io/desiredConfig` of the node to the revision. Something on the
@@ -273,12 +274,15 @@ impl MachineProvider for ClusterApi {
         let machines = self.all("Machine").await?;
         let number =
             |machine: &DynamicObject| machine.name_any().rsplit('-').next()?.parse::<u32>().ok();
-        let last = u64::from(machines.iter().filter_map(number).max().unwrap_or_default());
-        for number in last + 1..=last + u64::from(count) {
-            let name = format!("{}-{}-{number}", pool.name_any(), hash(&template.revision));
-            self.create_one(&name, infrastructure.clone(), machine.clone())
-                .await
-                .map_err(ControllerError::api(format!("create machine {name}")))?;
+        let mut last = u64::from(machines.iter().filter_map(number).max().unwrap_or_default());
+        let mut created = 0;
+        while created < count {
+            last += 1;
+            let name = format!("{}-{}-{last}", pool.name_any(), hash(&template.revision));
+            let was_free = self.create_one(&name, infrastructure.clone(), machine.clone()).await;
+            created += u32::from(
+                was_free.map_err(ControllerError::api(format!("create machine {name}")))?,
+            );
         }
         Ok(())
     }
@@ -384,9 +388,9 @@ impl ClusterApi {
         let source = self.api_of(&reference).get(name).await;
         let source = source.map_err(ControllerError::api(format!("read {kind} {name}")))?;
         let group = text("apiVersion").split('/').next().unwrap_or_default();
-        let mut owner = json!({
+        let owner = json!({
             "apiVersion": API_VERSION, "kind": "MachineDeployment", "name": deployment.name_any(),
-            "uid": deployment.uid(),
+            "uid": deployment.uid(), "controller": true,
         });
 
         // HyperShift finds machines by this label when it updates their AWS tags.
@@ -402,10 +406,8 @@ impl ClusterApi {
         for (name, value) in machine["metadata"]["labels"].as_object().into_iter().flatten() {
             metadata["labels"][name] = value.clone();
         }
-        // The machine becomes the controller. If the process is killed before it creates the machine, the object still has an owner.
-        metadata["ownerReferences"] = json!([owner]);
+        // Cluster API makes the machine the owner. With a second one, the computer would outlive a machine that is deleted by force.
 
-        owner["controller"] = true.into();
         machine["apiVersion"] = API_VERSION.into();
         machine["kind"] = "Machine".into();
         machine["metadata"]["annotations"][REVISION] = template.revision.as_str().into();
@@ -414,22 +416,28 @@ impl ClusterApi {
         Ok((infrastructure, machine))
     }
 
-    /// Creates a machine as a `MachineSet` does: first its infrastructure, and then the `Machine`.
+    /// Creates a machine as a `MachineSet` does: first its infrastructure, and then the `Machine`. Returns `false` if the
+    /// infrastructure of an earlier machine still has this name.
     async fn create_one(
         &self,
         name: &str,
         mut infrastructure: Value,
         mut machine: Value,
-    ) -> ::kube::Result<()> {
+    ) -> ::kube::Result<bool> {
         infrastructure["metadata"]["name"] = name.into();
         machine["metadata"]["name"] = name.into();
         machine["spec"]["infrastructureRef"]["name"] = name.into();
         match self.create_object(infrastructure).await {
+            Err(::kube::Error::Api(status))
+                if status.message.starts_with("object is being deleted") =>
+            {
+                return Ok(false);
+            }
             // The process was killed before it created the machine. The name says that the template is the same.
             Err(::kube::Error::Api(status)) if status.reason == "AlreadyExists" => {}
             created => created?,
         }
-        self.create_object(machine).await
+        self.create_object(machine).await.map(|()| true)
     }
 
     async fn create_object(&self, object: Value) -> ::kube::Result<()> {

@@ -249,7 +249,21 @@ impl Nodes {
                 })
             }
         };
-        self.patch(name, node, true, &annotations).await?;
+        match self.patch(name, node, true, &annotations).await {
+            // Slow evictions can outlast every report of the kubelet, so each pass would end here.
+            Err(error) if error.is_conflict() => {
+                let named = ListParams::default().fields(&format!("metadata.name={name}"));
+                let again = Self::list(&self.client, &named).await?;
+                let is_same = |it: &&KubeNode| {
+                    (it.uid(), it.annotations(), &it.spec)
+                        == (node.uid(), node.annotations(), &node.spec)
+                };
+                let node =
+                    again.all.get(name).filter(is_same).filter(|it| has_drain(it)).ok_or(error)?;
+                self.patch(name, node, true, &annotations).await?;
+            }
+            patched => patched?,
+        }
         evicted.map(|()| true)
     }
 

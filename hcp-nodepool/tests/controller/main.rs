@@ -41,7 +41,7 @@ async fn pools_roll_on_a_real_api_server() -> Result {
     for pool in [
         "large", "killed", "bad", "paused", "drained", "kept", "empty", "sized", "vanished",
         "shared", "opened", "lost", "silent", "foreign", "mixed", "pruned", "late", "behind",
-        "moved", "left", "own", "timed",
+        "moved", "left", "own", "timed", "beating",
     ] {
         env.create_namespace(&machines_of(pool)).await?;
     }
@@ -54,6 +54,7 @@ async fn pools_roll_on_a_real_api_server() -> Result {
         a_person_may_take_a_node_back(&client).await?;
         a_clock_that_is_behind_leaves_no_cordon(&client).await?;
         a_node_that_is_taken_back_at_the_last_moment_stays(&env).await?;
+        a_node_that_changes_during_each_pass_is_drained(&env).await?;
         a_drain_of_an_earlier_machine_leaves_no_cordon(&client).await?;
         a_machine_without_a_node_is_not_deleted_if_it_may_have_one(&client).await?;
         a_node_that_is_left_over_keeps_no_machine(&client).await?;
@@ -407,6 +408,35 @@ async fn a_drain_of_an_earlier_machine_leaves_no_cordon(client: &Client) -> Resu
         pool.assert_whole(2).await?;
     }
     Ok(())
+}
+
+/// A kubelet can report more often than slow evictions end.
+async fn a_node_that_changes_during_each_pass_is_drained(env: &KubeEnv) -> Result {
+    let mut pool = Pool::create(&env.client(), "beating", 2, None).await?;
+    pool.start(&rolling(0, 1), "4.16.2").await?;
+    let mut kubectl = env.kubectl();
+    kubectl.args(["label", "nodes", "--selector", &format!("{NODE_POOL}=beating"), "beat=1"]);
+    pool.client = faulty_client(&env.client(), move |call| {
+        if call.path.ends_with("/eviction") {
+            kubectl.output().expect("kubectl");
+        }
+        None
+    })
+    .0;
+    for _ in 0..PASSES {
+        pool.pass(now()).await?;
+        let nodes = pool.all_nodes().await?;
+        if nodes.iter().any(|node| node.labels().contains_key("beat")) {
+            assert!(
+                nodes
+                    .iter()
+                    .any(|it| it.annotations().contains_key("hcp-nodepool/drain-continued"))
+            );
+            return Ok(());
+        }
+        pool.nodes.tick().await?;
+    }
+    Err("no pod was evicted".into())
 }
 
 /// Somebody uncordons a drained node when the controller has just read it.

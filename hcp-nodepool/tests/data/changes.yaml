@@ -228,14 +228,14 @@ cases:
     expect: "leaves 12 nodes of workers as they are: spec.fips changed in HostedCluster prod (the API server refuses this change)"
   - name: a TLS profile before 4.23
     cluster: {spec: {configuration: {apiServer: {tlsSecurityProfile: {type: Modern}}}}}
-    expect: "leaves 12 nodes of workers as they are: spec.configuration.apiServer.tlsSecurityProfile.type changed in HostedCluster prod (nodes do not depend on it)"
+    expect: "leaves 12 nodes of workers as they are: spec.configuration.apiServer.tlsSecurityProfile.type changed in HostedCluster prod (no rollout is known to follow from it)"
   - name: a TLS profile from 4.23 on
     both: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.23.0-x86_64"}}}
     cluster: {spec: {configuration: {apiServer: {tlsSecurityProfile: {type: Modern}}}}}
     expect: "rolls 12 nodes of workers: spec.configuration.apiServer.tlsSecurityProfile.type changed in HostedCluster prod"
   - name: an identity provider
     cluster: {spec: {configuration: {oauth: {templates: {login: {name: a}}}}}}
-    expect: "leaves 12 nodes of workers as they are: spec.configuration.oauth.templates.login.name changed in HostedCluster prod (nodes do not depend on it)"
+    expect: "leaves 12 nodes of workers as they are: spec.configuration.oauth.templates.login.name changed in HostedCluster prod (no rollout is known to follow from it)"
   - name: a new release of the control plane
     cluster: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.1-x86_64"}}}
     expect: "leaves 12 nodes of workers as they are: release changed in HostedCluster prod (pools have their own)"
@@ -284,6 +284,14 @@ cases:
     both_clusters: {spec: {platform: {type: Azure, aws: null, azure: {topology: Private}}, configuration: {proxy: {httpsProxy: "http://proxy:3128"}}}}
     cluster: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.1-x86_64"}}}
     expect: "leaves 12 nodes of workers as they are: release changed in HostedCluster prod (pools have their own)"
+  - name: the image of HAProxy, if a network in noProxy may contain the API server
+    both_clusters: {spec: {configuration: {proxy: {httpsProxy: "http://proxy:3128", noProxy: 172.16.0.0/12}}}}
+    pool: {metadata: {annotations: {hypershift.openshift.io/haproxy-image: "quay.io/haproxy:2"}}}
+    expect: 'rolls 12 nodes of workers: metadata.annotations["hypershift.openshift.io/haproxy-image"] changed in NodePool workers'
+  - name: the identity with which machines on Azure pull images
+    both_clusters: {spec: {platform: {type: Azure, aws: null, azure: {location: westeurope}}}}
+    cluster: {spec: {platform: {azure: {containerRegistry: {credentials: {type: ManagedIdentity}}}}}}
+    expect: "rolls 12 nodes of workers: spec.platform.azure.containerRegistry.credentials.type changed in HostedCluster prod"
   - name: autoscaling, where the status tells the number
     both: {spec: {replicas: null, autoScaling: {min: 1, max: 5}}, status: {replicas: 1}}
     cluster: {spec: {pullSecret: {name: pull-2}}}
