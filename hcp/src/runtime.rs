@@ -22,7 +22,7 @@
 //!
 //! The page relies on the conditions that the operators write, and says if one of them does not run. So the process must list and watch
 //! `hostedclusters` and `nodepools`, and get and list `deployments`. If the `HyperShift` operator is not the Deployment `hypershift/operator`,
-//! alert on its pods yourself.
+//! alert on its pods yourself. Do the same for a controller of node pools that runs in another process.
 //!
 //! Alert on the metric `hcp_attention`, which counts the problems on the page for each cluster. Some problems end by themselves, so
 //! give the alert a `for` of ten minutes. The metrics of etcd and of the backups are
@@ -379,8 +379,14 @@ where
             ObjectRef::new(&object.name_any()).within(&object.namespace().unwrap_or_default());
         object.0.ok().or_else(|| known.get(&last).filter(|_| !exists).map(Arc::unwrap_or_clone))
     };
-    let events = watcher(Api::all(client), watcher::Config::default()).default_backoff();
-    let events = events.try_filter_map(move |event| {
+    // After a restore of its etcd, the API server accepts a watch from the future, and sends nothing. So each error leads to a new list.
+    let start = move || watcher(Api::all(client.clone()), watcher::Config::default()).boxed();
+    let events = unfold((start(), start), async |(mut events, start)| {
+        let event = events.next().await?;
+        let events = if event.is_err() { start() } else { events };
+        Some((event, (events, start)))
+    });
+    let events = events.default_backoff().try_filter_map(move |event| {
         ready(Ok(match event {
             Event::Init => Some(Event::Init),
             Event::InitDone => Some(Event::InitDone),

@@ -22,7 +22,7 @@ const LOG: &str =
     "2026-02-01T10:50:31Z cannot log in to etcd with password=planted-6 or planted-4\n";
 
 /// Returns a client that gets logs as from a kubelet.
-fn with_logs(client: &Client) -> Client {
+fn with_logs(client: &Client, end: &'static str) -> Client {
     let server = client.clone();
     let service = service_fn(move |request: Request<Body>| {
         let server = server.clone();
@@ -34,7 +34,7 @@ fn with_logs(client: &Client) -> Client {
                 } else {
                     "a start, tenants-secret\n"
                 };
-                return Ok(Response::new(Body::from(format!("{first}{LOG}").into_bytes())));
+                return Ok(Response::new(Body::from(format!("{first}{end}").into_bytes())));
             }
             server.send(request).await.map_err(BoxError::from)
         }
@@ -78,7 +78,7 @@ async fn a_dump_has_everything_of_one_cluster_and_no_secrets() {
         .replace("name: prod", "name: other")
         .replace("clusterName: prod", "clusterName: other");
     sample::create(&env, &other).await.unwrap();
-    let client = with_logs(&env.client());
+    let client = with_logs(&env.client(), LOG);
 
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path().join("dump");
@@ -154,7 +154,7 @@ async fn the_namespaces_of_users_show_only_their_outline() {
     sample::create(&env, &application.replace("namespace: shop", "namespace: openshift-dns"))
         .await
         .unwrap();
-    let client = with_logs(&env.client());
+    let client = with_logs(&env.client(), LOG);
     let (report, files) = dump(Dump::new(client.clone(), "clusters/prod").hosted(client)).await;
     let of = |namespace: &str| -> String {
         let folder = format!("hostedcluster-prod/namespaces/{namespace}/");
@@ -194,6 +194,9 @@ async fn missing_parts_are_named() {
     let (report, _) = dump(Dump::new(env.client(), "clusters/prdo")).await;
     assert!(gaps(&report)[0].starts_with("hostedcluster-prdo: there is no client"), "{report}");
     assert_eq!(gaps(&report)[1..], ["hostedclusters/prdo: not found; check the name"]);
+
+    let (report, _) = dump(Dump::new(with_logs(&env.client(), "a cut li"), "clusters/prod")).await;
+    assert!(gaps(&report)[1].contains("ends in the middle of a line"), "{report}");
 
     let (client, _) = faulty_client(&env.client(), |call| match &*call.path {
         path if path.ends_with("/log") => Some(KubeFault::Before(Harm::Hang)),

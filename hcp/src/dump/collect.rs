@@ -429,6 +429,8 @@ impl Source {
                 chunk.extend_from_slice(self.known.redact_line(&mut redactor, line).as_bytes());
                 chunk.extend_from_slice(if is_cut { b" <cut>\n" } else { b"\n" });
             }
+            // The API server ends the response in the usual way if it loses its connection to the node.
+            let has_broken_off = read == 0 && is_rest;
             is_rest = !line.ends_with(b"\n");
             if read == 0 || chunk.len() > CHUNK {
                 let (output, place) = (Arc::clone(&self.output), place.to_owned());
@@ -436,11 +438,12 @@ impl Source {
                 spawn_blocking(move || output.append(&place, "", &chunk)).await??;
             }
             if read == 0 {
-                let is_whole = stream.limit() > 0;
-                return if is_whole {
-                    Ok(())
-                } else {
+                return if stream.limit() == 0 {
                     Err("the log is too long; its end is missing".into())
+                } else if has_broken_off {
+                    Err("the log ends in the middle of a line, so its end may be missing".into())
+                } else {
+                    Ok(())
                 };
             }
         }

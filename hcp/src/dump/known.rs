@@ -179,6 +179,8 @@ mod tests {
             clean("a.yaml", "a: [{bindPassword: two long words}]", "two long words"),
             REDACTED
         );
+        let user = "Ab3dEfG4hIjK5mNpQ6rS";
+        assert_eq!(clean("user", user, &format!("s3://{user}:old@a")), "s3://<redacted>@a");
         let admin = "Ab3dE-fG4hI-jK5mN-pQ6rS";
         assert_eq!(clean("password", admin, &format!("%22{admin}")), "%22<redacted>");
         for script in ["echo hunter-22 | a", "echo  hunter-22 | a", "echo   hunter-22 | a"] {

@@ -56,7 +56,10 @@ fn keep(key: &str, value: &mut Value) -> bool {
     match value {
         _ if is_in(FREE) => false,
         _ if is_in(LABELS) => true,
-        Value::String(text) => is_in(TEXTS) || text.parse::<Timestamp>().is_ok(),
+        // Names are short. The redaction of a long text can take minutes.
+        Value::String(text) => {
+            is_in(TEXTS) && text.len() <= 1024 || text.parse::<Timestamp>().is_ok()
+        }
         Value::Array(items) => {
             items.retain_mut(|item| keep("", item));
             !items.is_empty()

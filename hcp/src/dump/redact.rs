@@ -4,7 +4,7 @@
 //! (private keys, tokens, signed URLs, passwords in URLs). When in doubt, the value is removed.
 //!
 //! A [`Dump`](super::Dump) also reads the `Secret`s of the cluster first, and removes their passwords and tokens from all other objects and
-//! from the logs. In fields of up to 192 KiB, it looks for values of 8 to 4,096 bytes that have the name of a secret or look random,
+//! from the logs. In fields of up to 192 KiB, it looks for values of 8 to 4,096 bytes that have the name of a secret, and for whole fields that mix digits with both cases,
 //! except for short words.
 //! Any other secret stays if its form is not known here, for example in a sentence, a script or a rare file format.
 //! So give a dump only to people whom you trust.
@@ -113,7 +113,7 @@ static RULES: LazyLock<[Rule; 15]> = LazyLock::new(|| {
         | \b[0-9a-f]{96,}\b | /webhooks/[\w=-]+/(?:github|gitlab|bitbucket|generic)\b
         | \$(?:2[aby]|[156y]|apr1)\$[^\s"':]{20,}"#;
     // Go refuses a URL with a slash in the password, and repeats the URL in the error. A port has only digits before a slash.
-    let user = r#"(?x) :// (?: [^\s/"'<>\\]+ | [^\s/:"'<>\\]* : \d* [^\s/"'<>\\\d] (?: [^\s"'<>\\] | \b'\b )* ) @"#;
+    let user = r#"(?x) :// (?: <redacted> )? (?: [^\s/"'<>\\]+ | [^\s/:"'<>\\]* : \d* [^\s/"'<>\\\d] (?: [^\s"'<>\\] | \b'\b )* ) @"#;
     let header = r#"(?ix)
         \b( bearer | basic | authorization \\*["']? \s* [:=] \s* \[? \\*["']? [\w-]+ )
         ( (?:\s|%20)+ ) ( [\w.~+/=-]{8,} )"#;

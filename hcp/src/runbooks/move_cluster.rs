@@ -119,7 +119,8 @@ const STEPS_BACK: [(Step, &str); 10] = [
 ///
 /// If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
 /// cluster there again; before an undo, do the same on the destination. From step 10 on, change the cluster only on the destination: later changes on the source are not copied.
-/// Do not let a pool grow or shrink before the end: a machine that comes or goes stops the move.
+/// Do not let a pool grow or shrink before the end: a machine that comes or goes stops the move. The move cannot check
+/// nodes that have no `Machine`, as on the platform `None`. Its last step deletes the old volumes of etcd, with the data of earlier restores.
 ///
 /// A cluster cannot move if its nodes depend on the source: virtual machines of `KubeVirt` on the source, and hosts of the platform
 /// `Agent`.
@@ -161,9 +162,8 @@ pub(super) struct Move {
     has_begun: bool,
     /// `true` if the API may have served from the destination before the way back began.
     has_served: bool,
-    /// `true` if the way back may have replaced the data of the source.
-    #[serde(default)]
-    has_replaced: bool,
+    /// The time from which on the way back may have replaced the data of the source.
+    replaced: Option<Timestamp>,
     /// `true` if a person has given up the writes on the destination.
     is_given_up: bool,
     /// `spec.infraID`, which only this cluster and its copy have.
@@ -344,7 +344,7 @@ impl MoveCluster {
             && let Some(deleted) = self.deleted_on_source(record).await?
         {
             return Err(refused(format!(
-                "somebody has deleted {deleted} on the source, which would end its machines; there is no way back, so run the move to its end"
+                "somebody has deleted {deleted} on the source, which would end its machines; there is no way back, so run the move to its end, or see \"Giving a run up by hand\" in the documentation of hcp::runbooks"
             )));
         }
         record.work.has_begun = record.done >= Step::StartCluster as usize
@@ -393,7 +393,7 @@ impl MoveCluster {
             return Ok(());
         }
         let source = self.refill(&self.source);
-        let is_whole = !record.work.has_replaced && !source.has_script().await?;
+        let is_whole = record.work.replaced.is_none() && !source.has_script().await?;
         let has_backup = async || match &record.work.backup {
             Some(backup) => self.store.verify(backup).await.is_ok(),
             None => false,
@@ -637,9 +637,9 @@ impl fmt::Display for MoveCluster {
             Step::StartEtcd => Some("every member has put its data in place"),
             Step::RemoveRestore => Some("the members serve, and their hashes are equal"),
             Step::StartCluster | Step::StartSource => Some("the API is available"),
-            Step::StartPools => {
-                Some("the machines are the same, and all nodes have found the destination")
-            }
+            Step::StartPools => Some(
+                "the controllers run, the machines are the same, and their nodes have found the destination",
+            ),
             Step::Unpause => Some("the operators confirm the end of the pause"),
             Step::StartChecks => {
                 Some("the API has its names again, and all nodes have found the source")

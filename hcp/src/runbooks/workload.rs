@@ -266,7 +266,7 @@ fn why_not_ready(pod: &Pod) -> Option<String> {
         let mut waiting =
             containers.filter_map(|it| it.state.as_ref()?.waiting.as_ref()?.message.as_ref());
         let unplaced = status.conditions.iter().flatten().find(|it| it.type_ == "PodScheduled");
-        Some(format!("waits: {}", waiting.next().or(unplaced.and_then(|it| it.message.as_ref()))?))
+        Some(format!("waits: {}", waiting.next().or_else(|| unplaced?.message.as_ref())?))
     };
     let failed = failed.or_else(waits);
     Some(format!("{} {}", pod.name_any(), failed.unwrap_or_else(|| "is not ready".to_owned())))

@@ -21,6 +21,8 @@ use crate::played_operator::{Specs, paused_until};
 use crate::two_sides::{NAMESPACE, PATIENCE, Side, World};
 use crate::{change_record, forget_the_dead, keys};
 
+type Listener<'a> = Box<dyn FnMut(&Progress<'_>) + Send + 'a>;
+
 /// Returns `true` if the health check may delete machines.
 async fn checks_machines(side: &Side) -> bool {
     let checks = side.objects("cluster.x-k8s.io/v1beta1", "MachineHealthCheck");
@@ -43,7 +45,7 @@ impl World {
     /// Does the same with `run` or `undo`.
     async fn killed_in<'a, F: Future<Output = Result<(), RunbookError>>>(
         &self,
-        way: fn(MoveCluster, Box<dyn FnMut(&Progress<'_>) + Send + 'a>) -> F,
+        way: fn(MoveCluster, Listener<'a>) -> F,
         step: &'a str,
         is_done: bool,
     ) {
@@ -530,7 +532,7 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
         // The way back has stopped etcd on the source, and its backup is gone. The source still has its own data.
         world.killed_in(MoveCluster::undo, "stop etcd on the source", true).await;
         change_record(&world.source.env, |record| {
-            record["work"]["backup"]["file"] = "gone.db".into()
+            record["work"]["backup"]["file"] = "gone.db".into();
         })
         .await;
         world.undo_with(MoveCluster::giving_up_destination).await.unwrap();
@@ -553,6 +555,18 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
         })
         .await
         .unwrap();
+        deployments.delete("openshift-apiserver", &DeleteParams::default()).await.unwrap();
+        let (sender, mut missing) = tokio::sync::mpsc::unbounded_channel();
+        let run = plan().await.run(move |it| sender.send(it.missing.map(str::to_owned)).unwrap());
+        tokio::select! {
+            ended = run => panic!("{ended:?}"),
+            () = async { while !missing.recv().await.flatten().is_some_and(|it| it.starts_with("openshift-apiserver has no")) {} } => {}
+        }
+        forget_the_dead(&world.source.env).await;
+        let sets = world.destination.objects("apps/v1", "StatefulSet");
+        sets.delete("etcd", &DeleteParams::default()).await.unwrap();
+        let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("its volumes have the newest writes"), "{refused}");
         pause(&world.source, Value::Null).await;
         eventually("the API", PATIENCE, async || world.source.serves().await.then_some(()))
             .await

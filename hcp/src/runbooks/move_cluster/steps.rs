@@ -22,13 +22,21 @@ use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
 use crate::runbooks::space::{refuse_small_template, refuse_small_volumes};
-use crate::runbooks::workload::{Workload, replicas_of};
+use crate::runbooks::workload::{Workload, ready_of, replicas_of};
 use crate::runbooks::{
     LONGEST, PATIENCE, POLL, Runbook, RunbookError, TURN, has_lost, pause, refused, unpause,
 };
 
 /// The Deployment through which all writes come.
 pub(super) const API_SERVER: &str = "kube-apiserver";
+/// The Deployments without which a cluster does not work. The operator reports `Available` before it creates them.
+const ESSENTIAL: [&str; 5] = [
+    "kube-controller-manager",
+    "kube-scheduler",
+    "openshift-apiserver",
+    "openshift-oauth-apiserver",
+    "cluster-api",
+];
 /// `ConfigMaps` that every cluster writes into its namespaces itself.
 const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
 /// The annotations of Secrets that only their own management cluster trusts: tokens of service accounts, and certificates of its service CA.
@@ -154,7 +162,7 @@ impl MoveCluster {
             }
             Step::BackUp => self.take_last_backup(record).await?,
             Step::AddData => {
-                record.work.has_replaced = record.undo;
+                record.work.replaced = record.undo.then(|| SystemClock.now());
                 return new.add(&record.data()?).await;
             }
             Step::StartEtcd => return new.start_with_script(&record.data()?).await,
@@ -419,6 +427,11 @@ impl MoveCluster {
 
     /// Backs up a destination that serves. The way back must not stop it and then find that the store fails, or that the data do not fit.
     pub(super) async fn try_way_back(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        if self.has_only_volumes().await? {
+            return Err(refused(format!(
+                "etcd on the destination is gone, but its volumes have the newest writes; unpause the cluster there, so that etcd starts again; or {GIVE_UP}"
+            )));
+        }
         let name = &self.target.name;
         let old = self.clusters(&self.source).get(name).await?;
         if let Some((old, new)) = old.zip(self.clusters(&self.destination).get(name).await?)
@@ -638,7 +651,16 @@ impl MoveCluster {
             Objects::new(&self.destination, &self.namespace, HYPERSHIFT, "HostedControlPlane");
         Ok(!record.work.is_given_up
             && (self.generation(&self.destination).await?.is_some()
-                || !planes.list().await?.is_empty()))
+                || !planes.list().await?.is_empty()
+                || self.has_only_volumes().await?))
+    }
+
+    /// Returns `true` if somebody has deleted the control plane on the destination, and the volumes of its etcd are left.
+    async fn has_only_volumes(&self) -> Result<bool, RunbookError> {
+        let claims =
+            Objects::new(&self.destination, &self.namespace, "v1", "PersistentVolumeClaim");
+        Ok(self.refill(&self.destination).etcd().get().await?.is_none()
+            && claims.get("data-etcd-0").await?.is_some())
     }
 
     /// Returns `true` if somebody has started the API server on the source since the backup, and the destination has not started.
@@ -734,6 +756,14 @@ impl MoveCluster {
     /// Releases the machines and the node pools, and waits until the destination sees as many nodes as the source did.
     async fn start_pools(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
         let Self { source, destination, namespace, .. } = self;
+        for name in ESSENTIAL.into_iter().filter(|name| record.replicas_of(name) > 0) {
+            let found = Workload::new(destination, namespace, "Deployment", name).get().await?;
+            if found.as_ref().map_or(0, ready_of) == 0 {
+                return Ok(Some(format!(
+                    "{name} has no ready pod on the destination; the operator starts it when all pods of {API_SERVER} are ready"
+                )));
+            }
+        }
         let old = objects::machines(source, namespace).await?;
         let new = objects::machines(destination, namespace).await?;
         let changed = objects::changed_computers(&old, &new, &record.run);
