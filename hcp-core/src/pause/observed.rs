@@ -132,6 +132,11 @@ impl Observed {
         };
         let left = |object: String, cause: Option<&Condition>| match cause {
             Some(cause) => format!("{object} is still paused; remove this cause: {cause}"),
+            None if self.hosted_cluster.object.deleting => {
+                format!(
+                    "{object} is still paused, and the operator may not end this during a deletion; unpause it yourself"
+                )
+            }
             None => format!("{object} is still paused; check that the HyperShift operator runs"),
         };
         if !pauses(&self.hosted_cluster) {

@@ -170,6 +170,10 @@ impl<'a> Judge<'a> {
                     || self.control_plane().is_none()
                         && find(self.object.conditions(), PROGRESSING).is_some_and(had_begun)
             }
+            RolloutState::Refused(by) if by.kind == RECONCILIATION_ACTIVE => {
+                self.control_plane().is_none()
+                    && find(self.object.conditions(), PROGRESSING).is_some_and(had_begun)
+            }
             RolloutState::Refused(by) => by.kind == CLUSTER_VERSION_RELEASE_ACCEPTED,
             // Any edit of the object leads to this state, also in the middle of a rollout.
             state if state.phase() == Some(Phase::NotStarted) => {
@@ -251,12 +255,21 @@ impl<'a> Judge<'a> {
         }
         let Some(from) = state.begun.clone() else { return };
         let to = target.version().clone();
+        // A failed attempt to go back has overwritten the release that the operator had begun with.
+        if matches!(rollout, RolloutState::Refused(by) if by.kind == VALID_RELEASE_IMAGE)
+            && self.is_handed_over(rollout)
+            && from <= *state.release.version()
+            && to.minor() == state.release.version().minor()
+        {
+            let rule = UpgradeRule::MayHaveBegun { release: "a newer release".to_owned() };
+            self.add(Severity::Refusal, JsonPath::fields("status.version"), rule);
+        }
         if from > *state.release.version() && to < from {
             let is_refused = matches!(rollout, RolloutState::Refused(by) if by.kind != CLUSTER_VERSION_RELEASE_ACCEPTED);
             let is_guessed = (is_refused || rollout.phase() == Some(Phase::NotStarted))
                 && self.begun().all(|begun| begun <= to);
             let rule = if is_guessed {
-                UpgradeRule::MayHaveBegun { version: from }
+                UpgradeRule::MayHaveBegun { release: from.to_string() }
             } else {
                 downgrade(from, to)
             };
@@ -421,7 +434,9 @@ impl<'a> Judge<'a> {
         if let Some(wanted) = &wanted
             && let Some(cause) = self.forbidden(&rollout, present, wanted, target)
         {
-            let (running, wanted) = (running.clone(), wanted.version().clone());
+            let wanted = wanted.version().clone();
+            // The advice must not undo a release that has begun.
+            let running = self.begun().filter(|it| *it != wanted).fold(running.clone(), Ord::max);
             // The target may be what puts the spec right.
             let is_undone = *target.version() == running;
             let severity = if is_undone { Severity::Warning } else { Severity::Refusal };
@@ -577,22 +592,23 @@ impl<'a> Judge<'a> {
                 && !self.is_handed_over(rollout)
                 && self.begun().all(|version| version != *wanted_version);
             let findings = is_held.then(|| self.preview(present, wanted))?;
-            let is_ours = |it: &&Finding<UpgradeRule>| {
-                it.severity == Severity::Refusal && it.rule.source() != Source::HyperShift
-            };
+            let is_ours =
+                |it: &&Finding<UpgradeRule>| forbids(it) && it.rule.source() != Source::HyperShift;
             return Some(findings.iter().find(is_ours)?.rule.to_string());
         }
         let is_reversible = match rollout {
             // Any edit of the object leads to this state, also in the middle of a rollout.
             RolloutState::NotStarted
             | RolloutState::Stuck(Stuck { phase: Phase::NotStarted, .. }) => {
-                wanted_version != running && !self.begun().any(|version| version == *wanted_version)
+                wanted_version != running
+                    && !self.is_handed_over(rollout)
+                    && !self.begun().any(|version| version == *wanted_version)
             }
             RolloutState::Stuck(_) => wanted_version < running,
             state => state.is_under_way() && wanted_version < running,
         };
         let findings = is_reversible.then(|| self.preview(present, wanted))?;
-        let refusal = findings.iter().find(|finding| finding.severity == Severity::Refusal)?;
+        let refusal = findings.iter().find(|finding| forbids(finding))?;
         Some(refusal.rule.to_string())
     }
 
@@ -980,6 +996,8 @@ impl<'a> Judge<'a> {
         let is_held = state.release.version().minor() < minor
             && has_status(pool.conditions(), VALID_RELEASE_IMAGE, ConditionStatus::False);
         let Some(running) = is_held.then(|| pool.version().parse().ok()).flatten() else { return };
+        // During an update, some nodes may already have the version of the cluster.
+        let running = version_update(pool).map_or(running, |_| state.release.version().clone());
         let image = &pool.spec.release.image;
         let rule = match self.version_of(image, to) {
             None => UpgradeRule::PoolReleaseUnknown { image: image.clone() },
@@ -1060,6 +1078,11 @@ impl<'a> Judge<'a> {
 /// Returns `true` if Kubernetes allows nodes of the version `pool` with a control plane of the version `cluster`.
 pub(super) fn fits(cluster: &ReleaseVersion, pool: &ReleaseVersion) -> bool {
     SkewPolicy::Kubernetes.allows(cluster.minor(), pool.minor())
+}
+
+/// Returns `true` if a finding forbids a release. A member of etcd that is down only delays it.
+fn forbids(finding: &Finding<UpgradeRule>) -> bool {
+    finding.severity == Severity::Refusal && finding.rule != UpgradeRule::EtcdMemberDown
 }
 
 /// Returns the condition `UpdatingVersion` if the nodes of a pool have different versions because of it.

@@ -117,10 +117,10 @@ crate::rules! {
             "add this release with its version to UpgradePolicy::via";
         /// The operator may have begun with the release in the spec, though the status does not prove it. The target is older.
         MayHaveBegun {
-            /// The version in the spec.
-            version: ReleaseVersion,
+            /// The version in the spec, or a description if the spec has changed since.
+            release: String,
         } = "may-have-begun",
-            "the control plane may already run {version}, and must not go back then",
+            "the control plane may already run {release}, and must not go back then",
             "read spec.releaseImage of the HostedControlPlane; if that is not newer than the target, accept this rule";
         /// The last rollout is not finished.
         RolloutUnfinished {

@@ -1140,3 +1140,37 @@
   accepted: [not-installed]
   finds: [refusal not-installed]
   steps: []
+
+- name: a forbidden release during a rollout must be taken back only as far as the one that has begun
+  cluster:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.18.5-x86_64"}}
+    status: {version: {desired: {version: 4.17.12, image: "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64"}}}
+    conditions:
+      Progressing: {status: "False", reason: Blocked, message: cluster version is not upgradeable}
+      ClusterVersionUpgradeable: {status: "False", reason: UpdateInProgress}
+  finds: [warning spec-not-allowed]
+  says: write 4.17.12 back
+  steps:
+    - hosted cluster 4.16.20 -> 4.17.12
+    - node pool prod-metal 4.16.20 -> 4.17.12
+    - node pool prod-workers 4.16.20 -> 4.17.12
+
+- name: the way back during a pause that has interrupted the rollout
+  target: 4.16.20
+  cluster:
+    spec: {pausedUntil: "true", release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64"}}
+    conditions:
+      ReconciliationActive: {status: "False", reason: ReconciliationPaused}
+      Progressing: {status: "False", reason: Blocked, message: ReconciliationActive condition is false, lastTransitionTime: "2026-03-01T11:50:00Z"}
+  finds: [refusal paused, refusal may-have-begun]
+  steps: []
+
+- name: the way back after a mistyped one, which has interrupted the rollout
+  target: 4.16.20
+  cluster:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.15.20-x86_64"}}
+    conditions:
+      ValidReleaseImage: {status: "False", reason: InvalidImage, message: y-stream downgrade}
+      Progressing: {status: "False", reason: Blocked, message: ValidReleaseImage condition is false, lastTransitionTime: "2026-03-01T11:50:00Z"}
+  finds: [refusal may-have-begun, warning release-refused]
+  steps: []
