@@ -15,7 +15,7 @@ use crate::topology::{ClusterId, MemberName};
 
 use super::change::{Via, session_in};
 use super::link::Deadline;
-use super::{Client, Inner, classify};
+use super::{Client, Inner};
 
 /// The number of bytes that are collected before they are written. A message has only 32 KiB, and separate writes would
 /// cost more.
@@ -84,7 +84,7 @@ impl Client {
             answer = match asking.await {
                 Ok(found) => return Ok(found.kvs().first().map(|found| found.value().to_vec())),
                 Err(error) => {
-                    let (via, kind) = (link.member.name.clone(), classify::api_kind(&error));
+                    let (via, kind) = (link.member.name.clone(), super::classify::api_kind(&error));
                     Err(ApiError::new(CALL, via, kind, error.to_string()))
                 }
             };
