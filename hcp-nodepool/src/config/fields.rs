@@ -80,7 +80,7 @@ pub(super) const KUBELET_CONFIG: &[Field] = &[
     exact("/spec/kubeletConfig"),
     config("/spec/autoSizingReserved"),
     config("/spec/logLevel"),
-    config("/spec/tlsSecurityProfile"),
+    exact("/spec/tlsSecurityProfile"),
     nothing("/spec/machineConfigPoolSelector", BY_POOL),
     UNKNOWN,
     config("/metadata"),
@@ -122,7 +122,7 @@ const POOL: &[Field] = &[
     nothing("/spec/management/upgradeType", FIXED),
     nothing("/spec/platform/aws/resourceTags", EXISTING),
     nothing("/spec/platform/gcp/resourceLabels", EXISTING),
-    machine("/spec/platform/agent/agentLabelSelector"),
+    Field { exact: true, ..machine("/spec/platform/agent/agentLabelSelector") },
     nothing("/spec/platform/agent", "not part of the machines"),
     machine("/spec/platform"),
     machine("/metadata/annotations/hypershift.openshift.io~1ec2-instance-metadata-http-tokens"),
@@ -147,7 +147,7 @@ const POOL: &[Field] = &[
 
 /// The first field counts for nodes from 4.23 on.
 const CLUSTER: &[Field] = &[
-    config("/spec/configuration/apiServer/tlsSecurityProfile"),
+    exact("/spec/configuration/apiServer/tlsSecurityProfile"),
     config("/spec/pullSecret/name"),
     config("/spec/additionalTrustBundle/name"),
     config("/spec/sshKey/name"),

@@ -360,7 +360,8 @@ impl Controller {
             }
         }
         if let Some(kept) = machines.kept.filter(|kept| *kept < observed.replicas) {
-            // Cluster API still has to remove the others.
+            // Cluster API still has to remove the others. It may choose any, so no drain can rely on them.
+            plan.actions.retain(|it| matches!(it, Action::Uncordon { .. }));
             (plan.wanted, plan.finished) = (kept as usize, false);
         }
         let doubt = match objection {

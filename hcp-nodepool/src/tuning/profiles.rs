@@ -117,6 +117,11 @@ impl PoolProfiles {
                 if SHIPPED_WITH_ARGUMENTS.iter().any(|shipped| name.contains(shipped)) {
                     found.push(format!("include={name}"));
                 }
+                // The profiles of OpenShift include the one for the provider of the node.
+                let all = self.defined.iter().map(|(_, it)| it.name.as_str());
+                names.extend(
+                    all.filter(|it| name.starts_with("openshift") && it.starts_with("provider-")),
+                );
                 continue;
             };
             let sections = sections(data);
@@ -149,8 +154,15 @@ impl PoolProfiles {
 /// The start of the name of the profile that the Node Tuning Operator makes of a `PerformanceProfile`.
 const GENERATED: &str = "openshift-node-performance-";
 /// Parts of the names of profiles that come with `TuneD` and set kernel arguments.
-const SHIPPED_WITH_ARGUMENTS: [&str; 6] =
-    [GENERATED, "aws", "network-latency", "intel-sst", "realtime", "cpu-partitioning"];
+const SHIPPED_WITH_ARGUMENTS: [&str; 7] = [
+    GENERATED,
+    "aws",
+    "network-latency",
+    "intel-sst",
+    "realtime",
+    "cpu-partitioning",
+    "sap-hana-kvm-guest",
+];
 
 const fn for_all(profile: String, priority: u64) -> Recommend {
     let labels = Vec::new();

@@ -603,6 +603,8 @@ async fn cluster_api_may_keep_the_machines(client: &Client) -> Result {
 /// Cluster API removes no machines, and then `HyperShift` writes no new template.
 async fn others_must_do_their_part(pool: &Pool) -> Result {
     let later = now() + SignedDuration::from_hours(2);
+    pool.nodes.set_release("4.16.3", 1).await?;
+    assert_eq!(pool.pass(now()).await?.actions, []);
     pool.nodes.set_release("4.16.2", 0).await?;
     assert!(!pool.pass(now()).await?.finished);
     assert!(finds(&pool.pass(later).await?, "no-progress"));

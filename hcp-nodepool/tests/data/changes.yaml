@@ -214,6 +214,13 @@ cases:
   - name: kernel arguments in a section with another name
     edit: {map: perf-tuning, from: "[sysctl]", to: "[boot]\n        type=bootloader\n        cmdline_a=quiet\n        [sysctl]"}
     expect: "rolls 12 nodes of workers: kernel arguments changed in ConfigMap perf-tuning"
+  - name: kernel arguments of the provider, which openshift-node includes
+    edit: {map: perf-tuning, from: "vm.dirty_ratio=55", to: "vm.dirty_ratio=55\n    - name: provider-aws\n      data: |\n        [bootloader]\n        cmdline=quiet"}
+    expect: "rolls 12 nodes of workers: kernel arguments changed in ConfigMap perf-tuning"
+  - name: an empty selector, which Go writes
+    both: {spec: {platform: {type: Agent, aws: null, agent: {}}}}
+    pool: {spec: {platform: {agent: {agentLabelSelector: {}}}}}
+    expect: "rolls 12 nodes of workers: spec.platform.agent.agentLabelSelector changed in NodePool workers"
   - name: allowed registries
     cluster: {spec: {configuration: {image: {registrySources: {insecureRegistries: [a.example.com]}}}}}
     expect: "rolls 12 nodes of workers: spec.configuration.image.registrySources.insecureRegistries changed in HostedCluster prod"
