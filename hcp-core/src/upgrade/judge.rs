@@ -999,11 +999,15 @@ impl<'a> Judge<'a> {
         // During an update, some nodes may already have the version of the cluster.
         let running = version_update(pool).map_or(running, |_| state.release.version().clone());
         let image = &pool.spec.release.image;
+        // These operators go by the spec of the cluster, so the nodes would be ahead of the control plane.
+        let is_early = self.cluster.operator.is_some_and(|it| it.newest() <= Minor::of_4(15));
         let rule = match self.version_of(image, to) {
             None => UpgradeRule::PoolReleaseUnknown { image: image.clone() },
-            Some(wanted) if wanted.minor() == minor && wanted != *to.version() => {
-                let cause =
-                    format!("the nodes would get it as soon as the cluster has {}", to.version());
+            Some(wanted) if wanted.minor() == minor && (is_early || wanted != *to.version()) => {
+                let cause = format!(
+                    "the step of the cluster to {} would start the rollout of this pool",
+                    to.version()
+                );
                 UpgradeRule::SpecNotAllowed { running, wanted, cause }
             }
             Some(_) => return,
@@ -1071,7 +1075,8 @@ impl<'a> Judge<'a> {
         let nodes = pool.spec.arch.as_ref().unwrap_or(&Architecture::Amd64);
         pool.metadata.deletion_timestamp.is_none()
             && !paused.is_some_and(|text| upstream::parse(text).meaning.pauses_at(self.now))
-            && Architecture::of_image(image).is_none_or(|image| image == *nodes)
+            && (Architecture::of_image(image).is_none_or(|image| image == *nodes)
+                || self.policy.accepted.contains("wrong-architecture"))
     }
 }
 

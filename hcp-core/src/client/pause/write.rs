@@ -89,10 +89,11 @@ impl<D: FnMut(&Pausable) -> Result<Option<Change>, PauseError>> Writer<D> {
                     return Err(PauseError::api(format!("write {described}"), cause));
                 }
             }
-            match read_again(api, first)
-                .await
-                .inspect_err(|it| self.written.extend(it.is_retryable().then(perhaps)))?
-            {
+            let found = read_again(api, first).await;
+            if matches!(found, Err(PauseError::Api { .. })) {
+                self.written.push(perhaps());
+            }
+            match found? {
                 Some(found) => object = found,
                 None => return Ok(None),
             }

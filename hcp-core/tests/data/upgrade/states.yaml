@@ -1174,3 +1174,14 @@
       Progressing: {status: "False", reason: Blocked, message: ValidReleaseImage condition is false, lastTransitionTime: "2026-03-01T11:50:00Z"}
   finds: [refusal may-have-begun, warning release-refused]
   steps: []
+
+- name: a pool already asks for the target, and the operator 4.15 would start it together with the control plane
+  operator: ["4.15", "4.14", "4.13"]
+  running: 4.14.20
+  target: 4.15.12
+  cluster: {spec: {channel: stable-4.14}}
+  workers:
+    spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.15.12-x86_64"}}
+    conditions: {ValidReleaseImage: {status: "False", reason: ValidationFailed, message: "the latest version supported is: 4.14.20"}}
+  finds: [warning pool-failed NodePool clusters/prod-workers, refusal spec-not-allowed NodePool clusters/prod-workers]
+  steps: []
