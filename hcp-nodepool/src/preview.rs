@@ -140,8 +140,10 @@ fn changes(
         }
         _ => {}
     }
-    // Equal manifests first: HyperShift ignores the names of ConfigMaps.
-    gone.retain(|object| take(&mut come, |other| other.is_same(object)).is_none());
+    // Equal manifests first. HyperShift ignores the names of ConfigMaps, except for that of a PerformanceProfile.
+    gone.retain(|object| {
+        take(&mut come, |other| other.is_same(object) && !other.has_moved(object)).is_none()
+    });
     let update = update(new)?;
     let mut changes = Vec::new();
     let mut add = |what, object: &Object, path, reach| {
@@ -153,6 +155,10 @@ fn changes(
             add(format!("{} removed", object.key), object, JsonPath::root(), object.reach());
             continue;
         };
+        if other.has_moved(object) {
+            let what = format!("{} is generated anew, because it is now", other.key);
+            add(what, &other, JsonPath::root(), Reach::Config);
+        }
         let place = if other.place.is_empty() { object } else { &other };
         for (name, path, reach) in object.differences(&other) {
             add(format!("{name} changed"), place, path, reach);

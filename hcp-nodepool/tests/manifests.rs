@@ -204,6 +204,12 @@ fn a_performance_profile_counts_as_a_kubelet_config() {
         preview(&manifests(&before), &manifests(&after)).unwrap()[0].to_string(),
         "rolls 2 nodes of workers: spec.cpu.isolated changed in ConfigMap p"
     );
+    after[0]["spec"]["tuningConfig"][0]["name"] = "q".into();
+    after[2] = map("q", "tuning", performance);
+    assert_eq!(
+        preview(&manifests(&before), &manifests(&after)).unwrap()[0].to_string(),
+        "rolls 2 nodes of workers: PerformanceProfile p is generated anew, because it is now in ConfigMap q"
+    );
 }
 
 #[test]

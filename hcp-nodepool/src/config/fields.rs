@@ -107,7 +107,7 @@ const KERNEL_ARGUMENTS: &[Field] = &[named("kernel arguments", config("/spec/pro
 pub(super) const PERFORMANCE_PROFILE: &[Field] = &[
     nothing("/spec/net", LIVE),
     nothing("/spec/nodeSelector", BY_POOL),
-    nothing("/spec/machineConfigLabel", BY_POOL),
+    nothing("/spec/machineConfigLabel/machineconfiguration.openshift.io~1role", BY_POOL),
     nothing("/spec/machineConfigPoolSelector", BY_POOL),
     named("kernel arguments", config("/spec/additionalKernelArgs")),
     config("/spec"),
@@ -288,10 +288,15 @@ pub(crate) fn is_renamed(old: &NodePool, new: &NodePool, both: [&Manifests; 2]) 
         let digest = image.split_once('@').map(|(_, digest)| digest);
         let known = both.iter().flat_map(|state| &state.clusters).find_map(|cluster| {
             let status = cluster.status.as_ref()?;
-            let mut history = status.version.as_ref()?.history().iter();
+            let is_multi = status.payload_arch.as_ref().is_some_and(|it| it.as_str() == "Multi");
+            // Earlier releases of such a cluster may have been for one architecture.
+            let mut history = status.version.as_ref()?.history().iter().take(if is_multi {
+                1
+            } else {
+                usize::MAX
+            });
             let entry =
                 history.find(|it| digest.is_some_and(|digest| it.image().ends_with(digest)));
-            let is_multi = status.payload_arch.as_ref().is_some_and(|it| it.as_str() == "Multi");
             Some((entry?.version.as_ref()?.parse().ok()?, is_multi))
         });
         // The release for all architectures has other images.

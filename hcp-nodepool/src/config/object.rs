@@ -54,6 +54,11 @@ impl Object {
         self.key == other.key && self.fields == other.fields
     }
 
+    /// Returns `true` if a `PerformanceProfile` was in another `ConfigMap` before. Its generated configuration is missing for a while then.
+    pub(crate) fn has_moved(&self, before: &Self) -> bool {
+        self.key.starts_with("PerformanceProfile ") && self.place != before.place
+    }
+
     /// The fields that a rollout brings to existing nodes, by their places.
     pub(super) fn effective(&self, in_place: bool) -> Map<String, Value> {
         let is_effective = |reach| match reach {

@@ -403,7 +403,9 @@ fn has_unasked_pods(node: &KubeNode, drain: &Drain, pods: &[Pod], now: Timestamp
 fn is_unasked(error: &ControllerError) -> bool {
     match error {
         ControllerError::Api { source: ::kube::Error::Api(status), .. } => {
-            matches!(status.code, 401 | 403) && !status.message.to_lowercase().contains("admission")
+            let is_of_pod = |it: &&str| status.message.to_lowercase().contains(*it);
+            matches!(status.code, 401 | 403)
+                && !["admission", "being terminated"].iter().any(is_of_pod)
         }
         _ => true,
     }
