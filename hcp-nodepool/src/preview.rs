@@ -76,7 +76,11 @@ pub struct Preview {
 pub fn preview(before: &Manifests, after: &Manifests) -> Result<Vec<Preview>, ConfigError> {
     let of_pool = |old: &NodePool| {
         let id = |pool: &NodePool| (pool.metadata.namespace.clone(), pool.metadata.name.clone());
-        let new = after.pools.iter().find(|new| id(new) == id(old));
+        let is_same = |new: &&NodePool| {
+            new.uid().zip(old.uid()).is_none_or(|(new, old)| new == old)
+                && new.metadata.deletion_timestamp.is_none()
+        };
+        let new = after.pools.iter().find(|new| id(new) == id(old)).filter(is_same);
         let mut changes = match new {
             Some(new) => changes(before, old, after, new)?,
             None => vec![Change {

@@ -271,12 +271,12 @@ fn to_json(object: &impl Serialize) -> Value {
     serde_json::to_value(object).unwrap_or_default()
 }
 
-/// The digest or the tag of a release image: a mirror has the same release under another name. A tag such as `latest` names no release.
+/// The digest or the tag of a release image: a mirror has the same release under another name. A tag such as `latest` or `4.16` names no release.
 fn release(image: &str) -> String {
     let parsed = image.parse::<ImageRef>().ok();
     let version = parsed
         .as_ref()
-        .and_then(|it| it.digest().or_else(|| it.tag().filter(|tag| tag.contains('.'))));
+        .and_then(|it| it.digest().or_else(|| it.tag().filter(|tag| tag.matches('.').count() > 1)));
     version.unwrap_or(image).to_owned()
 }
 

@@ -352,11 +352,7 @@ impl Controller {
         let mut plan = rollout::plan(&observed, &strategy, now);
         if observed.paused.is_none() {
             // Such a record must not count if a person cordons the node later.
-            let done = |it: &&Machine| {
-                it.state.deleting.is_none()
-                    && it.state.updating.is_none()
-                    && nodes.has_old_drain(it)
-            };
+            let done = |it: &&Machine| it.state.deleting.is_none() && nodes.has_old_drain(it);
             for Machine { state, .. } in machines.all.iter().filter(done) {
                 if plan.actions.iter().all(|action| action.node() != Some(&*state.name)) {
                     plan.actions.push(Action::Uncordon { node: state.name.clone() });

@@ -193,7 +193,9 @@ impl Nodes {
 
     /// Returns `true` if the record of a drain is out of date: somebody has uncordoned the node, or the machine is new.
     pub(super) fn has_old_drain(&self, machine: &Machine) -> bool {
-        self.of(machine).is_some_and(|(_, node)| has_drain(node))
+        // The cordon must outlast an update in place.
+        let is_needed = |node| machine.state.updating.is_some() && is_cordoned(node);
+        self.of(machine).is_some_and(|(_, node)| has_drain(node) && !is_needed(node))
             && self.drain_of(machine).is_none()
     }
 

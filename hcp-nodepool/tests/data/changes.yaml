@@ -221,6 +221,10 @@ cases:
     both: {spec: {platform: {type: Agent, aws: null, agent: {}}}}
     pool: {spec: {platform: {agent: {agentLabelSelector: {}}}}}
     expect: "rolls 12 nodes of workers: spec.platform.agent.agentLabelSelector changed in NodePool workers"
+  - name: another pool with the same name
+    both: {metadata: {uid: first}}
+    pool: {metadata: {uid: second}}
+    expect: "deletes 12 nodes of workers: NodePool removed in HostedCluster prod"
   - name: allowed registries
     cluster: {spec: {configuration: {image: {registrySources: {insecureRegistries: [a.example.com]}}}}}
     expect: "rolls 12 nodes of workers: spec.configuration.image.registrySources.insecureRegistries changed in HostedCluster prod"
