@@ -202,8 +202,8 @@ fn update_pools(
         return;
     }
     let (first, mut unproved) = (steps.len(), Vec::new());
-    for ((pool, version), next) in
-        judge.cluster.node_pools.iter().zip(&mut state.pools).zip(&state.next)
+    for (index, ((pool, version), next)) in
+        judge.cluster.node_pools.iter().zip(&mut state.pools).zip(&state.next).enumerate()
     {
         let Some(version) = version else { continue };
         let step = |to, image: &str| Step {
@@ -216,9 +216,8 @@ fn update_pools(
         let is_due = !fits(version)
             && *version < *to
             && judge.can_update(pool, image)
-            && next
-                .as_ref()
-                .map_or_else(|| !judge.rolls_to_unknown(pool, &state.release), |next| next <= to);
+            && !state.unknown.contains(&index)
+            && next.as_ref().is_none_or(|next| next <= to);
         let mut trial =
             state.is_present.then(|| judge.trial(pool, version, &state.release)).flatten();
         let goes_on = trial.take_if(|wanted| is_due && wanted == to).is_some();

@@ -43,6 +43,8 @@ pub(super) struct State {
     pub(super) pools: Vec<Option<ReleaseVersion>>,
     /// The versions to which these pools are being updated.
     pub(super) next: Vec<Option<ReleaseVersion>>,
+    /// The indices of the pools that may be getting a release whose version is not known. Another release could be a downgrade for them.
+    pub(super) unknown: Vec<usize>,
     /// The newest version that some components already run.
     pub(super) begun: Option<ReleaseVersion>,
     /// `true` for the present, to which the conditions of the cluster apply.
@@ -215,7 +217,7 @@ impl<'a> Judge<'a> {
         }
         let next: Vec<_> =
             self.cluster.node_pools.iter().map(|pool| self.rolls_to(pool, target)).collect();
-        let pools = self.pools(&next, target);
+        let (pools, unknown) = self.pools(&next, target);
         let rollout = cluster_state(self.object, &self.policy.rollout, self.now);
         let release = self.running(&rollout, target);
         // Most conditions are bad until the installation is finished.
@@ -229,7 +231,7 @@ impl<'a> Judge<'a> {
             return None;
         };
         let begun = self.newest_begun(&rollout, target);
-        let state = State { release, pools, next, begun, is_present: true };
+        let state = State { release, pools, next, unknown, begun, is_present: true };
         self.no_return(&state, &rollout, target);
         let rolling = self.rollout(rollout, &state, target);
         Some((state, rolling))
@@ -355,12 +357,13 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// Judges the node pools, and returns their versions.
+    /// Judges the node pools, and returns [`State::pools`] and [`State::unknown`].
     fn pools(
         &mut self,
         next: &[Option<ReleaseVersion>],
         target: &Release,
-    ) -> Vec<Option<ReleaseVersion>> {
+    ) -> (Vec<Option<ReleaseVersion>>, Vec<usize>) {
+        let mut unknown = Vec::new();
         let mut versions = Vec::with_capacity(self.cluster.node_pools.len());
         for (pool, next) in self.cluster.node_pools.iter().zip(next) {
             let version = match pool.version() {
@@ -392,13 +395,18 @@ impl<'a> Judge<'a> {
                 let path = JsonPath::fields("status.version");
                 self.add_to_pool(pool, Severity::Warning, path, UpgradeRule::NodesUnknown);
             }
-            if self.rolls_to_unknown(pool, target) {
+            let state = pool_state(pool, &self.policy.rollout, self.now);
+            if next.is_none()
+                && (version_update(pool).is_some() || state.phase() == Some(Phase::NotStarted))
+                && self.version_of(&pool.spec.release.image, target).is_none()
+            {
+                unknown.push(versions.len() - 1);
                 let rule =
                     UpgradeRule::PoolReleaseUnknown { image: pool.spec.release.image.clone() };
                 let path = JsonPath::fields("spec.release.image");
                 self.add_to_pool(pool, Severity::Warning, path, rule);
             }
-            let (severity, rule) = match pool_state(pool, &self.policy.rollout, self.now) {
+            let (severity, rule) = match state {
                 RolloutState::Finished | RolloutState::Deleting => continue,
                 RolloutState::Refused(by) if by.kind == RECONCILIATION_ACTIVE => continue,
                 RolloutState::Unproven => {
@@ -420,7 +428,7 @@ impl<'a> Judge<'a> {
             };
             self.add_to_pool(pool, severity, JsonPath::fields("status.conditions"), rule);
         }
-        versions
+        (versions, unknown)
     }
 
     /// Judges the last rollout of the control plane. Returns its release while the rollout is under way.
@@ -1022,15 +1030,6 @@ impl<'a> Judge<'a> {
         let is_refused = has_status(pool.conditions(), VALID_RELEASE_IMAGE, ConditionStatus::False);
         let wanted = self.version_of(&pool.spec.release.image, known);
         if is_refused { told().or(wanted) } else { wanted.or_else(told) }
-    }
-
-    /// Returns `true` if nodes may be getting a release whose version is not known. Another release could be a downgrade for them.
-    pub(super) fn rolls_to_unknown(&self, pool: &NodePool, known: &Release) -> bool {
-        let is_unanswered =
-            || pool_state(pool, &self.policy.rollout, self.now).phase() == Some(Phase::NotStarted);
-        self.version_of(&pool.spec.release.image, known).is_none()
-            && self.rolls_to(pool, known).is_none()
-            && (version_update(pool).is_some() || is_unanswered())
     }
 
     /// Returns the version in the spec of a pool that has got the release, but does not show yet that the release works.
