@@ -4,8 +4,8 @@
 //! (private keys, tokens, signed URLs, passwords in URLs). When in doubt, the value is removed.
 //!
 //! A [`Dump`](super::Dump) also reads the `Secret`s of the cluster first, and removes their passwords and tokens from all other objects and
-//! from the logs. In fields of up to 192 KiB, it looks for values of 8 to 4,096 bytes that have the name of a secret, and for whole fields that mix digits with both cases,
-//! except for short words.
+//! from the logs. The dump reads fields of up to 192 KiB, and takes values of 8 to 4,096 bytes that have the name of a secret.
+//! It also takes whole fields that mix digits with upper and lower case. Short words are left out.
 //! Any other secret stays if its form is not known here, for example in a sentence, a script or a rare file format.
 //! So give a dump only to people whom you trust.
 //!

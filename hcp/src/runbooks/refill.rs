@@ -219,7 +219,7 @@ impl Refill<'_> {
         }
     }
 
-    /// Returns `true` between [`Self::add`] and [`Self::remove`].
+    /// Returns `true` if the template of etcd has the restore script.
     pub(super) async fn has_script(&self) -> Result<bool, RunbookError> {
         Ok(has_restore(&self.set().await?))
     }

@@ -100,7 +100,7 @@ impl Workload {
         Ok((!missing.is_empty()).then(|| missing.join("; ")))
     }
 
-    /// Refuses if only its pod still keeps the volume of a member.
+    /// Refuses if a claim of etcd is being deleted. Kubernetes removes the volume as soon as its pod stops.
     async fn refuse_deleted_claims(&self) -> Result<(), RunbookError> {
         let all = self.claims.list().await?;
         let is_deleted = |it: &&DynamicObject| it.metadata.deletion_timestamp.is_some();
