@@ -65,7 +65,7 @@ const DAEMON: &str = "machineconfiguration.openshift.io";
 ///
 /// The controller drains a node before it deletes the machine, and reads neither `MachineDrainRules` nor the annotation
 /// `exclude-node-draining`. A pre-drain hook needs the opposite
-/// order, so the pool counts as paused while a machine has one.
+/// order, so the controller refuses the pool while a machine has one.
 ///
 /// An update in place sets the annotation `machineconfiguration.openshift.io/desiredConfig` of the node to the revision. Something on the
 /// node has to follow it and report in `currentConfig`, `state` and `reason`, as OpenShift's machine config daemon does. If the update needs
@@ -206,8 +206,8 @@ impl MachineProvider for ClusterApi {
         let is_free = |it: &KubeNode| {
             it.labels().get(NODE_POOL) == Some(&pool.name_any()) && !taken.contains(&it.name_any())
         };
-        paused =
-            paused.or_else(|| ours.iter().find_map(|it| pause("Machine", it).or_else(|| hook(it))));
+        paused = paused.or_else(|| ours.iter().find_map(|it| pause("Machine", it)));
+        ours.iter().try_for_each(|it| refuse_hook(it))?;
         if kept.is_none() && paused.is_none() {
             self.copy_timeouts(&object, &ours).await?;
         }
@@ -477,12 +477,13 @@ fn pause(kind: &str, object: &DynamicObject) -> Option<String> {
     Some(format!("{by} of {kind} {}", object.name_any()))
 }
 
-fn hook(machine: &DynamicObject) -> Option<String> {
-    let hook = machine.annotations().keys().find(|name| name.starts_with(PRE_DRAIN))?;
-    Some(format!(
-        "annotation {hook} of Machine {}, which only Cluster API's own rollout can honour",
+fn refuse_hook(machine: &DynamicObject) -> Result<(), ControllerError> {
+    let hook = machine.annotations().keys().find(|name| name.starts_with(PRE_DRAIN));
+    let Some(hook) = hook else { return Ok(()) };
+    Err(ControllerError::Refused(format!(
+        "Machine {} has the hook {hook}, which only Cluster API's own rollout can honour; remove the hook, or give the pool back to HyperShift",
         machine.name_any()
-    ))
+    )))
 }
 
 /// Reads a `Machine`. `of_set` is the revision of the `MachineSet` that owns the machine.

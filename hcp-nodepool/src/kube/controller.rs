@@ -7,7 +7,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::kube::api::{Api, Patch, PatchParams};
+use ::kube::api::{Api, ApiResource, DynamicObject, ObjectMeta, Patch, PatchParams};
 use ::kube::core::DeserializeGuard;
 use ::kube::runtime::controller::{
     Action as Requeue, Config, Error as RuntimeError, ReconcileRequest, trigger_with,
@@ -26,7 +26,7 @@ use hcp_core::pause::{PausedKind, effective_state};
 use hcp_core::{Finding, JsonPath, NODE_POOL, Severity, with_time_limit};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::lease::{Leadership, TERM};
 use super::machines::AnyProvider;
@@ -49,6 +49,9 @@ const LONGEST: Duration = Duration::from_secs(120);
 ///
 /// No node is drained or deleted until `HyperShift` has answered the latest change of the spec, because that may be a rollback. While it
 /// refuses the spec, the rollout waits as outside its windows.
+///
+/// A Job may ignore a cordon. If its pod starts after the end of a drain, the controller does not wait for the pod, unless it has the label
+/// [`DRAIN_LABEL`](crate::drain::DRAIN_LABEL).
 ///
 /// A third condition, `NewNodesPending`, records since when the pool waits for its next good node.
 ///
@@ -109,14 +112,9 @@ impl Controller {
         let cluster = self.cluster.clone();
         // The pools of other hosted clusters may be thousands. They do not have to be in memory.
         let ours = move |pool: DeserializeGuard<NodePool>| {
-            let pool = pool.0.inspect_err(|it| {
-                tracing::warn!(
-                    node_pool = it.metadata.name,
-                    error = it.error,
-                    "cannot read a NodePool"
-                );
-            });
-            pool.ok().filter(|pool| pool.spec.cluster_name == cluster)
+            // The pass finds out whose pool this is, and reports the error.
+            let pool = pool.0.map_or_else(|it| outline(&it.metadata, &cluster, &Value::Null), Some);
+            pool.filter(|pool| pool.spec.cluster_name == cluster)
         };
         let ours = move |event| {
             ready(Ok(match event {
@@ -245,6 +243,25 @@ impl Controller {
         error
     }
 
+    /// Reports that a pool cannot be read. Otherwise, its conditions would keep their last values. Returns the error.
+    async fn refuse(&self, name: &str, cause: &serde_json::Error) -> ControllerError {
+        let (client, kind) = (self.management.clone(), ApiResource::erase::<NodePool>(&()));
+        let pools = Api::<DynamicObject>::namespaced_with(client, &self.namespace, &kind);
+        let DynamicObject { metadata, data, .. } = match pools.get(name).await {
+            Ok(pool) if pool.data["spec"]["clusterName"] == *self.cluster => pool,
+            Ok(_) => return ControllerError::NotOurs,
+            Err(error) => return ControllerError::api(format!("read NodePool {name}"))(error),
+        };
+        // The position in the answer changes with each report, and would start the next pass.
+        let cause = cause.to_string();
+        let cause = cause.rsplit_once(" at line ").map_or(&*cause, |(cause, _)| cause);
+        let error = format!("NodePool {name} cannot be read: {cause}; correct this value");
+        match outline(&metadata, &self.cluster, &data["status"]["conditions"]) {
+            Some(pool) => self.complain(&pool, ControllerError::Refused(error)).await,
+            None => ControllerError::Refused(error),
+        }
+    }
+
     /// Takes the steps that are due for a pool, and reports on its status. Returns the plan with the time of the next pass.
     ///
     /// [`Self::run`] calls this. Call it yourself from a loop of your own, for one pool of the cluster at a time. `now` has to be right: a
@@ -263,8 +280,10 @@ impl Controller {
 
     async fn pass(&self, pool: &str, now: Timestamp) -> Result<Plan, ControllerError> {
         let pools = Api::<NodePool>::namespaced(self.management.clone(), &self.namespace);
-        let pool =
-            pools.get(pool).await.map_err(ControllerError::api(format!("read NodePool {pool}")))?;
+        let pool = match pools.get(pool).await {
+            Err(::kube::Error::SerdeError(error)) => return Err(self.refuse(pool, &error).await),
+            read => read.map_err(ControllerError::api(format!("read NodePool {pool}")))?,
+        };
         if pool.spec.cluster_name != self.cluster {
             return Err(ControllerError::Refused(format!(
                 "NodePool {} belongs to HostedCluster {}, and this controller to {}; give each hosted cluster a controller of its own",
@@ -512,6 +531,16 @@ struct Pass {
     pending: Condition,
     machines: Machines,
     nodes: Nodes,
+}
+
+/// Returns a stand-in for a pool whose spec cannot be read. The controller only reports on it.
+fn outline(metadata: &ObjectMeta, cluster: &str, conditions: &Value) -> Option<NodePool> {
+    let spec = json!({
+        "clusterName": cluster, "release": { "image": "" }, "platform": { "type": "" }, "management": { "upgradeType": "" },
+    });
+    let status = json!({ "conditions": conditions.as_array().unwrap_or(&Vec::new()) });
+    let pool = json!({ "metadata": metadata, "spec": spec, "status": status });
+    serde_json::from_slice(pool.to_string().as_bytes()).ok()
 }
 
 /// The time until the next pass if nothing changes before. The longer pods block a drain, the less often the API server is asked.

@@ -41,7 +41,7 @@ async fn pools_roll_on_a_real_api_server() -> Result {
     for pool in [
         "large", "killed", "bad", "paused", "drained", "kept", "empty", "sized", "vanished",
         "shared", "opened", "lost", "silent", "foreign", "mixed", "pruned", "late", "behind",
-        "moved", "left", "own", "timed", "beating",
+        "moved", "left", "own", "timed", "beating", "garbled",
     ] {
         env.create_namespace(&machines_of(pool)).await?;
     }
@@ -70,6 +70,7 @@ async fn pools_roll_on_a_real_api_server() -> Result {
     tokio::time::pause();
     let client = frozen_clock_client(&client);
     a_pool_says_at_once_what_is_wrong(&client).await?;
+    a_pool_that_cannot_be_read_says_so(&client).await?;
     the_clock_of_the_api_server_counts(&client).await?;
     one_replica_acts_and_another_takes_over(&client).await
 }
@@ -792,6 +793,35 @@ async fn a_pool_says_at_once_what_is_wrong(client: &Client) -> Result {
     }
 }
 
+/// The API server accepts `1d`, which is no duration of Go. The controller starts after that edit.
+async fn a_pool_that_cannot_be_read_says_so(client: &Client) -> Result {
+    let pool = Pool::create(client, "garbled", 1, None).await?;
+    let pools = objects(client, "hypershift.openshift.io", "NodePool", "clusters");
+    let set = async |timeout| {
+        let patch = Patch::Merge(json!({ "spec": { "nodeDrainTimeout": timeout } }));
+        pools.patch(pool.name, &PatchParams::default(), &patch).await
+    };
+    set("1d").await?;
+    let (sender, mut errors) = tokio::sync::mpsc::unbounded_channel();
+    let controller = pool.controller(client).with_listener(move |name, error| {
+        if name == "garbled" {
+            drop(sender.send(error));
+        }
+    });
+    let tells = async {
+        let error = errors.recv().await.flatten().ok_or("no error")?;
+        assert!(error.contains("garbled cannot be read") && error.contains("1d"), "{error}");
+        let status = pools.get(pool.name).await?.data["status"].to_string();
+        assert!(status.contains("cannot be read") && !status.contains("Finished"), "{status}");
+        set("24h").await?;
+        told(&pool, PROGRESSING, 60, |text| text.contains("finished")).await
+    };
+    tokio::select! {
+        () = controller.run() => Err("the controller has ended".into()),
+        told = tells => told,
+    }
+}
+
 /// The clock of the controller is an hour behind, and a node has been down for an hour.
 async fn the_clock_of_the_api_server_counts(client: &Client) -> Result {
     let pool = Pool::create(client, "timed", 3, None).await?;
@@ -1065,8 +1095,9 @@ async fn respects_cluster_api(client: &Client) -> Result {
 
     let hook = Patch::Merge(annotated("pre-drain.delete.hook.machine.cluster.x-k8s.io/storage"));
     pool.nodes.capi("Machine").patch(&node, &parameters, &hook).await?;
-    let plan = pool.pass(now()).await?.to_string();
-    assert!(plan.contains("paused by annotation pre-drain"), "{plan}");
+    pool.pass(now()).await.expect_err("a refusal");
+    let stalled = condition(&pool, STALLED).await?.to_string();
+    assert!(stalled.contains("is True") && stalled.contains("the hook pre-drain"), "{stalled}");
     Ok(())
 }
 
