@@ -18,6 +18,8 @@ pub enum Effect {
     Nothing,
     /// Nodes are added or removed. The others stay as they are.
     Scales,
+    /// The effect of a field of the `HostedCluster` is not known. Try the change on a test cluster first.
+    Unknown,
     /// The nodes are updated in place, which drains and restarts them.
     InPlace,
     /// Each machine is replaced when somebody deletes it.
@@ -95,7 +97,8 @@ pub fn preview(before: &Manifests, after: &Manifests) -> Result<Vec<Preview>, Co
         let reported = old.status.as_ref().and_then(|status| status.replicas);
         let number = |pool: &NodePool| {
             let ours = pool.annotations().get(REPLICAS).and_then(|number| number.parse().ok());
-            ours.or(pool.spec.replicas).or_else(|| pool.spec.auto_scaling.is_none().then_some(0))
+            let is_fixed = pool.spec.auto_scaling.is_none();
+            pool.spec.replicas.filter(|it| *it > 0).or_else(|| is_fixed.then(|| ours.unwrap_or(0)))
         };
         let (nodes, wanted) = (number(old).or(reported), new.and_then(number));
         Ok(Preview { pool: old.name_any(), nodes, wanted, changes })
@@ -222,6 +225,7 @@ fn update(pool: &NodePool) -> Result<Update, StrategyError> {
 const fn effect(reach: Reach, update: Update) -> (Effect, Option<&'static str>) {
     match (reach, update) {
         (Reach::Nothing(why), _) => (Effect::Nothing, Some(why)),
+        (Reach::Unknown, _) => (Effect::Unknown, None),
         (Reach::Count, _) => (Effect::Scales, None),
         (Reach::Config, Update::InPlace { .. }) => (Effect::InPlace, None),
         (Reach::Machine, Update::InPlace { .. }) => {
@@ -246,6 +250,7 @@ impl fmt::Display for Preview {
         let (verb, how) = match self.effect() {
             Effect::Nothing => ("leaves", " as they are"),
             Effect::Scales => ("scales", " up or down"),
+            Effect::Unknown => ("may roll", ", because the effect of a change is not known"),
             Effect::InPlace => ("updates", " in place"),
             Effect::OnDelete => ("replaces", " when somebody deletes their machines"),
             Effect::Rolls => ("rolls", ""),

@@ -34,6 +34,8 @@ pub struct BeforeZeroError {
 struct Numbers {
     replicas: Option<i32>,
     auto_scaling: Option<NodePoolAutoScaling>,
+    /// The annotation [`REPLICAS`], if the pool had both.
+    annotation: Option<String>,
 }
 
 /// Returns the number of nodes that a pool should have.
@@ -76,18 +78,20 @@ pub fn replicas(spec: &NodePoolSpec, current: u32) -> u32 {
 /// ```
 #[must_use]
 pub fn to_zero(pool: &NodePool) -> Option<FieldPatch<NodePool>> {
-    if let Some(number) = pool.annotations().get(REPLICAS) {
-        let patch = || patch_of(pool).annotation(BEFORE_ZERO, number).annotation(REPLICAS, "0");
-        return (number != "0").then(patch);
-    }
+    let (mut patch, number) = (patch_of(pool), pool.annotations().get(REPLICAS));
     if is_at_zero(&pool.spec) {
-        return None;
+        let number = number.filter(|number| *number != "0")?;
+        return Some(patch.annotation(BEFORE_ZERO, number).annotation(REPLICAS, "0"));
     }
-    let restoring = FieldPatch::<NodePool>::new()
+    let mut restoring = FieldPatch::<NodePool>::new()
         .scaling(pool.spec.replicas, pool.spec.auto_scaling.as_ref())
         .merge_patch();
-    let numbers = restoring["spec"].to_string();
-    Some(patch_of(pool).annotation(BEFORE_ZERO, numbers).scaling(Some(0), None))
+    if let Some(number) = number {
+        // Otherwise, the controller would create these nodes as soon as the spec has none.
+        restoring["spec"]["annotation"] = number.as_str().into();
+        patch = patch.annotation(REPLICAS, "0");
+    }
+    Some(patch.annotation(BEFORE_ZERO, restoring["spec"].to_string()).scaling(Some(0), None))
 }
 
 /// Returns the patch that gives a pool the numbers that it had before [`to_zero`], or `None` if none are recorded.
@@ -101,20 +105,16 @@ pub fn restore(pool: &NodePool) -> Result<Option<FieldPatch<NodePool>>, BeforeZe
     let Some(text) = pool.annotations().get(BEFORE_ZERO) else { return Ok(None) };
     let patch = patch_of(pool).without_annotation(BEFORE_ZERO);
     let wrong = |source| BeforeZeroError { pool: pool.name_any(), text: text.clone(), source };
-    if let Some(number) = pool.annotations().get(REPLICAS) {
-        let before: u32 = serde_json::from_str(text).map_err(wrong)?;
-        let is_at_zero = number == "0";
-        return Ok(Some(if is_at_zero {
-            patch.annotation(REPLICAS, before.to_string())
-        } else {
-            patch
-        }));
-    }
-    if !is_at_zero(&pool.spec) {
+    let number = pool.annotations().get(REPLICAS);
+    if !is_at_zero(&pool.spec) || number.is_some_and(|number| number != "0") {
         return Ok(Some(patch));
     }
+    if number.is_some() && text.parse::<u32>().is_ok() {
+        return Ok(Some(patch.annotation(REPLICAS, text)));
+    }
     let numbers: Numbers = serde_json::from_str(text).map_err(wrong)?;
-    Ok(Some(patch.scaling(numbers.replicas, numbers.auto_scaling.as_ref())))
+    let patch = patch.scaling(numbers.replicas, numbers.auto_scaling.as_ref());
+    Ok(Some(numbers.annotation.into_iter().fold(patch, |patch, it| patch.annotation(REPLICAS, it))))
 }
 
 /// A patch that the API server refuses if the pool has changed since it was read.
@@ -128,4 +128,28 @@ fn patch_of(pool: &NodePool) -> FieldPatch<NodePool> {
 
 fn is_at_zero(spec: &NodePoolSpec) -> bool {
     spec.auto_scaling.is_none() && spec.replicas.unwrap_or_default() == 0
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_pool_with_both_numbers_goes_to_zero_and_back() {
+        let before = json!({
+            "metadata": { "name": "workers", "annotations": { REPLICAS: "2" } },
+            "spec": {
+                "clusterName": "prod", "release": { "image": "r" }, "platform": { "type": "None" },
+                "management": { "upgradeType": "Replace" }, "replicas": 3,
+            },
+        });
+        let (mut pool, read) = (before.clone(), |it| serde_json::from_value(it).unwrap());
+        json_patch::merge(&mut pool, &to_zero(&read(before.clone())).unwrap().merge_patch());
+        let zero = read(pool.clone());
+        assert_eq!((zero.spec.replicas, &*zero.annotations()[REPLICAS]), (Some(0), "0"));
+        json_patch::merge(&mut pool, &restore(&zero).unwrap().unwrap().merge_patch());
+        assert_eq!(pool, before);
+    }
 }

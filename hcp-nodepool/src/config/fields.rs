@@ -47,6 +47,10 @@ const fn count(at: &'static str) -> Field {
     Field { reach: Reach::Count, ..config(at) }
 }
 
+const fn unknown(at: &'static str) -> Field {
+    Field { reach: Reach::Unknown, ..config(at) }
+}
+
 const fn nothing(at: &'static str, why: &'static str) -> Field {
     Field { reach: Reach::Nothing(why), ..config(at) }
 }
@@ -61,6 +65,7 @@ const EXISTING: &str = "applied to existing machines";
 const NEW: &str = "only new nodes get it";
 const LATER: &str = "it applies to nodes that are outdated now or later";
 const PAUSED: &str = "changes made during a pause start when it ends";
+const PLANE: &str = "it is for the control plane";
 const BY_POOL: &str = "HyperShift selects nodes by pool";
 
 pub(super) const MACHINE_CONFIG: &[Field] = &[
@@ -71,7 +76,7 @@ pub(super) const MACHINE_CONFIG: &[Field] = &[
     config("/spec/fips"),
     config("/spec/osImageURL"),
     config("/spec/baseOSExtensionsContainerImage"),
-    UNKNOWN,
+    DROPPED,
     nothing("/metadata/labels/machineconfiguration.openshift.io~1role", BY_POOL),
     config("/metadata"),
 ];
@@ -82,7 +87,7 @@ pub(super) const KUBELET_CONFIG: &[Field] = &[
     config("/spec/logLevel"),
     exact("/spec/tlsSecurityProfile"),
     nothing("/spec/machineConfigPoolSelector", BY_POOL),
-    UNKNOWN,
+    DROPPED,
     config("/metadata"),
     config("/status"),
 ];
@@ -90,12 +95,12 @@ pub(super) const KUBELET_CONFIG: &[Field] = &[
 pub(super) const CONTAINER_RUNTIME_CONFIG: &[Field] = &[
     config("/spec/containerRuntimeConfig"),
     nothing("/spec/machineConfigPoolSelector", BY_POOL),
-    UNKNOWN,
+    DROPPED,
     config("/metadata"),
     config("/status"),
 ];
 
-const UNKNOWN: Field = nothing("/spec", "HyperShift drops this unknown field");
+const DROPPED: Field = nothing("/spec", "HyperShift drops this unknown field");
 
 /// HyperShift hashes the text of image mirrors and policies, with its comments and blanks.
 pub(super) const TEXT: &[Field] = &[named("text of the manifest", exact(""))];
@@ -145,7 +150,7 @@ const POOL: &[Field] = &[
     config("/spec"),
 ];
 
-/// The first field counts for nodes from 4.23 on.
+/// The first field counts for nodes from 4.23 on. Only fields that are known to leave nodes alone have the effect "nothing".
 const CLUSTER: &[Field] = &[
     exact("/spec/configuration/apiServer/tlsSecurityProfile"),
     config("/spec/pullSecret/name"),
@@ -164,7 +169,27 @@ const CLUSTER: &[Field] = &[
     named("release", nothing("/spec/release", "pools have their own")),
     nothing("/spec/fips", FIXED),
     nothing("/spec/pausedUntil", PAUSED),
-    nothing("/spec", "no rollout is known to follow from it"),
+    nothing("/spec/controlPlaneRelease", PLANE),
+    nothing("/spec/channel", PLANE),
+    nothing("/spec/updateService", PLANE),
+    nothing("/spec/auditWebhook", PLANE),
+    nothing("/spec/secretEncryption", PLANE),
+    nothing("/spec/etcd", PLANE),
+    nothing("/spec/autoscaling", PLANE),
+    nothing("/spec/nodeSelector", PLANE),
+    nothing("/spec/tolerations", PLANE),
+    nothing("/spec/labels", PLANE),
+    nothing("/spec/configuration/apiServer", PLANE),
+    nothing("/spec/configuration/authentication", PLANE),
+    nothing("/spec/configuration/oauth", PLANE),
+    nothing("/spec/configuration/scheduler", PLANE),
+    nothing("/spec/configuration/ingress", PLANE),
+    nothing("/spec/platform/aws/resourceTags", EXISTING),
+    nothing("/spec/networking/machineNetwork", "nodes get it only with a proxy"),
+    nothing("/metadata/annotations/hypershift.openshift.io~1restart-date", PLANE),
+    nothing("/metadata/annotations/hypershift.openshift.io~1force-upgrade-to", PLANE),
+    unknown("/spec"),
+    unknown("/metadata/annotations"),
 ];
 
 /// The static pod through which nodes reach the API server over a proxy. Its image comes with the control plane.
@@ -217,7 +242,10 @@ impl Manifests {
             let is_old = version.is_some_and(|version| version < (4, 23));
             let fields = if is_old { &CLUSTER[1..] } else { CLUSTER };
             let place = format!("HostedCluster {}", pool.spec.cluster_name);
-            let json = to_json(cluster);
+            let mut json = to_json(cluster);
+            if let Some(annotations) = json["metadata"]["annotations"].as_object_mut() {
+                annotations.retain(|name, _| name.contains("hypershift.openshift.io/"));
+            }
             let proxy = &json["spec"]["configuration"]["proxy"];
             if ["httpProxy", "httpsProxy"].iter().any(|it| proxy[it].as_str() > Some(""))
                 && json["spec"]["networking"]["machineNetwork"].is_array()

@@ -16,6 +16,8 @@ pub(crate) enum Reach {
     Machine,
     /// The field is the number of nodes.
     Count,
+    /// The field is not known to this crate, so it may be any of these.
+    Unknown,
     /// The nodes stay as they are, for this reason.
     Nothing(&'static str),
 }
@@ -64,7 +66,7 @@ impl Object {
         let is_effective = |reach| match reach {
             Reach::Config => true,
             Reach::Machine => !in_place,
-            Reach::Count | Reach::Nothing(_) => false,
+            Reach::Count | Reach::Unknown | Reach::Nothing(_) => false,
         };
         let fields = self.fields.iter().filter(|(field, _)| is_effective(field.reach));
         fields.map(|(field, value)| (field.at.to_owned(), value.clone())).collect()

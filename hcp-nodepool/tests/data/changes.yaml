@@ -239,14 +239,23 @@ cases:
     expect: "leaves 12 nodes of workers as they are: spec.fips changed in HostedCluster prod (the API server refuses this change)"
   - name: a TLS profile before 4.23
     cluster: {spec: {configuration: {apiServer: {tlsSecurityProfile: {type: Modern}}}}}
-    expect: "leaves 12 nodes of workers as they are: spec.configuration.apiServer.tlsSecurityProfile.type changed in HostedCluster prod (no rollout is known to follow from it)"
+    expect: "leaves 12 nodes of workers as they are: spec.configuration.apiServer.tlsSecurityProfile.type changed in HostedCluster prod (it is for the control plane)"
   - name: a TLS profile from 4.23 on
     both: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.23.0-x86_64"}}}
     cluster: {spec: {configuration: {apiServer: {tlsSecurityProfile: {type: Modern}}}}}
     expect: "rolls 12 nodes of workers: spec.configuration.apiServer.tlsSecurityProfile.type changed in HostedCluster prod"
+  - name: a field of a later version
+    cluster: {spec: {osImageStream: {name: rhel-10}}}
+    expect: "may roll 12 nodes of workers, because the effect of a change is not known: spec.osImageStream.name changed in HostedCluster prod"
+  - name: an annotation of HyperShift
+    cluster: {metadata: {annotations: {hypershift.openshift.io/image-overrides: a=b}}}
+    expect: "may roll 12 nodes of workers, because the effect of a change is not known: metadata.annotations[\"hypershift.openshift.io/image-overrides\"] changed in HostedCluster prod"
+  - name: an annotation of another tool
+    cluster: {metadata: {annotations: {example.com/owner: me}}}
+    expect: "leaves 12 nodes of workers as they are: nothing changed"
   - name: an identity provider
     cluster: {spec: {configuration: {oauth: {templates: {login: {name: a}}}}}}
-    expect: "leaves 12 nodes of workers as they are: spec.configuration.oauth.templates.login.name changed in HostedCluster prod (no rollout is known to follow from it)"
+    expect: "leaves 12 nodes of workers as they are: spec.configuration.oauth.templates.login.name changed in HostedCluster prod (it is for the control plane)"
   - name: a new release of the control plane
     cluster: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.1-x86_64"}}}
     expect: "leaves 12 nodes of workers as they are: release changed in HostedCluster prod (pools have their own)"
