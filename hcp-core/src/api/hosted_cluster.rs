@@ -296,4 +296,11 @@ impl HostedClusterSpec {
     pub fn control_plane_image(&self) -> &str {
         &self.control_plane_release.as_ref().unwrap_or(&self.release).image
     }
+
+    /// Returns `true` if some resources are kept in further etcd clusters.
+    #[must_use]
+    pub fn has_etcd_shards(&self) -> bool {
+        let shards = self.etcd.as_ref().and_then(|it| it.managed.as_ref()?.other.get("shards"));
+        shards.is_some_and(|shards| shards.get(0).is_some())
+    }
 }

@@ -709,12 +709,9 @@ impl<'a> Judge<'a> {
         {
             return;
         }
-        let shards = spec.etcd.as_ref().and_then(|it| it.managed.as_ref()?.other.get("shards"));
         let (severity, rule) = match self.cluster.etcd_members_down {
             Some(1..) => (Severity::Refusal, UpgradeRule::EtcdMemberDown),
-            _ if shards.is_some_and(|it| it.get(0).is_some()) => {
-                (Severity::Warning, UpgradeRule::ShardsUnknown)
-            }
+            _ if spec.has_etcd_shards() => (Severity::Warning, UpgradeRule::ShardsUnknown),
             Some(_) => return,
             None => (Severity::Notice, UpgradeRule::EtcdUnknown),
         };

@@ -126,8 +126,6 @@ impl Row {
                 owner.as_str()
             ));
         }
-        let etcd = cluster.spec.etcd.as_ref().and_then(|it| it.managed.as_ref());
-        let shards = etcd.and_then(|it| it.other.get("shards")?.as_array());
         Self {
             cluster: id(cluster),
             version: version
@@ -136,7 +134,7 @@ impl Row {
             pools: format!("{finished} of {} up to date", pools.len()),
             etcd: "not watched".to_owned(),
             backup: "not watched".to_owned(),
-            has_shards: shards.is_some_and(|shards| !shards.is_empty()),
+            has_shards: cluster.spec.has_etcd_shards(),
             attention,
         }
     }
