@@ -3,6 +3,7 @@ apiVersion: hypershift.openshift.io/v1beta1
 kind: HostedCluster
 metadata: {name: prod, namespace: clusters}
 spec:
+  clusterID: 6f1c5a1e-8d0b-4c57-9a41-2f3e7b9d0c64
   release: {image: "quay.io/openshift-release-dev/ocp-release:4.16.20-x86_64"}
   platform: {type: None}
   networking: {networkType: OVNKubernetes, clusterNetwork: [{cidr: 10.132.0.0/14}], serviceNetwork: [{cidr: 172.31.0.0/16}]}

@@ -22,6 +22,9 @@ use self::collect::Source;
 use self::known::Known;
 use self::output::Output;
 
+const HYPERSHIFT: &str = "/apis/hypershift.openshift.io/v1beta1";
+const CLUSTER_VERSION: &str = "/apis/config.openshift.io/v1/clusterversions/version";
+
 /// A dump of a hosted cluster: objects, events and the logs of all containers.
 ///
 /// It has the layout of `oc adm inspect`, so that tools such as `omc` can open it. The page `index.html` shows what is wrong. Secrets are
@@ -126,7 +129,8 @@ impl Dump {
         }
     }
 
-    /// Adds the objects and the logs inside the hosted cluster. The dump does not check that the client belongs to this cluster.
+    /// Adds the objects and the logs inside the hosted cluster. The dump leaves them out if the client's cluster has another
+    /// `clusterID`.
     #[must_use]
     pub fn hosted(mut self, client: Client) -> Self {
         self.hosted = Some(client);
@@ -169,12 +173,21 @@ impl Dump {
         };
         // The logs of the control plane can contain secrets of the hosted cluster, which may not answer.
         let (management, hosted) = sources(Known::default(), time / 4);
-        if hosted.is_none() {
-            output.add_gap(
-                format!("hostedcluster-{name}"),
-                "there is no client for `Dump::hosted`; logs may contain the values of its Secrets",
-            );
+        let url = format!("{HYPERSHIFT}/namespaces/{namespace}/hostedclusters/{name}");
+        let missing = match &hosted {
+            None => Some("there is no client for `Dump::hosted`"),
+            Some(hosted) => match hosted.cluster_id(CLUSTER_VERSION).await {
+                Some(id) if management.cluster_id(&url).await.is_some_and(|it| it != id) => {
+                    Some("the client for `Dump::hosted` is that of another cluster")
+                }
+                _ => None,
+            },
+        };
+        if let Some(why) = missing {
+            let why = format!("{why}; logs may contain the values of this cluster's Secrets");
+            output.add_gap(format!("hostedcluster-{name}"), &why);
         }
+        let hosted = hosted.filter(|_| missing.is_none());
         let (ours, shared, theirs) = join3(
             management.secrets(Some(&control_plane), false),
             management.secrets(Some(namespace), true),
@@ -183,6 +196,7 @@ impl Dump {
         .await;
         let known = Known::new([ours, theirs.unwrap_or_default(), shared].concat(), &output);
         let (management, hosted) = sources(known, time);
+        let hosted = hosted.filter(|_| missing.is_none());
         join(
             management.collect_management(namespace, name, &control_plane),
             OptionFuture::from(hosted.as_ref().map(Source::collect_hosted)),

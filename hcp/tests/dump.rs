@@ -195,6 +195,19 @@ async fn missing_parts_are_named() {
     assert!(gaps(&report)[0].starts_with("hostedcluster-prdo: there is no client"), "{report}");
     assert_eq!(gaps(&report)[1..], ["hostedclusters/prdo: not found; check the name"]);
 
+    let mut misspelt = Dump::new(env.client(), "clusters/prod").hosted(env.client());
+    misspelt.namespaces = vec!["shpo".to_owned()];
+    let (report, _) = dump(misspelt).await;
+    assert!(gaps(&report).concat().contains("namespaces/shpo: cannot be read"), "{report}");
+
+    let other = service_fn(async |_: Request<Body>| {
+        let version = br#"{ "spec": { "clusterID": "another" } }"#;
+        Ok::<_, BoxError>(Response::new(Body::from(version.to_vec())))
+    });
+    let mixed = Dump::new(env.client(), "clusters/prod").hosted(Client::new(other, "default"));
+    let (report, _) = dump(mixed).await;
+    assert!(gaps(&report)[0].contains("is that of another cluster"), "{report}");
+
     let (report, _) = dump(Dump::new(with_logs(&env.client(), "a cut li"), "clusters/prod")).await;
     assert!(gaps(&report)[1].contains("ends in the middle of a line"), "{report}");
 

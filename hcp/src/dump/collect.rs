@@ -184,6 +184,20 @@ impl Source {
         let resources = self.resources().await.into_iter();
         let queries = resources.map(|resource| Query { resource, namespace: None, only: None });
         self.collect(queries.collect()).await;
+        for name in self.namespaces.iter().flat_map(|names| &**names) {
+            if self.get(&format!("/api/v1/namespaces/{name}")).await.is_none() {
+                self.add_gap(&format!("namespaces/{name}"), "cannot be read; check its name");
+            }
+        }
+    }
+
+    /// Returns `spec.clusterID` of a `HostedCluster` or a `ClusterVersion`, if it can be read.
+    pub(super) async fn cluster_id(&self, url: &str) -> Option<String> {
+        self.get(url).await?["spec"]["clusterID"].as_str().map(str::to_owned)
+    }
+
+    async fn get(&self, url: &str) -> Option<Value> {
+        serde_json::from_slice(&self.read(url, &ListParams::default()).await.ok()?).ok()
     }
 
     /// Returns `true` if the dump gets only the outline of a namespace.
