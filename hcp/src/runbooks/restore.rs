@@ -182,13 +182,27 @@ impl RestoreInPlace {
 
     async fn begin(self, progress: impl FnMut(&Progress<'_>)) -> Result<(), RunbookError> {
         let journal = self.journal().await?;
-        if journal.record.undo {
-            journal.release().await;
-            return Err(refused(format!(
-                "this restore is being undone; finish that with `undo`; if you cannot, {ANEW}"
-            )));
-        }
-        super::run(&self, journal, progress).await?.close().await
+        let Record { undo, done, work: Restore { since, attempts, .. }, .. } = journal.record;
+        let is_left = attempts == 0
+            && (1..=Step::StopServers as usize).contains(&done)
+            && SystemClock.now().duration_since(since).unsigned_abs() > LONGEST;
+        let problem = if undo {
+            format!("this restore is being undone; finish that with `undo`; if you cannot, {ANEW}")
+        } else if is_left && self.serves().await? {
+            format!(
+                "this restore was planned at {since:.0}, and the API has served since; undo it, and plan again if you still need a restore"
+            )
+        } else {
+            return super::run(&self, journal, progress).await?.close().await;
+        };
+        journal.release().await;
+        Err(refused(problem))
+    }
+
+    /// Returns `true` if an API server of the cluster is ready.
+    async fn serves(&self) -> Result<bool, RunbookError> {
+        let server = Workload::new(&self.client, &self.namespace, "Deployment", SERVERS[0]);
+        Ok(server.get().await?.as_ref().map_or(0, ready_of) > 0)
     }
 
     /// Gives all members of an unfinished restore the data back that they had before it, and starts the cluster again.
@@ -266,9 +280,7 @@ impl RestoreInPlace {
         }
         let until =
             observe(client, target).await.map_err(Box::new)?.hosted_cluster.object.paused_until;
-        let server = Workload::new(client, namespace, "Deployment", SERVERS[0]).get().await?;
-        let has_served =
-            done > Step::StartServers as usize || server.as_ref().map_or(0, ready_of) > 0;
+        let has_served = done > Step::StartServers as usize || self.serves().await?;
         if effective_state(until.as_deref(), PausedKind::HostedCluster, now).paused || !has_served {
             return Ok(journal);
         }

@@ -50,10 +50,12 @@ impl Workload {
         Ok(all)
     }
 
-    /// Refuses if a part of the data is in another etcd, which backups do not contain, or if a stop would delete volumes.
+    /// Refuses if a part of the data is in another etcd, which backups do not contain, if a stop would delete volumes, or if some
+    /// members would not start again.
     pub(super) async fn refuse_unfit(client: &Client, namespace: &str) -> Result<(), RunbookError> {
         let sets = Objects::new(client, namespace, "apps/v1", "StatefulSet").list().await?;
         sets.iter().try_for_each(keeps_volumes)?;
+        sets.iter().filter(|it| it.name_any() == ETCD).try_for_each(has_all_members)?;
         Self::new(client, namespace, "StatefulSet", ETCD).refuse_deleted_claims().await?;
         let Some(shard) = sets.iter().map(ResourceExt::name_any).find(|it| it.starts_with("etcd-"))
         else {
@@ -233,6 +235,23 @@ fn keeps_volumes(object: &DynamicObject) -> Result<(), RunbookError> {
     )))
 }
 
+/// Refuses if somebody has scaled etcd down. The new cluster would have all members, and lack the pods of some.
+fn has_all_members(set: &DynamicObject) -> Result<(), RunbookError> {
+    let containers = set.data["spec"]["template"]["spec"]["containers"].as_array();
+    let variables = containers.into_iter().flatten().filter_map(|it| it["env"].as_array());
+    let is_list =
+        |it: &&Value| it["name"].as_str().is_some_and(|it| it.ends_with("INITIAL_CLUSTER"));
+    let list = variables.flatten().find(is_list).and_then(|it| it["value"].as_str());
+    let members = list.map_or(0, |list| list.split(',').count());
+    match usize::try_from(replicas_of(set)) {
+        Ok(pods @ 1..) if pods < members => Err(RunbookError::Refused(format!(
+            "StatefulSet {}/{ETCD} has {pods} replicas for {members} members; scale it to {members} first, even if the pods do not get ready",
+            set.namespace().unwrap_or_default()
+        ))),
+        _ => Ok(()),
+    }
+}
+
 /// Returns the number of pods that an object asks for.
 pub(super) fn replicas_of(object: &DynamicObject) -> i32 {
     let replicas = object.data.pointer("/spec/replicas").and_then(Value::as_i64);
@@ -327,5 +346,16 @@ mod tests {
         let deletes = json!({ "persistentVolumeClaimRetentionPolicy": { "whenScaled": "Delete" } });
         shard.objects.merge(&shard.name, json!({ "spec": deletes })).await.unwrap();
         shard.stop().await.unwrap_err();
+    }
+
+    #[test]
+    fn an_etcd_that_was_scaled_down_is_refused() {
+        let env = json!([{ "name": "ETCD_INITIAL_CLUSTER", "value": "a=a,b=b,c=c" }]);
+        for (replicas, is_fit) in [(0, true), (2, false), (3, true)] {
+            let template = json!({ "spec": { "containers": [{ "env": env }] } });
+            let set =
+                json!({ "metadata": {}, "spec": { "replicas": replicas, "template": template } });
+            assert_eq!(has_all_members(&from_value(set).unwrap()).is_ok(), is_fit);
+        }
     }
 }

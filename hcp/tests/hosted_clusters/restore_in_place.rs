@@ -247,11 +247,13 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
 
         // A person has unpaused the cluster by hand, long ago. The run that was left behind must change nothing.
         drop(world.stalled_after_step("forbid automatic repairs of etcd").await);
+        change_record(&world.env, |record| record["work"]["since"] = "2026-01-01T00:00:00Z".into())
+            .await;
+        let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
+        assert!(refused.to_string().contains("the API has served since"), "{refused}");
         let by_hand = Patch::Merge(json!({ "spec": { "pausedUntil": "false" } }));
         let (clusters, ours) = (world.operator.api("HostedCluster"), PatchParams::default());
         clusters.patch("prod", &ours, &by_hand).await.unwrap();
-        change_record(&world.env, |record| record["work"]["since"] = "2026-01-01T00:00:00Z".into())
-            .await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("which is closed now"), "{refused}");
         clusters

@@ -577,6 +577,14 @@ impl MoveCluster {
             leases.at(destination).create(&record.run, objects::copy(&lease)).await?;
         }
         self.copy_settings(record).await?;
+        // A single member of etcd has no account of its own, and pulls its image with the secret of this one.
+        let account = json!({
+            "apiVersion": "v1", "kind": "ServiceAccount", "imagePullSecrets": [{ "name": "pull-secret" }],
+        });
+        let accounts = Objects::new(destination, namespace, "v1", "ServiceAccount").api;
+        let ours = PatchParams::apply("hcp").force();
+        let applied = accounts.patch("default", &ours, &Patch::Apply(account)).await;
+        applied.map_err(RunbookError::api("change ServiceAccount default"))?;
         let sets = Objects::new(source, namespace, "apps/v1", "StatefulSet");
         let etcd = sets.get(ETCD).await?;
         let mut etcd = objects::copy(&etcd.ok_or_else(|| refused("etcd on the source is gone"))?);
