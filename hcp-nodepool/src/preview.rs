@@ -9,6 +9,7 @@ use kube_core::ResourceExt as _;
 use crate::config::{ConfigError, Manifests, Object, Reach, is_renamed};
 use crate::rollout::{Strategy, StrategyError, Update};
 use crate::scale::REPLICAS;
+use crate::tuning::has_rule_for_all;
 
 /// The effect of a change on the existing nodes of a pool, from the mildest to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -18,7 +19,7 @@ pub enum Effect {
     Nothing,
     /// Nodes are added or removed. The others stay as they are.
     Scales,
-    /// The effect of a field of the `HostedCluster` is not known. Try the change on a test cluster first.
+    /// The nodes may roll: a field is not known, or the effect depends on more than the given objects.
     Unknown,
     /// The nodes are updated in place, which drains and restarts them.
     InPlace,
@@ -42,7 +43,7 @@ pub struct Change {
     pub object: String,
     /// The field in the object, or in the manifest inside the `ConfigMap`.
     pub path: JsonPath,
-    /// The reason why nodes stay as they are, if they do.
+    /// The reason why nodes stay as they are, or may stay.
     pub why: Option<&'static str>,
 }
 
@@ -174,29 +175,26 @@ fn changes(
     for object in &come {
         add(format!("{} added", object.key), object, JsonPath::root(), object.reach());
     }
+    let mut add = |effect, what: &str, path| {
+        let (what, object) = (what.to_owned(), format!("NodePool {}", new.name_any()));
+        changes.push(Change { effect, what, object, path: JsonPath::fields(path), why: None });
+    };
+    if has_rule_for_all(before, old)? && !has_rule_for_all(after, new)? {
+        let what = "nodes roll if the tuning has ever had kernel arguments, because no rule without `match` is left";
+        add(Effect::Unknown, what, "spec.tuningConfig");
+    }
     let is_in_place = |update| matches!(update, Update::InPlace { .. });
     if self::update(old).is_ok_and(is_in_place) && !is_in_place(update) {
-        changes.push(Change {
-            effect: effect(Reach::Machine, update).0,
-            what: "updates in place end, so machines that were created with earlier settings are replaced".to_owned(),
-            object: format!("NodePool {}", new.name_any()),
-            path: JsonPath::root().field("metadata").field("annotations"),
-            why: None,
-        });
+        let what = "updates in place end, so machines that were created with earlier settings are replaced";
+        add(effect(Reach::Machine, update).0, what, "metadata.annotations");
     }
     if new.annotations().contains_key(REPLICAS)
         && new.spec.replicas.unwrap_or(0) == 0
         && new.spec.auto_scaling.is_none()
         && (old.spec.replicas > Some(0) || old.spec.auto_scaling.is_some())
     {
-        changes.push(Change {
-            effect: Effect::Deletes,
-            what: "Cluster API removes all its machines at once, because spec.replicas is 0"
-                .to_owned(),
-            object: format!("NodePool {}", new.name_any()),
-            path: JsonPath::root().field("spec").field("replicas"),
-            why: None,
-        });
+        let what = "Cluster API removes all its machines at once, because spec.replicas is 0";
+        add(Effect::Deletes, what, "spec.replicas");
     }
     Ok(changes)
 }
@@ -225,7 +223,7 @@ fn update(pool: &NodePool) -> Result<Update, StrategyError> {
 const fn effect(reach: Reach, update: Update) -> (Effect, Option<&'static str>) {
     match (reach, update) {
         (Reach::Nothing(why), _) => (Effect::Nothing, Some(why)),
-        (Reach::Unknown, _) => (Effect::Unknown, None),
+        (Reach::Unknown, _) => (Effect::Unknown, Some("the effect is not known")),
         (Reach::Count, _) => (Effect::Scales, None),
         (Reach::Config, Update::InPlace { .. }) => (Effect::InPlace, None),
         (Reach::Machine, Update::InPlace { .. }) => {
@@ -250,7 +248,7 @@ impl fmt::Display for Preview {
         let (verb, how) = match self.effect() {
             Effect::Nothing => ("leaves", " as they are"),
             Effect::Scales => ("scales", " up or down"),
-            Effect::Unknown => ("may roll", ", because the effect of a change is not known"),
+            Effect::Unknown => ("may roll", ""),
             Effect::InPlace => ("updates", " in place"),
             Effect::OnDelete => ("replaces", " when somebody deletes their machines"),
             Effect::Rolls => ("rolls", ""),

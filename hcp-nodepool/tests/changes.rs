@@ -116,3 +116,26 @@ fn a_variable_rolls_nodes_if_an_included_profile_may_use_it() {
         assert_eq!(said.starts_with("rolls"), rolls, "{said}");
     }
 }
+
+#[test]
+fn a_change_that_may_start_or_end_kernel_arguments_is_not_called_harmless() {
+    let rule = |value| {
+        format!("{{profile: other, priority: 10, match: [{{label: tier, value: {value}}}]}}")
+    };
+    let state = |from: &str, to: &str| {
+        let text = include_str!("data/changes.yaml").replacen(from, to, 1);
+        serde_saphyr::from_str::<Corpus>(&text).unwrap().base.manifests()
+    };
+    let matching = |value| state("recommend: [", &format!("recommend: [{}, ", rule(value)));
+    let without_arguments = state("[bootloader]", "[vm]");
+    let mut without_tuning = without_arguments.clone();
+    without_tuning.pools[0].spec.tuning_config = None;
+    for (before, after) in [
+        (matching("web"), matching("frontend")),
+        (state("include=openshift-node", "include=openshift-nod"), state("", "")),
+        (without_arguments, without_tuning),
+    ] {
+        let preview = &preview(&before, &after).unwrap()[0];
+        assert_eq!(preview.effect(), Effect::Unknown, "{preview}");
+    }
+}

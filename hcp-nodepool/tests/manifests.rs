@@ -418,5 +418,5 @@ fn kernel_arguments_may_come_when_a_rule_with_labels_goes() {
         ])
     };
     let hidden = state("{profile: openshift-node, priority: 10, match: [{label: worker}]}, ");
-    assert_eq!(preview(&hidden, &state("")).unwrap()[0].effect(), Effect::Rolls);
+    assert_eq!(preview(&hidden, &state("")).unwrap()[0].effect(), Effect::Unknown);
 }

@@ -107,7 +107,10 @@ pub(super) const TEXT: &[Field] = &[named("text of the manifest", exact(""))];
 
 /// Kernel arguments need a rollout; they are an object of their own.
 pub(super) const TUNED: &[Field] = &[named("tuning", nothing("", LIVE))];
-const KERNEL_ARGUMENTS: &[Field] = &[named("kernel arguments", config("/spec/profile"))];
+const KERNEL_ARGUMENTS: &[Field] = &[
+    named("kernel arguments", config("/spec/profile")),
+    named("conditions for the kernel arguments", unknown("/spec/recommend")),
+];
 
 pub(super) const PERFORMANCE_PROFILE: &[Field] = &[
     nothing("/spec/net", LIVE),
@@ -265,8 +268,7 @@ impl Manifests {
         for document in self.config(pool)?.iter().chain(&tuning) {
             objects.push(document.object()?);
         }
-        let (place, arguments) = tuning::kernel_arguments(self, pool, &tuning)?;
-        let tuned = json!({ "spec": { "profile": arguments } });
+        let (place, tuned) = tuning::kernel_arguments(self, pool, &tuning)?;
         objects.push(Object::new("kernel arguments", place, tuned, KERNEL_ARGUMENTS));
         Ok(objects)
     }

@@ -13,7 +13,7 @@
 //!
 //! A node that somebody uncordons during its drain is cordoned and drained again, because the rollout still needs it. To keep the nodes as
 //! they are, pause the pool: set `spec.pausedUntil` of the `NodePool`, or the annotation `cluster.x-k8s.io/paused` on one of its machines.
-//! Then uncordon the node. This does not save a node whose machine is being deleted already. If you cordon the node again during the pause,
+//! Then uncordon the node. This does not save a node whose deletion or update in place has begun. If you cordon the node again during the pause,
 //! first remove its annotations `hcp-nodepool/drain-…`. Otherwise the controller takes the cordon for its own.
 //!
 //! # Permissions

@@ -431,8 +431,13 @@ pub(super) fn service(node: &KubeNode) -> Option<u64> {
 /// Returns the condition or the taint with which a node keeps new pods away because of a problem.
 fn refusal(node: &KubeNode) -> Option<&String> {
     const BAD: [&str; 4] = ["DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"];
-    const TAINTS: [&str; 4] =
-        ["/uninitialized", "/agent-not-ready", "/out-of-service", "ToBeDeletedByClusterAutoscaler"];
+    const TAINTS: [&str; 5] = [
+        "/uninitialized",
+        "/agent-not-ready",
+        "istio.io/not-ready",
+        "/out-of-service",
+        "ToBeDeletedByClusterAutoscaler",
+    ];
     let mut conditions = node.status.iter().flat_map(|it| &it.conditions).flatten();
     let bad = conditions.find(|it| it.status == "True" && BAD.contains(&&*it.type_));
     let mut taints = node.spec.iter().flat_map(|it| &it.taints).flatten().map(|it| &it.key);

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use hcp_core::api::{NodePool, UpgradeType};
 use hcp_core::{Finding, JsonPath};
+use serde_json::{Value, json};
 
 use crate::config::{ConfigError, Document, Manifests};
 use profiles::{Match, PoolProfiles};
@@ -70,13 +71,16 @@ pub fn check_tuning(manifests: &Manifests) -> Result<Vec<PoolTuning>, ConfigErro
     Ok(pools)
 }
 
-/// Returns the `ConfigMap` with the profile of a pool, and the settings from which its kernel arguments follow.
+/// Returns the `ConfigMap` with the profile of a pool, the settings from which its kernel arguments follow, and those
+/// that decide whether nodes get them.
 pub(crate) fn kernel_arguments(
     manifests: &Manifests,
     pool: &NodePool,
     tuning: &[Document],
-) -> Result<(String, Vec<String>), ConfigError> {
+) -> Result<(String, Value), ConfigError> {
     let mut profiles = PoolProfiles::read(pool, tuning)?;
+    // A profile with a wrong include is not applied.
+    let included = json!(profiles.included());
     // A profile can include those of the cluster's other pools. Their errors are reported for these pools.
     let is_sibling = |other: &&NodePool| {
         (&other.metadata.namespace, &other.spec.cluster_name)
@@ -89,13 +93,25 @@ pub(crate) fn kernel_arguments(
     }
     let (index, rule) = &profiles.rules[profiles.winner()];
     let place = index.map_or_else(String::new, |index| tuning[index].place());
-    let mut arguments = profiles.kernel_arguments(&rule.profile);
-    if !arguments.is_empty() {
-        // A rule with labels may match all nodes. The pool gets no kernel arguments then.
-        let earlier = profiles.rules[..profiles.winner()].iter().flat_map(|(_, it)| &it.labels);
-        arguments.extend(earlier.map(|it| format!("unless {}", it.label)));
-    }
-    Ok((place, arguments))
+    let arguments = profiles.kernel_arguments(&rule.profile);
+    // A rule with labels may match all nodes. The pool gets no kernel arguments then.
+    let earlier = profiles.rules[..profiles.winner()].iter().flat_map(|(_, it)| &it.labels);
+    let earlier: Vec<_> = earlier.collect();
+    let labels = pool.spec.node_labels.as_ref().filter(|_| !earlier.is_empty());
+    let choice = (!arguments.is_empty()).then(|| json!([included, earlier, labels]));
+    Ok((place, json!({ "spec": { "profile": arguments, "recommend": choice } })))
+}
+
+/// Returns `true` if a pool has a rule without `match`. The Node Tuning Operator keeps the pool's `MachineConfig` for so long, even if the
+/// kernel arguments are gone.
+///
+/// Source: Node Tuning Operator, `pruneMachineConfigsHyperShift`.
+pub(crate) fn has_rule_for_all(
+    manifests: &Manifests,
+    pool: &NodePool,
+) -> Result<bool, ConfigError> {
+    let profiles = PoolProfiles::read(pool, &manifests.tuning(pool)?)?;
+    Ok(profiles.rules.iter().any(|(index, rule)| index.is_some() && rule.labels.is_empty()))
 }
 
 fn check_rules(pool: &NodePool, profiles: &PoolProfiles) -> Vec<Finding<TuningRule>> {

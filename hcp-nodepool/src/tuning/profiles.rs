@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hcp_core::api::NodePool;
-use serde::Deserialize;
 use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use crate::config::{ConfigError, Document, hypershift_hash};
 
@@ -52,12 +53,11 @@ pub(super) struct Recommend {
     operand: Option<IgnoredAny>,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-#[expect(dead_code, reason = "these fields are allowed, and nothing more")]
 pub(super) struct Match {
     pub(super) label: String,
-    value: Option<IgnoredAny>,
+    value: Option<Value>,
     #[serde(rename = "type")]
     pub(super) kind: Option<String>,
     #[serde(rename = "match", default)]
@@ -103,6 +103,12 @@ impl PoolProfiles {
     pub(super) fn data(&self, profile: &str) -> Option<&str> {
         let found = self.defined.iter().find(|(_, defined)| defined.name == profile);
         found.map(|(_, defined)| defined.data.as_str())
+    }
+
+    /// The names that the defined profiles include.
+    pub(super) fn included(&self) -> BTreeSet<&str> {
+        let all = self.defined.iter().filter_map(|(_, it)| sections(&it.data).remove("main"));
+        all.flat_map(|main| includes(main.into_iter())).collect()
     }
 
     /// The settings from which `TuneD` computes kernel arguments, with those of included profiles.

@@ -246,10 +246,10 @@ cases:
     expect: "rolls 12 nodes of workers: spec.configuration.apiServer.tlsSecurityProfile.type changed in HostedCluster prod"
   - name: a field of a later version
     cluster: {spec: {osImageStream: {name: rhel-10}}}
-    expect: "may roll 12 nodes of workers, because the effect of a change is not known: spec.osImageStream.name changed in HostedCluster prod"
+    expect: "may roll 12 nodes of workers: spec.osImageStream.name changed in HostedCluster prod (the effect is not known)"
   - name: an annotation of HyperShift
     cluster: {metadata: {annotations: {hypershift.openshift.io/image-overrides: a=b}}}
-    expect: "may roll 12 nodes of workers, because the effect of a change is not known: metadata.annotations[\"hypershift.openshift.io/image-overrides\"] changed in HostedCluster prod"
+    expect: "may roll 12 nodes of workers: metadata.annotations[\"hypershift.openshift.io/image-overrides\"] changed in HostedCluster prod (the effect is not known)"
   - name: an annotation of another tool
     cluster: {metadata: {annotations: {example.com/owner: me}}}
     expect: "leaves 12 nodes of workers as they are: nothing changed"
