@@ -90,7 +90,9 @@ pub enum RunbookError {
         holder: String,
     },
     /// A step has made no progress for 15 minutes, or has lasted for an hour.
-    #[error("cannot {step}: {missing}; repair this and try again, or undo the run")]
+    #[error(
+        "cannot {step}: {missing}; repair this and try again, or undo the run if its plan allows that"
+    )]
     Stuck {
         /// The step.
         step: &'static str,

@@ -154,7 +154,7 @@ pub(super) struct Move {
     backup: Option<Backup>,
     /// The generation of the source's `kube-apiserver` at the time of the backup. It changes when somebody starts the API server.
     generation: Option<i64>,
-    /// The same for the destination, at the time of its backup on the way back.
+    /// The same for the destination, at the time of its backup on the way back: 0 if it had no API server, `None` before the backup.
     generation_back: Option<i64>,
     /// The reason for which somebody had forbidden automatic repairs of etcd before the run. It stays, wherever the cluster is.
     hands_off: Option<String>,

@@ -182,21 +182,31 @@ impl RestoreInPlace {
 
     async fn begin(self, progress: impl FnMut(&Progress<'_>)) -> Result<(), RunbookError> {
         let journal = self.journal().await?;
-        let Record { undo, done, work: Restore { since, attempts, .. }, .. } = journal.record;
-        let is_left = attempts == 0
-            && (1..=Step::StopServers as usize).contains(&done)
-            && SystemClock.now().duration_since(since).unsigned_abs() > LONGEST;
-        let problem = if undo {
+        let problem = if journal.record.undo {
             format!("this restore is being undone; finish that with `undo`; if you cannot, {ANEW}")
-        } else if is_left && self.serves().await? {
+        } else if self.is_outdated(&journal.record).await? {
             format!(
-                "this restore was planned at {since:.0}, and the API has served since; undo it, and plan again if you still need a restore"
+                "this restore was planned at {:.0}, and the cluster has been in use since; undo it, and plan again if you still need a restore",
+                journal.record.work.since
             )
         } else {
             return super::run(&self, journal, progress).await?.close().await;
         };
         journal.release().await;
         Err(refused(problem))
+    }
+
+    /// Returns `true` if a restore was left before it replaced any data, and the cluster has served or was backed up since.
+    async fn is_outdated(&self, record: &Record<Restore>) -> Result<bool, RunbookError> {
+        let Restore { since, attempts, .. } = record.work;
+        let is_left = attempts == 0
+            && (1..=Step::StartEtcd as usize).contains(&record.done)
+            && SystemClock.now().duration_since(since).unsigned_abs() > LONGEST;
+        if !is_left || self.refill().has_script().await? {
+            return Ok(false);
+        }
+        let backups = self.store.list(&self.target.to_string()).await?;
+        Ok(backups.iter().any(|it| it.time > since + LONGEST) || self.serves().await?)
     }
 
     /// Returns `true` if an API server of the cluster is ready.

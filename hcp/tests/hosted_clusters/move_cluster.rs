@@ -150,6 +150,9 @@ impl World {
         self.new.client("etcd-0").await.unwrap().put("last", "write", None).await.unwrap();
         let deployments = self.destination.objects("apps/v1", "Deployment");
         deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
+        // The way back takes a second backup if it cannot read the first one.
+        self.killed_in(MoveCluster::undo, "back up the destination's etcd", true).await;
+        change_record(&self.source.env, |record| record["done"] = 0.into()).await;
         // An impatient person starts the old API server while its etcd waits for the data. That gives the source no writes to keep.
         self.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
         let one = Patch::Merge(json!({ "spec": { "replicas": 1 } }));

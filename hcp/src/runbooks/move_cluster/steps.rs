@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, try_join_all};
+use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::Backup;
 use hcp_etcd::kube::HostedEtcd;
 use hcp_etcd::recovery::Depth;
@@ -12,7 +13,7 @@ use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, PostParams, Preconditions};
 use kube::{Client, ResourceExt as _};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::obstacle::{paused_before, was_paused};
@@ -60,8 +61,7 @@ const LOST: &str = "undo the move; in its last step, delete the Lease hcp-runboo
 const GIVE_UP: &str =
     "undo with `giving_up_destination`, which loses all writes on the destination";
 /// The remedy if the source has lost its data on the way back.
-const LOST_BACK: &str =
-    "delete the Lease hcp-runbook on the source, and restore the newest backup there";
+const LOST_BACK: &str = "delete the Lease hcp-runbook on the source, scale kube-apiserver up there, restore the newest backup, and release the cluster as in \"Giving a run up by hand\" in the documentation of hcp::runbooks";
 
 impl Runbook for MoveCluster {
     type Step = Step;
@@ -336,7 +336,7 @@ impl MoveCluster {
                     }
                     backup => Some(backup?),
                 };
-                record.work.generation_back = generation;
+                record.work.generation_back = Some(generation.unwrap_or(0));
             }
             Step::StopEtcd => {
                 let old = self.refill(source);
@@ -742,15 +742,16 @@ impl MoveCluster {
             cluster.filter(|it| it.metadata.deletion_timestamp.is_none()).ok_or_else(|| {
                 refused(format!("{} is gone from the side that should serve it", self.target))
             })?;
-        let conditions = cluster.data["status"]["conditions"].as_array().into_iter().flatten();
-        let available = conditions.into_iter().find(|condition| condition["type"] == "Available");
-        Ok(match available {
-            Some(available) if available["status"] == "True" => {
-                let since = available["lastTransitionTime"].as_str().and_then(|it| it.parse().ok());
-                let is_new = since.is_some_and(|since| {
-                    SystemClock.now().duration_since(since).unsigned_abs() < at_least
-                });
-                is_new.then(|| "the nodes may only be ready in the restored data; waiting for their reports".to_owned())
+        Ok(match available(&cluster) {
+            Some(found) if found["status"] == "True" && at_least.is_zero() => None,
+            Some(found) if found["status"] == "True" => {
+                // This controller marks the nodes that do not report. It may start long after the API.
+                let marker = Workload::new(side, &self.namespace, "Deployment", ESSENTIAL[0]);
+                let has_run =
+                    |it: &DynamicObject| is_available_for(it, at_least, SystemClock.now());
+                let is_new =
+                    !has_run(&cluster) || marker.get().await?.is_some_and(|it| !has_run(&it));
+                is_new.then(|| format!("the nodes may only be ready in the restored data; waiting until {} has run for two minutes", ESSENTIAL[0]))
             }
             _ if was_paused(&cluster, SystemClock.now()) => Some(why_paused(&cluster)),
             Some(available) => {
@@ -1057,6 +1058,18 @@ pub(super) fn releases(cluster: &DynamicObject) -> String {
     let images =
         ["release", "controlPlaneRelease"].map(|it| cluster.data["spec"][it]["image"].as_str());
     images.into_iter().flatten().collect::<Vec<_>>().join(" and ")
+}
+
+/// Returns the condition `Available` of a `HostedCluster` or a Deployment.
+fn available(object: &DynamicObject) -> Option<&Value> {
+    object.data["status"]["conditions"].as_array()?.iter().find(|it| it["type"] == "Available")
+}
+
+fn is_available_for(object: &DynamicObject, time: Duration, now: Timestamp) -> bool {
+    available(object).filter(|it| it["status"] == "True").is_some_and(|it| {
+        let since = it["lastTransitionTime"].as_str().and_then(|it| it.parse().ok());
+        since.is_none_or(|since| now.duration_since(since).unsigned_abs() >= time)
+    })
 }
 
 /// Says that a person has paused an object on the destination.
