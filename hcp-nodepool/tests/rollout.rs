@@ -784,3 +784,14 @@ fn a_rollout_that_is_held_keeps_the_old_nodes() {
     assert_eq!(held(Update::rolling(1, 0), [node("a", "old", true), new()]), [""; 0]);
     assert_eq!(held(Update::rolling(1, 0), [draining("a", "old"), new()]), ["uncordon a"]);
 }
+
+#[test]
+fn a_node_that_has_served_is_missed_before_the_deadline() {
+    for (minutes, severity) in [(9, hcp_core::Severity::Notice), (10, hcp_core::Severity::Warning)]
+    {
+        let mut lost = node("a", "new", false);
+        lost.since = now() - MINUTE * minutes;
+        let plan = plan(&Strategy::default(), 1, vec![lost]);
+        assert_eq!(plan.findings[0].severity, severity, "{plan}");
+    }
+}

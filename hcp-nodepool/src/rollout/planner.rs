@@ -12,6 +12,8 @@ use crate::drain::{Drain, DrainState, PodStep, Step};
 
 /// The time that a drain may take before a person should know.
 const USUAL_DRAIN: SignedDuration = SignedDuration::from_mins(5);
+/// The time for which a node that has served may be down before a person should know.
+const USUAL_OUTAGE: SignedDuration = SignedDuration::from_mins(10);
 /// The time in which all healthy nodes return after an outage.
 const RETURNING: SignedDuration = SignedDuration::from_mins(3);
 
@@ -656,8 +658,7 @@ impl<'a> Pass<'a> {
             && [self.fresh.len(), self.fresh_in_service, nodes.len()] == [self.wanted; 3];
         // A limit, a window or a cordon must not hide a dead node, or a deletion that may never end.
         let is_dead = |node: &Node| {
-            (!node.ready || node.refuses_pods)
-                && self.has_passed(node.since, self.strategy.deadline)
+            (!node.ready || node.refuses_pods) && self.has_passed(node.since, self.patience(node))
         };
         let is_stuck = nodes.iter().any(|node| node.deleting.is_some() || is_dead(node));
         let is_unexplained = self.plan.findings.iter().all(|it| {
@@ -728,9 +729,17 @@ impl<'a> Pass<'a> {
         // At the deadline, a repair replaces a machine that has not joined. The next one may fail in the same way.
         let is_replaced = !node.has_been_ready() && self.is_repairable(node);
         let is_late = self
-            .has_passed(first.2, if is_replaced { deadline / 4 * 3 } else { deadline })
+            .has_passed(first.2, if is_replaced { deadline / 4 * 3 } else { self.patience(node) })
             || is_awaited && flaps;
         self.find(if is_late { Severity::Warning } else { Severity::Notice }, rule);
+    }
+
+    /// Returns the time after which the wait for a node needs a person. The deadline allows for the start of a machine, and may be long.
+    fn patience(&self, node: &Node) -> SignedDuration {
+        let is_lost = !node.ready && node.has_been_ready();
+        let is_expected = node.updating.is_some() || node.deleting.is_some();
+        let deadline = self.strategy.deadline;
+        if is_lost && !is_expected { deadline.min(USUAL_OUTAGE) } else { deadline }
     }
 
     /// The next time at which a soak, a deadline or a window changes the plan.
@@ -744,11 +753,12 @@ impl<'a> Pass<'a> {
             let end = end.map(|end| (end, SignedDuration::ZERO));
             let ready = node.ready.then_some((node.since, *soak));
             let late = (!node.ready || node.refuses_pods).then_some((node.since, *deadline));
+            let lost = (!node.ready).then(|| (node.since, self.patience(node)));
             let broken = repair_after.filter(|_| !node.ready).map(|after| (node.since, after));
             let back = repair_after
                 .filter(|_| node.ready && !self.plan.finished)
                 .map(|_| (node.since, RETURNING));
-            [back, deletion, update, drain, end, ready, late, broken].into_iter().flatten()
+            [back, deletion, update, drain, end, ready, late, lost, broken].into_iter().flatten()
         });
         let times =
             times.chain(self.observed.other_drains.iter().map(|it| (it.started, *deadline)));
