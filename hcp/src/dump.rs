@@ -130,7 +130,7 @@ impl Dump {
     }
 
     /// Adds the objects and the logs inside the hosted cluster. The dump leaves them out if the client's cluster has another
-    /// `clusterID`.
+    /// `clusterID`. If an id cannot be read, a gap says so.
     #[must_use]
     pub fn hosted(mut self, client: Client) -> Self {
         self.hosted = Some(client);
@@ -174,20 +174,28 @@ impl Dump {
         // The logs of the control plane can contain secrets of the hosted cluster, which may not answer.
         let (management, hosted) = sources(Known::default(), time / 4);
         let url = format!("{HYPERSHIFT}/namespaces/{namespace}/hostedclusters/{name}");
-        let missing = match &hosted {
-            None => Some("there is no client for `Dump::hosted`"),
-            Some(hosted) => match hosted.cluster_id(CLUSTER_VERSION).await {
-                Some(id) if management.cluster_id(&url).await.is_some_and(|it| it != id) => {
-                    Some("the client for `Dump::hosted` is that of another cluster")
+        let (doubt, is_wanted) = match &hosted {
+            None => (Some("there is no client for `Dump::hosted`"), false),
+            Some(hosted) => {
+                match join(management.cluster_id(&url), hosted.cluster_id(CLUSTER_VERSION)).await {
+                    (Some(ours), Some(theirs)) if ours == theirs => (None, true),
+                    (Some(_), Some(_)) => {
+                        (Some("the client for `Dump::hosted` is that of another cluster"), false)
+                    }
+                    _ => (
+                        Some(
+                            "this may be another cluster, because its clusterID cannot be compared",
+                        ),
+                        true,
+                    ),
                 }
-                _ => None,
-            },
+            }
         };
-        if let Some(why) = missing {
-            let why = format!("{why}; logs may contain the values of this cluster's Secrets");
+        if let Some(doubt) = doubt {
+            let why = format!("{doubt}; logs may contain the values of this cluster's Secrets");
             output.add_gap(format!("hostedcluster-{name}"), &why);
         }
-        let hosted = hosted.filter(|_| missing.is_none());
+        let hosted = hosted.filter(|_| is_wanted);
         let (ours, shared, theirs) = join3(
             management.secrets(Some(&control_plane), false),
             management.secrets(Some(namespace), true),
@@ -196,7 +204,7 @@ impl Dump {
         .await;
         let known = Known::new([ours, theirs.unwrap_or_default(), shared].concat(), &output);
         let (management, hosted) = sources(known, time);
-        let hosted = hosted.filter(|_| missing.is_none());
+        let hosted = hosted.filter(|_| is_wanted);
         join(
             management.collect_management(namespace, name, &control_plane),
             OptionFuture::from(hosted.as_ref().map(Source::collect_hosted)),

@@ -21,7 +21,7 @@ const SAMPLE: &str = include_str!("../../examples/data/dump.yaml");
 const LOG: &str =
     "2026-02-01T10:50:31Z cannot log in to etcd with password=planted-6 or planted-4\n";
 
-/// Returns a client that gets logs as from a kubelet.
+/// Returns a client that gets logs as from a kubelet, and the id of the sample as from OpenShift.
 fn with_logs(client: &Client, end: &'static str) -> Client {
     let server = client.clone();
     let service = service_fn(move |request: Request<Body>| {
@@ -35,6 +35,11 @@ fn with_logs(client: &Client, end: &'static str) -> Client {
                     "a start, tenants-secret\n"
                 };
                 return Ok(Response::new(Body::from(format!("{first}{end}").into_bytes())));
+            }
+            if request.uri().path().ends_with("/clusterversions/version") {
+                let version =
+                    br#"{ "spec": { "clusterID": "6f1c5a1e-8d0b-4c57-9a41-2f3e7b9d0c64" } }"#;
+                return Ok(Response::new(Body::from(version.to_vec())));
             }
             server.send(request).await.map_err(BoxError::from)
         }
@@ -199,6 +204,7 @@ async fn missing_parts_are_named() {
     misspelt.namespaces = vec!["shpo".to_owned()];
     let (report, _) = dump(misspelt).await;
     assert!(gaps(&report).concat().contains("namespaces/shpo: cannot be read"), "{report}");
+    assert!(gaps(&report)[0].contains("this may be another cluster"), "{report}");
 
     let other = service_fn(async |_: Request<Body>| {
         let version = br#"{ "spec": { "clusterID": "another" } }"#;

@@ -33,6 +33,8 @@ const LINE: u64 = 256 << 10;
 /// The number of bytes of a log that are written together.
 const CHUNK: usize = 64 << 10;
 
+const NO_TIME: &str = "there was no time for all objects";
+
 /// The container beside each API server that prints its audit log.
 const AUDIT: &str = "audit-logs";
 
@@ -156,11 +158,12 @@ impl Source {
             }
             names.extend(found.names);
             for map in found.maps {
-                let (resource, only) = (
-                    Resource::core("configmaps", "ConfigMap"),
-                    Some(("/metadata/name", vec![map])),
-                );
-                self.list(Query { resource, namespace: Some(namespace.to_owned()), only }).await;
+                let resource = Resource::core("configmaps", "ConfigMap");
+                let only = Some(("/metadata/name", vec![map.clone()]));
+                let query = Query { resource, namespace: Some(namespace.to_owned()), only };
+                if self.list(query).await.names.is_empty() {
+                    self.add_gap(&format!("configmaps/{map}"), "not found, though a pool names it");
+                }
             }
         }
         let queries = resources.into_iter().filter_map(|resource| {
@@ -191,7 +194,7 @@ impl Source {
         }
     }
 
-    /// Returns `spec.clusterID` of a `HostedCluster` or a `ClusterVersion`, if it can be read.
+    /// Returns `spec.clusterID` of a `HostedCluster` or a `ClusterVersion`, or `None` if it cannot be read.
     pub(super) async fn cluster_id(&self, url: &str) -> Option<String> {
         self.get(url).await?["spec"]["clusterID"].as_str().map(str::to_owned)
     }
@@ -294,7 +297,8 @@ impl Source {
             let page = async {
                 let body = self.read(&url, &params).await?;
                 let (source, query) = (self.clone(), Arc::clone(&query));
-                spawn_blocking(move || source.save(&query, &body)).await?
+                let saved = spawn_blocking(move || source.save(&query, &body));
+                timeout_at(self.deadline, saved).await.map_err(|_| NO_TIME)??
             };
             match page.await {
                 Ok(page) => {
@@ -333,7 +337,7 @@ impl Source {
         let objects = list.get_mut("items").and_then(Value::as_array_mut).map(std::mem::take);
         for mut object in objects.unwrap_or_default() {
             if Instant::now() > self.deadline {
-                return Err("there was no time for all objects".into());
+                return Err(NO_TIME.into());
             }
             if kind == "Secret" {
                 found.secrets.extend(known::values(&object));

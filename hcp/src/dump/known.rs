@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use aho_corasick::{AhoCorasick, MatchKind};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde_json::Value;
 
 use super::output::Output;
@@ -101,7 +101,13 @@ pub(super) fn values(secret: &Value) -> Vec<String> {
         let document = serde_saphyr::from_str(&text).unwrap_or_default();
         let mut named: Vec<_> = whole.into_iter().chain(redact::settings(&text)).collect();
         add_fields(&document, &mut named);
-        let decoded: Vec<_> = named.iter().filter_map(|it| password_in(it)).collect();
+        // In a connection string or a query, the next setting follows the secret.
+        let heads: Vec<_> = named.iter().filter_map(|it| it.split_once([';', '&'])).collect();
+        named.extend(heads.iter().filter(|(_, rest)| rest.contains('=')).map(|(head, _)| head));
+        let unescaped = named.iter().filter(|it| it.contains('%'));
+        let unescaped = unescaped.map(|it| percent_decode_str(it).decode_utf8_lossy().into_owned());
+        let decoded: Vec<_> =
+            named.iter().filter_map(|it| password_in(it)).chain(unescaped).collect();
         for value in named.into_iter().chain(decoded.iter().map(String::as_str)) {
             let is_word = value.len() < 12 && value.bytes().all(|byte| byte.is_ascii_lowercase());
             // A cluster has thousands of private keys and tokens of service accounts. The patterns already find these.
@@ -139,7 +145,8 @@ fn forms(value: &str) -> BTreeSet<String> {
         let code = STANDARD.encode([&"  "[..before], value].concat());
         code[(before * 4).div_ceil(3)..(before + value.len()) * 4 / 3].to_owned()
     });
-    codes.chain([value.to_owned(), quoted.to_owned(), by_go]).chain(in_urls).collect()
+    let in_query = in_urls[0].replace("%20", "+");
+    codes.chain([value.to_owned(), quoted.to_owned(), by_go, in_query]).chain(in_urls).collect()
 }
 
 #[cfg(test)]
@@ -179,6 +186,13 @@ mod tests {
             clean("a.yaml", "a: [{bindPassword: two long words}]", "two long words"),
             REDACTED
         );
+        for (file, line) in [
+            ("AccountKey=hunter-22;EndpointSuffix=a", "hunter-22"),
+            ("postgres://app:Pg%40ss-w0rd@db", "Pg@ss-w0rd"),
+            ("password: two long words", "two+long+words"),
+        ] {
+            assert_eq!(clean("a", file, line), REDACTED);
+        }
         let user = "Ab3dEfG4hIjK5mNpQ6rS";
         assert_eq!(clean("user", user, &format!("s3://{user}:old@a")), "s3://<redacted>@a");
         let admin = "Ab3dE-fG4hI-jK5mN-pQ6rS";

@@ -229,7 +229,10 @@ fn redact_fields(fields: &mut Map<String, Value>, depth: u8) {
         // Tools such as kapp and kopf repeat the data there, each in its own encoding.
         for (key, value) in annotations.as_object_mut().into_iter().flatten() {
             let domain = key.split('/').next().unwrap_or_default();
-            if !["kubernetes.io", "openshift.io"].iter().any(|it| domain.ends_with(it)) {
+            let is_free_text = key.ends_with("/change-cause") || key.ends_with("/description");
+            if is_free_text
+                || !["kubernetes.io", "openshift.io"].iter().any(|it| domain.ends_with(it))
+            {
                 hide(value);
             }
         }
