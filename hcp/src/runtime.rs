@@ -21,8 +21,8 @@
 //! policy that the process needs for etcd, and [`hcp_nodepool::kube`] the permissions for node pools.
 //!
 //! The page relies on the conditions that the operators write, and says if one of them does not run. So the process must list and watch
-//! `hostedclusters` and `nodepools`, and get and list `deployments`. If the `HyperShift` operator is not the Deployment `hypershift/operator`,
-//! alert on its pods yourself. Do the same for a controller of node pools that runs in another process.
+//! `hostedclusters` and `nodepools`, and list `deployments`. If a controller of node pools runs in another process,
+//! alert on its pods yourself.
 //!
 //! Alert on the metric `hcp_attention`, which counts the problems on the page for each cluster. Some problems end by themselves, so
 //! give the alert a `for` of ten minutes. The metrics of etcd and of the backups are
@@ -179,12 +179,12 @@ impl Runtime {
         self.client = with_time_limit(&self.client, ANSWER);
         let client = self.client.clone();
         self = self.with_task("Kubernetes API", move |stop| ask_forever(client.clone(), stop));
-        self = self.with_operators();
         let metrics = EtcdMetrics::register(self.registry.sub_registry_with_prefix("etcd"));
         let (clusters, cluster_writer) = reflector::store();
         let (pools, pool_writer) = reflector::store();
         let schedule = self.backups.as_ref().map(|(_, schedule)| *schedule);
         let board = Arc::new(Board::new(clusters.clone(), pools.clone(), schedule));
+        self = self.with_operators(Arc::clone(&board));
         self.registry.register_collector(Box::new(Attention(Arc::clone(&board))));
         let registry = Arc::new(std::mem::take(&mut self.registry));
 
@@ -361,6 +361,7 @@ fn watch<K>(
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + fmt::Debug + Send + Sync + 'static,
 {
+    let listener = Arc::clone(&board);
     let read = move |object: DeserializeGuard<K>, exists: bool| {
         let name = format!(
             "{} {}/{}",
@@ -388,7 +389,11 @@ where
     });
     let events = events.default_backoff().try_filter_map(move |event| {
         ready(Ok(match event {
-            Event::Init => Some(Event::Init),
+            Event::Init => {
+                // An object that could not be read may be gone by now.
+                listener.forget_own(&format!("{} ", K::kind(&())));
+                Some(Event::Init)
+            }
             Event::InitDone => Some(Event::InitDone),
             Event::InitApply(object) => read(object, true).map(Event::InitApply),
             Event::Apply(object) => read(object, true).map(Event::Apply),

@@ -1,13 +1,15 @@
 //! The reports of all tasks, for the status page.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt as _, StreamExt as _};
 use hcp_core::api::{HostedCluster, NodePool};
+use hcp_core::control_plane_namespace;
 use hcp_core::jiff::Timestamp;
+use hcp_core::kube::ResourceExt as _;
 use hcp_core::kube::runtime::reflector::{ObjectRef, Store};
 use hcp_core::kube::runtime::watcher::Event;
 use hcp_core::pause::{MARKER_ANNOTATION, Marker};
@@ -29,6 +31,7 @@ pub(super) struct Board {
     pools: Store<NodePool>,
     schedule: Option<Schedule>,
     notes: Mutex<BTreeMap<String, Notes>>,
+    unattended: Mutex<BTreeSet<String>>,
 }
 
 /// The reports of one cluster's tasks.
@@ -49,7 +52,7 @@ impl Board {
         pools: Store<NodePool>,
         schedule: Option<Schedule>,
     ) -> Self {
-        Self { clusters, pools, schedule, notes: Mutex::default() }
+        Self { clusters, pools, schedule, notes: Mutex::default(), unattended: Mutex::default() }
     }
 
     fn notes(&self) -> MutexGuard<'_, BTreeMap<String, Notes>> {
@@ -130,6 +133,17 @@ impl Board {
         self.notes().remove(cluster);
     }
 
+    /// Forgets the problems of the process whose names begin like this.
+    pub(super) fn forget_own(&self, start: &str) {
+        let mut notes = self.notes();
+        notes.entry(String::new()).or_default().problems.retain(|it, _| !it.starts_with(start));
+    }
+
+    /// Notes the control-plane namespaces whose operator does not run.
+    pub(super) fn set_unattended(&self, namespaces: BTreeSet<String>) {
+        *self.unattended.lock().unwrap_or_else(PoisonError::into_inner) = namespaces;
+    }
+
     /// Returns `true` once all clusters and pools were read.
     pub(super) fn is_complete(&self) -> bool {
         let clusters = self.clusters.wait_until_ready().now_or_never();
@@ -144,9 +158,15 @@ impl Board {
             pools.entry(cluster_of(&pool)).or_default().push(pool);
         }
         let notes = self.notes();
+        let unattended = self.unattended.lock().unwrap_or_else(PoisonError::into_inner);
         let rows = self.clusters.state().into_iter().map(|cluster| {
             let id = id(&cluster);
             let mut row = Row::new(&cluster, &pools.remove(&id).unwrap_or_default(), now);
+            let own = cluster.namespace().unwrap_or_default();
+            let plane = control_plane_namespace(&own, &cluster.name_any());
+            row.attention.extend(plane.ok().filter(|it| unattended.contains(it)).map(|plane| {
+                format!("control-plane operator: has no ready pod in {plane}, so the API may be down although the conditions are good; look at the pods there")
+            }));
             let Some(notes) = notes.get(&id) else { return row };
             if let Some(report) = notes.etcd.as_ref().and_then(|reports| reports.borrow().clone()) {
                 row.set_etcd(&report);

@@ -160,30 +160,23 @@ async fn the_page_names_what_cannot_be_read_though_other_objects_change() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let stop = CancellationToken::new();
-    env.create_namespace("hypershift").await.unwrap();
-    for name in ["operator", "control-plane-operator"] {
-        let stopped =
-            ["create", "deployment", name, "--image=a", "--replicas=0", "--namespace=hypershift"];
-        assert!(env.kubectl().args(stopped).output().unwrap().status.success());
+    for name in ["clusters", "clusters-prod"] {
+        env.create_namespace(name).await.unwrap();
     }
+    let stopped = "create deployment control-plane-operator --image=a --namespace=clusters-prod";
+    assert!(env.kubectl().args(stopped.split(' ')).output().unwrap().status.success());
     let test = async {
-        shows(
-            port,
-            &[
-                "node pools: cannot be read",
-                "HyperShift operator: has no ready pod",
-                "plane operator: has no ready pod in",
-            ],
-        )
-        .await;
-        for name in ["clusters", "clusters-prod"] {
-            env.create_namespace(name).await.unwrap();
-        }
+        shows(port, &["node pools: cannot be read", "HyperShift operator: has no ready pod"]).await;
         let now = "2026-01-01T00:00:00Z".parse::<Timestamp>().unwrap();
         let operator = PlayedOperator::new(env.client(), "clusters", "prod", now);
         operator.create_cluster(&Specs::full(), &[]).await.unwrap();
         let problems = ["node pools: cannot be read", "Kubernetes API: does not answer"];
-        shows(port, &[&["<td>clusters/prod<td>"], &problems[..]].concat()).await;
+        shows(
+            port,
+            &[&["<td>clusters/prod<td>", "has no ready pod in clusters-prod"], &problems[..]]
+                .concat(),
+        )
+        .await;
         assert!(get(port, "/readyz").await.contains("503"));
         stop.cancel();
     };
