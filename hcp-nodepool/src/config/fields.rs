@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::object::{Object, Reach};
 use super::{ConfigError, Manifests};
+use crate::scale::BEFORE_ZERO;
 use crate::tuning;
 
 /// On a `NodePool`: the image of the static pod through which nodes reach the API server.
@@ -136,6 +137,12 @@ const POOL: &[Field] = &[
     machine("/metadata/annotations/hypershift.openshift.io~1ec2-instance-metadata-http-tokens"),
     Field { exact: true, ..machine("/metadata/annotations/hypershift.openshift.io~1enable-spot") },
     machine("/metadata/annotations/hypershift.openshift.io~1kubevirt-vm-jsonpatch"),
+    Field {
+        exact: true,
+        ..machine(
+            "/metadata/annotations/hypershift.openshift.io~1nodepool-supports-kubevirt-topology-spread-constraints",
+        )
+    },
     config("/metadata/annotations/hypershift.openshift.io~1haproxy-image"),
     config("/metadata/annotations/hypershift.openshift.io~1canonical-data-plane-images"),
     count("/spec/replicas"),
@@ -151,6 +158,7 @@ const POOL: &[Field] = &[
     nothing("/spec/pausedUntil", PAUSED),
     // The OS image stream, and fields of later versions, for which a rollout is the safe answer.
     config("/spec"),
+    unknown("/metadata/annotations"),
 ];
 
 /// The first field counts for nodes from 4.23 on. Only fields that are known to leave nodes alone have the effect "nothing".
@@ -213,7 +221,7 @@ impl Manifests {
 
     /// The objects that a pool's nodes depend on, except those that HyperShift's operators write.
     pub(crate) fn objects(&self, pool: &NodePool) -> Result<Vec<Object>, ConfigError> {
-        let mut spec = to_json(pool);
+        let mut spec = settings(pool);
         for references in ["config", "tuningConfig"] {
             spec["spec"][references].take();
         }
@@ -245,10 +253,7 @@ impl Manifests {
             let is_old = version.is_some_and(|version| version < (4, 23));
             let fields = if is_old { &CLUSTER[1..] } else { CLUSTER };
             let place = format!("HostedCluster {}", pool.spec.cluster_name);
-            let mut json = to_json(cluster);
-            if let Some(annotations) = json["metadata"]["annotations"].as_object_mut() {
-                annotations.retain(|name, _| name.contains("hypershift.openshift.io/"));
-            }
+            let json = settings(cluster);
             let proxy = &json["spec"]["configuration"]["proxy"];
             if ["httpProxy", "httpsProxy"].iter().any(|it| proxy[it].as_str() > Some(""))
                 && json["spec"]["networking"]["machineNetwork"].is_array()
@@ -295,6 +300,18 @@ fn has_proxy_pod(cluster: &HostedCluster) -> bool {
     !text(&proxy["httpsProxy"]).is_empty()
         && is_public
         && !addresses.any(|address| !address.is_empty() && direct.contains(&address))
+}
+
+/// Returns an object with only those annotations that may change its nodes. HyperShift keeps its own notes under `nodePool…`.
+fn settings(object: &impl Serialize) -> Value {
+    let mut object = to_json(object);
+    if let Some(annotations) = object["metadata"]["annotations"].as_object_mut() {
+        annotations.retain(|name, _| match name.split_once("hypershift.openshift.io/") {
+            Some((_, name)) => !name.starts_with("nodePool") && !name.starts_with("machine-health"),
+            None => name.starts_with("hcp-nodepool/") && name != BEFORE_ZERO,
+        });
+    }
+    object
 }
 
 fn to_json(object: &impl Serialize) -> Value {

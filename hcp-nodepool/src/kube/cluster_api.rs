@@ -203,9 +203,7 @@ impl MachineProvider for ClusterApi {
             drained.filter_map(|it| Some((it, it.metadata.deletion_timestamp.as_ref()?.0)));
         let leaving = deleted.filter_map(|(it, since)| Some((name_of(it)?, since))).collect();
         let taken: BTreeSet<_> = ours.iter().filter_map(name_of).collect();
-        let is_free = |it: &KubeNode| {
-            it.labels().get(NODE_POOL) == Some(&pool.name_any()) && !taken.contains(&it.name_any())
-        };
+        let free = nodes.iter().filter(|it| !taken.contains(&it.name_any()));
         paused = paused.or_else(|| ours.iter().find_map(|it| pause("Machine", it)));
         ours.iter().try_for_each(|it| refuse_hook(it))?;
         if kept.is_none() && paused.is_none() {
@@ -231,12 +229,11 @@ impl MachineProvider for ClusterApi {
             if let Some(node) = node_of(object, &nodes) {
                 machine.node = Some(node.name_any());
                 read_update(&mut machine.state, node);
+                machine.state.since = machine.state.since.max(returned(object, node));
             } else {
                 machine.state.since = vanished(object).unwrap_or(machine.state.since);
-                let has_id = object.data["spec"]["providerID"].is_string();
-                let may_be = |it: &&KubeNode| is_free(it) && !(has_id && provider_id(it).is_some());
-                machine.possible_nodes =
-                    nodes.iter().filter(may_be).map(KubeNode::name_any).collect();
+                let possible = free.clone().filter(|node| may_run_on(object, node, pool));
+                machine.possible_nodes = possible.map(KubeNode::name_any).collect();
             }
             // Only the node knew the revision of its update. It may register again, so the machine must not go for being outdated.
             let is_unknown = in_place && machine.node.is_none() && vanished(object).is_some();
@@ -538,6 +535,20 @@ fn node_of<'a>(machine: &DynamicObject, nodes: &'a [KubeNode]) -> Option<&'a Kub
     let by_id = nodes.iter().filter(|node| id.is_some() && provider_id(node) == id);
     let by_id = by_id.max_by_key(|node| (is_ready(node), node.metadata.name.as_deref() == name));
     by_id.or_else(|| nodes.iter().find(is_named))
+}
+
+/// Returns `true` if a node without a machine may be that of this one. `HyperShift` labels a node only after Cluster API has linked it.
+fn may_run_on(machine: &DynamicObject, node: &KubeNode, pool: &NodePool) -> bool {
+    let is_younger = node.creation_timestamp() >= machine.creation_timestamp();
+    node.labels().get(NODE_POOL).map_or(is_younger, |it| *it == pool.name_any())
+        && !(machine.data["spec"]["providerID"].is_string() && provider_id(node).is_some())
+}
+
+/// Returns the time at which the kubelet of a machine has registered again, or the earliest time if it has not.
+fn returned(machine: &DynamicObject, node: &KubeNode) -> Timestamp {
+    let first = machine.data["status"]["nodeRef"]["uid"].as_str();
+    let is_new = first.is_some() && first != node.metadata.uid.as_deref();
+    node.creation_timestamp().filter(|_| is_new).map_or(Timestamp::MIN, |time| time.0)
 }
 
 fn provider_id(node: &KubeNode) -> Option<&str> {

@@ -143,7 +143,7 @@ impl Rule for RolloutRule {
             Self::DrainBlocked { ends: None, .. } => {
                 "run more replicas of these pods, correct their PodDisruptionBudgets, or set `nodeDrainTimeout`, for which 0 means no limit"
             }
-            Self::DrainSlow { .. } => "look at the pods that do not end",
+            Self::DrainSlow { .. } => "look at the pods that do not end; if their node is dead, switch it off, and delete them with --force",
             Self::DrainTimedOut { .. } => "check that these pods run elsewhere",
             Self::Cordoned { .. } => "uncordon the node, or delete its machine",
             Self::TooManyBroken { .. } => {

@@ -250,6 +250,9 @@ cases:
   - name: an annotation of HyperShift
     cluster: {metadata: {annotations: {hypershift.openshift.io/image-overrides: a=b}}}
     expect: "may roll 12 nodes of workers: metadata.annotations[\"hypershift.openshift.io/image-overrides\"] changed in HostedCluster prod (the effect is not known)"
+  - name: an unknown annotation of a pool
+    pool: {metadata: {annotations: {hypershift.openshift.io/later: a, hypershift.openshift.io/nodePoolCurrentConfig: b}}}
+    expect: "may roll 12 nodes of workers: metadata.annotations[\"hypershift.openshift.io/later\"] changed in NodePool workers (the effect is not known)"
   - name: an annotation of another tool
     cluster: {metadata: {annotations: {example.com/owner: me}}}
     expect: "leaves 12 nodes of workers as they are: nothing changed"
