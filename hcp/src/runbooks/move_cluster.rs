@@ -135,6 +135,7 @@ pub struct MoveCluster {
     has_written_url: AtomicBool,
     bundle: Option<Bundle>,
     gives_up: bool,
+    abandons_undo: bool,
     record: Record<Move>,
 }
 
@@ -151,6 +152,9 @@ pub(super) struct Move {
     servers: i32,
     /// The backup with which the store was tried.
     trial: Option<Backup>,
+    /// The last backup of the source.
+    moved: Option<Backup>,
+    /// The backup that the other side gets: that of the source, and on the way back that of the destination.
     backup: Option<Backup>,
     /// The generation of the source's `kube-apiserver` at the time of the backup. It changes when somebody starts the API server.
     generation: Option<i64>,
@@ -211,6 +215,7 @@ impl MoveCluster {
             has_written_url: false.into(),
             bundle: None,
             gives_up: false,
+            abandons_undo: false,
             record: Record::new(String::new(), BTreeMap::new(), work),
         };
         if let Some(begun) = begun.as_ref().filter(|begun| begun.done < LAST)
@@ -266,6 +271,14 @@ impl MoveCluster {
         self
     }
 
+    /// Lets [`run`](Self::run) go on with a move whose [`undo`](Self::undo) cannot end, for example because the source cannot download the
+    /// data. The destination starts again, with all its writes. This is possible until the undo starts the control plane on the source.
+    #[must_use]
+    pub const fn abandoning_undo(mut self) -> Self {
+        self.abandons_undo = true;
+        self
+    }
+
     /// Moves the cluster.
     ///
     /// If the process is killed or the future is dropped, plan and run again to continue. If a step cannot be finished, repair
@@ -283,10 +296,15 @@ impl MoveCluster {
     async fn go_on(self, progress: impl FnMut(&Progress<'_>)) -> Result<(), RunbookError> {
         // Later, the cluster may have been moved back, and have a new namespace of this name.
         let old = self.namespace_on(&self.source).await?;
-        let journal = self.journal().await?;
+        let mut journal = self.journal().await?;
         if journal.record.undo {
-            journal.release().await;
-            return Err(refused("this move is being undone; finish that with `undo`"));
+            let mut record = journal.record.clone();
+            if let Err(error) = journal.hold(self.turn_forward(&mut record).boxed()).await? {
+                journal.release().await;
+                return Err(error);
+            }
+            journal.record = record;
+            journal.save().await?;
         }
         super::run(&self, journal, progress).await?;
         let Some(old) = old else { return Ok(()) };
@@ -298,7 +316,8 @@ impl MoveCluster {
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
     /// the `HostedCluster` and its node pools on the destination do not come back. From step 10 on, all pods of etcd on the source
-    /// must be ready, and both sides must have the same release and encryption keys.
+    /// must be ready, and both sides must have the same release and encryption keys. The pods must also reach the store; if they
+    /// do not, [`abandoning_undo`](Self::abandoning_undo) starts the destination again.
     ///
     /// If the destination does not answer, this depends on how far the move has come. Before step 10, the cluster works on the source
     /// again at once, and only the last step waits for the destination. Later, the destination may own the machines, so the source must
@@ -329,6 +348,26 @@ impl MoveCluster {
         super::run(&self, journal, progress).await?.close().await
     }
 
+    /// Leaves the way back, if the caller wants that and only the destination has the newest writes.
+    async fn turn_forward(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
+        let mut left = steps_back(record).into_iter().skip(record.done);
+        if !record.work.has_served || !left.any(|(step, _)| step == Step::RemoveRestore) {
+            return Err(refused("this move is being undone; finish that with `undo`"));
+        } else if !self.abandons_undo {
+            return Err(refused(
+                "this move is being undone; finish that with `undo`; if you cannot, run it with `abandoning_undo`",
+            ));
+        }
+        // The garbage collector may have deleted these with the copy of the cluster.
+        for (kind, object) in self.configuration().await? {
+            kind.at(&self.destination).create(&record.run, objects::copy(&object)).await?;
+        }
+        record.work.backup.clone_from(&record.work.moved);
+        (record.work.generation_back, record.work.is_given_up) = (None, false);
+        (record.undo, record.done) = (false, Step::StartCluster as usize);
+        Ok(())
+    }
+
     /// Notes how far the move had come when the way back began.
     async fn turn_back(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
         record.work.is_given_up |= self.gives_up;
@@ -340,12 +379,8 @@ impl MoveCluster {
                 "the cluster is being removed from the source; run the move to its end, then move the cluster back",
             ));
         }
-        if record.done >= Step::StartCluster as usize
-            && let Some(deleted) = self.deleted_on_source(record).await?
-        {
-            return Err(refused(format!(
-                "somebody has deleted {deleted} on the source, which would end its machines; there is no way back, so run the move to its end, or see \"Giving a run up by hand\" in the documentation of hcp::runbooks"
-            )));
+        if record.done > Step::StopSource as usize {
+            self.refuse_deleted(record, record.done >= Step::StartCluster as usize).await?;
         }
         record.work.has_begun = record.done >= Step::StartCluster as usize
             || self.has_copy(record).await.unwrap_or(false);
@@ -384,6 +419,9 @@ impl MoveCluster {
     async fn turn_again(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
         let step = steps_back(record).get(record.done).map(|(step, _)| *step);
         let (true, Some(step)) = (record.work.has_served, step) else { return Ok(()) };
+        if step < Step::StartSource {
+            self.refuse_deleted(record, false).await?;
+        }
         if !self.gives_up
             && step <= Step::StartSource
             && self.has_served_again(record).await.unwrap_or(false)
@@ -405,7 +443,7 @@ impl MoveCluster {
             // If the destination fails before its second backup, the first one must do.
             if record.done > 1 || !has_backup().await {
                 return Err(refused(
-                    "the source already gets the data of the destination; undo without `giving_up_destination`",
+                    "the source already gets the data of the destination; undo without `giving_up_destination`, or run with `abandoning_undo`",
                 ));
             }
         } else if (record.may_replace_source() || record.work.is_given_up && record.done <= 1)
@@ -417,11 +455,8 @@ impl MoveCluster {
         Ok(())
     }
 
-    /// Returns the cluster or a node pool that the source had before the move, and has lost or is about to lose.
-    async fn deleted_on_source(
-        &self,
-        record: &Record<Move>,
-    ) -> Result<Option<String>, RunbookError> {
+    /// Refuses if the source has lost the cluster or is about to lose it. Node pools count if the destination has `pools` of its own.
+    async fn refuse_deleted(&self, record: &Record<Move>, pools: bool) -> Result<(), RunbookError> {
         let roots = self.roots(&self.source).await?;
         let is_gone = |(kind, name): &(&str, &String)| {
             !roots.iter().any(|(its, root)| {
@@ -430,9 +465,12 @@ impl MoveCluster {
                     && root.metadata.deletion_timestamp.is_none()
             })
         };
-        let pools = record.work.nodes.keys().map(|name| ("NodePool", name));
+        let pools = record.work.nodes.keys().filter(|_| pools).map(|name| ("NodePool", name));
         let gone = [("HostedCluster", &self.target.name)].into_iter().chain(pools).find(is_gone);
-        Ok(gone.map(|(kind, name)| format!("{kind} {name}")))
+        let Some((kind, name)) = gone else { return Ok(()) };
+        Err(refused(format!(
+            "somebody has deleted {kind} {name} on the source, which would end its machines; there is no way back, so run the move to its end, or see \"Giving a run up by hand\" in the documentation of hcp::runbooks"
+        )))
     }
 
     async fn journal(&self) -> Result<Journal<Move>, RunbookError> {

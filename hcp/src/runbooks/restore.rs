@@ -290,8 +290,8 @@ impl RestoreInPlace {
         }
         let until =
             observe(client, target).await.map_err(Box::new)?.hosted_cluster.object.paused_until;
-        let has_served = done > Step::StartServers as usize || self.serves().await?;
-        if effective_state(until.as_deref(), PausedKind::HostedCluster, now).paused || !has_served {
+        let is_paused = effective_state(until.as_deref(), PausedKind::HostedCluster, now).paused;
+        if done <= Step::StartServers as usize && (is_paused || !self.serves().await?) {
             return Ok(journal);
         }
         self.refill().forbid_repairs(None).await?;

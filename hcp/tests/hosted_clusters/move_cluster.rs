@@ -672,6 +672,38 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
     world.with_operators(test).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned() {
+    let Some(world) = World::new().await else { return };
+    let (source, destination) = (world.source.env.client(), world.destination.env.client());
+    let plan = async || world.plan(&source, &destination).await.unwrap();
+    let test = async {
+        world.is_ready().await;
+        world.killed_at("start the control plane on the destination", true).await;
+        world.new.client("etcd-0").await.unwrap().put("last", "write", None).await.unwrap();
+        world.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
+        let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } });
+        let clusters = world.source.operator.api("HostedCluster");
+        clusters.patch("prod", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();
+        clusters.delete("prod", &DeleteParams::default()).await.unwrap();
+        let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("deleted HostedCluster prod"), "{refused}");
+        let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("abandoning_undo"), "{refused}");
+        plan().await.abandoning_undo().run(|progress| println!("{progress}")).await.unwrap();
+    };
+    let ((), written) = world.with_operators(test).await;
+    let keys = keys(&world.new).await;
+    assert!(
+        written
+            .iter()
+            .map(String::as_str)
+            .chain(["last"])
+            .all(|it| keys.iter().any(|key| key == it))
+    );
+    world.is_on(&world.destination, &world.source).await;
+}
+
 /// Lets all members start again without data.
 async fn wipe(etcd: &HostedEtcd, client: &Client) {
     const PODS: [&str; 3] = ["etcd-0", "etcd-1", "etcd-2"];

@@ -115,7 +115,7 @@ impl MoveCluster {
         {
             return Ok(Some(missing));
         }
-        if step == Step::StopSource
+        if matches!(step, Step::StopSource | Step::BackUp)
             && Workload::new(source, namespace, "Deployment", API_SERVER)
                 .get()
                 .await?
@@ -217,7 +217,15 @@ impl MoveCluster {
                 lost_early(trial)
             )));
         }
-        record.work.backup = Some(backup);
+        if let Some((_, cluster)) = roots.last()
+            && let Some(image) = cluster.data["status"]["version"]["history"][0]["image"].as_str()
+            && record.work.releases.as_ref().is_some_and(|before| !before.starts_with(image))
+            && releases(cluster).starts_with(image)
+        {
+            // The cluster was upgraded while the move stood still.
+            record.work.releases = Some(releases(cluster));
+        }
+        (record.work.moved, record.work.backup) = (Some(backup.clone()), Some(backup));
         Ok(())
     }
 
@@ -227,7 +235,7 @@ impl MoveCluster {
         record: &Record<Move>,
         step: Step,
     ) -> Result<bool, RunbookError> {
-        if record.undo || step < Step::StartCluster {
+        if record.undo || step <= Step::StopSource {
             return Ok(false);
         }
         let name = &self.target.name;
@@ -1016,7 +1024,7 @@ impl Record<Move> {
             }
             // A person may have given up the destination after its backup.
             Step::StartSource | Step::RemoveDestination => {
-                self.work.generation_back.is_none().then_some(data.backup.revision)
+                Some(self.work.moved.as_ref().unwrap_or(data.backup).revision)
             }
             _ => (Step::StartCluster..=Step::RemoveSource).contains(&step).then(|| data.revision()),
         }
