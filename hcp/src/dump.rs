@@ -58,7 +58,8 @@ pub struct Dump {
     pub time: Duration,
     /// The highest number of bytes in all files, without the index. The default is 2 GiB.
     pub size: u64,
-    /// The number of lines from the end of each log. The default is 10,000.
+    /// The number of lines from the end of each log. The default is 10,000. If a node loses its connection between two lines, the API server
+    /// ends the log without an error, so no gap names it.
     pub log_lines: u32,
     /// The users' namespaces in the hosted cluster whose logs, settings and messages are collected, too. Read these parts of the dump
     /// before you pass it on.

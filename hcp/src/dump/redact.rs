@@ -103,7 +103,7 @@ static TEMPLATE: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// The forms of secrets in a text, in the order in which they are looked for.
-static RULES: LazyLock<[Rule; 15]> = LazyLock::new(|| {
+static RULES: LazyLock<[Rule; 16]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
     let known_tokens = r#"(?x)
@@ -127,6 +127,8 @@ static RULES: LazyLock<[Rule; 15]> = LazyLock::new(|| {
     );
     [
         (regex(&private_key), |_| REDACTED.to_owned()),
+        // The message of a container that has failed is the end of its log, which may begin inside of a key.
+        (regex(&format!("(?s)^.*-----END{key}")), |_| REDACTED.to_owned()),
         (regex(known_tokens), |_| REDACTED.to_owned()),
         (regex(user), |_| format!("://{REDACTED}@")),
         // The address of a database as MySQL's drivers write it.

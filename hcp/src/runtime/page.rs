@@ -19,7 +19,7 @@ use hcp_core::upgrade::rollout::{
 use hcp_etcd::backup::{Backup, Schedule};
 use hcp_etcd::{ClusterState, Report};
 use hcp_nodepool::kube::STALLED;
-use hcp_nodepool::rollout::Strategy;
+use hcp_nodepool::rollout::{Strategy, Update};
 
 use super::id;
 use crate::dump::redact;
@@ -221,6 +221,7 @@ fn is_bad(Condition { kind, status, .. }: &Condition) -> bool {
         ConditionStatus::False => {
             kind.starts_with("Valid")
                 || ends(&["Available", "Reachable", "Ready", "Found", "Succeeded", "Skew"])
+                || ends(&["Created"])
         }
         _ => false,
     }
@@ -235,9 +236,12 @@ fn missing_nodes(pool: &NodePool, now: Timestamp) -> Option<String> {
             .filter(|it| it.status == ConditionStatus::False && it.may_have_lasted(LASTING, now))
     };
     // `Ready` of a pool that is updated in place does not depend on its nodes. A rollout only explains some unhealthy ones.
-    let (_, may_be_out) =
-        Strategy::of(pool).unwrap_or_default().update.resolve(wanted.unsigned_abs());
-    let is_short = present.saturating_add_unsigned(may_be_out) < wanted;
+    let update = Strategy::of(pool).unwrap_or_default().update;
+    // The autoscaler may want more than the minimum. Only the message shows how many machines there are.
+    let is_in_place = matches!(update, Update::InPlace { .. });
+    let sick = bad(ALL_NODES_HEALTHY).filter(|_| is_in_place && pool.spec.auto_scaling.is_some());
+    let all = wanted.max(present.saturating_add(sick.map_or(0, machines_in)));
+    let is_short = present.saturating_add_unsigned(update.resolve(all.unsigned_abs()).1) < all;
     let ready = bad("Ready").or_else(|| bad(ALL_NODES_HEALTHY).filter(|_| is_short))?;
     // On this platform, the operator counts no nodes.
     if pool.spec.platform.kind == PlatformType::None {
@@ -248,6 +252,14 @@ fn missing_nodes(pool: &NodePool, now: Timestamp) -> Option<String> {
         // Only the condition shows how many nodes the autoscaler wants.
         pool.spec.auto_scaling.as_ref().map(|_| ready.to_string())
     }
+}
+
+/// Returns the number of machines that a condition complains about. Older operators only list them.
+fn machines_in(condition: &Condition) -> i32 {
+    let text = condition.message();
+    let listed = text.lines().filter(|line| line.starts_with("Machine ")).count();
+    let counted = text.split_once(" of ").and_then(|(number, _)| number.parse().ok());
+    counted.unwrap_or_else(|| listed.try_into().unwrap_or(i32::MAX))
 }
 
 /// Returns `true` if the operator should have worked on a pool by now. It reports many of its errors only in events.
@@ -404,6 +416,16 @@ mod tests {
         pool["status"]["conditions"] = json!([{ "type": "AllNodesHealthy", "status": "False" }]);
         for (ready, is_missing) in [(2, false), (1, true)] {
             pool["status"]["replicas"] = ready.into();
+            let pool = serde_json::from_value(pool.clone()).unwrap();
+            assert_eq!(missing_nodes(&pool, Timestamp::UNIX_EPOCH).is_some(), is_missing);
+        }
+        pool["spec"]["autoScaling"] = json!({ "min": 1, "max": 30 });
+        for (message, is_missing) in [
+            ("1 of 2 machines are not healthy", false),
+            ("19 of 20 machines are not healthy", true),
+            ("Machine a: NodeConditionsFailed\nMachine b: NodeConditionsFailed", true),
+        ] {
+            pool["status"]["conditions"][0]["message"] = message.into();
             let pool = serde_json::from_value(pool.clone()).unwrap();
             assert_eq!(missing_nodes(&pool, Timestamp::UNIX_EPOCH).is_some(), is_missing);
         }
