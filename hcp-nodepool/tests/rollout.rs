@@ -795,3 +795,14 @@ fn a_node_that_has_served_is_missed_before_the_deadline() {
         assert_eq!(plan.findings[0].severity, severity, "{plan}");
     }
 }
+
+#[test]
+fn a_rollback_begins_with_the_node_whose_update_goes_on_without_a_cordon() {
+    let mut open = node("b", "new", true);
+    open.updating = Some(Updating::new("bad", now()));
+    let nodes = vec![node("a", "bad", true), open, node("c", "new", true)];
+    assert_eq!(
+        does(&plan(&Strategy::new(Update::in_place(1)), 3, nodes)),
+        ["drain b (outdated: new)"]
+    );
+}

@@ -33,6 +33,7 @@ use super::machines::AnyProvider;
 use super::nodes::{self, Nodes, PARALLEL};
 use super::objection::{Objection, disagreement, objection};
 use super::{ControllerError, Machine, MachineProvider, Machines, PROGRESSING, STALLED, status};
+use crate::drain::DrainState;
 use crate::rollout::{self, Action, Observed, Plan, RolloutRule, STRATEGY, Strategy};
 use crate::scale::{self, REPLICAS};
 
@@ -483,10 +484,16 @@ impl Controller {
         let revision = &machines.revision;
         let of = |name: &str| machines.all.iter().find(|it| it.state.name == name);
         let machine: Option<&Machine> = action.node().and_then(of);
-        let has_begun = machine.is_some_and(|machine| nodes.drain_of(machine).is_some());
+        let drain = machine.and_then(|machine| nodes.drain_of(machine));
         // A drain is planned again every few seconds, until it is over.
-        if !(has_begun && matches!(action, Action::Drain { .. })) {
+        if !(drain.is_some() && matches!(action, Action::Drain { .. })) {
             tracing::info!(hosted_cluster = self.cluster, node_pool = pool.name_any(), %action);
+        }
+        if let (Action::Update { node } | Action::Delete { node }, Some(drain)) = (action, drain)
+            && drain.state == DrainState::TimedOut
+        {
+            // The condition names these pods for one pass only.
+            tracing::warn!(hosted_cluster = self.cluster, node, "the drain {drain}");
         }
         match (action, machine) {
             (Action::Create { count }, _) => self.machines.create(pool, revision, *count).await,

@@ -25,6 +25,8 @@ const DRAIN_ENDED: &str = "hcp-nodepool/drain-ended";
 const DRAIN_CONTINUED: &str = "hcp-nodepool/drain-continued";
 /// On a node that the controller drains: at that time, it asked for evictions that no budget forbade.
 const DRAIN_ASKED: &str = "hcp-nodepool/drain-asked";
+/// On a node that the controller drains: at that time, system pods still waited for the others.
+const DRAIN_HELD: &str = "hcp-nodepool/drain-held";
 /// On a node that the controller drains: somebody had cordoned the node before.
 const CORDONED_BEFORE: &str = "hcp-nodepool/cordoned-before";
 /// On a node that the controller has drained: its machine is being deleted.
@@ -91,7 +93,10 @@ impl Nodes {
                 // The time stands still after the end. Pods may have come back since.
                 let took =
                     until.duration_since(drain::without_gap(started, continued, timeout, until));
-                now.saturating_sub(took).unwrap_or(now)
+                // System pods get half of the timeout, even if somebody has set or shortened it meanwhile.
+                let most = timeout
+                    .filter(|it| it.is_positive() && node.annotations().contains_key(DRAIN_HELD));
+                now.saturating_sub(most.map_or(took, |it| took.min(it / 2))).unwrap_or(now)
             });
             let drain = match pods {
                 Ok(mut pods) => {
@@ -246,6 +251,7 @@ impl Nodes {
                     DRAIN_STARTED: after_creation(drain.started),
                     DRAIN_CONTINUED: now.to_string(),
                     DRAIN_ASKED: drain.evictions().next().map(|_| "true"),
+                    DRAIN_HELD: drain.pods.iter().any(|pod| pod.step == Step::AfterOthers).then_some("true"),
                     // The drain had timed out, and has more time now.
                     DRAIN_ENDED: null,
                 })
@@ -302,6 +308,7 @@ impl Nodes {
         let removed = json!({
             DRAIN_STARTED: null,
             DRAIN_ASKED: null,
+            DRAIN_HELD: null,
             DRAIN_CONTINUED: null,
             DRAIN_ENDED: null,
             MACHINE_DELETED: null,

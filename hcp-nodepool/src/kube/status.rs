@@ -69,7 +69,8 @@ pub(super) fn pending(
 ) -> Condition {
     let new = observed.nodes.iter().filter(|it| it.revision == observed.revision);
     let is_good = |it: &&Node| {
-        it.ready && it.deleting.is_none() && now.duration_since(it.since).abs() >= strategy.soak
+        let has_soaked = strategy.soak.is_zero() || now.duration_since(it.since) >= strategy.soak;
+        it.ready && it.deleting.is_none() && has_soaked
     };
     let good = new.clone().filter(is_good).count();
     let is_missing = plan.actions.iter().any(|action| matches!(action, Action::Create { .. }));

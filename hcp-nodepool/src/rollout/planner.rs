@@ -572,7 +572,8 @@ impl<'a> Pass<'a> {
             let is_open = !node.refuses_pods && !node.cordoned;
             // A node that is cut off may still run its pods. A machine that has never joined has none.
             let health = (self.serves(node), node.ready, node.has_been_ready(), is_open);
-            let order = (!node.delete_first, self.is_fresh(node), health);
+            // An update that goes on without a cordon may take its node out of service at any moment.
+            let order = (!node.delete_first, self.is_fresh(node), health, node.updating.is_none());
             // The nodes of an abandoned revision have not proved themselves.
             (order, self.has_passed(node.since, self.strategy.soak), node.created, &node.name)
         });

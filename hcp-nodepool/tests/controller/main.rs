@@ -41,7 +41,7 @@ async fn pools_roll_on_a_real_api_server() -> Result {
     for pool in [
         "large", "killed", "bad", "paused", "drained", "kept", "empty", "sized", "vanished",
         "shared", "opened", "lost", "silent", "foreign", "mixed", "pruned", "late", "behind",
-        "moved", "left", "own", "timed", "beating", "garbled",
+        "moved", "left", "own", "timed", "beating", "garbled", "held",
     ] {
         env.create_namespace(&machines_of(pool)).await?;
     }
@@ -51,6 +51,7 @@ async fn pools_roll_on_a_real_api_server() -> Result {
         a_bad_release_stops_the_rollout(&client).await?;
         nothing_changes_during_a_pause(&client).await?;
         a_drain_ends_when_it_should(&env).await?;
+        a_new_timeout_leaves_system_pods_their_turn(&client).await?;
         a_person_may_take_a_node_back(&client).await?;
         a_clock_that_is_behind_leaves_no_cordon(&client).await?;
         a_node_that_is_taken_back_at_the_last_moment_stays(&env).await?;
@@ -253,6 +254,32 @@ fn pod_on(node: &str, name: &str) -> Value {
         "metadata": { "name": name, "labels": { "app": name, "pool": "drained" } },
         "spec": { "nodeName": node, "containers": [{ "name": "app", "image": "app" }] },
     })
+}
+
+async fn a_new_timeout_leaves_system_pods_their_turn(client: &Client) -> Result {
+    let pool = Pool::create(client, "held", 1, None).await?;
+    let node = pool.all_nodes().await?[0].name_any();
+    let pods = Api::<Pod>::default_namespaced(client.clone());
+    let (mut job, mut router) = (pod_on(&node, "long"), pod_on(&node, "router"));
+    job["metadata"]["labels"][hcp_nodepool::drain::DRAIN_LABEL] = "wait-completed".into();
+    router["spec"]["priorityClassName"] = "system-cluster-critical".into();
+    for pod in [job, router] {
+        pods.create(&PostParams::default(), &typed(&pod)?).await?;
+    }
+    pool.start(&rolling(0, 1), "4.16.2").await?;
+    let start = now();
+    let after = |minutes| start + SignedDuration::from_mins(minutes);
+    for minute in 0..8 {
+        pool.pass(after(minute)).await?;
+    }
+    assert!(pods.get("router").await?.metadata.deletion_timestamp.is_none());
+    pool.patch(&json!({ "spec": { "nodeDrainTimeout": "5m" } })).await?;
+    for minute in 8..11 {
+        assert_eq!(draining(&pool.pass(after(minute)).await?), Some(&*node));
+        assert!(pods.get("router").await?.metadata.deletion_timestamp.is_some());
+    }
+    assert!(finds(&pool.pass(after(11)).await?, "drain-timed-out"));
+    Ok(())
 }
 
 /// A pod whose budget never allows an eviction, and a pod that is replaced just before its eviction.
