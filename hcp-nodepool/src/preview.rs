@@ -124,6 +124,12 @@ fn changes(
         let problem = "without this annotation, nobody looks after the machines; set it to 0 first";
         return Err(StrategyError::new(new, REPLICAS, &problem).into());
     }
+    if let Some(number) = new.annotations().get(REPLICAS)
+        && (number.parse::<u32>().is_err() || new.spec.replicas > old.spec.replicas.max(Some(0)))
+    {
+        let problem = "the controller would refuse the pool; scale it with a number here, and keep spec.replicas at 0";
+        return Err(StrategyError::new(new, REPLICAS, &problem).into());
+    }
     let renamed = is_renamed(old, new, [before, after]).then(|| {
         let mut pool = new.clone();
         pool.spec.release.clone_from(&old.spec.release);

@@ -367,7 +367,8 @@ impl Controller {
         let strategy = Strategy::of(&with_repair_timeout(pool, cluster.as_ref()))
             .map_err(|error| refused(&error))?;
         let mut observed = self.observe(pool, cluster, &machines, &nodes, now)?;
-        let objection = objection(pool, now).filter(|_| observed.paused.is_none());
+        let objection =
+            objection(pool, &machines.revision, now).filter(|_| observed.paused.is_none());
         observed.held = matches!(objection, Some(Objection::Refused(_)));
         let mut plan = rollout::plan(&observed, &strategy, now);
         if observed.paused.is_none() {
@@ -392,7 +393,7 @@ impl Controller {
                     .retain(|it| matches!(it, Action::Create { .. } | Action::Uncordon { .. }));
                 Some((severity, why))
             }
-            None => disagreement(pool, &observed, now).filter(|_| plan.finished),
+            None => disagreement(pool, machines.kept, &observed, now).filter(|_| plan.finished),
         };
         if let Some((severity, why)) = doubt {
             plan.finished = false;

@@ -4,9 +4,10 @@ use hcp_core::Severity;
 use hcp_core::api::NodePool;
 use hcp_core::api::annotations::SKIP_RELEASE_IMAGE_VALIDATION;
 use hcp_core::conditions::names::node_pool_conditions::{
-    UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE, UPDATING_VERSION,
+    REACHED_IGNITION_ENDPOINT, UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE,
+    UPDATING_VERSION,
 };
-use hcp_core::conditions::{Condition, ConditionStatus};
+use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::upgrade::rollout::{
     Check, Evidence, Outcome, RolloutPolicy, RolloutState, pool_rollout,
 };
@@ -14,6 +15,7 @@ use hcp_core::version::ReleaseVersion;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::rollout::Observed;
+use crate::scale;
 
 /// The time in which `HyperShift` notices the end of a rollout.
 const NOTICING: SignedDuration = SignedDuration::from_mins(5);
@@ -28,7 +30,7 @@ pub(super) enum Objection {
 }
 
 /// Returns the reason why `HyperShift` has not accepted the present spec of a pool, or `None` if it has.
-pub(super) fn objection(pool: &NodePool, now: Timestamp) -> Option<Objection> {
+pub(super) fn objection(pool: &NodePool, revision: &str, now: Timestamp) -> Option<Objection> {
     let rollout = pool_rollout(pool, None, &RolloutPolicy::default(), now);
     if let RolloutState::Refused(condition) = rollout.state {
         return Some(Objection::Refused(if condition.message().contains("downgrade") {
@@ -41,19 +43,43 @@ pub(super) fn objection(pool: &NodePool, now: Timestamp) -> Option<Objection> {
     }
     let is_unread =
         |it: &Evidence| it.check == Check::GenerationObserved && it.outcome == Outcome::No;
-    let is_old = |it: &&Condition| {
-        it.observed_generation.is_some_and(|it| Some(it) != pool.metadata.generation)
+    let old = || {
+        let old = updates(pool).find(|it| is_old(pool, it));
+        old.map(|it| format!("{} belongs to an earlier spec", it.kind))
     };
-    let old =
-        || updates(pool).find(is_old).map(|it| format!("{} belongs to an earlier spec", it.kind));
-    let why = rollout.evidence.into_iter().find(is_unread).map(|it| it.seen).or_else(old)?;
+    let why = rollout.evidence.into_iter().find(is_unread).map(|it| it.seen);
+    let why = why.or_else(old).or_else(|| unwritten(pool, revision))?;
     let is_early = rollout.state == RolloutState::NotStarted;
     Some(Objection::Unanswered(if is_early { Severity::Notice } else { Severity::Warning }, why))
+}
+
+/// Describes a `MachineDeployment` that `HyperShift` could not write. No condition reports this, but `AutorepairEnabled` is written next.
+///
+/// Source: `HyperShift`, `CAPI.Reconcile`.
+fn unwritten(pool: &NodePool, revision: &str) -> Option<String> {
+    find(pool.conditions(), "AutorepairEnabled").filter(|it| is_old(pool, it))?;
+    // With `autoRepair`, the condition also waits for the first node of a new configuration.
+    let reached = find(pool.conditions(), REACHED_IGNITION_ENDPOINT).map(|it| it.status);
+    let waits =
+        pool.spec.management.auto_repair == Some(true) && reached != Some(ConditionStatus::True);
+    let wanted = ReleaseVersion::of_image(&pool.spec.release.image);
+    let written = revision.split('-').next().and_then(|it| it.parse::<ReleaseVersion>().ok());
+    let is_other = wanted.zip(written).is_some_and(|(wanted, written)| {
+        wanted.to_string().split('-').next() != Some(&written.to_string())
+    });
+    (!waits || is_other).then(|| {
+        "the MachineDeployment is not written; a name in spec.nodeLabels may be too long".to_owned()
+    })
+}
+
+fn is_old(pool: &NodePool, condition: &Condition) -> bool {
+    condition.observed_generation.is_some_and(|it| Some(it) != pool.metadata.generation)
 }
 
 /// Returns the part of the status in which `HyperShift` does not call a finished pool up to date.
 pub(super) fn disagreement(
     pool: &NodePool,
+    kept: Option<u32>,
     observed: &Observed,
     now: Timestamp,
 ) -> Option<(Severity, String)> {
@@ -63,7 +89,11 @@ pub(super) fn disagreement(
         (reported != wanted).then(|| format!("status.version is {reported}, not {wanted}"))
     };
     let update = updates(pool).find(|it| it.status == ConditionStatus::True);
-    let why = update.map(ToString::to_string).or_else(other_version)?;
+    let other_number = || {
+        let (kept, wanted) = kept.map(|kept| (kept, scale::replicas(&pool.spec, kept)))?;
+        (kept != wanted).then(|| format!("Cluster API keeps {kept} machines, not {wanted}"))
+    };
+    let why = update.map(ToString::to_string).or_else(other_version).or_else(other_number)?;
     let has_just_ended = observed.nodes.iter().any(|it| now.duration_since(it.since) < NOTICING);
     Some((if has_just_ended { Severity::Notice } else { Severity::Warning }, why))
 }

@@ -89,6 +89,7 @@ pub struct Node {
     /// Source: Cluster API, annotation `cluster.x-k8s.io/delete-machine`. The cluster autoscaler sets it.
     pub delete_first: bool,
     /// `true` if nobody may replace the machine for not being ready, for example because somebody looks into the problem.
+    /// A repair that has begun goes on.
     ///
     /// Source: Cluster API, annotation `cluster.x-k8s.io/skip-remediation`.
     pub skip_repair: bool,

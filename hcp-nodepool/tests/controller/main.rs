@@ -648,6 +648,21 @@ async fn others_must_do_their_part(pool: &Pool) -> Result {
         let plan = pool.pass(later).await?;
         assert_eq!((plan.finished, finds(&plan, "not-accepted")), (is_finished, !is_finished));
     }
+    // HyperShift cannot write the MachineDeployment after a change of the spec.
+    let changed = pool.patch(&json!({ "spec": { "replicas": 9 } })).await?;
+    assert!(finds(&pool.pass(later).await?, "not-accepted"));
+    pool.patch(&json!({ "spec": { "replicas": 3 } })).await?;
+    pool.nodes.set_release("4.16.3", 3).await?;
+    let repairs = json!({
+        "type": "AutorepairEnabled", "status": "False", "reason": "AsExpected",
+        "observedGeneration": changed.metadata.generation, "lastTransitionTime": format!("{:.0}", now()),
+    });
+    for (conditions, drains) in [(json!([repairs]), false), (json!([]), true)] {
+        let status = Patch::Merge(json!({ "status": { "conditions": conditions } }));
+        pools.patch_status(pool.name, &PatchParams::default(), &status).await?;
+        assert_eq!(draining(&pool.pass(now()).await?).is_some(), drains);
+    }
+    pool.roll(&rolling(0, 1), "4.16.2").await?;
     Ok(())
 }
 
