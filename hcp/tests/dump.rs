@@ -198,7 +198,13 @@ async fn missing_parts_are_named() {
 
     let (report, _) = dump(Dump::new(env.client(), "clusters/prdo")).await;
     assert!(gaps(&report)[0].starts_with("hostedcluster-prdo: there is no client"), "{report}");
-    assert_eq!(gaps(&report)[1..], ["hostedclusters/prdo: not found; check the name"]);
+    assert_eq!(
+        gaps(&report)[1..],
+        [
+            "hostedclusters/prdo: not found; check the name",
+            "namespaces/clusters-prdo: cannot be read; check its name"
+        ]
+    );
 
     let mut misspelt = Dump::new(env.client(), "clusters/prod").hosted(env.client());
     misspelt.namespaces = vec!["shpo".to_owned()];

@@ -179,6 +179,7 @@ impl Source {
             let only = field.map(|field| (field, vec![control_plane.to_owned()]));
             Some(Query { resource, namespace, only })
         });
+        self.expect_namespace(control_plane).await;
         self.collect(queries.collect()).await;
     }
 
@@ -186,11 +187,16 @@ impl Source {
     pub(super) async fn collect_hosted(&self) {
         let resources = self.resources().await.into_iter();
         let queries = resources.map(|resource| Query { resource, namespace: None, only: None });
-        self.collect(queries.collect()).await;
         for name in self.namespaces.iter().flat_map(|names| &**names) {
-            if self.get(&format!("/api/v1/namespaces/{name}")).await.is_none() {
-                self.add_gap(&format!("namespaces/{name}"), "cannot be read; check its name");
-            }
+            self.expect_namespace(name).await;
+        }
+        self.collect(queries.collect()).await;
+    }
+
+    /// Adds a gap if a namespace is missing. Its lists would be empty, without an error.
+    async fn expect_namespace(&self, name: &str) {
+        if self.get(&format!("/api/v1/namespaces/{name}")).await.is_none() {
+            self.add_gap(&format!("namespaces/{name}"), "cannot be read; check its name");
         }
     }
 

@@ -71,10 +71,15 @@ impl Known {
             Value::String(text) => self.replace(text, which),
             Value::Array(items) => items.iter_mut().for_each(|item| self.replace_in(item, which)),
             Value::Object(fields) => {
-                let others = fields
-                    .iter_mut()
-                    .filter(|(key, _)| !["name", "namespace"].contains(&key.as_str()));
-                others.for_each(|(_, value)| self.replace_in(value, which));
+                for (key, value) in fields {
+                    match (key.as_str(), value) {
+                        ("name" | "namespace", _) => {}
+                        ("data", Value::Object(data)) => {
+                            data.values_mut().for_each(|it| self.replace_in(it, which))
+                        }
+                        (_, value) => self.replace_in(value, which),
+                    }
+                }
             }
             _ => {}
         }
@@ -101,9 +106,11 @@ pub(super) fn values(secret: &Value) -> Vec<String> {
         let document = serde_saphyr::from_str(&text).unwrap_or_default();
         let mut named: Vec<_> = whole.into_iter().chain(redact::settings(&text)).collect();
         add_fields(&document, &mut named);
-        // In a connection string or a query, the next setting follows the secret.
-        let heads: Vec<_> = named.iter().filter_map(|it| it.split_once([';', '&'])).collect();
-        named.extend(heads.iter().filter(|(_, rest)| rest.contains('=')).map(|(head, _)| head));
+        // In a connection string, a query or XML, other text follows the secret.
+        let heads: Vec<_> = named.iter().filter_map(|it| it.split_once([';', '&', '<'])).collect();
+        named.extend(
+            heads.iter().filter(|(_, rest)| rest.contains(['=', '>'])).map(|(head, _)| head),
+        );
         let unescaped = named.iter().filter(|it| it.contains('%'));
         let unescaped = unescaped.map(|it| percent_decode_str(it).decode_utf8_lossy().into_owned());
         let decoded: Vec<_> =
@@ -123,7 +130,8 @@ pub(super) fn values(secret: &Value) -> Vec<String> {
 /// Adds the texts of a document in YAML or JSON that have the name of a secret.
 fn add_fields<'a>(document: &'a Value, found: &mut Vec<&'a str>) {
     for (key, value) in document.as_object().into_iter().flatten() {
-        found.extend(value.as_str().filter(|_| is_secret_name(key)));
+        let name = if key == "value" { document["name"].as_str().unwrap_or(key) } else { key };
+        found.extend(value.as_str().filter(|_| is_secret_name(name)));
         add_fields(value, found);
     }
     document.as_array().into_iter().flatten().for_each(|item| add_fields(item, found));
@@ -188,6 +196,8 @@ mod tests {
         );
         for (file, line) in [
             ("AccountKey=hunter-22;EndpointSuffix=a", "hunter-22"),
+            ("<password>hunter-22</password>", "hunter-22"),
+            ("- {name: DB_PASSWORD, value: hunter-22}", "hunter-22"),
             ("postgres://app:Pg%40ss-w0rd@db", "Pg@ss-w0rd"),
             ("password: two long words", "two+long+words"),
         ] {
