@@ -41,7 +41,7 @@ pub(super) async fn supervise(
             board.report(&cluster, &name, None);
             std::future::pending::<()>().await;
         };
-        let run = AssertUnwindSafe(async { work(stop.clone()).await }).catch_unwind();
+        let run = AssertUnwindSafe(async { work(stop.child_token()).await }).catch_unwind();
         let ended = tokio::select! {
             ended = run => ended,
             () = works => return,
