@@ -124,9 +124,11 @@ fn changes(
         let problem = "without this annotation, nobody looks after the machines; set it to 0 first";
         return Err(StrategyError::new(new, REPLICAS, &problem).into());
     }
-    if let Some(number) = new.annotations().get(REPLICAS)
-        && (number.parse::<u32>().is_err() || new.spec.replicas > old.spec.replicas.max(Some(0)))
-    {
+    let is_refused = |pool: &NodePool| {
+        let has_own = pool.spec.replicas > Some(0) || pool.spec.auto_scaling.is_some();
+        pool.annotations().get(REPLICAS).is_some_and(|it| has_own || it.parse::<u32>().is_err())
+    };
+    if is_refused(new) && !is_refused(old) {
         let problem = "the controller would refuse the pool; scale it with a number here, and keep spec.replicas at 0";
         return Err(StrategyError::new(new, REPLICAS, &problem).into());
     }
@@ -188,6 +190,13 @@ fn changes(
     if has_rule_for_all(before, old)? && !has_rule_for_all(after, new)? {
         let what = "nodes roll if the tuning has ever had kernel arguments, because no rule without `match` is left";
         add(Effect::Unknown, what, "spec.tuningConfig");
+    }
+    if self::update(old).is_ok_and(|it| it == Update::OnDelete) && update != Update::OnDelete {
+        add(
+            Effect::Unknown,
+            "nodes that are outdated no longer wait for a person",
+            "spec.management",
+        );
     }
     let is_in_place = |update| matches!(update, Update::InPlace { .. });
     if self::update(old).is_ok_and(is_in_place) && !is_in_place(update) {

@@ -791,8 +791,12 @@ fn a_node_that_has_served_is_missed_before_the_deadline() {
     {
         let mut lost = node("a", "new", false);
         lost.since = now() - MINUTE * minutes;
-        let plan = plan(&Strategy::default(), 1, vec![lost]);
-        assert_eq!(plan.findings[0].severity, severity, "{plan}");
+        for paused in [None, Some("a person".to_owned())] {
+            let mut observed = Observed::new("workers", 1, "new", vec![lost.clone()]);
+            observed.paused = paused;
+            let plan = rollout::plan(&observed, &Strategy::default(), now());
+            assert_eq!(plan.findings.iter().map(|it| it.severity).max(), Some(severity), "{plan}");
+        }
     }
 }
 
@@ -805,4 +809,13 @@ fn a_rollback_begins_with_the_node_whose_update_goes_on_without_a_cordon() {
         does(&plan(&Strategy::new(Update::in_place(1)), 3, nodes)),
         ["drain b (outdated: new)"]
     );
+}
+
+#[test]
+fn a_change_to_on_delete_keeps_a_node_that_is_being_updated() {
+    let mut updating = drained("a", "old");
+    updating.updating = Some(Updating::new("config", now()));
+    let nodes = vec![updating, node("b", "old", true)];
+    let plan = plan(&Strategy::new(Update::OnDelete), 2, nodes);
+    assert!(plan.actions.is_empty() && plan.to_string().contains("a is being updated"), "{plan}");
 }

@@ -45,6 +45,10 @@ pub fn plan(observed: &Observed, strategy: &Strategy, now: Timestamp) -> Plan {
     let mut pass = Pass::new(observed, strategy, now);
     if let Some(by) = observed.paused.clone() {
         pass.find(Severity::Notice, RolloutRule::Paused { by });
+        // A pause must not hide dead nodes.
+        if observed.nodes.iter().any(|node| pass.is_dead(node)) {
+            pass.explain_wait();
+        }
         return pass.plan;
     }
     pass.judge_revision();
@@ -288,6 +292,8 @@ impl<'a> Pass<'a> {
             } else if self.is_in_place() && self.stays_in_place(node) && !is_broken {
                 self.update(node, over);
                 self.fresh.push(node);
+            } else if self.outlasts_its_update(node) && !is_broken {
+                self.old.push(node);
             } else if may_recover && self.has_place(node) {
                 self.uncordon(node);
             } else if is_spared {
@@ -360,6 +366,11 @@ impl<'a> Pass<'a> {
             }
             (is_fresh, _) => is_fresh && self.fresh.len() < self.wanted,
         }
+    }
+
+    /// Returns `true` if somebody has chosen `OnDelete` during the update of a node. Only a person may delete the node then.
+    fn outlasts_its_update(&self, node: &Node) -> bool {
+        self.strategy.update == Update::OnDelete && node.updating.is_some() && self.has_place(node)
     }
 
     /// Returns `true` if a pool that is updated in place needs a drained node. Marked nodes go before it.
@@ -658,10 +669,7 @@ impl<'a> Pass<'a> {
         self.plan.finished = self.plan.actions.is_empty()
             && [self.fresh.len(), self.fresh_in_service, nodes.len()] == [self.wanted; 3];
         // A limit, a window or a cordon must not hide a dead node, or a deletion that may never end.
-        let is_dead = |node: &Node| {
-            (!node.ready || node.refuses_pods) && self.has_passed(node.since, self.patience(node))
-        };
-        let is_stuck = nodes.iter().any(|node| node.deleting.is_some() || is_dead(node));
+        let is_stuck = nodes.iter().any(|node| node.deleting.is_some() || self.is_dead(node));
         let is_unexplained = self.plan.findings.iter().all(|it| {
             use RolloutRule::{Cordoned, DrainLimit, WindowClosed};
             is_stuck && matches!(it.rule, DrainLimit { .. } | Cordoned { .. } | WindowClosed { .. })
@@ -669,7 +677,9 @@ impl<'a> Pass<'a> {
         // A dead node may be the reason why a budget blocks a drain.
         let may_block =
             self.plan.findings.iter().any(|it| matches!(it.rule, RolloutRule::DrainBlocked { .. }))
-                && nodes.iter().any(|node| !node.ready && node.drain.is_none() && is_dead(node));
+                && nodes
+                    .iter()
+                    .any(|node| !node.ready && node.drain.is_none() && self.is_dead(node));
         if may_block || !self.plan.finished && self.plan.actions.is_empty() && is_unexplained {
             self.explain_wait();
         }
@@ -733,6 +743,10 @@ impl<'a> Pass<'a> {
             .has_passed(first.2, if is_replaced { deadline / 4 * 3 } else { self.patience(node) })
             || is_awaited && flaps;
         self.find(if is_late { Severity::Warning } else { Severity::Notice }, rule);
+    }
+
+    fn is_dead(&self, node: &Node) -> bool {
+        (!node.ready || node.refuses_pods) && self.has_passed(node.since, self.patience(node))
     }
 
     /// Returns the time after which the wait for a node needs a person. The deadline allows for the start of a machine, and may be long.
