@@ -150,6 +150,8 @@ pub(super) struct Move {
     unpaused: Option<Timestamp>,
     /// The number of ready API servers before the move.
     servers: i32,
+    /// The Deployments that had a ready pod before the move.
+    working: Vec<String>,
     /// The backup with which the store was tried.
     trial: Option<Backup>,
     /// The last backup of the source.
@@ -158,7 +160,7 @@ pub(super) struct Move {
     backup: Option<Backup>,
     /// The generation of the source's `kube-apiserver` at the time of the backup. It changes when somebody starts the API server.
     generation: Option<i64>,
-    /// The same for the destination, at the time of its backup on the way back: 0 if it had no API server, `None` before the backup.
+    /// The same for the destination, at the time of its backup on the way back: 0 if it had no API server, `None` before that time.
     generation_back: Option<i64>,
     /// The reason for which somebody had forbidden automatic repairs of etcd before the run. It stays, wherever the cluster is.
     hands_off: Option<String>,
@@ -226,12 +228,12 @@ impl MoveCluster {
         this.record = match begun {
             Some(record) if record.undo || record.done > 0 => record,
             // The run may have paused the cluster under its name, but has changed nothing else.
-            Some(begun) => match this.begin().await {
+            Some(begun) => match this.begin().boxed().await {
                 Ok(planned) => planned.continuing(begun.run),
                 // `run` fails for the same reason, but `undo` can unpause the cluster.
                 Err(_) => begun,
             },
-            None => this.begin().await?,
+            None => this.begin().boxed().await?,
         };
         this.target = this.target.with_uid(&this.record.uid);
         Ok(this)
@@ -272,7 +274,8 @@ impl MoveCluster {
     }
 
     /// Lets [`run`](Self::run) go on with a move whose [`undo`](Self::undo) cannot end, for example because the source cannot download the
-    /// data. The destination starts again, with all its writes. This is possible until the undo starts the control plane on the source.
+    /// data. The destination starts again, with all writes to its API and with the `HostedCluster` and the node pools of the source.
+    /// This is possible until the undo starts the control plane on the source.
     #[must_use]
     pub const fn abandoning_undo(mut self) -> Self {
         self.abandons_undo = true;
@@ -360,7 +363,10 @@ impl MoveCluster {
         }
         // The garbage collector may have deleted these with the copy of the cluster.
         for (kind, object) in self.configuration().await? {
-            kind.at(&self.destination).create(&record.run, objects::copy(&object)).await?;
+            let kind = kind.at(&self.destination);
+            if kind.get(&object.name_any()).await?.is_none() {
+                kind.create(&record.run, objects::copy(&object)).await?;
+            }
         }
         record.work.backup.clone_from(&record.work.moved);
         (record.work.generation_back, record.work.is_given_up) = (None, false);
@@ -568,8 +574,9 @@ impl MoveCluster {
         let uid = cluster.uid().unwrap_or_default();
         let logbook = LeaseLogbook::new(source.clone(), namespace).load().await;
         let hands_off = logbook.map_err(RunbookError::etcd)?.hands_off;
-        let server = Workload::new(source, namespace, "Deployment", API_SERVER).get().await?;
-        let servers = server.as_ref().map_or(0, ready_of);
+        let all = objects::Objects::new(source, namespace, "apps/v1", "Deployment").list().await?;
+        let servers = all.iter().find(|it| it.name_any() == API_SERVER).map_or(0, ready_of);
+        let working = all.iter().filter(|it| ready_of(it) > 0).map(|it| it.name_any()).collect();
         let nodes = roots.iter().filter(|(kind, _)| kind.resource.kind == "NodePool");
         let nodes = nodes.map(|(_, pool)| (pool.name_any(), steps::nodes(pool))).collect();
         Ok(Record::new(
@@ -578,6 +585,7 @@ impl MoveCluster {
             Move {
                 nodes,
                 servers,
+                working,
                 hands_off,
                 infra_id: infra_id(&cluster),
                 releases: Some(releases(&cluster)),

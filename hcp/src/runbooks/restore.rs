@@ -94,7 +94,7 @@ impl RestoreInPlace {
         store: &BackupStore,
         backup: Option<&Backup>,
     ) -> Result<Self, RunbookError> {
-        Self::prepare(client, cluster, store, backup, false).await
+        Self::prepare(client, cluster, store, backup, false).boxed().await
     }
 
     /// Plans a new restore in place of one that can neither be finished nor undone, for example because somebody has deleted the
@@ -108,7 +108,7 @@ impl RestoreInPlace {
         store: &BackupStore,
         backup: Option<&Backup>,
     ) -> Result<Self, RunbookError> {
-        Self::prepare(client, cluster, store, backup, true).await
+        Self::prepare(client, cluster, store, backup, true).boxed().await
     }
 
     async fn prepare(

@@ -95,7 +95,7 @@ impl World {
     }
 
     /// Adds a part of the control plane that never works. The way back must not wait for it.
-    async fn add_broken_deployment(&self) {
+    async fn add_broken_deployment(side: &Side) {
         let labels = json!({ "app": "broken" });
         let broken = json!({
             "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": "broken" },
@@ -107,7 +107,7 @@ impl World {
                 },
             },
         });
-        let deployments = self.source.objects("apps/v1", "Deployment");
+        let deployments = side.objects("apps/v1", "Deployment");
         deployments.create(&PostParams::default(), &from_value(broken).unwrap()).await.unwrap();
     }
 
@@ -212,7 +212,7 @@ impl World {
     async fn refuses_stuck_rollout(&self) {
         let (source, destination) = (self.source.env.client(), self.destination.env.client());
         let deployments = self.source.objects("apps/v1", "Deployment");
-        self.add_broken_deployment().await;
+        Self::add_broken_deployment(&self.source).await;
         // Only pods with this label become ready.
         for (plane, pods) in [("true", 1), ("false", 2)] {
             let patch =
@@ -374,7 +374,7 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
     };
     let test = async {
         world.is_ready().await;
-        world.add_broken_deployment().await;
+        World::add_broken_deployment(&world.source).await;
         let (destination_without_agents, _) = faulty_client(&destination, |call| {
             let is_unknown = call.path.contains("/agentmachines");
             is_unknown.then_some(KubeFault::Before(Harm::Status(404)))
@@ -690,7 +690,20 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         assert!(refused.contains("deleted HostedCluster prod"), "{refused}");
         let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("abandoning_undo"), "{refused}");
-        plan().await.abandoning_undo().run(|progress| println!("{progress}")).await.unwrap();
+        // A part that worked on the source does not start on the destination.
+        World::add_broken_deployment(&world.destination).await;
+        change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;
+        let (waits, mut waiting) = tokio::sync::mpsc::unbounded_channel();
+        let run = plan()
+            .await
+            .abandoning_undo()
+            .run(move |progress| drop(waits.send(progress.to_string())));
+        let repair = async {
+            while !waiting.recv().await.unwrap().contains("broken has no ready pod") {}
+            let deployments = world.destination.objects("apps/v1", "Deployment");
+            deployments.delete("broken", &DeleteParams::default()).await.unwrap();
+        };
+        tokio::join!(run, repair).0.unwrap();
     };
     let ((), written) = world.with_operators(test).await;
     let keys = keys(&world.new).await;

@@ -31,12 +31,13 @@ use crate::runbooks::{
 /// The Deployment through which all writes come.
 pub(super) const API_SERVER: &str = "kube-apiserver";
 /// The Deployments without which a cluster does not work. The operator reports `Available` before it creates them.
-const ESSENTIAL: [&str; 5] = [
+const ESSENTIAL: [&str; 6] = [
     "kube-controller-manager",
     "kube-scheduler",
     "openshift-apiserver",
     "openshift-oauth-apiserver",
     "cluster-api",
+    "capi-provider",
 ];
 /// `ConfigMaps` that every cluster writes into its namespaces itself.
 const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
@@ -76,7 +77,15 @@ impl Runbook for MoveCluster {
         record: &'a mut Record<Move>,
         step: Step,
     ) -> BoxFuture<'a, Result<Option<String>, RunbookError>> {
-        self.advance(record, step).boxed()
+        // Each part has a large future, and an unoptimised build keeps all of one function on the stack.
+        async move {
+            match self.prepare(record, step).boxed().await? {
+                None if step > Step::RemoveSource => self.advance_back(record, step).boxed().await,
+                None => self.advance(record, step).boxed().await,
+                missing => Ok(missing),
+            }
+        }
+        .boxed()
     }
 
     fn turn(&self, step: Step) -> Duration {
@@ -96,15 +105,24 @@ impl Runbook for MoveCluster {
 }
 
 impl MoveCluster {
-    async fn advance(
+    /// Makes sure that the results of earlier steps still hold. Returns the part that is missing.
+    async fn prepare(
         &self,
         record: &mut Record<Move>,
         step: Step,
     ) -> Result<Option<String>, RunbookError> {
-        let Self { source, destination, namespace, store, target, .. } = self;
+        let Self { source, destination, namespace, target, .. } = self;
         if step == Step::Pause {
             // Much may have happened since the plan.
             *record = Record { run: record.run.clone(), ..self.begin().await? };
+        }
+        // A slow operator, or a tool such as Argo CD, may start the destination again. The source does not wait for a dead destination.
+        if step >= Step::StartSource
+            && record.work.has_begun
+            && self.has_no_stranger(record).await.unwrap_or(false)
+            && let Some(missing) = self.stop_destination(record).await?
+        {
+            return Ok(Some(missing));
         }
         self.check_sides(record, step).await?;
         // Somebody may have undone what an earlier step did.
@@ -148,8 +166,18 @@ impl MoveCluster {
         {
             return Ok(Some(missing));
         }
+        Ok(None)
+    }
+
+    /// Works on a step of the move. The way back shares those that fill etcd.
+    async fn advance(
+        &self,
+        record: &mut Record<Move>,
+        step: Step,
+    ) -> Result<Option<String>, RunbookError> {
+        let Self { source, destination, namespace, store, .. } = self;
+        let new = self.refill(if record.undo { source } else { destination });
         match step {
-            Step::Pause | Step::StopSource => {}
             Step::TryStore => {
                 let backup = self.back_up_source().await?;
                 store.presigned_url(&backup, URL_LIFE).await?;
@@ -195,7 +223,8 @@ impl MoveCluster {
                     leases.delete(&lease).await?;
                 }
             }
-            back => return self.advance_back(record, back).await,
+            // `prepare` pauses and stops the source.
+            _ => {}
         }
         Ok(None)
     }
@@ -264,6 +293,12 @@ impl MoveCluster {
         clusters.merge(&self.target.name, ours).await.map(|()| true)
     }
 
+    /// Returns `true` if the destination has no cluster of this name, or our copy.
+    async fn has_no_stranger(&self, record: &Record<Move>) -> Result<bool, RunbookError> {
+        let found = self.clusters(&self.destination).get(&self.target.name).await?;
+        Ok(found.is_none() || self.has_copy(record).await?)
+    }
+
     /// Refuses if a side is not the one of the plan, or if somebody has used the source since its backup.
     async fn check_sides(&self, record: &Record<Move>, step: Step) -> Result<(), RunbookError> {
         let Self { source, destination, .. } = self;
@@ -297,7 +332,7 @@ impl MoveCluster {
         };
         if lacks_writes {
             return Err(refused(format!(
-                "somebody has started the API server on the destination since its backup; undo again; if the source serves already, first save the new writes, and delete Deployment {}/{API_SERVER} on the destination",
+                "the API server on the destination has started again; undo again; if that does not help, first save the new writes, and delete Deployment {}/{API_SERVER} on the destination",
                 self.namespace
             )));
         }
@@ -326,6 +361,10 @@ impl MoveCluster {
                 if record.work.generation_back.is_none() {
                     record.work.has_served &= self.created_namespace(record).await?.is_some()
                         && self.destination_has_started(record).await?;
+                    if !record.work.has_served && self.generation(destination).await?.is_none() {
+                        // An API server that comes later may get writes.
+                        record.work.generation_back = Some(0);
+                    }
                 }
             }
             // The source may have lost its own data to the earlier backup of the destination, so it gets that one.
@@ -376,12 +415,6 @@ impl MoveCluster {
             Step::StartChecks => return self.start_checks(record).await,
             Step::StartSource => {
                 if record.work.has_begun {
-                    // A tool such as Argo CD may have created the cluster there again. The source does not wait for a dead destination.
-                    if self.has_copy(record).await.unwrap_or(false)
-                        && let Some(missing) = self.stop_destination(record).await?
-                    {
-                        return Ok(Some(missing));
-                    }
                     // Until DNS leads back, healthy nodes look dead to the source.
                     let checks =
                         objects::health_checks(objects::machines(source, namespace).await?, None);
@@ -398,6 +431,8 @@ impl MoveCluster {
                 return Ok(try_join_all(started).await?.into_iter().flatten().next());
             }
             _ => {
+                // An earlier way back may have been abandoned.
+                self.refill(source).forbid_repairs(record.work.hands_off.as_deref()).await?;
                 record.work.unpaused = Some(SystemClock.now());
                 return unpause(source, target, record).await;
             }
@@ -773,13 +808,20 @@ impl MoveCluster {
     /// Releases the machines and the node pools, and waits until the destination sees as many nodes as the source did.
     async fn start_pools(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
         let Self { source, destination, namespace, .. } = self;
-        for name in ESSENTIAL.into_iter().filter(|name| record.replicas_of(name) > 0) {
-            let found = Workload::new(destination, namespace, "Deployment", name).get().await?;
-            if found.as_ref().map_or(0, ready_of) == 0 {
-                return Ok(Some(format!(
-                    "{name} has no ready pod on the destination; the operator starts it when all pods of {API_SERVER} are ready"
-                )));
+        let all = Objects::new(destination, namespace, "apps/v1", "Deployment").list().await?;
+        let is_down = |name: &&str| match all.iter().find(|it| it.name_any() == *name) {
+            Some(found) => {
+                ready_of(found) == 0 && (replicas_of(found) > 0 || ESSENTIAL.contains(name))
             }
+            None => ESSENTIAL.contains(name),
+        };
+        let essential = ESSENTIAL.into_iter().filter(|name| record.replicas_of(name) > 0);
+        if let Some(name) =
+            essential.chain(record.work.working.iter().map(String::as_str)).find(is_down)
+        {
+            return Ok(Some(format!(
+                "{name} has no ready pod on the destination; look at its pods; the operator starts it when all pods of {API_SERVER} are ready"
+            )));
         }
         let old = objects::machines(source, namespace).await?;
         let new = objects::machines(destination, namespace).await?;
