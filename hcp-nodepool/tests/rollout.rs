@@ -819,3 +819,28 @@ fn a_change_to_on_delete_keeps_a_node_that_is_being_updated() {
     let plan = plan(&Strategy::new(Update::OnDelete), 2, nodes);
     assert!(plan.actions.is_empty() && plan.to_string().contains("a is being updated"), "{plan}");
 }
+
+#[test]
+fn a_pool_that_shrinks_during_an_update_in_place_loses_its_dead_node() {
+    let mut updating = drained("a", "old");
+    updating.updating = Some(Updating::new("new", now()));
+    for revision in ["old", "new"] {
+        let mut dead = node("c", revision, false);
+        dead.since = now();
+        let nodes = vec![updating.clone(), node("b", "old", true), dead];
+        let plan = plan(&Strategy::new(Update::in_place(1)), 2, nodes);
+        assert_eq!(does(&plan), ["drain c (more nodes than wanted)"]);
+    }
+}
+
+#[test]
+fn an_update_in_place_neither_shortens_the_time_for_repairs_nor_follows_a_persons_cordon() {
+    let mut strategy = Strategy::new(Update::in_place(1));
+    strategy.repair_after = Some(MINUTE * 24 * 60);
+    let mut dead = drained("a", "old");
+    (dead.ready, dead.since) = (false, START + MINUTE);
+    dead.updating = Some(Updating::new("new", now() - MINUTE * 60));
+    let mut failed = node("b", "old", true);
+    (failed.cordoned, failed.updating) = (true, Some(Updating::new("bad", START)));
+    assert_eq!(does(&plan(&strategy, 3, vec![dead, failed, node("c", "old", true)])), [""; 0]);
+}

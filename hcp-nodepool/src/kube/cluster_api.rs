@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::error::unless_gone;
-use super::nodes::is_ready;
+use super::nodes::{has_drain, is_ready};
 use super::status::is_reported;
 use super::{ControllerError, Machine, MachineProvider, Machines};
 use crate::drain::DrainState;
@@ -566,7 +566,10 @@ fn read_update(state: &mut Node, node: &KubeNode) {
         return;
     }
     let progress = annotation("state");
-    let done = current == desired && progress.as_deref().is_none_or(|it| it == "Done");
+    // The daemon also reports a file that somebody has changed, long after the update. Such a node works.
+    let has_drifted = progress.as_deref() == Some("Degraded") && !has_drain(node);
+    let done =
+        current == desired && (has_drifted || progress.as_deref().is_none_or(|it| it == "Done"));
     let started = started.and_then(|it| it.parse().ok()).unwrap_or(state.created);
     if done {
         // The node stays ready during an update without a reboot, and has to prove itself afterwards nevertheless.

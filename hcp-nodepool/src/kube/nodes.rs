@@ -462,7 +462,7 @@ fn ready(node: &KubeNode) -> Option<&NodeCondition> {
 }
 
 /// Returns `true` if the controller has begun to drain the node.
-fn has_drain(node: &KubeNode) -> bool {
+pub(super) fn has_drain(node: &KubeNode) -> bool {
     node.annotations().contains_key(DRAIN_STARTED)
 }
 

@@ -90,6 +90,8 @@ struct Pass<'a> {
     added: usize,
     /// The number of nodes that are to go first, and are not being drained.
     marked: usize,
+    /// The number of other nodes that are not ready, and are neither being drained nor updated.
+    down: usize,
     /// `true` if a node has come up with the revision.
     proven: bool,
     /// `true` if a node has not come up with the revision in time.
@@ -129,6 +131,7 @@ impl<'a> Pass<'a> {
                 .map(|it| &it.revision),
             added: 0,
             marked: 0,
+            down: 0,
             proven: false,
             halted: false,
             opens: if observed.held { Some(Timestamp::MAX) } else { strategy.opens(now) },
@@ -163,6 +166,7 @@ impl<'a> Pass<'a> {
         if node.drain.is_none() {
             self.added += usize::from(is_fresh || self.first != Some(&node.revision));
             self.marked += usize::from(node.delete_first);
+            self.down += usize::from(!node.delete_first && !node.ready && !self.is_busy(node));
         }
         self.up += usize::from(self.is_up(node));
         self.refusing += usize::from(self.is_up(node) && node.refuses_pods);
@@ -178,7 +182,7 @@ impl<'a> Pass<'a> {
     /// Returns `true` if the node is being drained or updated. One that a person has uncordoned after the failed update to another
     /// revision may have pods, even if it is not ready. It waits for its turn like every old node.
     fn is_busy(&self, node: &Node) -> bool {
-        let is_out = |it: &Updating| node.cordoned || it.to == self.observed.revision;
+        let is_out = |it: &Updating| it.to == self.observed.revision;
         node.drain.is_some() || node.updating.as_ref().is_some_and(is_out)
     }
 
@@ -373,9 +377,10 @@ impl<'a> Pass<'a> {
         self.strategy.update == Update::OnDelete && node.updating.is_some() && self.has_place(node)
     }
 
-    /// Returns `true` if a pool that is updated in place needs a drained node. Marked nodes go before it.
+    /// Returns `true` if a pool that is updated in place needs a drained node. Marked nodes go before it, and so do dead ones.
     fn stays_in_place(&self, node: &Node) -> bool {
-        self.alive() < self.wanted + if node.delete_first { 0 } else { self.marked }
+        let worse = if node.ready || node.updating.is_some() { self.down } else { 0 };
+        self.alive() < self.wanted + if node.delete_first { 0 } else { self.marked + worse }
     }
 
     /// Returns the number of other nodes that must be ready while this one is drained. Only a rollout may leave fewer than wanted.
@@ -522,15 +527,15 @@ impl<'a> Pass<'a> {
 
     fn is_broken(&self, node: &Node) -> bool {
         let Strategy { deadline, repair_after, .. } = self.strategy;
-        let (since, limit) = match &node.updating {
-            // The update may bring the node back.
-            Some(updating) => (updating.started, *deadline),
-            None if node.has_been_ready() => {
-                (node.since, repair_after.unwrap_or(SignedDuration::MAX))
-            }
-            None => (node.since, *deadline),
+        let limit = if node.has_been_ready() {
+            repair_after.unwrap_or(SignedDuration::MAX)
+        } else {
+            *deadline
         };
-        !node.ready && self.has_passed(since, limit) && self.is_repairable(node)
+        // An update may bring the node back.
+        let has_hope =
+            node.updating.as_ref().is_some_and(|it| !self.has_passed(it.started, *deadline));
+        !node.ready && self.has_passed(node.since, limit) && !has_hope && self.is_repairable(node)
     }
 
     /// Returns `true` if a new machine may help. If a node does not come up with a revision that is being rolled out, the next one may
@@ -583,7 +588,7 @@ impl<'a> Pass<'a> {
             let is_open = !node.refuses_pods && !node.cordoned;
             // A node that is cut off may still run its pods. A machine that has never joined has none.
             let health = (self.serves(node), node.ready, node.has_been_ready(), is_open);
-            // An update that goes on without a cordon may take its node out of service at any moment.
+            // A node without a cordon may still be updating, and may reboot at any moment.
             let order = (!node.delete_first, self.is_fresh(node), health, node.updating.is_none());
             // The nodes of an abandoned revision have not proved themselves.
             (order, self.has_passed(node.since, self.strategy.soak), node.created, &node.name)

@@ -670,8 +670,9 @@ async fn an_update_in_place_leaves_the_machines_alone(client: &Client) -> Result
     let pool = Pool::create(client, "sized", 2, None).await?;
     let in_place = json!({ "update": { "inPlace": { "maxUnavailable": 1 } } });
     pool.roll(&in_place, "4.16.2").await?;
-    // A node that registers again has only the annotations of its daemon.
-    let lost = json!({ "metadata": { "annotations": { "hcp-nodepool/update-started": null } } });
+    // A node that registers again has only the annotations of its daemon. Later, the daemon finds a changed file.
+    let lost = json!({ "hcp-nodepool/update-started": null, "machineconfiguration.openshift.io/state": "Degraded" });
+    let lost = json!({ "metadata": { "annotations": lost } });
     let name = pool.all_nodes().await?[0].name_any();
     Api::<Node>::all(client.clone())
         .patch(&name, &PatchParams::default(), &Patch::Merge(lost))
@@ -839,7 +840,7 @@ async fn a_pool_says_at_once_what_is_wrong(client: &Client) -> Result {
     }
 }
 
-/// The API server accepts `1d`, which is no duration of Go. The controller starts after that edit.
+/// The API server accepts the duration `1d`, but Go cannot parse it. The controller starts after that edit.
 async fn a_pool_that_cannot_be_read_says_so(client: &Client) -> Result {
     let pool = Pool::create(client, "garbled", 1, None).await?;
     let pools = objects(client, "hypershift.openshift.io", "NodePool", "clusters");
