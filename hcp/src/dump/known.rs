@@ -11,8 +11,10 @@ use serde_json::Value;
 use super::output::Output;
 use super::redact::{self, LogRedactor, REDACTED, is_random, is_secret_name};
 
-/// The highest number of values in memory.
-const MOST: usize = 80_000;
+/// The highest number of bytes of all values. The search needs about 60 times as much memory.
+const MOST: usize = 4 << 20;
+/// More characters of base64 around a value show that it is inside of a token.
+const TOKEN: usize = 64;
 /// The highest number of bytes in a field of a `Secret` that is searched.
 const FILE: usize = 256 << 10;
 /// The characters that Go escapes in a query.
@@ -30,10 +32,15 @@ impl Known {
     pub(super) fn new(mut values: Vec<String>, output: &Output) -> Self {
         let mut seen = BTreeSet::new();
         values.retain(|it| seen.insert(it.clone()));
-        let count = values.len();
-        let values = values.into_iter().take(MOST);
+        // Long values, such as scripts, are the first to be left out.
+        values.sort_by_key(|it| it.len() > 256);
+        let mut bytes = 0;
+        values.retain(|it| {
+            bytes += it.len();
+            bytes <= MOST
+        });
         let all = AhoCorasick::builder().match_kind(MatchKind::LeftmostLongest).build(values).ok();
-        if all.is_none() || count > MOST {
+        if all.is_none() || bytes > MOST {
             output.add_gap(
                 "secrets",
                 "there are too many to search for; the dump may contain some of their values",
@@ -59,10 +66,23 @@ impl Known {
 
     fn replace(&self, text: &mut String, which: fn(&str) -> bool) {
         let Some(all) = self.0.as_ref().filter(|all| all.is_match(&*text)) else { return };
-        all.replace_all_with(&std::mem::take(text), text, |_, found, clean| {
-            clean.push_str(if which(found) { REDACTED } else { found });
-            true
-        });
+        let is_code = |byte: &&u8| byte.is_ascii_alphanumeric() || b"+/_-.".contains(byte);
+        let (old, mut done) = (std::mem::take(text), 0);
+        for found in all.find_iter(&old).filter(|it| which(&old[it.range()])) {
+            let (mut start, mut end) = (found.start().max(done), found.end());
+            if end <= done {
+                continue;
+            }
+            // A value may be a part of a token. With a hole in it, no pattern would find the rest.
+            let before = old.as_bytes()[done..start].iter().rev().take_while(is_code).count();
+            let after = old.as_bytes()[end..].iter().take_while(is_code).count();
+            if before + after > TOKEN {
+                (start, end) = (start - before, end + after);
+            }
+            text.extend([&old[done..start], REDACTED]);
+            done = end;
+        }
+        text.push_str(&old[done..]);
     }
 
     /// Replaces values in an object. Names stay, because later requests need them.
@@ -213,6 +233,19 @@ mod tests {
                 "{script}"
             );
         }
+    }
+
+    #[test]
+    fn a_known_value_inside_of_a_token_does_not_hide_the_token() {
+        let issuer = "2a9k4m7q1r5s8t3v6w0x2y4z6b8c1d3e";
+        let claims =
+            STANDARD.encode(format!(r#"{{"iss":"https://a.example/{issuer}","sub":"robot"}}"#));
+        let line = format!(
+            "with eyJhbGciOiJSUzI1NiJ9.{}.{} failed",
+            claims.trim_end_matches('='),
+            "Sig9".repeat(20)
+        );
+        assert_eq!(clean("token", issuer, &line), "with <redacted> failed");
     }
 
     #[test]

@@ -80,7 +80,7 @@ impl Row {
         let ignored =
             pools.iter().zip(&states).filter(|(pool, state)| is_ignored(pool, state, now));
         attention.extend(ignored.map(|(pool, _)| {
-            format!("node pool {}: is not as its spec asks, and no condition says why; look at its events", pool.name_any())
+            format!("node pool {}: is not as its spec asks, and no condition says why; look at its spec.pausedUntil and its events", pool.name_any())
         }));
         let stalled = pools.iter().filter_map(|pool| {
             let condition = find(pool.conditions(), STALLED)?;
@@ -268,11 +268,12 @@ fn is_ignored(pool: &NodePool, state: &RolloutState, now: Timestamp) -> bool {
         pool.managed_fields().iter().filter(|it| it.subresource.as_deref() != Some("status"));
     let edited = edits.filter_map(|it| Some(it.time.as_ref()?.0)).max();
     let present = pool.status.as_ref().and_then(|it| it.replicas).unwrap_or(0);
-    let is_short = pool.spec.replicas > Some(present)
-        && find(pool.conditions(), "Ready").is_none_or(|it| !is_bad(it));
+    let is_off = pool.spec.replicas.is_some_and(|it| it != present)
+        || pool.spec.auto_scaling.as_ref().is_some_and(|it| !(it.min..=it.max).contains(&present));
+    let is_off = is_off && find(pool.conditions(), "Ready").is_none_or(|it| !is_bad(it));
     edited.is_some_and(|it| it < now - LASTING)
         && pool.spec.platform.kind != PlatformType::None
-        && (*state == RolloutState::Unproven || state.is_finished() && is_short)
+        && (*state == RolloutState::Unproven || state.is_finished() && is_off)
 }
 
 /// Describes a deletion that has taken more than an hour.
@@ -459,12 +460,16 @@ mod tests {
     fn a_pool_that_does_not_grow_needs_attention_though_its_conditions_are_good() {
         let fleet = Fleet::from_yaml(SAMPLE).unwrap();
         let mut pool = json!(fleet.clusters().next().unwrap().node_pools[1]);
-        pool["spec"]["replicas"] = 30.into();
         pool["metadata"]["managedFields"] =
             json!([{ "time": "2026-03-01T12:00:00Z", "subresource": "scale" }]);
-        let pool = serde_json::from_value(pool).unwrap();
-        let at = |now: &str| is_ignored(&pool, &RolloutState::Finished, now.parse().unwrap());
-        assert_eq!([at("2026-03-01T12:09:00Z"), at("2026-03-01T12:11:00Z")], [false, true]);
+        let bounds = json!({ "min": 30, "max": 40 });
+        for numbers in [(json!(30), json!(null)), (json!(0), json!(null)), (json!(null), bounds)] {
+            pool["spec"]["replicas"] = numbers.0;
+            pool["spec"]["autoScaling"] = numbers.1;
+            let pool = serde_json::from_value(pool.clone()).unwrap();
+            let at = |now: &str| is_ignored(&pool, &RolloutState::Finished, now.parse().unwrap());
+            assert_eq!([at("2026-03-01T12:09:00Z"), at("2026-03-01T12:11:00Z")], [false, true]);
+        }
     }
 
     #[test]
