@@ -377,6 +377,17 @@ impl MoveCluster {
     /// Notes how far the move had come when the way back began.
     async fn turn_back(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
         record.work.is_given_up |= self.gives_up;
+        let may_be_taken = if record.undo {
+            record.work.has_begun
+        } else {
+            record.done >= Step::StopSource as usize
+        };
+        // The way back must not depend on a destination that does not answer.
+        if may_be_taken
+            && let Err(taken @ RunbookError::Refused(_)) = self.refuse_takeover(record).await
+        {
+            return Err(taken);
+        }
         if record.undo {
             return self.turn_again(record).await;
         }

@@ -681,6 +681,15 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         world.is_ready().await;
         world.killed_at("start the control plane on the destination", true).await;
         world.new.client("etcd-0").await.unwrap().put("last", "write", None).await.unwrap();
+        // A person gives the run up on the destination, and changes their mind.
+        let leases = Api::<Lease>::namespaced(destination.clone(), NAMESPACE);
+        let mut lease = leases.get("hcp-runbook").await.unwrap();
+        leases.delete("hcp-runbook", &DeleteParams::default()).await.unwrap();
+        for refused in [plan().await.run(|_| {}).await, plan().await.undo(|_| {}).await] {
+            assert!(refused.unwrap_err().to_string().contains("over on the destination"));
+        }
+        lease.metadata.resource_version = None;
+        leases.create(&PostParams::default(), &lease).await.unwrap();
         world.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
         let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } });
         let clusters = world.source.operator.api("HostedCluster");

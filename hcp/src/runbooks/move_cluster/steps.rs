@@ -293,6 +293,30 @@ impl MoveCluster {
         clusters.merge(&self.target.name, ours).await.map(|()| true)
     }
 
+    /// Refuses if a person has released or rebuilt the cluster on the destination, for example while the source was down.
+    pub(super) async fn refuse_takeover(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        let found = self.clusters(&self.destination).get(&self.target.name).await?;
+        let Some(cluster) = found.filter(|it| infra_id(it) == record.work.infra_id) else {
+            return Ok(());
+        };
+        let lease = self.leases(&self.destination).get(journal::NAME).await?;
+        let is_held = lease.is_some_and(|it| objects::is_of(&it, &record.run));
+        let is_copy = objects::is_of(&cluster, &record.run);
+        let has_data = self.created_namespace(record).await?.is_some();
+        // Without a backup, the way back has nothing with which to compare the data of the destination.
+        if is_held
+            && (record.work.backup.is_some() || !self.destination_has_started(record).await?)
+            || is_copy && !has_data
+            || record.work.is_given_up && (is_copy || is_held || has_data)
+        {
+            return Ok(());
+        }
+        Err(refused(format!(
+            "somebody has taken {} over on the destination, so this move must touch neither side; see \"Giving a run up by hand\" in the documentation of hcp::runbooks",
+            self.target
+        )))
+    }
+
     /// Returns `true` if the destination has no cluster of this name, or our copy.
     async fn has_no_stranger(&self, record: &Record<Move>) -> Result<bool, RunbookError> {
         let found = self.clusters(&self.destination).get(&self.target.name).await?;
@@ -310,6 +334,9 @@ impl MoveCluster {
             );
         if is_far && identity(destination, "destination").await? != record.work.destination {
             return Err(refused("the destination is another management cluster than before"));
+        }
+        if !record.undo && (Step::StopSource..Step::RemoveSource).contains(&step) {
+            self.refuse_takeover(record).boxed().await?;
         }
         if is_far && step >= Step::StartCluster {
             self.has_copy(record).await?;
