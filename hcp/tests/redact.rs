@@ -522,5 +522,5 @@ fn an_escape_before_base64_does_not_hide_a_token() {
 #[test]
 fn a_private_key_without_its_beginning_is_removed() {
     let message = "c2VjcmV0\nplanted+1234\n-----END RSA PRIVATE KEY-----\ncannot start";
-    assert_eq!(hcp::dump::redact::text(message), "<redacted>\ncannot start");
+    assert_eq!(text(message), "<redacted>\ncannot start");
 }

@@ -504,7 +504,7 @@ async fn a_machine_without_a_node_is_not_deleted_if_it_may_have_one(client: &Cli
     machines.patch_status(&name, &parameters, &status(Value::Null)).await?;
     pool.start(&rolling(0, 1), "4.16.2").await?;
     for label in [None, Some("lost")] {
-        let label = json!({ "metadata": { "labels": { hcp_core::NODE_POOL: label } } });
+        let label = json!({ "metadata": { "labels": { NODE_POOL: label } } });
         nodes.patch(&name, &parameters, &Patch::Merge(label)).await?;
         let refused = pool.pass(now()).await.expect_err("a refusal").to_string();
         assert!(refused.contains(&format!("it may be {name}")), "{refused}");

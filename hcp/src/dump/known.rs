@@ -95,7 +95,7 @@ impl Known {
                     match (key.as_str(), value) {
                         ("name" | "namespace", _) => {}
                         ("data", Value::Object(data)) => {
-                            data.values_mut().for_each(|it| self.replace_in(it, which))
+                            data.values_mut().for_each(|it| self.replace_in(it, which));
                         }
                         (_, value) => self.replace_in(value, which),
                     }

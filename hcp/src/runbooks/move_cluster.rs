@@ -587,7 +587,8 @@ impl MoveCluster {
         let hands_off = logbook.map_err(RunbookError::etcd)?.hands_off;
         let all = objects::Objects::new(source, namespace, "apps/v1", "Deployment").list().await?;
         let servers = all.iter().find(|it| it.name_any() == API_SERVER).map_or(0, ready_of);
-        let working = all.iter().filter(|it| ready_of(it) > 0).map(|it| it.name_any()).collect();
+        let working =
+            all.iter().filter(|it| ready_of(it) > 0).map(DynamicObject::name_any).collect();
         let nodes = roots.iter().filter(|(kind, _)| kind.resource.kind == "NodePool");
         let nodes = nodes.map(|(_, pool)| (pool.name_any(), steps::nodes(pool))).collect();
         Ok(Record::new(
