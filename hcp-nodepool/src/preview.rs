@@ -68,7 +68,7 @@ pub struct Preview {
 /// as deleted. The preview assumes that all nodes have today's state, which is not so during a rollout.
 ///
 /// The preview sees only the objects that you give it. A new key in the `Secret` of `spec.sshKey` rolls all pools, so add that `Secret`.
-/// A new version of the `HyperShift` operator can roll them, too.
+/// A new version of the `HyperShift` operator can roll them, too. The answers are those of a recent operator.
 ///
 /// A paused pool changes its nodes when the pause ends. Pools that exist only in `after` have no nodes yet and are left out.
 ///
@@ -197,6 +197,11 @@ fn changes(
             "nodes that are outdated no longer wait for a person",
             "spec.management",
         );
+    }
+    if old.spec.paused_until.is_some()
+        && new.spec.paused_until.as_deref().is_none_or(|it| it == "false")
+    {
+        add(Effect::Unknown, "changes that were made during the pause begin", "spec.pausedUntil");
     }
     let is_in_place = |update| matches!(update, Update::InPlace { .. });
     if self::update(old).is_ok_and(is_in_place) && !is_in_place(update) {

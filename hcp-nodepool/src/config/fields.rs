@@ -69,6 +69,12 @@ const PAUSED: &str = "changes made during a pause start when it ends";
 const PLANE: &str = "it is for the control plane";
 const BY_POOL: &str = "HyperShift selects nodes by pool";
 
+/// Source: HyperShift, pull request 6285.
+const TAGS: Field = named(
+    "AWS tags, for which operators before mid-2025 replace machines,",
+    unknown("/spec/platform/aws/resourceTags"),
+);
+
 pub(super) const MACHINE_CONFIG: &[Field] = &[
     named("kernel arguments", exact("/spec/kernelArguments")),
     exact("/spec/config"),
@@ -129,7 +135,7 @@ const POOL: &[Field] = &[
     nothing("/spec/arch", FIXED),
     nothing("/spec/platform/type", FIXED),
     nothing("/spec/management/upgradeType", FIXED),
-    nothing("/spec/platform/aws/resourceTags", EXISTING),
+    TAGS,
     nothing("/spec/platform/gcp/resourceLabels", EXISTING),
     Field { exact: true, ..machine("/spec/platform/agent/agentLabelSelector") },
     nothing("/spec/platform/agent", "not part of the machines"),
@@ -195,7 +201,9 @@ const CLUSTER: &[Field] = &[
     nothing("/spec/configuration/oauth", PLANE),
     nothing("/spec/configuration/scheduler", PLANE),
     nothing("/spec/configuration/ingress", PLANE),
-    nothing("/spec/platform/aws/resourceTags", EXISTING),
+    nothing("/spec/configuration/operatorhub", PLANE),
+    nothing("/metadata/annotations/hypershift.openshift.io~1cleanup-cloud-resources", PLANE),
+    TAGS,
     nothing("/spec/networking/machineNetwork", "nodes get it only with a proxy"),
     nothing("/metadata/annotations/hypershift.openshift.io~1restart-date", PLANE),
     nothing("/metadata/annotations/hypershift.openshift.io~1force-upgrade-to", PLANE),
@@ -306,8 +314,8 @@ fn has_proxy_pod(cluster: &HostedCluster) -> bool {
 fn settings(object: &impl Serialize) -> Value {
     let mut object = to_json(object);
     if let Some(annotations) = object["metadata"]["annotations"].as_object_mut() {
-        annotations.retain(|name, _| match name.split_once("hypershift.openshift.io/") {
-            Some((_, name)) => !name.starts_with("nodePool") && !name.starts_with("machine-health"),
+        annotations.retain(|name, _| match name.strip_prefix("hypershift.openshift.io/") {
+            Some(name) => !name.starts_with("nodePool") && !name.starts_with("machine-health"),
             None => name.starts_with("hcp-nodepool/") && name != BEFORE_ZERO,
         });
     }

@@ -21,6 +21,8 @@ use crate::rollout::{Node, OtherDrain};
 const DRAIN_STARTED: &str = "hcp-nodepool/drain-started";
 /// On a node that the controller has drained: the end of the drain.
 const DRAIN_ENDED: &str = "hcp-nodepool/drain-ended";
+/// On a node that has got pods again after its drain: the first end of the drain. The soak time does not begin again for such pods.
+const DRAIN_FIRST_ENDED: &str = "hcp-nodepool/drain-first-ended";
 /// On a node that the controller drains: the time at which it last asked pods to leave, accurate to half a minute.
 const DRAIN_CONTINUED: &str = "hcp-nodepool/drain-continued";
 /// On a node that the controller drains: at that time, it asked for evictions that no budget forbade.
@@ -120,7 +122,8 @@ impl Nodes {
                     Drain { started, ends, ended: None, state, pods }
                 }
             };
-            nodes.drains.insert(name, Drain { ended, ..drain });
+            let first = ended.and(time(node, DRAIN_FIRST_ENDED)).or(ended);
+            nodes.drains.insert(name, Drain { ended: first, ..drain });
         }
         Ok(nodes)
     }
@@ -221,12 +224,13 @@ impl Nodes {
                 DRAIN_STARTED: after_creation(now),
                 DRAIN_CONTINUED: null,
                 DRAIN_ENDED: null,
+                DRAIN_FIRST_ENDED: null,
                 MACHINE_DELETED: null,
                 CORDONED_BEFORE: is_cordoned_by_others(node).then_some("true"),
             }),
             Some(drain) if drain.is_over() => {
                 evicted = self.evict(drain.evictions().collect(), EVICTIONS, now).await;
-                json!({ DRAIN_ENDED: drain.ended.unwrap_or(now).to_string() })
+                json!({ DRAIN_ENDED: time(node, DRAIN_ENDED).unwrap_or(now).to_string() })
             }
             Some(drain) => {
                 let gap =
@@ -252,8 +256,9 @@ impl Nodes {
                     DRAIN_CONTINUED: now.to_string(),
                     DRAIN_ASKED: drain.evictions().next().map(|_| "true"),
                     DRAIN_HELD: drain.pods.iter().any(|pod| pod.step == Step::AfterOthers).then_some("true"),
-                    // The drain had timed out, and has more time now.
+                    // The drain had timed out and has more time now, or a pod has ignored the cordon.
                     DRAIN_ENDED: null,
+                    DRAIN_FIRST_ENDED: time(node, DRAIN_FIRST_ENDED).or(drain.ended).map(|it| it.to_string()),
                 })
             }
         };
@@ -282,10 +287,10 @@ impl Nodes {
         machine: &Machine,
         now: Timestamp,
     ) -> Result<(), ControllerError> {
-        let (Some((name, node)), Some(drain)) = (self.of(machine), self.drain_of(machine)) else {
+        let (Some((name, node)), Some(_)) = (self.of(machine), self.drain_of(machine)) else {
             return Ok(());
         };
-        let ended = drain.ended.unwrap_or(now).to_string();
+        let ended = time(node, DRAIN_ENDED).unwrap_or(now).to_string();
         self.patch(name, node, true, &json!({ DRAIN_ENDED: ended })).await
     }
 
@@ -311,6 +316,7 @@ impl Nodes {
             DRAIN_HELD: null,
             DRAIN_CONTINUED: null,
             DRAIN_ENDED: null,
+            DRAIN_FIRST_ENDED: null,
             MACHINE_DELETED: null,
             CORDONED_BEFORE: null,
         });

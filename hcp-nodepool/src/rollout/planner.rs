@@ -294,7 +294,10 @@ impl<'a> Pass<'a> {
                     self.go_on_draining(node);
                 }
             } else if self.is_in_place() && self.stays_in_place(node) && !is_broken {
-                self.update(node, over);
+                // A node that returns may keep a person's cordon, so no update of a ready node relies on it.
+                if returned == 0 || !node.ready {
+                    self.update(node, over);
+                }
                 self.fresh.push(node);
             } else if self.outlasts_its_update(node) && !is_broken {
                 self.old.push(node);

@@ -55,6 +55,7 @@ pub struct Strategy {
     pub max_drains_per_zone: Option<u32>,
     /// The times at which a node may be replaced or updated; any time if empty. When a window closes, nodes that are still being drained
     /// return to service. Scaling and repairs do not wait, but a pool that shrinks keeps as many new nodes as its surge allows.
+    /// A drain begins anew in each window, so a longer `nodeDrainTimeout` never passes.
     pub windows: Vec<Window>,
 }
 
@@ -79,6 +80,8 @@ pub enum Update {
     },
     /// A full new set is created beside the old one. The old set is drained when the new one has soaked, and deleted
     /// when that has soaked as well. Until then, setting the old revision again puts the old nodes back into service.
+    ///
+    /// The timeouts of all drains run at the same time, also while their pods wait for one budget. Set `maxDrains` with `nodeDrainTimeout`.
     BlueGreen,
 }
 

@@ -41,12 +41,13 @@ async fn pools_roll_on_a_real_api_server() -> Result {
     for pool in [
         "large", "killed", "bad", "paused", "drained", "kept", "empty", "sized", "vanished",
         "shared", "opened", "lost", "silent", "foreign", "mixed", "pruned", "late", "behind",
-        "moved", "left", "own", "timed", "beating", "garbled", "held",
+        "moved", "left", "own", "timed", "beating", "garbled", "held", "visited",
     ] {
         env.create_namespace(&machines_of(pool)).await?;
     }
     let client = env.client();
     let small = async {
+        a_late_pod_does_not_restart_the_soak(&client).await?;
         a_controller_may_die_after_any_write(&client).await?;
         a_bad_release_stops_the_rollout(&client).await?;
         nothing_changes_during_a_pause(&client).await?;
@@ -254,6 +255,32 @@ fn pod_on(node: &str, name: &str) -> Value {
         "metadata": { "name": name, "labels": { "app": name, "pool": "drained" } },
         "spec": { "nodeName": node, "containers": [{ "name": "app", "image": "app" }] },
     })
+}
+
+async fn a_late_pod_does_not_restart_the_soak(client: &Client) -> Result {
+    let pool = Pool::create(client, "visited", 1, None).await?;
+    let node = pool.all_nodes().await?[0].name_any();
+    pool.start(&json!({ "update": "blueGreen", "soak": "2h" }), "4.16.2").await?;
+    pool.pass_until(|plan| plan.to_string().contains("not for long enough")).await?;
+    let (start, pods) = (now(), Api::<Pod>::default_namespaced(client.clone()));
+    for hour in 3..6 {
+        if hour == 4 {
+            pods.create(&PostParams::default(), &typed(&pod_on(&node, "scanner"))?).await?;
+            pool.pass(start + SignedDuration::from_hours(hour)).await?;
+            let scanner = pods.get("scanner").await?;
+            assert!(scanner.metadata.deletion_timestamp.is_some());
+            pods.delete("scanner", &DeleteParams::default().grace_period(0)).await?;
+        }
+        let (mut deletes, mut seen) = (false, Vec::new());
+        for _ in 0..4 {
+            let plan = pool.pass(start + SignedDuration::from_hours(hour)).await?;
+            deletes |= plan.actions.contains(&Action::Delete { node: node.clone() });
+            seen.push(plan.to_string());
+            pool.nodes.tick().await?;
+        }
+        assert_eq!(deletes, hour == 5, "{seen:#?}");
+    }
+    Ok(())
 }
 
 async fn a_new_timeout_leaves_system_pods_their_turn(client: &Client) -> Result {

@@ -105,7 +105,7 @@ cases:
     expect: "rolls 12 nodes of workers: spec.platform.aws.rootVolume.size changed in NodePool workers"
   - name: tags of AWS
     pool: {spec: {platform: {aws: {resourceTags: [{key: team, value: a}]}}}}
-    expect: "leaves 12 nodes of workers as they are: spec.platform.aws.resourceTags changed in NodePool workers (applied to existing machines)"
+    expect: "may roll 12 nodes of workers: AWS tags, for which operators before mid-2025 replace machines, changed in NodePool workers (the effect is not known)"
   - name: an annotation that changes the machines
     pool: {metadata: {annotations: {hypershift.openshift.io/ec2-instance-metadata-http-tokens: required}}}
     expect: 'rolls 12 nodes of workers: metadata.annotations["hypershift.openshift.io/ec2-instance-metadata-http-tokens"] changed in NodePool workers'
