@@ -524,3 +524,14 @@ fn a_private_key_without_its_beginning_is_removed() {
     let message = "c2VjcmV0\nplanted+1234\n-----END RSA PRIVATE KEY-----\ncannot start";
     assert_eq!(text(message), "<redacted>\ncannot start");
 }
+
+#[test]
+fn bytes_are_removed_as_go_prints_them() {
+    for bytes in [
+        "00000040  64 12 1a 48 45 58 4c 45  41 4b 2d 68 75 6e 74 65  |d..HEXLEAK-hunte|",
+        "00000050  72 32                                             |r2|",
+        "[123 34 97 117 116 104 115 34 58 123 34 113 117 97 121 46 105 111]",
+    ] {
+        assert_eq!(text(&format!("\t{bytes}")), "\t<redacted>");
+    }
+}

@@ -365,6 +365,10 @@ impl Source {
                 (false, "Namespace" | "Project") => {
                     self.is_private(text(&object, "/metadata/name"))
                 }
+                // Some drivers keep credentials in the volume.
+                (false, "PersistentVolume") => {
+                    self.is_private(text(&object, "/spec/claimRef/namespace"))
+                }
                 (false, _) => self.namespaces.is_some() && !outline::is_platform_group(group),
             };
             if is_private {

@@ -14,10 +14,11 @@ const MESSAGE: usize = 600;
 /// Parts of the types of conditions that should be `False`. All others should be `True`.
 const SHOULD_BE_FALSE: &str = "Conflict Degraded Deleting Disabled Disrupt Fail Invalid Limited NonStructural \
     Paused Pending Pressure Progressing Recovery Remaining Resizing RollingOut Stalled Terminating \
-    Unavailable Unhealthy Updating Dangling Deadlock Error Frequent Readonly Remediating ScalingDown ScalingUp";
+    Unavailable Unhealthy Updating Dangling Deadlock Error Frequent Readonly Remediating ScalingDown ScalingUp \
+    Implicitly Detected";
 /// Types of conditions that say nothing about the health.
 const NEUTRAL: &str = "AutorepairEnabled AutoscalingEnabled DisruptionAllowed RetrievedUpdates \
-    ClusterVersionRetrievedUpdates ClusterSizeTransitionRequired";
+    ClusterVersionRetrievedUpdates ClusterSizeTransitionRequired AutoNodeEnabled";
 
 /// A table of the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,7 +62,9 @@ fn conditions(object: &Value, place: &str) -> Vec<Finding> {
         // A cluster without a KMS or external DNS has the status `Unknown`.
         let is_neutral = NEUTRAL.split(' ').any(|neutral| kind == neutral)
             || (kind.ends_with("KMSConfig") || kind == "ExternalDNSReachable")
-                && status == "Unknown";
+                && status == "Unknown"
+            // A pool without nodes has no healthy ones.
+            || kind.starts_with("All") && text(condition, "/reason") == "AsExpected";
         // An update or a repair that has failed is not under way either.
         let reason = text(condition, "/reason");
         let has_failed = reason.ends_with("Failed") || reason == "Blocked";

@@ -5,7 +5,7 @@
 //!
 //! A [`Dump`](super::Dump) also reads the `Secret`s of the cluster first, and removes their passwords and tokens from all other objects and
 //! from the logs. The dump reads fields of up to 192 KiB, and takes values of 8 to 4,096 bytes that have the name of a secret.
-//! It also takes whole fields that mix digits with upper and lower case. Short words are left out.
+//! It also takes whole fields of 20 to 128 characters of base64 that mix digits with upper and lower case. Short words are left out.
 //! Any other secret stays if its form is not known here, for example in a sentence, a script or a rare file format.
 //! So give a dump only to people whom you trust.
 //!
@@ -46,7 +46,7 @@ const KEY: &str = r#"(?:
     | (?-i: (?:PASSWORD|PASSWD|SECRET|TOKEN|API_KEY) _[A-Z0-9_]+ | passw(?:or)?d_[a-z0-9_]+ )
     | [-_.]pass | (?-i:PASS|[a-z]Pass|AUTHORIZATION) | secret | additionalsecrets | token | credentials?
     | signature | sig | cookie | (?:["':]|%22)_?auth | ["']pass\\*["'] | user-?data(?:base64)?
-    | (?:access|account|api|client|encryption|license|master|private|routing|secret|service|shared|signing)
+    | (?:access|account|api|client|encryption|license|master|private|routing|secret|service|shared|signing|user)
       [-_.]?keys?(?:[-_.]?(?:data|id|base))? )"#;
 
 /// A value: a text in quotes, which can be converted as in `string("…")`, a block of YAML, a list, or a word.
@@ -103,7 +103,7 @@ static TEMPLATE: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// The forms of secrets in a text, in the order in which they are looked for.
-static RULES: LazyLock<[Rule; 16]> = LazyLock::new(|| {
+static RULES: LazyLock<[Rule; 17]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
     let known_tokens = r#"(?x)
@@ -129,6 +129,10 @@ static RULES: LazyLock<[Rule; 16]> = LazyLock::new(|| {
         (regex(&private_key), |_| REDACTED.to_owned()),
         // The message of a container that has failed is the end of its log, which may begin inside of a key.
         (regex(&format!("(?s)^.*-----END{key}")), |_| REDACTED.to_owned()),
+        // Verbose clients of Kubernetes print whole objects as a hex dump. Go prints bytes as a list of numbers.
+        (regex(r"[0-9a-f]{8}  (?:[0-9a-f]{2} )+ [^\n]*|\[(?:\d{1,3} ){15,}[\d ]*\]?"), |_| {
+            REDACTED.to_owned()
+        }),
         (regex(known_tokens), |_| REDACTED.to_owned()),
         (regex(user), |_| format!("://{REDACTED}@")),
         // The address of a database as MySQL's drivers write it.
