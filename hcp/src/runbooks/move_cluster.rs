@@ -377,15 +377,8 @@ impl MoveCluster {
     /// Notes how far the move had come when the way back began.
     async fn turn_back(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
         record.work.is_given_up |= self.gives_up;
-        let may_be_taken = if record.undo {
-            record.work.has_begun
-        } else {
-            record.done >= Step::StopSource as usize
-        };
-        // The way back must not depend on a destination that does not answer.
-        if may_be_taken
-            && let Err(taken @ RunbookError::Refused(_)) = self.refuse_takeover(record).await
-        {
+        // The way back must not depend on a destination that does not answer. Its last step looks again.
+        if let Err(taken @ RunbookError::Refused(_)) = self.refuse_takeover(record).await {
             return Err(taken);
         }
         if record.undo {
@@ -446,6 +439,10 @@ impl MoveCluster {
             // The backup lacks writes.
             record.done = 0;
             return Ok(());
+        }
+        if record.done == 0 && !record.work.is_given_up && self.has_copy(record).await? {
+            // The destination has served since the last look.
+            self.try_way_back(record).await?;
         }
         let source = self.refill(&self.source);
         let is_whole = record.work.replaced.is_none() && !source.has_script().await?;

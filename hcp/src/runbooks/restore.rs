@@ -68,7 +68,7 @@ const STEPS: [(Step, &str); 10] = [
 ///
 /// The backup must be in S3, because the members download it themselves. Your program must reach the pods of etcd, and each of
 /// them must be able to start: look at their nodes and volumes before you begin. The API servers start with their newest template,
-/// so first take back a change whose rollout fails.
+/// so first take back a change whose rollout fails. Choose a backup from the present release: the restore does not compare versions.
 pub struct RestoreInPlace {
     client: Client,
     target: Target,
@@ -139,8 +139,11 @@ impl RestoreInPlace {
                 record
             }
             unbegun => {
-                let backup = choose(client, &target, &namespace, store, backup).await?;
-                let planned = begin(client, &namespace, uid, backup).await?;
+                let earlier = unbegun.as_ref().filter(|it| it.work.is_named);
+                let named = backup.or_else(|| Some(&earlier?.work.backup));
+                let backup = choose(client, &target, &namespace, store, named).await?;
+                let mut planned = begin(client, &namespace, uid, backup).await?;
+                planned.work.is_named = named.is_some();
                 // The run may have paused the cluster under its name, but has changed nothing else.
                 match unbegun {
                     Some(unbegun) => planned.continuing(unbegun.run),
@@ -449,6 +452,8 @@ impl Runbook for RestoreInPlace {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Restore {
     backup: Backup,
+    /// `true` if a person has chosen the backup.
+    is_named: bool,
     /// The time at which etcd was stopped.
     since: Timestamp,
     /// The number of members of etcd that were ready before the run.
@@ -616,6 +621,7 @@ async fn begin(
         replicas,
         Restore {
             backup,
+            is_named: false,
             since: SystemClock.now(),
             ready,
             broken,

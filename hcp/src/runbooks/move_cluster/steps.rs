@@ -116,6 +116,11 @@ impl MoveCluster {
             // Much may have happened since the plan.
             *record = Record { run: record.run.clone(), ..self.begin().await? };
         }
+        if !record.undo && (Step::StopSource..Step::RemoveSource).contains(&step)
+            || matches!(step, Step::StopDestination | Step::RemoveDestination)
+        {
+            self.refuse_takeover(record).boxed().await?;
+        }
         // A slow operator, or a tool such as Argo CD, may start the destination again. The source does not wait for a dead destination.
         if step >= Step::StartSource
             && record.work.has_begun
@@ -296,16 +301,19 @@ impl MoveCluster {
     /// Refuses if a person has released or rebuilt the cluster on the destination, for example while the source was down.
     pub(super) async fn refuse_takeover(&self, record: &Record<Move>) -> Result<(), RunbookError> {
         let found = self.clusters(&self.destination).get(&self.target.name).await?;
-        let Some(cluster) = found.filter(|it| infra_id(it) == record.work.infra_id) else {
+        let is_ours = |it: &DynamicObject| {
+            record.work.trial.is_some() && infra_id(it) == record.work.infra_id
+        };
+        let Some(cluster) = found.filter(is_ours) else {
             return Ok(());
         };
         let lease = self.leases(&self.destination).get(journal::NAME).await?;
         let is_held = lease.is_some_and(|it| objects::is_of(&it, &record.run));
         let is_copy = objects::is_of(&cluster, &record.run);
         let has_data = self.created_namespace(record).await?.is_some();
-        // Without a backup, the way back has nothing with which to compare the data of the destination.
-        if is_held
-            && (record.work.backup.is_some() || !self.destination_has_started(record).await?)
+        // Otherwise, the way back does not expect any writes on the destination.
+        let is_expected = record.work.backup.is_some() && (!record.undo || record.work.has_begun);
+        if is_held && (is_expected || !self.destination_has_started(record).await?)
             || is_copy && !has_data
             || record.work.is_given_up && (is_copy || is_held || has_data)
         {
@@ -334,9 +342,6 @@ impl MoveCluster {
             );
         if is_far && identity(destination, "destination").await? != record.work.destination {
             return Err(refused("the destination is another management cluster than before"));
-        }
-        if !record.undo && (Step::StopSource..Step::RemoveSource).contains(&step) {
-            self.refuse_takeover(record).boxed().await?;
         }
         if is_far && step >= Step::StartCluster {
             self.has_copy(record).await?;
