@@ -183,6 +183,18 @@ fn changes(
     for object in &come {
         add(format!("{} added", object.key), object, JsonPath::root(), object.reach());
     }
+    changes.extend(side_effects(before, old, after, new)?);
+    Ok(changes)
+}
+
+/// Returns the effects that follow from the state before, and not from the new value of a field.
+fn side_effects(
+    before: &Manifests,
+    old: &NodePool,
+    after: &Manifests,
+    new: &NodePool,
+) -> Result<Vec<Change>, ConfigError> {
+    let (update, mut changes) = (update(new)?, Vec::new());
     let mut add = |effect, what: &str, path| {
         let (what, object) = (what.to_owned(), format!("NodePool {}", new.name_any()));
         changes.push(Change { effect, what, object, path: JsonPath::fields(path), why: None });
@@ -198,9 +210,22 @@ fn changes(
             "spec.management",
         );
     }
-    if old.spec.paused_until.is_some()
-        && new.spec.paused_until.as_deref().is_none_or(|it| it == "false")
-    {
+    if self::update(old).is_ok_and(|it| it == Update::BlueGreen) && update != Update::BlueGreen {
+        add(
+            Effect::Unknown,
+            "old nodes that are kept for a rollback are deleted",
+            "metadata.annotations",
+        );
+    }
+    let pauses = |state: &Manifests, pool: &NodePool| {
+        let of_cluster = state.cluster_of(pool).and_then(|it| it.spec.paused_until.clone());
+        [pool.spec.paused_until.clone(), of_cluster].map(|until| until.filter(|it| it != "false"))
+    };
+    // A date may have passed already.
+    let may_end = |(old, new): (Option<String>, Option<String>)| {
+        old.is_some() && old != new && new.as_deref() != Some("true")
+    };
+    if pauses(before, old).into_iter().zip(pauses(after, new)).any(may_end) {
         add(Effect::Unknown, "changes that were made during the pause begin", "spec.pausedUntil");
     }
     let is_in_place = |update| matches!(update, Update::InPlace { .. });

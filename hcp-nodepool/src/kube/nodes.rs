@@ -122,7 +122,7 @@ impl Nodes {
                     Drain { started, ends, ended: None, state, pods }
                 }
             };
-            let first = ended.and(time(node, DRAIN_FIRST_ENDED)).or(ended);
+            let first = ended.map(|ended| time(node, DRAIN_FIRST_ENDED).unwrap_or(ended));
             nodes.drains.insert(name, Drain { ended: first, ..drain });
         }
         Ok(nodes)

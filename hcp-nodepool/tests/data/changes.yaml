@@ -294,6 +294,10 @@ cases:
   - name: a pause of the hosted cluster
     cluster: {spec: {pausedUntil: "true"}}
     expect: "leaves 12 nodes of workers as they are: spec.pausedUntil changed in HostedCluster prod (changes made during a pause start when it ends)"
+  - name: the end of a pause
+    both_clusters: {spec: {pausedUntil: "true"}}
+    cluster: {spec: {pausedUntil: null}}
+    expect: "may roll 12 nodes of workers: changes that were made during the pause begin in NodePool workers"
   - name: a new release of the control plane, which nodes reach through a proxy
     both_clusters: {spec: {configuration: {proxy: {httpsProxy: "http://proxy:3128", noProxy: .example.com}}}}
     cluster: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.1-x86_64"}}}
