@@ -34,7 +34,7 @@ const CLUSTER_VERSION: &str = "/apis/config.openshift.io/v1/clusterversions/vers
 /// names, labels, numbers and states, because nobody can recognise the secrets of every application. Add those that support needs to
 /// [`namespaces`](Self::namespaces). For the same reason, the dump has only the outline of cluster-wide resources that do not
 /// configure OpenShift, and no audit logs. It also leaves out the namespace of the `HyperShift`
-/// operator, which serves other clusters too.
+/// operator, which serves other clusters too, the namespace of Agents, and the virtual machines on an external `KubeVirt` cluster.
 ///
 /// ```no_run
 /// # async fn example(

@@ -19,7 +19,7 @@ const FREE: &str = "annotations data binaryData stringData";
 
 /// Returns `true` if a namespace belongs to OpenShift or to Kubernetes.
 pub(super) fn is_platform(namespace: &str) -> bool {
-    ["openshift", "kube"].contains(&namespace.split('-').next().unwrap_or_default())
+    ["openshift-", "kube-"].iter().any(|start| namespace.starts_with(start))
 }
 
 /// Returns `true` if the cluster-wide objects of an API group describe OpenShift or Kubernetes, and no application.
