@@ -119,6 +119,7 @@ const STEPS_BACK: [(Step, &str); 10] = [
 ///
 /// If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
 /// cluster there again; before an undo, do the same on the destination. From step 10 on, change the cluster only on the destination: later changes on the source are not copied.
+/// Do not delete a pod of the API servers with `--force` while its node may run: the process can still write, and the move loses such writes.
 /// Do not let a pool grow or shrink before the end: a machine that comes or goes stops the move. The move cannot check
 /// nodes that have no `Machine`, as on the platform `None`. Its last step deletes the old volumes of etcd, with the data of earlier restores.
 ///

@@ -223,6 +223,8 @@ impl RestoreInPlace {
     /// If the API has already served the restored data, restart all its clients afterwards, such as kubelets and the rest of the
     /// control plane. The old data have lower revisions, so clients that watch would see no changes.
     ///
+    /// An hour after the stop of etcd, a restore whose API serves again can no longer be undone.
+    ///
     /// If the old data are gone, for example because somebody has deleted the volumes, the API stays down. Use
     /// [`plan_anew`](Self::plan_anew) then.
     ///
@@ -294,7 +296,8 @@ impl RestoreInPlace {
         let until =
             observe(client, target).await.map_err(Box::new)?.hosted_cluster.object.paused_until;
         let is_paused = effective_state(until.as_deref(), PausedKind::HostedCluster, now).paused;
-        if done <= Step::StartServers as usize && (is_paused || !self.serves().await?) {
+        let is_held = is_paused && done < Step::StartServers as usize;
+        if done <= Step::StartServers as usize && (is_held || !self.serves().await?) {
             return Ok(journal);
         }
         self.refill().forbid_repairs(None).await?;

@@ -310,7 +310,8 @@ impl MoveCluster {
         let lease = self.leases(&self.destination).get(journal::NAME).await?;
         let is_held = lease.is_some_and(|it| objects::is_of(&it, &record.run));
         let is_copy = objects::is_of(&cluster, &record.run);
-        let has_data = self.created_namespace(record).await?.is_some();
+        let created = self.created_namespace(record).await?;
+        let has_data = created.is_some_and(|it| it.metadata.deletion_timestamp.is_none());
         // Otherwise, the way back does not expect any writes on the destination.
         let is_expected = record.work.backup.is_some() && (!record.undo || record.work.has_begun);
         if is_held && (is_expected || !self.destination_has_started(record).await?)
@@ -536,6 +537,14 @@ impl MoveCluster {
             return Ok(Some(
                 "the operators have not created the routes and load balancers again".to_owned(),
             ));
+        }
+        // Without its controllers, the source still shows the nodes from before the move.
+        let all = Objects::new(source, namespace, "apps/v1", "Deployment").list().await?;
+        let down = all.iter().filter(|it| replicas_of(it) > 0 && ready_of(it) == 0);
+        if let Some(name) =
+            down.map(DynamicObject::name_any).find(|it| record.work.working.contains(it))
+        {
+            return Ok(Some(format!("{name} has no ready pod on the source; look at its pods")));
         }
         let machines = objects::machines(source, namespace).await?;
         // A pool may have shrunk since the end of the pause.
