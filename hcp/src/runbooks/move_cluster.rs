@@ -302,13 +302,7 @@ impl MoveCluster {
         let old = self.namespace_on(&self.source).await?;
         let mut journal = self.journal().await?;
         if journal.record.undo {
-            let mut record = journal.record.clone();
-            if let Err(error) = journal.hold(self.turn_forward(&mut record).boxed()).await? {
-                journal.release().await;
-                return Err(error);
-            }
-            journal.record = record;
-            journal.save().await?;
+            journal = self.change_way(journal, false).await?;
         }
         super::run(&self, journal, progress).await?;
         let Some(old) = old else { return Ok(()) };
@@ -341,15 +335,29 @@ impl MoveCluster {
         if unfinished::<Move>(&self.source, &self.namespace).await?.is_none() {
             return Err(refused(format!("no move of {} is unfinished", self.target)));
         }
-        let mut journal = self.journal().await?;
+        let journal = self.change_way(self.journal().await?, true).await?;
+        super::run(&self, journal, progress).await?.close().await
+    }
+
+    /// Turns the run back or forward, and saves this. After a refusal, the record is unchanged and the Lease is free.
+    async fn change_way(
+        &self,
+        mut journal: Journal<Move>,
+        undo: bool,
+    ) -> Result<Journal<Move>, RunbookError> {
         let mut record = journal.record.clone();
-        if let Err(error) = journal.hold(self.turn_back(&mut record).boxed()).await? {
+        let turning = if undo {
+            self.turn_back(&mut record).boxed()
+        } else {
+            self.turn_forward(&mut record).boxed()
+        };
+        if let Err(error) = journal.hold(turning).await? {
             journal.release().await;
             return Err(error);
         }
         journal.record = record;
         journal.save().await?;
-        super::run(&self, journal, progress).await?.close().await
+        Ok(journal)
     }
 
     /// Leaves the way back, if the caller wants that and only the destination has the newest writes.
