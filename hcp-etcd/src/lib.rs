@@ -80,7 +80,7 @@ pub use diagnosis::{
     diagnose,
 };
 #[cfg(feature = "grpc")]
-pub use grpc::{Client, ClientError, ClientOptions, SavedSnapshot, Secret, Tls, TlsError};
+pub use grpc::{Client, ClientError, ClientOptions, SavedSnapshot, Secret, Tls, TlsError, Write};
 pub use health::Observation;
 #[cfg(feature = "metrics")]
 pub use metrics::EtcdMetrics;

@@ -12,6 +12,7 @@ mod secret;
 mod snapshot;
 mod tls;
 mod wire;
+mod writes;
 
 use std::fmt;
 use std::sync::atomic::AtomicBool;
@@ -24,7 +25,7 @@ use tokio::time::timeout;
 
 use crate::clock::{Clock, SystemClock};
 use crate::health::{Observation, ProbeError};
-use crate::recovery::Depth;
+use crate::recovery::{ApiError, Depth};
 use crate::topology::{EtcdUrl, MemberName, Topology};
 
 use link::{Link, Session};
@@ -33,6 +34,7 @@ pub(crate) use connect::{Renewal, Resolver};
 pub use secret::Secret;
 pub use snapshot::SavedSnapshot;
 pub use tls::{Tls, TlsError};
+pub use writes::Write;
 
 /// Probes and changes the members of one cluster; cheap to clone.
 ///
@@ -255,6 +257,26 @@ impl Client {
     /// Probes all members at the same time. A member that hangs delays the result only by its own time limit.
     pub async fn observe(&self, depth: Depth) -> Observation {
         probe::observe(&self.inner, depth).await
+    }
+
+    /// Asks one member after the other. Returns the first answer, or the last error.
+    async fn ask_any<T, F: Future<Output = Result<Option<T>, ProbeError>>>(
+        &self,
+        call: &'static str,
+        ask: impl Fn(Arc<Session>) -> F,
+    ) -> Result<Option<T>, ApiError> {
+        self.inner.renew_tls().await;
+        let mut answer = Ok(None);
+        for link in &self.inner.links {
+            answer = match async { ask(self.inner.session(link).await?).await }.await {
+                Ok(found) => return Ok(found),
+                Err(error) => {
+                    let (via, kind) = (link.member.name.clone(), classify::api_kind(&error));
+                    Err(ApiError::new(call, via, kind, error.to_string()))
+                }
+            };
+        }
+        answer
     }
 }
 

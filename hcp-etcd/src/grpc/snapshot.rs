@@ -71,25 +71,12 @@ impl Client {
     /// Returns the value of a key, or `None` if the key does not exist. Fails if no member can read it.
     #[cfg(feature = "backup")]
     pub(crate) async fn value(&self, key: &str) -> Result<Option<Vec<u8>>, ApiError> {
-        const CALL: &str = "Range";
-        self.inner.renew_tls().await;
-        let mut answer = Ok(None);
-        for link in &self.inner.links {
-            let deadline = Deadline::after(self.inner.options.timeout);
-            let asking = async {
-                let session = self.inner.session(link).await?;
-                let reading = async { session.quorum().await?.kv_client().get(key, None).await };
-                deadline.bound(CALL, reading).await
-            };
-            answer = match asking.await {
-                Ok(found) => return Ok(found.kvs().first().map(|found| found.value().to_vec())),
-                Err(error) => {
-                    let (via, kind) = (link.member.name.clone(), super::classify::api_kind(&error));
-                    Err(ApiError::new(CALL, via, kind, error.to_string()))
-                }
-            };
-        }
-        answer
+        self.ask_any("Range", |session| async move {
+            let reading = async { session.quorum().await?.kv_client().get(key, None).await };
+            let found = Deadline::after(self.inner.options.timeout).bound("Range", reading).await?;
+            Ok(found.kvs().first().map(|found| found.value().to_vec()))
+        })
+        .await
     }
 
     /// Streams a snapshot of this member into a new file, and verifies it.

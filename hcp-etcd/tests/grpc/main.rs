@@ -10,3 +10,4 @@ mod bad_input;
 mod probe;
 mod rotation;
 mod support;
+mod writes;
