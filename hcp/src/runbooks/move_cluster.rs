@@ -1,7 +1,10 @@
 //! [`MoveCluster`]: a hosted cluster gets its control plane on another management cluster.
 
 mod obstacle;
+mod sides;
 mod steps;
+mod way_back;
+mod writes;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -26,7 +29,8 @@ use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
 use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
-use self::steps::{API_SERVER, infra_id, lost_early, releases, remove_namespace};
+use self::sides::{infra_id, nodes, releases, remove_namespace};
+use self::way_back::Way;
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
 use super::workload::{Workload, ready_of, replicas_of};
@@ -35,6 +39,8 @@ use super::{
 };
 
 const HYPERSHIFT: &str = "hypershift.openshift.io/v1beta1";
+/// The Deployment through which all writes come.
+const API_SERVER: &str = "kube-apiserver";
 
 /// The steps in their order, then those that go back.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
@@ -93,24 +99,15 @@ const CREATED: [(&str, &str); 7] = [
 /// The index of the last step. From its begin on, a move cannot be undone.
 const LAST: usize = STEPS.len() - 1;
 
-const STEPS_BACK: [(Step, &str); 10] = [
-    (Step::StopDestination, "stop the control plane on the destination, except for etcd"),
-    (Step::BackUpDestination, "back up the destination's etcd"),
-    (Step::StopEtcd, "stop etcd on the source"),
-    (Step::AddData, "give the backup to etcd on the source"),
-    (Step::StartEtcd, "start etcd on the source"),
-    (Step::RemoveRestore, "start etcd again, without the backup"),
-    (Step::StartSource, "start the control plane on the source"),
-    (Step::Unpause, "unpause the cluster"),
-    (Step::StartChecks, "let the source repair machines again"),
-    (Step::RemoveDestination, "remove the cluster from the destination"),
-];
-
 /// Moves the control plane of a hosted cluster to another management cluster. The machines stay as they are, and go on running.
 ///
 /// The API is down from the stop of the old control plane until the new one serves. All members of the new etcd hold the last
 /// write of the old one before the API starts, and the old control plane is removed only after the new one has taken over every
 /// machine. Nothing else on the two management clusters changes.
+///
+/// From its last backup on, each step asks the old etcd for newer writes, and stops the move if there are any. They can come from an API
+/// server that somebody has started again, or whose pod was deleted with `--force`. If both sides have new writes, you must choose:
+/// [`giving_up_source`](Self::giving_up_source) or [`giving_up_destination`](Self::giving_up_destination).
 ///
 /// All public endpoints in `spec.services` need a host name that does not depend on the management cluster. Its DNS records must follow
 /// the routes and load balancers of the new control plane, as `HyperShift`'s external DNS does. The store must be in S3, because the
@@ -119,7 +116,6 @@ const STEPS_BACK: [(Step, &str); 10] = [
 ///
 /// If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
 /// cluster there again; before an undo, do the same on the destination. From step 10 on, change the cluster only on the destination: later changes on the source are not copied.
-/// Do not delete a pod of the API servers with `--force` while its node may run: the process can still write, and the move loses such writes.
 /// Do not let a pool grow or shrink before the end: a machine that comes or goes stops the move. The move cannot check
 /// nodes that have no `Machine`, as on the platform `None`. Its last step deletes the old volumes of etcd, with the data of earlier restores.
 ///
@@ -135,7 +131,8 @@ pub struct MoveCluster {
     ca: Option<String>,
     has_written_url: AtomicBool,
     bundle: Option<Bundle>,
-    gives_up: bool,
+    gives_up_source: bool,
+    gives_up_destination: bool,
     abandons_undo: bool,
     record: Record<Move>,
 }
@@ -157,20 +154,20 @@ pub(super) struct Move {
     trial: Option<Backup>,
     /// The last backup of the source.
     moved: Option<Backup>,
-    /// The backup that the other side gets: that of the source, and on the way back that of the destination.
-    backup: Option<Backup>,
+    /// The last backup of the destination, which the way back gives to the source.
+    returned: Option<Backup>,
+    /// The revision at which the source starts with each backup of the destination.
+    refills: Vec<u64>,
     /// The generation of the source's `kube-apiserver` at the time of the backup. It changes when somebody starts the API server.
     generation: Option<i64>,
-    /// The same for the destination, at the time of its backup on the way back: 0 if it had no API server, `None` before that time.
+    /// The same for the destination, once the way back has stopped it and saved its writes. 0 if it had no API server.
     generation_back: Option<i64>,
     /// The reason for which somebody had forbidden automatic repairs of etcd before the run. It stays, wherever the cluster is.
     hands_off: Option<String>,
-    /// `true` if the destination may have had a `HostedCluster` when the way back began.
-    has_begun: bool,
-    /// `true` if the API may have served from the destination before the way back began.
-    has_served: bool,
-    /// The time from which on the way back may have replaced the data of the source.
-    replaced: Option<Timestamp>,
+    /// The steps of the way back.
+    way: Way,
+    /// `true` if the way back may have replaced the data of the source.
+    is_replaced: bool,
     /// `true` if a person has given up the writes on the destination.
     is_given_up: bool,
     /// `spec.infraID`, which only this cluster and its copy have.
@@ -217,7 +214,8 @@ impl MoveCluster {
             ca: None,
             has_written_url: false.into(),
             bundle: None,
-            gives_up: false,
+            gives_up_source: false,
+            gives_up_destination: false,
             abandons_undo: false,
             record: Record::new(String::new(), BTreeMap::new(), work),
         };
@@ -264,13 +262,23 @@ impl MoveCluster {
     }
 
     /// Lets [`undo`](Self::undo) go back to the data that the source has. **All writes on the destination are lost.** Use this if etcd
-    /// there is broken, or if somebody has started the source again and its writes matter more.
+    /// there is broken, or if somebody has started the source again and its writes matter more. If the source has got data of the
+    /// destination already, it keeps them.
     ///
     /// Afterwards, restart all clients that have used the destination, such as kubelets and operators. The source has lower
     /// revisions, so clients that watch would see no changes.
     #[must_use]
     pub const fn giving_up_destination(mut self) -> Self {
-        self.gives_up = true;
+        self.gives_up_destination = true;
+        self
+    }
+
+    /// Lets [`run`](Self::run) or [`undo`](Self::undo) go on with the data of the destination, though the source has got writes
+    /// since step 5. **These writes are lost.** First end the API server that makes them. Once an undo has started the source again, this
+    /// has no effect.
+    #[must_use]
+    pub const fn giving_up_source(mut self) -> Self {
+        self.gives_up_source = true;
         self
     }
 
@@ -358,142 +366,6 @@ impl MoveCluster {
         journal.record = record;
         journal.save().await?;
         Ok(journal)
-    }
-
-    /// Leaves the way back, if the caller wants that and only the destination has the newest writes.
-    async fn turn_forward(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
-        let mut left = steps_back(record).into_iter().skip(record.done);
-        if !record.work.has_served || !left.any(|(step, _)| step == Step::RemoveRestore) {
-            return Err(refused("this move is being undone; finish that with `undo`"));
-        } else if !self.abandons_undo {
-            return Err(refused(
-                "this move is being undone; finish that with `undo`; if you cannot, run it with `abandoning_undo`",
-            ));
-        }
-        // The garbage collector may have deleted these with the copy of the cluster.
-        for (kind, object) in self.configuration().await? {
-            let kind = kind.at(&self.destination);
-            if kind.get(&object.name_any()).await?.is_none() {
-                kind.create(&record.run, objects::copy(&object)).await?;
-            }
-        }
-        record.work.backup.clone_from(&record.work.moved);
-        (record.work.generation_back, record.work.is_given_up) = (None, false);
-        (record.undo, record.done) = (false, Step::StartCluster as usize);
-        Ok(())
-    }
-
-    /// Notes how far the move had come when the way back began.
-    async fn turn_back(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
-        record.work.is_given_up |= self.gives_up;
-        // The way back must not depend on a destination that does not answer. Its last step looks again.
-        if let Err(taken @ RunbookError::Refused(_)) = self.refuse_takeover(record).await {
-            return Err(taken);
-        }
-        if record.undo {
-            return self.turn_again(record).await;
-        }
-        if record.done >= LAST {
-            return Err(refused(
-                "the cluster is being removed from the source; run the move to its end, then move the cluster back",
-            ));
-        }
-        if record.done > Step::StopSource as usize {
-            self.refuse_deleted(record, record.done >= Step::StartCluster as usize).await?;
-        }
-        record.work.has_begun = record.done >= Step::StartCluster as usize
-            || self.has_copy(record).await.unwrap_or(false);
-        record.work.has_served = record.work.has_begun
-            && record.work.backup.is_some()
-            && !self.gives_up
-            && !self.has_returned(record).await?;
-        if record.work.has_served && self.destination_has_started(record).await? {
-            let ready = self.refill(&self.source).etcd().get().await?.as_ref().map_or(0, ready_of);
-            if ready < record.replicas_of(ETCD) {
-                return Err(refused(format!(
-                    "only {ready} pods of etcd in {} on the source are ready, and all must get the data back; repair the others first, or continue the move",
-                    self.namespace
-                )));
-            }
-            self.try_way_back(record).await?;
-        } else if let Some(backup) = &record.work.backup
-            && let Some(problem) =
-                self.refill(&self.source).still_has(backup.revision, "continue the move").await?
-        {
-            return Err(refused(format!(
-                "repair etcd on the source first, or continue the move: {problem}"
-            )));
-        } else if let Some(trial) = &record.work.trial
-            && record.done >= Step::StopSource as usize
-            && let Err(lost @ RunbookError::Refused(_)) =
-                self.refill(&self.source).still_has(trial.revision, &lost_early(trial)).await
-        {
-            return Err(lost);
-        }
-        (record.undo, record.done) = (true, 0);
-        Ok(())
-    }
-
-    /// Decides again which data the source gets, when a way back is continued.
-    async fn turn_again(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
-        let step = steps_back(record).get(record.done).map(|(step, _)| *step);
-        let (true, Some(step)) = (record.work.has_served, step) else { return Ok(()) };
-        if step < Step::StartSource {
-            self.refuse_deleted(record, false).await?;
-        }
-        if !self.gives_up
-            && step <= Step::StartSource
-            && self.has_served_again(record).await.unwrap_or(false)
-        {
-            // The backup lacks writes.
-            record.done = 0;
-            return Ok(());
-        }
-        if record.done == 0 && !record.work.is_given_up && self.has_copy(record).await? {
-            // The destination has served since the last look.
-            self.try_way_back(record).await?;
-        }
-        let source = self.refill(&self.source);
-        let is_whole = record.work.replaced.is_none() && !source.has_script().await?;
-        let has_backup = async || match &record.work.backup {
-            Some(backup) => self.store.verify(backup).await.is_ok(),
-            None => false,
-        };
-        if self.gives_up && is_whole || self.has_returned_in_time(record, step).await? {
-            source.forbid_repairs(record.work.hands_off.as_deref()).await?;
-            (record.work.has_served, record.done) = (false, record.done.min(1));
-        } else if self.gives_up {
-            // If the destination fails before its second backup, the first one must do.
-            if record.done > 1 || !has_backup().await {
-                return Err(refused(
-                    "the source already gets the data of the destination; undo without `giving_up_destination`, or run with `abandoning_undo`",
-                ));
-            }
-        } else if (record.may_replace_source() || record.work.is_given_up && record.done <= 1)
-            && !has_backup().await
-        {
-            // The backup is damaged, or in another store. The destination still has the data.
-            (record.work.is_given_up, record.done) = (false, 0);
-        }
-        Ok(())
-    }
-
-    /// Refuses if the source has lost the cluster or is about to lose it. Node pools count if the destination has `pools` of its own.
-    async fn refuse_deleted(&self, record: &Record<Move>, pools: bool) -> Result<(), RunbookError> {
-        let roots = self.roots(&self.source).await?;
-        let is_gone = |(kind, name): &(&str, &String)| {
-            !roots.iter().any(|(its, root)| {
-                its.resource.kind == *kind
-                    && root.name_any() == **name
-                    && root.metadata.deletion_timestamp.is_none()
-            })
-        };
-        let pools = record.work.nodes.keys().filter(|_| pools).map(|name| ("NodePool", name));
-        let gone = [("HostedCluster", &self.target.name)].into_iter().chain(pools).find(is_gone);
-        let Some((kind, name)) = gone else { return Ok(()) };
-        Err(refused(format!(
-            "somebody has deleted {kind} {name} on the source, which would end its machines; there is no way back, so run the move to its end, or see \"Giving a run up by hand\" in the documentation of hcp::runbooks"
-        )))
     }
 
     async fn journal(&self) -> Result<Journal<Move>, RunbookError> {
@@ -595,8 +467,8 @@ impl MoveCluster {
         let servers = all.iter().find(|it| it.name_any() == API_SERVER).map_or(0, ready_of);
         let working =
             all.iter().filter(|it| ready_of(it) > 0).map(DynamicObject::name_any).collect();
-        let nodes = roots.iter().filter(|(kind, _)| kind.resource.kind == "NodePool");
-        let nodes = nodes.map(|(_, pool)| (pool.name_any(), steps::nodes(pool))).collect();
+        let pools = roots.iter().filter(|(kind, _)| kind.resource.kind == "NodePool");
+        let nodes = pools.map(|(_, pool)| (pool.name_any(), nodes(pool))).collect();
         Ok(Record::new(
             uid,
             replicas,
@@ -644,21 +516,6 @@ impl MoveCluster {
         });
         try_join_all(asked).await.map(drop)
     }
-}
-
-/// Returns the steps that lead back from where the move has stopped.
-fn steps_back(record: &Record<Move>) -> Vec<(Step, &'static str)> {
-    let [stop, data @ .., start, unpause, checks, remove] = STEPS_BACK;
-    // Without a HostedCluster, the destination has only etcd.
-    let stop = record.work.has_begun.then_some(stop);
-    // Until the API serves from the destination, the source's etcd has all writes.
-    let data = data.into_iter().filter(|_| record.work.has_served);
-    stop.into_iter()
-        .chain(data)
-        .chain([start, unpause])
-        .chain(stop.and(Some(checks)))
-        .chain([remove])
-        .collect()
 }
 
 /// Returns the UID that no other management cluster has.
@@ -719,7 +576,10 @@ impl fmt::Display for MoveCluster {
                 bundle.directory.display()
             )?;
         }
-        f.write_str(if self.gives_up || self.record.work.is_given_up {
+        if self.gives_up_source {
+            writeln!(f, "All writes on the source since step 5 are lost.")?;
+        }
+        f.write_str(if self.gives_up_destination || self.record.work.is_given_up {
             "`undo` loses all writes on the destination. Afterwards, restart the kubelets and all other clients that have used it."
         } else if undo {
             "This move is being undone."

@@ -104,6 +104,13 @@ impl Objects {
         Ok(created.uid().unwrap_or_default())
     }
 
+    /// Asks the API server if it would create the object. Changes nothing.
+    pub(super) async fn try_create(&self, object: &DynamicObject) -> Result<(), RunbookError> {
+        let dry = PostParams { dry_run: true, ..PostParams::default() };
+        let created = self.api.create(&dry, object).await;
+        created.map(drop).map_err(self.failed("create", &object.name_any()))
+    }
+
     /// Refuses if another object has the name of this one.
     pub(super) async fn check(&self, object: &DynamicObject) -> Result<(), RunbookError> {
         let found = self.get(&object.name_any()).await?;

@@ -180,9 +180,14 @@ impl Refill<'_> {
         }
     }
 
-    async fn diagnose(&self, depth: Depth) -> Result<(hcp_etcd::Client, Diagnosis), RunbookError> {
+    /// Returns a client of the members.
+    pub(super) async fn connect(&self) -> Result<hcp_etcd::Client, RunbookError> {
         let etcd = HostedEtcd::of_namespace(self.client, self.namespace).await;
-        let client = etcd.map_err(RunbookError::etcd)?.client().map_err(RunbookError::etcd)?;
+        etcd.map_err(RunbookError::etcd)?.client().map_err(RunbookError::etcd)
+    }
+
+    async fn diagnose(&self, depth: Depth) -> Result<(hcp_etcd::Client, Diagnosis), RunbookError> {
+        let client = self.connect().await?;
         let seen = client.observe(depth).await;
         let (history, policy) = (History::default(), DiagnosisPolicy::default());
         let diagnosis = diagnose(&seen, &history, &policy, SystemClock.now());
@@ -210,11 +215,16 @@ impl Refill<'_> {
         if let Some(missing) = self.start(data).await? {
             return Ok(Some(missing));
         }
+        self.delete_secret().await.map(|()| None)
+    }
+
+    /// Deletes the Secret with the URL of the backup.
+    pub(super) async fn delete_secret(&self) -> Result<(), RunbookError> {
         match self.secrets().delete(RESTORE, &DeleteParams::default()).await {
-            Err(kube::Error::Api(status)) if status.code == 404 => Ok(None),
+            Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
             deleted => {
                 let what = format!("delete Secret {}/{RESTORE}", self.namespace);
-                deleted.map(|_| None).map_err(RunbookError::api(what))
+                deleted.map(drop).map_err(RunbookError::api(what))
             }
         }
     }

@@ -76,6 +76,8 @@ pub struct RestoreInPlace {
     store: BackupStore,
     ca: Option<String>,
     has_written_url: AtomicBool,
+    /// The reason why a restore that was killed in its first step can only be undone.
+    obstacle: Option<Box<RunbookError>>,
     record: Record<Restore>,
 }
 
@@ -122,6 +124,7 @@ impl RestoreInPlace {
         let client = &with_time_limit(client, ANSWER);
         let observed = observe(client, &target).await.map_err(Box::new)?;
         let uid = observed.hosted_cluster.object.uid;
+        let mut obstacle = None;
         let record = match unfinished::<Restore>(client, &namespace).await? {
             Some(mut record) if record.undo || record.done > 0 => {
                 record.check(&uid, &namespace)?;
@@ -141,13 +144,20 @@ impl RestoreInPlace {
             unbegun => {
                 let earlier = unbegun.as_ref().filter(|it| it.work.is_named);
                 let named = backup.or_else(|| Some(&earlier?.work.backup));
-                let backup = choose(client, &target, &namespace, store, named).await?;
-                let mut planned = begin(client, &namespace, uid, backup).await?;
-                planned.work.is_named = named.is_some();
+                let planned = async {
+                    let backup = choose(client, &target, &namespace, store, named).await?;
+                    let mut planned = begin(client, &namespace, uid, backup).await?;
+                    planned.work.is_named = named.is_some();
+                    Ok(planned)
+                };
                 // The run may have paused the cluster under its name, but has changed nothing else.
-                match unbegun {
-                    Some(unbegun) => planned.continuing(unbegun.run),
-                    None => planned,
+                match (planned.await, unbegun) {
+                    (planned, None) => planned?,
+                    (Ok(planned), Some(unbegun)) => planned.continuing(unbegun.run),
+                    (Err(error), Some(unbegun)) => {
+                        obstacle = Some(Box::new(error));
+                        unbegun
+                    }
                 }
             }
         };
@@ -158,6 +168,7 @@ impl RestoreInPlace {
             store: store.clone(),
             ca: None,
             has_written_url: false.into(),
+            obstacle,
             record,
         })
     }
@@ -183,20 +194,27 @@ impl RestoreInPlace {
         self.begin(progress).boxed()
     }
 
-    async fn begin(self, progress: impl FnMut(&Progress<'_>)) -> Result<(), RunbookError> {
+    async fn begin(mut self, progress: impl FnMut(&Progress<'_>)) -> Result<(), RunbookError> {
+        if let Some(obstacle) = self.obstacle.take() {
+            return Err(*obstacle);
+        }
         let journal = self.journal().await?;
-        let problem = if journal.record.undo {
-            format!("this restore is being undone; finish that with `undo`; if you cannot, {ANEW}")
-        } else if self.is_outdated(&journal.record).await? {
-            format!(
-                "this restore was planned at {:.0}, and the cluster has been in use since; undo it, and plan again if you still need a restore",
-                journal.record.work.since
-            )
+        let error = if journal.record.undo {
+            refused(format!(
+                "this restore is being undone; finish that with `undo`; if you cannot, {ANEW}"
+            ))
         } else {
-            return super::run(&self, journal, progress).await?.close().await;
+            match self.is_outdated(&journal.record).await {
+                Ok(false) => return super::run(&self, journal, progress).await?.close().await,
+                Ok(true) => refused(format!(
+                    "this restore was planned at {:.0}, and the cluster has been in use since; undo it, and plan again if you still need a restore",
+                    journal.record.work.since
+                )),
+                Err(error) => error,
+            }
         };
         journal.release().await;
-        Err(refused(problem))
+        Err(error)
     }
 
     /// Returns `true` if a restore was left before it replaced any data, and the cluster has served or was backed up since.
@@ -301,6 +319,7 @@ impl RestoreInPlace {
             return Ok(journal);
         }
         self.refill().forbid_repairs(None).await?;
+        self.refill().delete_secret().await?;
         unpause(client, target, &journal.record.owner()?).await.map_err(Box::new)?;
         journal.close().await?;
         Err(refused(format!(
@@ -657,11 +676,14 @@ impl fmt::Display for RestoreInPlace {
         if *undo {
             return f.write_str("This restore is being undone.");
         }
+        if let Some(obstacle) = &self.obstacle {
+            return write!(f, "This restore can only be undone: {obstacle}");
+        }
         let space = needed_space(backup).div_ceil(1_000_000);
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;
         f.write_str("The API is down from step 3 to step 9. ")?;
         f.write_str(match self.record.work.attempts {
-            0 => "Until step 10 is done, `undo` gives the members their old data back.",
+            0 => "`undo` gives the members their old data back, until step 10 is done. An hour after step 4, it refuses if the API serves again.",
             _ => "This restore replaces another one, and cannot be undone.",
         })
     }

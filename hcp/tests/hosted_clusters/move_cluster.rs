@@ -147,7 +147,7 @@ impl World {
         let planes = self.destination.operator.api("HostedControlPlane");
         let is_paused = async || paused_until(&planes.get("prod").await.ok()?);
         eventually("the pause", PATIENCE, is_paused).await.unwrap();
-        self.new.client("etcd-0").await.unwrap().put("last", "write", None).await.unwrap();
+        put(&self.new, "last").await;
         let deployments = self.destination.objects("apps/v1", "Deployment");
         deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
         // The way back takes a second backup if it cannot read the first one.
@@ -437,9 +437,10 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
         eventually("the API", PATIENCE, async || world.source.serves().await.then_some(()))
             .await
             .unwrap();
+        put(&world.old, "returned").await;
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.run(|_| {}).await.unwrap_err().to_string();
-        assert!(refused.contains("started the API server on the source"), "{refused}");
+        assert!(refused.contains("has new writes on the source"), "{refused}");
         world.undo_without_waiting().await.unwrap();
         let refused = late.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("ended since it was planned"), "{refused}");
@@ -456,9 +457,7 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
         assert!(!checks_machines(&world.destination).await);
         let further = world.plan(&destination, &source).await.unwrap_err().to_string();
         assert!(further.contains("is being moved"), "{further}");
-        eventually("writes", PATIENCE, async || world.destination.serves().await.then_some(()))
-            .await
-            .unwrap();
+        put(&world.new, "first").await;
         world.undoes_with_care().await;
         world.is_ready().await;
         let found = repairs.load().await.unwrap().hands_off;
@@ -532,16 +531,18 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
         world.is_ready().await;
         world.refuses_another_release().await;
         world.killed_at("start the control plane on the destination", true).await;
+        put(&world.new, "first").await;
         // The way back has stopped etcd on the source, and its backup is gone. The source still has its own data.
         world.killed_in(MoveCluster::undo, "stop etcd on the source", true).await;
         change_record(&world.source.env, |record| {
-            record["work"]["backup"]["file"] = "gone.db".into();
+            record["work"]["returned"]["file"] = "gone.db".into();
         })
         .await;
         world.undo_with(MoveCluster::giving_up_destination).await.unwrap();
         world.is_ready().await;
 
         world.killed_at("start the control plane on the destination", true).await;
+        put(&world.new, "second").await;
         pause(&world.destination, "true".into()).await;
         let deployments = world.destination.objects("apps/v1", "Deployment");
         // The new API server fails, so somebody starts the old one.
@@ -574,7 +575,7 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
         eventually("the API", PATIENCE, async || world.source.serves().await.then_some(()))
             .await
             .unwrap();
-        world.old.client("etcd-0").await.unwrap().put("late", "write", None).await.unwrap();
+        put(&world.old, "late").await;
         for refused in [plan().await.run(|_| {}).await, plan().await.undo(|_| {}).await] {
             let refused = refused.unwrap_err().to_string();
             assert!(refused.contains("both sides may have new writes"), "{refused}");
@@ -664,7 +665,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         let refused = plan.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("lost data during this move"), "{refused}");
         // Nor may the way back start the control plane on the empty etcd.
-        change_record(&world.source.env, |record| record["work"]["backup"] = Value::Null).await;
+        change_record(&world.source.env, |record| record["work"]["moved"] = Value::Null).await;
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("has lost its data during this run"), "{refused}");
@@ -680,7 +681,7 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
     let test = async {
         world.is_ready().await;
         world.killed_at("start the control plane on the destination", true).await;
-        world.new.client("etcd-0").await.unwrap().put("last", "write", None).await.unwrap();
+        put(&world.new, "last").await;
         // A person gives the run up on the destination, and changes their mind.
         let leases = Api::<Lease>::namespaced(destination.clone(), NAMESPACE);
         let mut lease = leases.get("hcp-runbook").await.unwrap();
@@ -724,6 +725,61 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
             .all(|it| keys.iter().any(|key| key == it))
     );
     world.is_on(&world.destination, &world.source).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
+    let Some(world) = World::new().await else { return };
+    let (source, destination) = (world.source.env.client(), world.destination.env.client());
+    let plan = async || world.plan(&source, &destination).await.unwrap();
+    let test = async {
+        world.is_ready().await;
+        let mut old = world.old.client("etcd-0").await.unwrap();
+        world.killed_at("back up etcd", true).await;
+        put(&world.old, "early").await;
+        let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains(r#"written "early""#), "{refused}");
+        plan().await.undo(|_| {}).await.unwrap();
+        world.is_ready().await;
+
+        // Neither the end of a lease nor an annotation is a write.
+        let lease = old.lease_grant(3600, None).await.unwrap().id();
+        old.put("event", "", Some(etcd_client::PutOptions::new().with_lease(lease))).await.unwrap();
+        world.killed_at("back up etcd", true).await;
+        old.lease_revoke(lease).await.unwrap();
+        let note = Patch::Merge(json!({ "metadata": { "annotations": { "ticket": "1" } } }));
+        let deployments = world.source.objects("apps/v1", "Deployment");
+        deployments.patch("kube-apiserver", &PatchParams::default(), &note).await.unwrap();
+        world.killed_at("start the control plane on the destination", true).await;
+
+        put(&world.new, "first").await;
+        put(&world.old, "given up").await;
+        for refused in [plan().await.run(|_| {}).await, plan().await.undo(|_| {}).await] {
+            let refused = refused.unwrap_err().to_string();
+            assert!(refused.contains("both sides may have new writes"), "{refused}");
+        }
+        // The destination gets a write after its backup, while the source gets that backup.
+        let (sender, mut steps) = tokio::sync::mpsc::unbounded_channel();
+        let undo = plan().await.giving_up_source().undo(move |it| _ = sender.send(it.step));
+        let write = async {
+            while steps.recv().await.unwrap() != "start etcd on the source" {}
+            put(&world.new, "late").await;
+        };
+        let refused = tokio::join!(undo, write).0.unwrap_err().to_string();
+        assert!(refused.contains("have changed during the undo"), "{refused}");
+        world.undo_with(MoveCluster::giving_up_source).await.unwrap();
+    };
+    let ((), written) = world.with_operators(test).await;
+    let keys = keys(&world.old).await;
+    let has = |key: &str| keys.iter().any(|it| it == key);
+    let mut kept = written.iter().map(String::as_str).chain(["early", "first", "late"]);
+    assert!(kept.all(has) && !has("given up"), "{written:?}\n{keys:?}");
+    world.is_on(&world.source, &world.destination).await;
+}
+
+/// Writes to etcd as an API server does, with or without a pod.
+async fn put(etcd: &HostedEtcd, key: &str) {
+    etcd.client("etcd-0").await.unwrap().put(key, "write", None).await.unwrap();
 }
 
 /// Lets all members start again without data.

@@ -237,6 +237,17 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         let nothing = world.plan(&client).await.unwrap().undo(|_| ()).await;
         assert!(nothing.unwrap_err().to_string().contains("nothing to undo"));
 
+        // The process dies in its first step, and the store has no backup afterwards. The pause must not stay.
+        drop(world.stalled_after_step("pause the cluster").await);
+        change_record(&world.env, |record| record["done"] = 0.into()).await;
+        let directory = tempfile::tempdir().unwrap();
+        let empty = BackupStore::directory(directory.path()).unwrap();
+        let plan = async || RestoreInPlace::plan(&client, PROD, &empty, None).await.unwrap();
+        assert!(plan().await.run(|_| ()).await.unwrap_err().to_string().contains("has no backup"));
+        plan().await.undo(|_| ()).await.unwrap();
+        let cluster = world.operator.api("HostedCluster").get("prod").await.unwrap();
+        assert_eq!(paused_until(&cluster), None);
+
         // A person forbids repairs during a run. This outlasts the run.
         drop(world.stalled_after_step("forbid automatic repairs of etcd").await);
         let logbook = hcp::etcd::kube::LeaseLogbook::new(client.clone(), NAMESPACE);

@@ -1,0 +1,374 @@
+//! The objects of the cluster on each side: how a move finds them, knows its own, and removes them.
+
+use std::collections::BTreeSet;
+
+use hcp_etcd::backup::Backup;
+use k8s_openapi::api::core::v1::Namespace;
+use kube::api::{Api, DeleteParams, DynamicObject, Preconditions};
+use kube::{Client, ResourceExt as _};
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::way_back::Way;
+use super::{API_SERVER, HYPERSHIFT, Move, MoveCluster, Step, identity};
+use crate::runbooks::journal::{self, Record};
+use crate::runbooks::objects::{self, Objects, RUN};
+use crate::runbooks::refill::Refill;
+use crate::runbooks::workload::Workload;
+use crate::runbooks::{PATIENCE, POLL, RunbookError, refused};
+
+/// The finalizers of the operators, which do nothing more when their cluster is removed.
+const STOPPED: [&str; 2] = [
+    "hypershift.openshift.io/control-plane-operator-finalizer",
+    "hypershift.openshift.io/component-finalizer",
+];
+
+impl MoveCluster {
+    /// Refuses if a side is not the one of the plan, or has another cluster in the place of ours.
+    pub(super) async fn check_sides(
+        &self,
+        record: &Record<Move>,
+        step: Step,
+    ) -> Result<(), RunbookError> {
+        let Self { source, destination, .. } = self;
+        let is_far = !record.undo || step.needs_destination();
+        if is_far && identity(destination, "destination").await? != record.work.destination {
+            return Err(refused("the destination is another management cluster than before"));
+        }
+        if is_far && step >= Step::StartCluster {
+            self.has_copy(record).await?;
+        } else if !record.undo && self.clusters(destination).get(&self.target.name).await?.is_some()
+        {
+            return Err(refused(format!(
+                "somebody has created {} on the destination, whose operator would disturb the move; undo the move",
+                self.target
+            )));
+        }
+        if step == Step::RemoveSource {
+            self.refuse_others(source, |it| it.uid().as_ref() == Some(&record.uid)).await?;
+        } else if record.undo && is_far && self.created_namespace(record).await?.is_some() {
+            self.refuse_others(destination, |it| objects::is_of(it, &record.run)).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if the destination has a copy of the cluster, and marks it as ours. `kubectl replace` removes the mark, and Argo CD
+    /// may create the copy by itself.
+    pub(super) async fn has_copy(&self, record: &Record<Move>) -> Result<bool, RunbookError> {
+        let clusters = self.clusters(&self.destination);
+        let Some(copy) = clusters.get(&self.target.name).await? else { return Ok(false) };
+        if objects::is_of(&copy, &record.run) {
+            return Ok(true);
+        }
+        let lease = self.leases(&self.destination).get(journal::NAME).await?;
+        let is_marked = lease.is_some_and(|it| objects::is_of(&it, &record.run))
+            || self.created_namespace(record).await?.is_some();
+        if !is_marked || infra_id(&copy).is_none_or(|id| Some(id) != record.work.infra_id) {
+            return Ok(false);
+        }
+        let ours = json!({ "metadata": { "uid": copy.uid(), "annotations": { RUN: record.run } } });
+        clusters.merge(&self.target.name, ours).await.map(|()| true)
+    }
+
+    /// Refuses if a person has released or rebuilt the cluster on the destination, for example while the source was down.
+    pub(super) async fn refuse_takeover(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        let found = self.clusters(&self.destination).get(&self.target.name).await?;
+        let is_ours = |it: &DynamicObject| {
+            record.work.trial.is_some() && infra_id(it) == record.work.infra_id
+        };
+        let Some(cluster) = found.filter(is_ours) else {
+            return Ok(());
+        };
+        let lease = self.leases(&self.destination).get(journal::NAME).await?;
+        let is_held = lease.is_some_and(|it| objects::is_of(&it, &record.run));
+        let is_copy = objects::is_of(&cluster, &record.run);
+        let created = self.created_namespace(record).await?;
+        let has_data = created.is_some_and(|it| it.metadata.deletion_timestamp.is_none());
+        // Otherwise, the way back does not expect any writes on the destination.
+        let is_expected =
+            record.work.moved.is_some() && (!record.undo || record.work.way != Way::Early);
+        if is_held && (is_expected || !self.destination_has_started().await?)
+            || is_copy && !has_data
+            || record.work.is_given_up && (is_copy || is_held || has_data)
+        {
+            return Ok(());
+        }
+        Err(refused(format!(
+            "somebody has taken {} over on the destination, so this move must touch neither side; see \"Giving a run up by hand\" in the documentation of hcp::runbooks",
+            self.target
+        )))
+    }
+
+    /// Returns `true` if the destination has no cluster of this name, or our copy.
+    pub(super) async fn has_no_stranger(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<bool, RunbookError> {
+        let found = self.clusters(&self.destination).get(&self.target.name).await?;
+        Ok(found.is_none() || self.has_copy(record).await?)
+    }
+
+    /// Returns the generation of the API server on one side, or `None` if there is no API server.
+    pub(super) async fn generation(&self, side: &Client) -> Result<Option<i64>, RunbookError> {
+        let server = Workload::new(side, &self.namespace, "Deployment", API_SERVER);
+        Ok(server.get().await?.and_then(|it| it.metadata.generation))
+    }
+
+    /// Returns `true` if the destination may have had an API server. A person may have deleted the Deployment since.
+    pub(super) async fn destination_has_started(&self) -> Result<bool, RunbookError> {
+        let planes =
+            Objects::new(&self.destination, &self.namespace, HYPERSHIFT, "HostedControlPlane");
+        Ok(self.generation(&self.destination).await?.is_some()
+            || !planes.list().await?.is_empty()
+            || self.has_only_volumes().await?)
+    }
+
+    /// Returns `true` if somebody has deleted the control plane on the destination, and the volumes of its etcd are left.
+    pub(super) async fn has_only_volumes(&self) -> Result<bool, RunbookError> {
+        let claims =
+            Objects::new(&self.destination, &self.namespace, "v1", "PersistentVolumeClaim");
+        Ok(self.refill(&self.destination).etcd().get().await?.is_none()
+            && claims.get("data-etcd-0").await?.is_some())
+    }
+
+    /// Refuses if another cluster depends on the control-plane namespace that the move would remove. Either its `HostedCluster` is there,
+    /// or somebody has created a cluster of our name since.
+    pub(super) async fn refuse_others(
+        &self,
+        side: &Client,
+        is_ours: impl Fn(&DynamicObject) -> bool,
+    ) -> Result<(), RunbookError> {
+        if let Some(guest) =
+            Objects::new(side, &self.namespace, HYPERSHIFT, "HostedCluster").list().await?.first()
+        {
+            let (namespace, name) = (&self.namespace, guest.name_any());
+            return Err(refused(format!(
+                "the move would delete namespace {namespace}, which contains HostedCluster {name}; take that cluster away first"
+            )));
+        }
+        let found = self.clusters(side).get(&self.target.name).await?;
+        let Some(other) = found.filter(|cluster| !is_ours(cluster)) else { return Ok(()) };
+        let Self { target, namespace, .. } = self;
+        let uid = other.uid().unwrap_or_default();
+        Err(refused(format!(
+            "somebody has created another {target} (UID {uid}) in namespace {namespace}, which this run would remove; take that cluster away to continue; if its spec.infraID is that of the cluster that moves, pause it and remove its finalizers first, or its operator deletes what the running cluster needs"
+        )))
+    }
+
+    /// Returns the routes and load balancers of one side.
+    pub(super) async fn names(&self, side: &Client) -> Result<objects::Graph, RunbookError> {
+        let mut names = objects::Graph::new();
+        for (api_version, name) in [("route.openshift.io/v1", "Route"), ("v1", "Service")] {
+            let kind = Objects::new(side, &self.namespace, api_version, name);
+            let all = kind.list().await?.into_iter();
+            let public =
+                all.filter(|it| name == "Route" || it.data["spec"]["type"] == "LoadBalancer");
+            names.extend(public.map(|object| (kind.clone(), object)));
+        }
+        Ok(names)
+    }
+
+    /// Deletes the routes and load balancers of one side, so that DNS can follow the other one.
+    pub(super) async fn remove_names(&self, side: &Client) -> Result<(), RunbookError> {
+        for (kind, object) in self.names(side).await? {
+            kind.delete(&object).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the names to which the clusters and node pools of one side refer, except for those with these UIDs.
+    pub(super) async fn used_on(
+        &self,
+        side: &Client,
+        except: &[String],
+    ) -> Result<BTreeSet<String>, RunbookError> {
+        let mut used = BTreeSet::new();
+        for kind in ["HostedCluster", "NodePool"] {
+            let all = Objects::new(side, &self.target.namespace, HYPERSHIFT, kind).list().await?;
+            let others = all.iter().filter(|it| !except.contains(&it.uid().unwrap_or_default()));
+            used.extend(others.flat_map(|it| objects::references(&it.data["spec"])));
+        }
+        Ok(used)
+    }
+
+    /// Removes the cluster and its node pools. The garbage collector must leave their Secrets and `ConfigMaps` if others use them.
+    pub(super) async fn forget_roots(
+        &self,
+        side: &Client,
+        roots: &objects::Graph,
+    ) -> Result<(), RunbookError> {
+        let uids: Vec<_> = roots.iter().filter_map(|(_, root)| root.uid()).collect();
+        let used = self.used_on(side, &uids).await?;
+        for kind in ["Secret", "ConfigMap"] {
+            let kind = Objects::new(side, &self.target.namespace, "v1", kind);
+            for object in kind.list().await?.iter().filter(|it| used.contains(&it.name_any())) {
+                let (ours, others): (Vec<_>, Vec<_>) =
+                    object.owner_references().iter().partition(|it| uids.contains(&it.uid));
+                if !ours.is_empty() {
+                    let metadata = json!({ "ownerReferences": others, "resourceVersion": object.resource_version() });
+                    kind.merge(&object.name_any(), json!({ "metadata": metadata })).await?;
+                }
+            }
+        }
+        objects::forget(roots).await
+    }
+
+    /// Removes the cluster from one side. Machines, DNS names and everything else outside of that side stay.
+    pub(super) async fn remove_from(
+        &self,
+        side: &Client,
+        roots: &objects::Graph,
+    ) -> Result<(), RunbookError> {
+        objects::forget(&objects::machines(side, &self.namespace).await?).await?;
+        let planes = Objects::new(side, &self.namespace, HYPERSHIFT, "HostedControlPlane");
+        let found = planes.list().await?.into_iter().map(|plane| (planes.clone(), plane));
+        objects::forget(&found.collect()).await?;
+        self.forget_roots(side, roots).await?;
+        // The operator on the other side replaces the endpoints in the network of the nodes. What belongs to this side goes with the
+        // namespace.
+        for (api_version, kind) in [(HYPERSHIFT, "AWSEndpointService"), ("apps/v1", "Deployment")] {
+            let kind = Objects::new(side, &self.namespace, api_version, kind);
+            for object in kind.list().await? {
+                let (ours, others): (Vec<_>, Vec<_>) =
+                    object.finalizers().iter().partition(|it| STOPPED.contains(&it.as_str()));
+                if !ours.is_empty() {
+                    let others = json!({ "finalizers": others, "resourceVersion": object.resource_version() });
+                    kind.merge(&object.name_any(), json!({ "metadata": others })).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the node pools of the cluster, then the `HostedCluster`.
+    pub(super) async fn roots(&self, side: &Client) -> Result<objects::Graph, RunbookError> {
+        let pools = Objects::new(side, &self.target.namespace, HYPERSHIFT, "NodePool");
+        let mut roots: objects::Graph = pools
+            .list()
+            .await?
+            .into_iter()
+            .filter(|pool| pool.data["spec"]["clusterName"] == self.target.name.as_str())
+            .map(|pool| (pools.clone(), pool))
+            .collect();
+        let clusters = self.clusters(side);
+        let cluster = clusters.get(&self.target.name).await?;
+        roots.extend(cluster.map(|cluster| (clusters, cluster)));
+        Ok(roots)
+    }
+
+    /// Returns what this run has created on the destination, and the node pools that its cluster got there.
+    pub(super) async fn copied_roots(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<objects::Graph, RunbookError> {
+        let mut roots = self.roots(&self.destination).await?;
+        let is_copy = |(_, root): &(Objects, DynamicObject)| objects::is_of(root, &record.run);
+        // The last one is the `HostedCluster`. Another one of this name has its own node pools.
+        if !roots.last().is_some_and(is_copy) {
+            roots.retain(is_copy);
+        }
+        Ok(roots)
+    }
+
+    pub(super) fn leases(&self, side: &Client) -> Objects {
+        Objects::new(side, &self.namespace, "coordination.k8s.io/v1", "Lease")
+    }
+
+    /// Returns the control-plane namespace on one side.
+    pub(super) async fn namespace_on(
+        &self,
+        side: &Client,
+    ) -> Result<Option<Namespace>, RunbookError> {
+        let found = Api::<Namespace>::all(side.clone()).get_opt(&self.namespace).await;
+        found.map_err(RunbookError::api(format!("read namespace {}", self.namespace)))
+    }
+
+    /// Returns the control-plane namespace that this run has created on the destination. If there is none, a cluster of the same name
+    /// on the destination belongs to somebody else.
+    pub(super) async fn created_namespace(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<Option<Namespace>, RunbookError> {
+        let found = self.namespace_on(&self.destination).await?;
+        Ok(found.filter(|it| objects::is_of(it, &record.run)))
+    }
+
+    pub(super) fn clusters(&self, side: &Client) -> Objects {
+        Objects::new(side, &self.target.namespace, HYPERSHIFT, "HostedCluster")
+    }
+
+    pub(super) async fn back_up(&self, side: &Client) -> Result<Backup, RunbookError> {
+        let client = self.refill(side).connect().await?;
+        Ok(self.store.take(&self.target.to_string(), &client).await?)
+    }
+
+    pub(super) fn refill<'a>(&'a self, client: &'a Client) -> Refill<'a> {
+        let Self { namespace, store, ca, .. } = self;
+        Refill { client, namespace, store, ca: ca.as_deref(), has_written: &self.has_written_url }
+    }
+}
+
+/// Returns the number of ready nodes of a pool.
+pub(super) fn nodes(pool: &DynamicObject) -> i64 {
+    pool.data["status"]["replicas"].as_i64().unwrap_or(0)
+}
+
+/// Returns `spec.infraID` of a `HostedCluster`.
+pub(super) fn infra_id(cluster: &DynamicObject) -> Option<String> {
+    cluster.data["spec"]["infraID"].as_str().map(str::to_owned)
+}
+
+/// Returns the images of the releases in the spec of a `HostedCluster`.
+pub(super) fn releases(cluster: &DynamicObject) -> String {
+    let images =
+        ["release", "controlPlaneRelease"].map(|it| cluster.data["spec"][it]["image"].as_str());
+    images.into_iter().flatten().collect::<Vec<_>>().join(" and ")
+}
+
+/// Deletes a control-plane namespace, and waits until it is gone. Another namespace of the same name stays.
+pub(super) async fn remove_namespace(client: &Client, old: &Namespace) -> Result<(), RunbookError> {
+    let namespaces = Api::<Namespace>::all(client.clone());
+    let name = &old.name_any();
+    let failed = || RunbookError::api(format!("delete namespace {name}"));
+    let begun = Instant::now();
+    while let Some(namespace) = namespaces.get_opt(name).await.map_err(failed())? {
+        if namespace.uid() != old.uid() {
+            break;
+        }
+        if namespace.metadata.deletion_timestamp.is_none() {
+            let this = Preconditions { uid: old.uid(), resource_version: None };
+            let this = DeleteParams::default().preconditions(this);
+            namespaces.delete(name, &this).await.map_err(failed())?;
+        }
+        if begun.elapsed() > PATIENCE {
+            let conditions = namespace.status.and_then(|status| status.conditions);
+            let waits = conditions.into_iter().flatten().filter(|it| it.status == "True");
+            let missing = waits.filter_map(|it| it.message).collect::<Vec<_>>().join("; ");
+            return Err(RunbookError::Stuck {
+                step: "delete the old control-plane namespace",
+                missing,
+            });
+        }
+        sleep(POLL).await;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use hcp_testkit::KubeEnv;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_process_that_wakes_up_late_leaves_a_new_namespace_alone() {
+        let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+        env.create_namespace("clusters-prod").await.unwrap();
+        let namespaces = Api::<Namespace>::all(env.client());
+        let mut old = namespaces.get("clusters-prod").await.unwrap();
+        old.metadata.uid = Some("0b33c66f-37da-462e-b9f8-fc3b1bc86cca".to_owned());
+        remove_namespace(&env.client(), &old).await.unwrap();
+        let new = namespaces.get("clusters-prod").await.unwrap();
+        assert_eq!(new.metadata.deletion_timestamp, None);
+    }
+}

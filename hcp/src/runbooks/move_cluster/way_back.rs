@@ -1,0 +1,443 @@
+//! The undo of a move: its steps, and the turns between the two ways.
+
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use hcp_etcd::recovery::Depth;
+use hcp_etcd::{Clock as _, SystemClock};
+use k8s_openapi::api::core::v1::Namespace;
+use kube::ResourceExt as _;
+use kube::api::{Api, Patch, PatchParams};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::sides::{nodes, remove_namespace};
+use super::steps::{NODES_REPORT, lost_early};
+use super::writes::{Choice, GIVE_UP, start_of};
+use super::{API_SERVER, LAST, Move, MoveCluster, Step};
+use crate::causes::causes;
+use crate::runbooks::journal::Record;
+use crate::runbooks::objects::{self, Objects, RUN};
+use crate::runbooks::refill::{ETCD, OURS, URL_LIFE};
+use crate::runbooks::space::refuse_small_volumes;
+use crate::runbooks::workload::{Workload, ready_of};
+use crate::runbooks::{RunbookError, refused, unpause};
+
+const STEPS_BACK: [(Step, &str); 10] = [
+    (Step::StopDestination, "stop the control plane on the destination, except for etcd"),
+    (Step::BackUpDestination, "back up the destination's etcd"),
+    (Step::StopEtcd, "stop etcd on the source"),
+    (Step::AddData, "give the backup to etcd on the source"),
+    (Step::StartEtcd, "start etcd on the source"),
+    (Step::RemoveRestore, "start etcd again, without the backup"),
+    (Step::StartSource, "start the control plane on the source"),
+    (Step::Unpause, "unpause the cluster"),
+    (Step::StartChecks, "let the source repair machines again"),
+    (Step::RemoveDestination, "remove the cluster from the destination"),
+];
+
+/// The steps that an undo needs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) enum Way {
+    /// The destination has no `HostedCluster`, so the source starts at once.
+    #[default]
+    Early,
+    /// The destination stops, and the source starts with the data that it has.
+    Own,
+    /// The destination stops, and the source starts with the data of the destination.
+    Refill,
+}
+
+impl Step {
+    /// Returns `true` if this step of an undo must wait for the destination. The others must work while the destination is down.
+    pub(super) const fn needs_destination(self) -> bool {
+        matches!(self, Self::StopDestination | Self::BackUpDestination | Self::RemoveDestination)
+    }
+}
+
+impl Record<Move> {
+    /// Returns the steps that lead back from where the move has stopped.
+    pub(super) fn steps_back(&self) -> Vec<(Step, &'static str)> {
+        let [stop, .., start, unpause, checks, remove] = STEPS_BACK;
+        match self.work.way {
+            Way::Early => vec![start, unpause, remove],
+            Way::Own => vec![stop, start, unpause, checks, remove],
+            Way::Refill => STEPS_BACK.into(),
+        }
+    }
+
+    /// Returns `true` if the undo has finished this step.
+    pub(super) fn has_undone(&self, step: Step) -> bool {
+        self.undo && self.steps_back().iter().take(self.done).any(|(done, _)| *done == step)
+    }
+
+    /// Changes the steps of the undo, so that the source gets the chosen data.
+    pub(super) fn follow(&mut self, choice: Choice) {
+        let has_backed_up = self.has_undone(Step::BackUpDestination);
+        match (choice, self.work.way) {
+            // Both ways begin with the stop of the destination.
+            (Choice::Own, Way::Refill) => (self.work.way, self.done) = (Way::Own, self.done.min(1)),
+            (Choice::New, Way::Refill) if has_backed_up => self.done = 0,
+            (Choice::Own, _) | (_, Way::Refill) => {}
+            _ => (self.work.way, self.done) = (Way::Refill, 0),
+        }
+    }
+}
+
+impl MoveCluster {
+    /// Leaves the way back, if the caller wants that and only the destination has the newest writes.
+    pub(super) async fn turn_forward(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
+        if record.work.way != Way::Refill || record.has_undone(Step::RemoveRestore) {
+            return Err(refused("this move is being undone; finish that with `undo`"));
+        } else if !self.abandons_undo {
+            return Err(refused(
+                "this move is being undone; finish that with `undo`; if you cannot, run it with `abandoning_undo`",
+            ));
+        }
+        // The garbage collector may have deleted these with the copy of the cluster. The others may be newer than those of the source.
+        for (kind, object) in self.configuration().await? {
+            let kind = kind.at(&self.destination);
+            if kind.get(&object.name_any()).await?.is_none() {
+                kind.create(&record.run, objects::copy(&object)).await?;
+            }
+        }
+        (record.work.generation_back, record.work.is_given_up) = (None, false);
+        (record.undo, record.done) = (false, Step::StartCluster as usize);
+        Ok(())
+    }
+
+    /// Begins or continues the way back. Refuses before anything is stopped if the way back cannot end.
+    pub(super) async fn turn_back(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
+        let was_given_up = record.work.is_given_up;
+        record.work.is_given_up |= self.gives_up_destination;
+        // The way back must not depend on a destination that does not answer. Its last step looks again.
+        if let Err(taken @ RunbookError::Refused(_)) = self.refuse_takeover(record).await {
+            return Err(taken);
+        }
+        if record.undo {
+            return self.turn_again(record, was_given_up).await;
+        }
+        let done = record.done;
+        if done >= LAST {
+            return Err(refused(
+                "the cluster is being removed from the source; run the move to its end, then move the cluster back",
+            ));
+        }
+        let has_begun = done >= Step::StartCluster as usize;
+        if done > Step::StopSource as usize {
+            self.refuse_deleted(record, has_begun).await?;
+        }
+        if has_begun || self.has_copy(record).await.unwrap_or(false) {
+            record.work.way = Way::Own;
+        }
+        (record.undo, record.done) = (true, 0);
+        record.follow(self.choose(record).await?);
+        let source = self.refill(&self.source);
+        if record.work.way == Way::Refill {
+            let ready = source.etcd().get().await?.as_ref().map_or(0, ready_of);
+            if ready < record.replicas_of(ETCD) {
+                return Err(refused(format!(
+                    "only {ready} pods of etcd in {} on the source are ready, and all must get the data back; repair the others first, or continue the move",
+                    self.namespace
+                )));
+            }
+            self.try_way_back(record).await?;
+        } else if let Some(moved) = &record.work.moved {
+            if let Some(problem) = source.still_has(moved.revision, "continue the move").await? {
+                return Err(refused(format!(
+                    "repair etcd on the source first, or continue the move: {problem}"
+                )));
+            }
+        } else if let Some(trial) = &record.work.trial
+            && done >= Step::StopSource as usize
+            && let Err(lost @ RunbookError::Refused(_)) =
+                source.still_has(trial.revision, &lost_early(trial)).await
+        {
+            return Err(lost);
+        }
+        Ok(())
+    }
+
+    /// Chooses the data again, when an undo is continued.
+    async fn turn_again(
+        &self,
+        record: &mut Record<Move>,
+        was_given_up: bool,
+    ) -> Result<(), RunbookError> {
+        let choice = self.choose(record).await?;
+        record.follow(choice);
+        if record.work.way != Way::Refill || record.has_undone(Step::RemoveRestore) {
+            return Ok(());
+        }
+        self.refuse_deleted(record, false).await?;
+        if let (Choice::Saved, Some(backup)) = (choice, &record.work.returned) {
+            let is_readable = self.store.verify(backup).await.is_ok();
+            let is_too_late = !was_given_up && record.has_undone(Step::StopEtcd);
+            if self.gives_up_destination && (is_too_late || !is_readable) {
+                return Err(refused(
+                    "the source already gets the data of the destination; undo without `giving_up_destination`, or run with `abandoning_undo`",
+                ));
+            } else if !is_readable {
+                // The backup is damaged, or in another store. The destination still has the data.
+                (record.work.is_given_up, record.done) = (false, 0);
+            }
+        }
+        if record.done == 0 && self.has_copy(record).await? {
+            self.try_way_back(record).await?;
+        }
+        Ok(())
+    }
+
+    /// Refuses if the steps of the undo no longer lead to the newest writes. Its first step can still change them.
+    pub(super) async fn check_way(
+        &self,
+        record: &mut Record<Move>,
+        step: Step,
+    ) -> Result<(), RunbookError> {
+        let before = (record.work.way, record.done);
+        record.follow(self.choose(record).await?);
+        if step == Step::StopDestination || before == (record.work.way, record.done) {
+            return Ok(());
+        }
+        Err(refused(format!(
+            "the data of {} have changed during the undo; if an API server runs without a pod, end it; then undo again",
+            self.target
+        )))
+    }
+
+    /// Refuses if the source has lost the cluster or is about to lose it. Node pools count if the destination has `pools` of its own.
+    async fn refuse_deleted(&self, record: &Record<Move>, pools: bool) -> Result<(), RunbookError> {
+        let roots = self.roots(&self.source).await?;
+        let is_gone = |(kind, name): &(&str, &String)| {
+            !roots.iter().any(|(its, root)| {
+                its.resource.kind == *kind
+                    && root.name_any() == **name
+                    && root.metadata.deletion_timestamp.is_none()
+            })
+        };
+        let pools = record.work.nodes.keys().filter(|_| pools).map(|name| ("NodePool", name));
+        let gone = [("HostedCluster", &self.target.name)].into_iter().chain(pools).find(is_gone);
+        let Some((kind, name)) = gone else { return Ok(()) };
+        Err(refused(format!(
+            "somebody has deleted {kind} {name} on the source, which would end its machines; there is no way back, so run the move to its end, or see \"Giving a run up by hand\" in the documentation of hcp::runbooks"
+        )))
+    }
+
+    /// Works on a step that brings the cluster back.
+    pub(super) async fn advance_back(
+        &self,
+        record: &mut Record<Move>,
+        step: Step,
+    ) -> Result<Option<String>, RunbookError> {
+        let Self { source, destination, namespace, target, .. } = self;
+        match step {
+            Step::StopDestination => {
+                if let Some(missing) = self.stop_destination(record).await? {
+                    return Ok(Some(missing));
+                }
+                // The destination may have got its first write just now.
+                record.follow(self.choose(record).await?);
+                if record.work.way == Way::Own {
+                    record.work.generation_back =
+                        Some(self.generation(destination).await?.unwrap_or(0));
+                }
+            }
+            // The source may have lost its own data to the earlier backup of the destination, so it gets that one.
+            Step::BackUpDestination if record.work.is_given_up => {}
+            Step::BackUpDestination => return self.back_up_destination(record).await,
+            Step::StopEtcd => {
+                let old = self.refill(source);
+                old.forbid_repairs(Some(&format!("{OURS} moves the cluster back"))).await?;
+                return old.etcd().stop().await;
+            }
+            Step::RemoveDestination => {
+                let created = self.created_namespace(record).await?;
+                if created.is_some() {
+                    self.refuse_new_machines(record).await?;
+                    self.remove_from(destination, &self.copied_roots(record).await?).await?;
+                }
+                // Another cluster may have begun to use a copy.
+                let used = self.used_on(destination, &[]).await?;
+                for kind in ["Secret", "ConfigMap"] {
+                    let kind = Objects::new(destination, &target.namespace, "v1", kind);
+                    for object in kind.list().await? {
+                        if objects::is_of(&object, &record.run)
+                            && !used.contains(&object.name_any())
+                        {
+                            kind.delete(&object).await?;
+                        }
+                    }
+                }
+                if let Some(created) = created {
+                    remove_namespace(destination, &created).await?;
+                }
+            }
+            Step::StartChecks => return self.start_checks(record).await,
+            Step::StartSource => {
+                if record.work.way != Way::Early {
+                    // Until DNS leads back, healthy nodes look dead to the source.
+                    let checks =
+                        objects::health_checks(objects::machines(source, namespace).await?, None);
+                    objects::pause_machines(&checks, Some(&record.run)).await?;
+                }
+                let all = Workload::all(source, namespace).await?;
+                let started = all.iter().map(|(it, now)| {
+                    let replicas = *record.replicas.get(&it.name).unwrap_or(now);
+                    // Others may have been broken before the move.
+                    let ready =
+                        replicas.min((it.name == API_SERVER && record.work.servers > 0).into());
+                    it.start(replicas, ready)
+                });
+                return Ok(try_join_all(started).await?.into_iter().flatten().next());
+            }
+            _ => {
+                // An earlier way back may have been abandoned.
+                self.refill(source).forbid_repairs(record.work.hands_off.as_deref()).await?;
+                record.work.unpaused = Some(SystemClock.now());
+                return unpause(source, target, record).await;
+            }
+        }
+        Ok(None)
+    }
+
+    /// Backs up the stopped destination. Refuses if the backup would replace data of the source that it lacks.
+    async fn back_up_destination(
+        &self,
+        record: &mut Record<Move>,
+    ) -> Result<Option<String>, RunbookError> {
+        let Self { destination, namespace, .. } = self;
+        if let Some(missing) = Workload::stop_all(destination, namespace).await? {
+            return Ok(Some(missing));
+        }
+        let generation = self.generation(destination).await?;
+        let backup = match self.back_up(destination).await {
+            Err(error) if !error.is_final() => {
+                return Ok(Some(format!("{}; if etcd there is lost, {GIVE_UP}", causes(&error))));
+            }
+            backup => backup?,
+        };
+        if Some(backup.revision) < record.work.saved_revision() {
+            return Err(refused(format!(
+                "etcd on the destination lacks data that the source has; to go back to the data of the source, {GIVE_UP}"
+            )));
+        }
+        record.work.refills.push(start_of(&backup));
+        record.work.returned = Some(backup);
+        record.work.generation_back = Some(generation.unwrap_or(0));
+        Ok(None)
+    }
+
+    /// Stops the control plane on the destination, so that nobody starts it again. Returns the pods that are still there.
+    pub(super) async fn stop_destination(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<Option<String>, RunbookError> {
+        let Self { destination, namespace, .. } = self;
+        let roots = self.copied_roots(record).await?;
+        if roots.iter().any(|(kind, _)| kind.resource.kind == "HostedCluster")
+            && self.namespace_on(destination).await?.is_some()
+        {
+            // If somebody has deleted the namespace, the operator has created it again for our copy.
+            let ours = Patch::Merge(json!({ "metadata": { "annotations": { RUN: record.run } } }));
+            let namespaces = Api::<Namespace>::all(destination.clone());
+            let marked = namespaces.patch(namespace, &PatchParams::default(), &ours).await;
+            marked.map_err(RunbookError::api(format!("annotate namespace {namespace}")))?;
+        }
+        // Without the cluster and its pools, no operator starts the control plane again.
+        self.forget_roots(destination, &roots).await?;
+        if self.created_namespace(record).await?.is_none() {
+            // The data of the destination are gone. A control plane of this name there is not ours.
+            return Ok(None);
+        }
+        if let Some(missing) = Workload::stop_all(destination, namespace).await? {
+            return Ok(Some(missing));
+        }
+        self.remove_names(destination).await.map(|()| None)
+    }
+
+    /// Backs up a destination that serves. The way back must not stop it and then find that the store fails, or that the data do not fit.
+    async fn try_way_back(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        if record.work.is_given_up {
+            return Ok(());
+        } else if self.has_only_volumes().await? {
+            return Err(refused(format!(
+                "etcd on the destination is gone, but its volumes have the newest writes; unpause the cluster there, so that etcd starts again; or {GIVE_UP}"
+            )));
+        }
+        let name = &self.target.name;
+        let old = self.clusters(&self.source).get(name).await?;
+        if let Some((old, new)) = old.zip(self.clusters(&self.destination).get(name).await?)
+            && let Some(field) = ["release", "controlPlaneRelease", "secretEncryption"]
+                .into_iter()
+                .find(|field| old.data["spec"][field] != new.data["spec"][field])
+        {
+            return Err(refused(format!(
+                "spec.{field} differs on the destination, so the source might not read its data; continue the move, and then move the cluster back"
+            )));
+        }
+        let Some(mut backup) = record.work.moved.clone() else { return Ok(()) };
+        if matches!(self.is_available(&self.destination, Duration::ZERO).await, Ok(None)) {
+            backup = self.back_up(&self.destination).await?;
+        }
+        self.store.presigned_url(&backup, URL_LIFE).await?;
+        let Ok(etcd) = self.refill(&self.source).connect().await else { return Ok(()) };
+        let members = etcd.observe(Depth::Status).await.members;
+        refuse_small_volumes(&self.source, &self.namespace, &members, &backup).await
+    }
+
+    /// Releases the health checks that the way back has paused, when the source sees its nodes again.
+    async fn start_checks(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
+        let Self { source, namespace, .. } = self;
+        if self.names(source).await?.is_empty() {
+            return Ok(Some(
+                "the operators have not created the routes and load balancers again".to_owned(),
+            ));
+        }
+        // Without its controllers, the source still shows the nodes from before the move.
+        if let Some(name) = self.first_down(source, record).await? {
+            return Ok(Some(format!("{name} has no ready pod on the source; look at its pods")));
+        }
+        let machines = objects::machines(source, namespace).await?;
+        // A pool may have shrunk since the end of the pause.
+        let most = i64::try_from(objects::computers(&machines).len()).unwrap_or(i64::MAX);
+        let before = most.min(record.work.nodes.values().sum());
+        let checks = objects::health_checks(machines, Some(&record.run));
+        if checks.is_empty() && (before == 0 || record.work.servers == 0) {
+            return Ok(self
+                .is_available(source, Duration::ZERO)
+                .await?
+                .filter(|_| record.work.servers > 0));
+        }
+        if record
+            .work
+            .unpaused
+            .is_some_and(|at| SystemClock.now().duration_since(at).unsigned_abs() < NODES_REPORT)
+        {
+            return Ok(Some("the nodes need two minutes to report".to_owned()));
+        }
+        if let Some(missing) = self.is_available(source, NODES_REPORT).await? {
+            return Ok(Some(missing));
+        }
+        let now: i64 = self.roots(source).await?.iter().map(|(_, root)| nodes(root)).sum();
+        if now < before {
+            return Ok(Some(format!(
+                "{now} of {before} nodes have found the source; check DNS; if the others are gone, delete their Machines in {namespace}"
+            )));
+        }
+        objects::pause_machines(&checks, None).await.map(|()| None)
+    }
+
+    /// Refuses if the destination has created machines. Without their objects, nobody would ever end their computers.
+    async fn refuse_new_machines(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        let mut new = objects::machines(&self.destination, &self.namespace).await?;
+        new.retain(|(_, it)| {
+            !objects::is_of(it, &record.run) && it.metadata.deletion_timestamp.is_none()
+        });
+        let Some((name, computer)) = objects::computers(&new).pop_first() else { return Ok(()) };
+        Err(refused(format!(
+            "the cluster works on the source again, but only the destination knows Machine {}/{name}; drain and end its computer ({}), delete the Machine with --wait=false, and undo again",
+            self.namespace,
+            computer.as_deref().unwrap_or("no providerID yet")
+        )))
+    }
+}
