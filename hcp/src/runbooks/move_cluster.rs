@@ -115,7 +115,7 @@ const LAST: usize = STEPS.len() - 1;
 /// destination must support the version of the cluster, and must not be older than that of the source.
 ///
 /// If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
-/// cluster there again; before an undo, do the same on the destination. From step 10 on, change the cluster only on the destination: later changes on the source are not copied.
+/// cluster there again; before an undo, do the same on the destination. From step 9 on, changes on the source are not copied. Wait for step 10, and make them on the destination.
 /// Do not let a pool grow or shrink before the end: a machine that comes or goes stops the move. The move cannot check
 /// nodes that have no `Machine`, as on the platform `None`. Its last step deletes the old volumes of etcd, with the data of earlier restores.
 ///

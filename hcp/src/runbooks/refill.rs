@@ -163,6 +163,14 @@ impl Refill<'_> {
         Some(self.diagnose(Depth::Status).await.ok()?.1.position?.position.revision)
     }
 
+    /// Returns the first write of a client after this revision.
+    pub(super) async fn first_write_after(
+        &self,
+        revision: u64,
+    ) -> Result<Option<hcp_etcd::Write>, RunbookError> {
+        self.connect().await?.first_write_after(revision).await.map_err(RunbookError::etcd)
+    }
+
     /// Refuses if etcd has fallen behind this revision. Returns the diagnosis while etcd does not serve.
     pub(super) async fn still_has(
         &self,

@@ -226,8 +226,7 @@ impl RestoreInPlace {
         if !is_left || self.refill().has_script().await? {
             return Ok(false);
         }
-        let backups = self.store.list(&self.target.to_string()).await?;
-        Ok(backups.iter().any(|it| it.time > since + LONGEST) || self.serves().await?)
+        Ok(self.has_later_backup(record).await? || self.serves().await?)
     }
 
     /// Returns `true` if an API server of the cluster is ready.
@@ -241,7 +240,7 @@ impl RestoreInPlace {
     /// If the API has already served the restored data, restart all its clients afterwards, such as kubelets and the rest of the
     /// control plane. The old data have lower revisions, so clients that watch would see no changes.
     ///
-    /// An hour after the stop of etcd, a restore whose API serves again can no longer be undone.
+    /// An hour after the stop of etcd, a restore can no longer be undone if its cluster has been in use again. `run` and `undo` then close it.
     ///
     /// If the old data are gone, for example because somebody has deleted the volumes, the API stays down. Use
     /// [`plan_anew`](Self::plan_anew) then.
@@ -306,18 +305,10 @@ impl RestoreInPlace {
             journal.record = self.record.clone();
             journal.save().await?;
         }
-        let Record { done, work: Restore { since, .. }, .. } = journal.record;
-        let now = SystemClock.now();
-        if done == 0 || now.duration_since(since).unsigned_abs() < LONGEST {
+        if !self.is_in_use_again(&journal.record).await? {
             return Ok(journal);
         }
-        let until =
-            observe(client, target).await.map_err(Box::new)?.hosted_cluster.object.paused_until;
-        let is_paused = effective_state(until.as_deref(), PausedKind::HostedCluster, now).paused;
-        let is_held = is_paused && done < Step::StartServers as usize;
-        if done <= Step::StartServers as usize && (is_held || !self.serves().await?) {
-            return Ok(journal);
-        }
+        let since = journal.record.work.since;
         self.refill().forbid_repairs(None).await?;
         self.refill().delete_secret().await?;
         unpause(client, target, &journal.record.owner()?).await.map_err(Box::new)?;
@@ -325,6 +316,37 @@ impl RestoreInPlace {
         Err(refused(format!(
             "the cluster has been in use since the restore of {since:.0}, which is closed now; for a new restore, plan again"
         )))
+    }
+
+    /// Returns `true` if an hour has passed, and the cluster has gone on without the rest of the restore.
+    async fn is_in_use_again(&self, record: &Record<Restore>) -> Result<bool, RunbookError> {
+        let (done, now) = (record.done, SystemClock.now());
+        if done == 0 || now.duration_since(record.work.since).unsigned_abs() < LONGEST {
+            return Ok(false);
+        }
+        let cluster = observe(&self.client, &self.target).await.map_err(Box::new)?.hosted_cluster;
+        let until = cluster.object.paused_until;
+        let is_paused = effective_state(until.as_deref(), PausedKind::HostedCluster, now).paused;
+        if is_paused && !record.undo && done <= Step::StopServers as usize {
+            // The run has not stopped the API yet.
+            return Ok(false);
+        } else if done > Step::StartServers as usize || self.serves().await? {
+            return Ok(true);
+        }
+        // The API may be down for a new reason.
+        let (etcd, restored) = (self.refill(), record.data().revision());
+        let has_writes = match etcd.revision().await {
+            Some(_) => etcd.first_write_after(restored).await?.is_some(),
+            None => done > Step::StartEtcd as usize,
+        };
+        // An API server that never gets ready writes, too. The undo of such a restore must stay possible.
+        Ok(has_writes && (!is_paused || self.has_later_backup(record).await.unwrap_or(false)))
+    }
+
+    /// Returns `true` if the cluster was backed up more than an hour after the restore began.
+    async fn has_later_backup(&self, record: &Record<Restore>) -> Result<bool, RunbookError> {
+        let backups = self.store.list(&self.target.to_string()).await?;
+        Ok(backups.iter().any(|it| it.time > record.work.since + LONGEST))
     }
 
     async fn advance(
@@ -683,7 +705,7 @@ impl fmt::Display for RestoreInPlace {
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;
         f.write_str("The API is down from step 3 to step 9. ")?;
         f.write_str(match self.record.work.attempts {
-            0 => "`undo` gives the members their old data back, until step 10 is done. An hour after step 4, it refuses if the API serves again.",
+            0 => "`undo` gives the members their old data back, until step 10 is done. An hour after step 4, it refuses if the cluster has been in use again.",
             _ => "This restore replaces another one, and cannot be undone.",
         })
     }

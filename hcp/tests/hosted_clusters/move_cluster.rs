@@ -254,6 +254,13 @@ impl World {
         let clusters = self.source.operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &held).await.unwrap();
         clusters.delete("prod", &DeleteParams::default()).await.unwrap();
+        self.killed_at("let the destination look after the machines", true).await;
+        let machine = json!({ "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "Machine", "metadata": { "name": "late" } });
+        let machines = self.source.machines();
+        machines.create(&PostParams::default(), &from_value(machine).unwrap()).await.unwrap();
+        let refused = self.plan(&source, &destination).await.unwrap().run(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("only the source knows Machine"));
+        machines.delete("late", &DeleteParams::default()).await.unwrap();
         self.killed_at("remove the cluster from the source", true).await;
         assert_eq!(secrets.get("pull-secret").await.unwrap().owner_references(), []);
         // Before the process continues, somebody creates a cluster of the same name on the source.

@@ -304,6 +304,38 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
+    let Some(world) = World::new().await else { return };
+    world.back_up().await;
+    let client = world.env.client();
+    let deployments = Api::<Deployment>::namespaced(client.clone(), NAMESPACE);
+    let leave = async |key| {
+        drop(world.stalled_after_step("remove the restore from etcd's pods").await);
+        world.put(key).await;
+        change_record(&world.env, |record| record["work"]["since"] = "2026-01-01T00:00:00Z".into())
+            .await;
+    };
+    let test = async {
+        // A person starts the API by hand, and leaves the pause.
+        leave("first").await;
+        let three = Patch::Merge(json!({ "spec": { "replicas": 3 } }));
+        deployments.patch("kube-apiserver", &PatchParams::default(), &three).await.unwrap();
+        let serves = async || deployments.get("kube-apiserver").await.ok()?.status?.ready_replicas;
+        eventually("the API", Duration::from_secs(60), serves).await.unwrap();
+        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        assert!(refused.to_string().contains("which is closed now"), "{refused}");
+        assert_eq!(keys(&world.etcd).await, ["first"]);
+
+        // The cluster was in use, and is down again. The old run must not pass for the restore that somebody wants now.
+        leave("second").await;
+        world.back_up().await;
+        let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
+        assert!(refused.to_string().contains("which is closed now"), "{refused}");
+    };
+    world.with_operators(test.boxed_local()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_volume_that_is_lost_meanwhile_does_not_end_a_restore_or_its_undoing() {
     let Some(world) = World::new().await else { return };
     world.put("before").await;

@@ -213,6 +213,23 @@ impl MoveCluster {
         objects::forget(roots).await
     }
 
+    /// Refuses to remove a side that alone knows these machines. Without their objects, nobody would ever end their computers.
+    pub(super) fn refuse_machines(
+        &self,
+        mut machines: objects::Graph,
+        side: &str,
+    ) -> Result<(), RunbookError> {
+        machines.retain(|(_, it)| it.metadata.deletion_timestamp.is_none());
+        let Some((name, computer)) = objects::computers(&machines).pop_first() else {
+            return Ok(());
+        };
+        Err(refused(format!(
+            "the cluster works without the {side}, but only the {side} knows Machine {}/{name}; drain and end its computer ({}), delete the Machine with --wait=false, and try again",
+            self.namespace,
+            computer.as_deref().unwrap_or("no providerID yet")
+        )))
+    }
+
     /// Removes the cluster from one side. Machines, DNS names and everything else outside of that side stay.
     pub(super) async fn remove_from(
         &self,

@@ -219,6 +219,7 @@ impl MoveCluster {
                 if let Some(missing) = self.is_available(&self.destination, Duration::ZERO).await? {
                     return Ok(Some(missing));
                 }
+                self.refuse_late_machines(record).await?;
                 self.remove_from(source, &self.roots(source).await?).await?;
                 // From now on, other runbooks can work on the cluster.
                 let leases = self.leases(destination);
@@ -231,6 +232,19 @@ impl MoveCluster {
             _ => {}
         }
         Ok(None)
+    }
+
+    /// Refuses if the source has created machines since its stop, because somebody has started it again.
+    async fn refuse_late_machines(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        let Self { source, destination, namespace, .. } = self;
+        let (stop, mut late) = (record.data()?.since, objects::machines(source, namespace).await?);
+        let known = objects::computers(&objects::machines(destination, namespace).await?);
+        // The destination may have deleted older ones by now.
+        late.retain(|(_, it)| {
+            it.creation_timestamp().is_some_and(|created| created.0 > stop)
+                && !known.contains_key(&it.name_any())
+        });
+        self.refuse_machines(late, "source")
     }
 
     /// Backs up the stopped source, and notes how it is now.

@@ -253,7 +253,9 @@ impl MoveCluster {
             Step::RemoveDestination => {
                 let created = self.created_namespace(record).await?;
                 if created.is_some() {
-                    self.refuse_new_machines(record).await?;
+                    let mut new = objects::machines(destination, namespace).await?;
+                    new.retain(|(_, it)| !objects::is_of(it, &record.run));
+                    self.refuse_machines(new, "destination")?;
                     self.remove_from(destination, &self.copied_roots(record).await?).await?;
                 }
                 // Another cluster may have begun to use a copy.
@@ -425,19 +427,5 @@ impl MoveCluster {
             )));
         }
         objects::pause_machines(&checks, None).await.map(|()| None)
-    }
-
-    /// Refuses if the destination has created machines. Without their objects, nobody would ever end their computers.
-    async fn refuse_new_machines(&self, record: &Record<Move>) -> Result<(), RunbookError> {
-        let mut new = objects::machines(&self.destination, &self.namespace).await?;
-        new.retain(|(_, it)| {
-            !objects::is_of(it, &record.run) && it.metadata.deletion_timestamp.is_none()
-        });
-        let Some((name, computer)) = objects::computers(&new).pop_first() else { return Ok(()) };
-        Err(refused(format!(
-            "the cluster works on the source again, but only the destination knows Machine {}/{name}; drain and end its computer ({}), delete the Machine with --wait=false, and undo again",
-            self.namespace,
-            computer.as_deref().unwrap_or("no providerID yet")
-        )))
     }
 }

@@ -199,8 +199,7 @@ impl MoveCluster {
             let Some(known) = known.iter().filter(|known| **known <= now).max() else {
                 return Ok(History::Unavailable);
             };
-            let write = side.connect().await?.first_write_after(*known).await;
-            let write = write.map_err(RunbookError::etcd)?;
+            let write = side.first_write_after(*known).await?;
             return Ok(History::Read(write.map(|write| write.to_string())));
         }
         let serves = ready_of(&set) > replicas_of(&set) / 2;
