@@ -1,9 +1,11 @@
 //! Long procedures on hosted clusters, which can be killed and run again.
 //!
 //! ```no_run
-//! # async fn example(client: hcp::kube::Client, store: hcp::etcd::backup::BackupStore) -> Result<(), Box<dyn std::error::Error>> {
+//! # async fn example(client: hcp::kube::Client) -> Result<(), Box<dyn std::error::Error>> {
+//! use hcp::etcd::backup::{BackupStore, S3Config};
 //! use hcp::runbooks::RestoreInPlace;
 //!
+//! let store = BackupStore::s3(&S3Config::new("my-bucket", "eu-central-1"))?;
 //! // The newest backup of clusters/prod in the store.
 //! let restore = RestoreInPlace::plan(&client, "clusters/prod", &store, None).await?;
 //! println!("{restore}"); // every step, and the backup

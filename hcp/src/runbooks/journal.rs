@@ -16,6 +16,7 @@ use kube::api::{Api, DeleteParams, ObjectMeta, PostParams, Preconditions};
 use kube::{Client, ResourceExt as _};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{POLL, RunbookError, refused};
@@ -300,17 +301,18 @@ fn holder(lease: &Lease) -> Option<String> {
 
 fn record<W: DeserializeOwned>(lease: &Lease) -> Result<Option<Record<W>>, RunbookError> {
     let Some(text) = lease.annotations().get(RECORD) else { return Ok(None) };
-    let found = serde_json::from_str(text).map_err(|error| error.to_string());
-    let found = found.and_then(|found: Record<W>| match found.format {
-        FORMAT => Ok(Record { is_continued: true, ..found }),
-        other => Err(format!("format {other} instead of {FORMAT}")),
-    });
-    found.map(Some).map_err(|problem| {
-        let namespace = lease.namespace().unwrap_or_default();
-        refused(format!(
-            "Lease {namespace}/{NAME} has an unfinished run of another runbook or of another version of this crate ({problem}); finish or undo the run with the program that began it, or see `Giving a run up by hand` in the documentation"
-        ))
-    })
+    let found: Value = serde_json::from_str(text).unwrap_or_default();
+    let what = if found["format"] != FORMAT {
+        "run of another version of this crate"
+    } else if let Ok(found) = serde_json::from_value(found) {
+        return Ok(Some(Record { is_continued: true, ..found }));
+    } else {
+        "run of another runbook (a move or a restore)"
+    };
+    let namespace = lease.namespace().unwrap_or_default();
+    Err(refused(format!(
+        "Lease {namespace}/{NAME} has an unfinished {what}; finish or undo the run with the program that began it, or see `Giving a run up by hand` in the documentation"
+    )))
 }
 
 #[cfg(test)]

@@ -202,7 +202,9 @@ impl MoveCluster {
             return Err(refused("the source and the destination are the same management cluster"));
         }
         if begun.as_ref().is_some_and(|begun| begun.work.destination != to) {
-            return Err(refused(format!("{cluster} is being moved to another management cluster")));
+            return Err(refused(format!(
+                "{cluster} is being moved between other sides; to continue or undo that move, name the same source and destination as at its begin"
+            )));
         }
         let work = Move { destination: to, ..Move::default() };
         let mut this = Self {
@@ -291,7 +293,7 @@ impl MoveCluster {
         self
     }
 
-    /// Moves the cluster.
+    /// Moves the cluster. After the last step, this waits until the old namespace is gone, and reports no progress meanwhile.
     ///
     /// If the process is killed or the future is dropped, plan and run again to continue. If a step cannot be finished, repair
     /// what the error names and do the same, or call [`undo`](Self::undo).
@@ -324,6 +326,8 @@ impl MoveCluster {
     /// the `HostedCluster` and its node pools on the destination do not come back. From step 10 on, all pods of etcd on the source
     /// must be ready, and both sides must have the same release and encryption keys. The pods must also reach the store; if they
     /// do not, [`abandoning_undo`](Self::abandoning_undo) starts the destination again.
+    ///
+    /// From step 10 on, an undo also waits two minutes for the nodes, while the API already serves.
     ///
     /// If the destination does not answer, this depends on how far the move has come. Before step 10, the cluster works on the source
     /// again at once, and only the last step waits for the destination. Later, the destination may own the machines, so the source must
@@ -376,7 +380,16 @@ impl MoveCluster {
     async fn settled(&self) -> Result<(DynamicObject, objects::Graph), RunbookError> {
         let Self { source, destination, namespace, target, .. } = self;
         let cluster = self.clusters(source).get(&target.name).await?;
-        let cluster = cluster.ok_or_else(|| refused(format!("the source has no {target}")))?;
+        let Some(cluster) = cluster else {
+            let has_moved = self.clusters(destination).get(&target.name).await?.is_some();
+            return Err(refused(if has_moved {
+                format!(
+                    "only the destination has {target}; its move has ended, or the sides are swapped"
+                )
+            } else {
+                format!("neither side has {target}; check the name and the two clients")
+            }));
+        };
         let (old, new) = (operator(source).await.ok(), operator(destination).await?);
         if let Some(obstacle) = obstacle(&cluster).or_else(|| unsupported(&cluster, old, new)) {
             return Err(refused(format!("{target} cannot move: {obstacle}")));

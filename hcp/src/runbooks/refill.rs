@@ -136,8 +136,10 @@ impl Refill<'_> {
             self.write_secret(data).await?;
         }
         let missing = self.etcd().start(data.replicas, data.ready).await?;
-        if missing.is_some() {
-            return Ok(missing);
+        if let Some(missing) = missing {
+            let is_untrusted = ["curl: (60)", "curl: (77)"].iter().any(|it| missing.contains(it));
+            let remedy = "; etcd does not trust the store, so continue with `with_ca`";
+            return Ok(Some(missing + if is_untrusted { remedy } else { "" }));
         }
         if data.undo {
             let is_moving = self.has_script().await?;

@@ -86,7 +86,7 @@ impl RestoreInPlace {
     /// was backed up again, name the backup.
     ///
     /// `cluster` is the namespace and the name of the `HostedCluster`, such as `clusters/prod`. The store must know the
-    /// cluster by the same name. If a process was killed during a restore, the plan continues it.
+    /// cluster by the same name, as in [`BackupStore::take`] and [`BackupStore::list`]. If a process was killed during a restore, the plan continues it.
     ///
     /// # Errors
     /// [`RunbookError`] with the reason why the restore must not begin.
@@ -178,6 +178,15 @@ impl RestoreInPlace {
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
         self.ca = Some(pem.into());
         self
+    }
+
+    /// Returns `true` if the plan continues an unfinished restore.
+    ///
+    /// A finished restore leaves no record, so the next plan is for a new one, which loses all writes since. A program that starts again by
+    /// itself, such as a Job, must check this on its later starts.
+    #[must_use]
+    pub const fn is_continued(&self) -> bool {
+        self.record.is_continued
     }
 
     /// Restores the backup.
@@ -474,8 +483,12 @@ impl Runbook for RestoreInPlace {
     type Step = Step;
     type Work = Restore;
 
-    fn steps(_: &Record<Restore>) -> Vec<(Step, &'static str)> {
-        STEPS.into()
+    fn steps(record: &Record<Restore>) -> Vec<(Step, &'static str)> {
+        let name = |(step, name)| match step {
+            Step::AddRestore if record.undo => (step, "give the members their old data back"),
+            _ => (step, name),
+        };
+        STEPS.map(name).into()
     }
 
     fn advance<'a>(
@@ -555,7 +568,7 @@ async fn choose(
     };
     let Some(backup) = chosen else {
         return Err(refused(format!(
-            "the store has no backup of {cluster} with its OpenShift id; if another one is of this cluster, name it"
+            "the store has no backup under the name {cluster} with the OpenShift id of this cluster; check the store; if `BackupStore::list` shows the right one, name it"
         )));
     };
     if backup.cluster != cluster || !backup.may_be_of(id.as_deref()) {
@@ -686,7 +699,7 @@ impl fmt::Display for RestoreInPlace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Record { work: Restore { backup, .. }, done, undo, .. } = &self.record;
         writeln!(f, "restore {} from {backup}", self.target)?;
-        write_steps(f, &STEPS, *done, |step| match step {
+        write_steps(f, &Self::steps(&self.record), *done, |step| match step {
             Step::Pause => Some("the operators confirm the pause"),
             Step::StopServers | Step::StopEtcd => Some("all pods have ended"),
             Step::StartEtcd => Some("every member has put its data in place"),

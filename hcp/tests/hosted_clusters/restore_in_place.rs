@@ -243,6 +243,7 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         let directory = tempfile::tempdir().unwrap();
         let empty = BackupStore::directory(directory.path()).unwrap();
         let plan = async || RestoreInPlace::plan(&client, PROD, &empty, None).await.unwrap();
+        assert!(plan().await.is_continued());
         assert!(plan().await.run(|_| ()).await.unwrap_err().to_string().contains("has no backup"));
         plan().await.undo(|_| ()).await.unwrap();
         let cluster = world.operator.api("HostedCluster").get("prod").await.unwrap();

@@ -430,7 +430,8 @@ impl MoveCluster {
             }
             _ if was_paused(&cluster, SystemClock.now()) => Some(why_paused(&cluster)),
             Some(available) => {
-                let why = available["message"].as_str().unwrap_or_default();
+                let why = available["message"].as_str().filter(|it| !it.is_empty());
+                let why = why.unwrap_or("its operator names no reason");
                 Some(format!("the cluster is not available: {why}"))
             }
             None => Some("the operator has not looked at the cluster yet".to_owned()),
