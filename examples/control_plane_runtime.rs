@@ -43,7 +43,7 @@ fn runtime(client: Client, directory: &str) -> Result<Runtime> {
     Ok(Runtime::new(client).with_etcd_repairs(directory).with_backups(store, schedule))
 }
 
-/// Creates two hosted clusters. One of them has no etcd.
+/// Creates two hosted clusters. One of them has no etcd, and no operator runs.
 async fn alone() -> Result {
     let env = KubeEnv::builder().with_controller_manager().start().await?;
     let _etcd = HostedEtcd::start(&env, "prod", 3).await?;
