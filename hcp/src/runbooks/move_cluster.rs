@@ -164,6 +164,8 @@ pub(super) struct Move {
     generation_back: Option<i64>,
     /// The reason for which somebody had forbidden automatic repairs of etcd before the run. It stays, wherever the cluster is.
     hands_off: Option<String>,
+    /// `true` once the destination has the data and the machines, so that the cluster can start there.
+    has_machines: bool,
     /// The steps of the way back.
     way: Way,
     /// `true` if the way back may have replaced the data of the source.
@@ -286,7 +288,7 @@ impl MoveCluster {
 
     /// Lets [`run`](Self::run) go on with a move whose [`undo`](Self::undo) cannot end, for example because the source cannot download the
     /// data. The destination starts again, with all writes to its API and with the `HostedCluster` and the node pools of the source.
-    /// This is possible until the undo starts the control plane on the source.
+    /// This is possible if the move had reached step 10, until the undo has started the control plane on the source.
     #[must_use]
     pub const fn abandoning_undo(mut self) -> Self {
         self.abandons_undo = true;

@@ -240,9 +240,10 @@ pub(super) fn health_checks(mut graph: Graph, pause: Option<&str>) -> Graph {
 }
 
 /// Leaves out the copies of machines and health checks that a person has paused. `HyperShift` only pauses other kinds.
-pub(super) fn without_held(mut copies: Graph, originals: &Graph) -> Graph {
-    for (kind, original) in originals.iter().filter(|(_, it)| it.annotations().contains_key(PAUSED))
-    {
+pub(super) fn without_held(mut copies: Graph, originals: &Graph, run: &str) -> Graph {
+    // An undo that was abandoned has paused the health checks under the name of its run.
+    let is_held = |it: &DynamicObject| it.annotations().get(PAUSED).is_some_and(|by| by != run);
+    for (kind, original) in originals.iter().filter(|(_, it)| is_held(it)) {
         if matches!(&*kind.resource.kind, "Machine" | "MachineHealthCheck") {
             copies.retain(|(its, copy)| {
                 (&its.resource.kind, &copy.metadata.name)
@@ -379,7 +380,7 @@ mod tests {
             object.annotations_mut().insert(PAUSED.to_owned(), String::new());
             (kind, object)
         });
-        let released = without_held(paused.to_vec(), &paused.to_vec());
+        let released = without_held(paused.to_vec(), &paused.to_vec(), "run");
         assert_eq!(
             released.iter().map(|(kind, _)| &kind.resource.kind).collect::<Vec<_>>(),
             ["MachineSet"]

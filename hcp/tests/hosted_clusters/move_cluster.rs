@@ -135,6 +135,12 @@ impl World {
         assert!(refused.unwrap_err().to_string().contains("secretEncryption differs"));
         let old = self.source.operator.api("HostedCluster");
         old.patch("prod", &PatchParams::default(), &key).await.unwrap();
+        let secrets = Api::<Secret>::namespaced(destination.clone(), "clusters");
+        let key = json!({ "metadata": { "name": "new" }, "stringData": { "key": "rotated" } });
+        secrets.create(&PostParams::default(), &from_value(key).unwrap()).await.unwrap();
+        let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("Secret clusters/new differs"));
+        secrets.delete("new", &DeleteParams::default()).await.unwrap();
         assert!(self.destination.serves().await);
         // A person replaces the copy with a file, and deletes its API server to get a new one.
         let replaced = json!({ "metadata": { "annotations": { "hcp/run": null } }, "spec": { "pausedUntil": "true" } });
@@ -632,9 +638,12 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         let refused = undo().await.unwrap_err().to_string();
         assert!(refused.contains("lacks data that the source has"), "{refused}");
 
-        let machine = json!({ "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "Machine", "metadata": { "name": "new" } });
+        // A person deletes a new Machine there, but no controller ends its computer.
+        let metadata = json!({ "name": "new", "finalizers": ["example.com/computer"], "annotations": { "cluster.x-k8s.io/paused": "true" } });
+        let machine = json!({ "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "Machine", "metadata": metadata });
         let machines = world.destination.machines();
         machines.create(&PostParams::default(), &from_value(machine).unwrap()).await.unwrap();
+        machines.delete("new", &DeleteParams::default()).await.unwrap();
         let refused =
             world.undo_with(MoveCluster::giving_up_destination).await.unwrap_err().to_string();
         assert!(refused.contains("knows Machine clusters-prod/new"), "{refused}");
@@ -699,6 +708,10 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         lease.metadata.resource_version = None;
         leases.create(&PostParams::default(), &lease).await.unwrap();
         world.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
+        // A person cleans up the source, whose controllers would end the computers.
+        world.source.machines().delete("computer-0", &DeleteParams::default()).await.unwrap();
+        let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("deleted Machine computer-0"), "{refused}");
         let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } });
         let clusters = world.source.operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();

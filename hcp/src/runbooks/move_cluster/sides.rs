@@ -14,7 +14,7 @@ use super::{API_SERVER, HYPERSHIFT, Move, MoveCluster, Step, identity};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::Refill;
-use crate::runbooks::workload::Workload;
+use crate::runbooks::workload::{Workload, replicas_of};
 use crate::runbooks::{PATIENCE, POLL, RunbookError, refused};
 
 /// The finalizers of the operators, which do nothing more when their cluster is removed.
@@ -106,6 +106,12 @@ impl MoveCluster {
     ) -> Result<bool, RunbookError> {
         let found = self.clusters(&self.destination).get(&self.target.name).await?;
         Ok(found.is_none() || self.has_copy(record).await?)
+    }
+
+    /// Returns `true` if the Deployment of the API server on one side asks for pods.
+    pub(super) async fn has_api_server(&self, side: &Client) -> Result<bool, RunbookError> {
+        let server = Workload::new(side, &self.namespace, "Deployment", API_SERVER);
+        Ok(server.get().await?.is_some_and(|it| replicas_of(&it) > 0))
     }
 
     /// Returns the generation of the API server on one side, or `None` if there is no API server.
@@ -216,15 +222,15 @@ impl MoveCluster {
     /// Refuses to remove a side that alone knows these machines. Without their objects, nobody would ever end their computers.
     pub(super) fn refuse_machines(
         &self,
-        mut machines: objects::Graph,
+        machines: &objects::Graph,
         side: &str,
     ) -> Result<(), RunbookError> {
-        machines.retain(|(_, it)| it.metadata.deletion_timestamp.is_none());
-        let Some((name, computer)) = objects::computers(&machines).pop_first() else {
+        // A deletion is no proof: no controller runs that would end the computer.
+        let Some((name, computer)) = objects::computers(machines).pop_first() else {
             return Ok(());
         };
         Err(refused(format!(
-            "the cluster works without the {side}, but only the {side} knows Machine {}/{name}; drain and end its computer ({}), delete the Machine with --wait=false, and try again",
+            "the cluster works without the {side}, but only the {side} knows Machine {}/{name}; drain and end its computer ({}), remove the finalizers of the Machine, delete it, and try again",
             self.namespace,
             computer.as_deref().unwrap_or("no providerID yet")
         )))

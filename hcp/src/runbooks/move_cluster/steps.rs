@@ -129,12 +129,7 @@ impl MoveCluster {
         {
             return Ok(Some(missing));
         }
-        if matches!(step, Step::StopSource | Step::BackUp)
-            && Workload::new(source, namespace, "Deployment", API_SERVER)
-                .get()
-                .await?
-                .is_some_and(|it| replicas_of(&it) > 0)
-        {
+        if matches!(step, Step::StopSource | Step::BackUp) && self.has_api_server(source).await? {
             // The move may have stood still for days, while the cluster served.
             self.settled().await.map_err(|error| match error {
                 RunbookError::Refused(why) => refused(format!("undo the move first: {why}")),
@@ -207,6 +202,7 @@ impl MoveCluster {
                 self.copy_settings(record).await?;
                 let machines = objects::machines(source, namespace).await?;
                 objects::copy_machines(&machines, destination, &record.run).await?;
+                record.work.has_machines = true;
             }
             Step::StartCluster => return self.start_cluster(record).await,
             Step::RemoveNames => self.remove_names(source).await?,
@@ -244,7 +240,7 @@ impl MoveCluster {
             it.creation_timestamp().is_some_and(|created| created.0 > stop)
                 && !known.contains_key(&it.name_any())
         });
-        self.refuse_machines(late, "source")
+        self.refuse_machines(&late, "source")
     }
 
     /// Backs up the stopped source, and notes how it is now.
@@ -476,7 +472,7 @@ impl MoveCluster {
         // A health check deletes machines whose nodes it does not see, so it must wait for them.
         let is_check = |(kind, _): &(Objects, _)| kind.resource.kind == "MachineHealthCheck";
         let (checks, machines): (Vec<_>, Vec<_>) =
-            objects::without_held(new, &old).into_iter().partition(is_check);
+            objects::without_held(new, &old, &record.run).into_iter().partition(is_check);
         objects::pause_machines(&machines, None).await?;
         if let Some(mut missing) = self.release_pools(record).await? {
             if objects::computers(&machines).len() < objects::computers(&old).len() {

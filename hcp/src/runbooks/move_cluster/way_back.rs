@@ -85,9 +85,9 @@ impl Record<Move> {
 }
 
 impl MoveCluster {
-    /// Leaves the way back, if the caller wants that and only the destination has the newest writes.
+    /// Leaves the way back, if the caller wants that and the destination has all that it needs.
     pub(super) async fn turn_forward(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
-        if record.work.way != Way::Refill || record.has_undone(Step::RemoveRestore) {
+        if !record.work.has_machines || record.has_undone(Step::StartSource) {
             return Err(refused("this move is being undone; finish that with `undo`"));
         } else if !self.abandons_undo {
             return Err(refused(
@@ -123,11 +123,10 @@ impl MoveCluster {
                 "the cluster is being removed from the source; run the move to its end, then move the cluster back",
             ));
         }
-        let has_begun = done >= Step::StartCluster as usize;
         if done > Step::StopSource as usize {
-            self.refuse_deleted(record, has_begun).await?;
+            self.refuse_deleted(record).await?;
         }
-        if has_begun || self.has_copy(record).await.unwrap_or(false) {
+        if record.work.has_machines || self.has_copy(record).await.unwrap_or(false) {
             record.work.way = Way::Own;
         }
         (record.undo, record.done) = (true, 0);
@@ -169,7 +168,6 @@ impl MoveCluster {
         if record.work.way != Way::Refill || record.has_undone(Step::RemoveRestore) {
             return Ok(());
         }
-        self.refuse_deleted(record, false).await?;
         if let (Choice::Saved, Some(backup)) = (choice, &record.work.returned) {
             let is_readable = self.store.verify(backup).await.is_ok();
             let is_too_late = !was_given_up && record.has_undone(Step::StopEtcd);
@@ -188,12 +186,19 @@ impl MoveCluster {
         Ok(())
     }
 
-    /// Refuses if the steps of the undo no longer lead to the newest writes. Its first step can still change them.
+    /// Refuses if the undo would now lose machines, or the newest writes. Its first step can still change the later ones.
     pub(super) async fn check_way(
         &self,
         record: &mut Record<Move>,
         step: Step,
     ) -> Result<(), RunbookError> {
+        // Once the source runs again, its operators do what people ask for.
+        if record.work.has_machines
+            && !record.has_undone(Step::StartSource)
+            && !self.has_api_server(&self.source).await?
+        {
+            self.refuse_deleted(record).await?;
+        }
         let before = (record.work.way, record.done);
         record.follow(self.choose(record).await?);
         if step == Step::StopDestination || before == (record.work.way, record.done) {
@@ -205,8 +210,8 @@ impl MoveCluster {
         )))
     }
 
-    /// Refuses if the source has lost the cluster or is about to lose it. Node pools count if the destination has `pools` of its own.
-    async fn refuse_deleted(&self, record: &Record<Move>, pools: bool) -> Result<(), RunbookError> {
+    /// Refuses if somebody has deleted the cluster on the source. Once the destination has copies, node pools and machines count, too.
+    async fn refuse_deleted(&self, record: &Record<Move>) -> Result<(), RunbookError> {
         let roots = self.roots(&self.source).await?;
         let is_gone = |(kind, name): &(&str, &String)| {
             !roots.iter().any(|(its, root)| {
@@ -215,11 +220,22 @@ impl MoveCluster {
                     && root.metadata.deletion_timestamp.is_none()
             })
         };
-        let pools = record.work.nodes.keys().filter(|_| pools).map(|name| ("NodePool", name));
+        let Move { has_machines, nodes, moved, .. } = &record.work;
+        let pools = nodes.keys().filter(|_| *has_machines).map(|name| ("NodePool", name));
         let gone = [("HostedCluster", &self.target.name)].into_iter().chain(pools).find(is_gone);
-        let Some((kind, name)) = gone else { return Ok(()) };
+        let mut gone = gone.map(|(kind, name)| format!("{kind} {name}"));
+        if let (None, true, Some(moved)) = (&gone, has_machines, moved) {
+            // Such a deletion waits for the controllers of the source.
+            let mut machines = objects::machines(&self.source, &self.namespace).await?.into_iter();
+            let found = machines.find(|(_, it)| {
+                it.metadata.deletion_timestamp.as_ref().is_some_and(|at| at.0 > moved.time)
+            });
+            gone = found.map(|(kind, it)| format!("{} {}", kind.resource.kind, it.name_any()));
+        }
+        let Some(gone) = gone else { return Ok(()) };
+        let option = if record.undo { " with `abandoning_undo`" } else { "" };
         Err(refused(format!(
-            "somebody has deleted {kind} {name} on the source, which would end its machines; there is no way back, so run the move to its end, or see \"Giving a run up by hand\" in the documentation of hcp::runbooks"
+            "somebody has deleted {gone} on the source, whose start would end machines; there is no way back, so run the move to its end{option}, or see \"Giving a run up by hand\" in the documentation of hcp::runbooks"
         )))
     }
 
@@ -255,7 +271,7 @@ impl MoveCluster {
                 if created.is_some() {
                     let mut new = objects::machines(destination, namespace).await?;
                     new.retain(|(_, it)| !objects::is_of(it, &record.run));
-                    self.refuse_machines(new, "destination")?;
+                    self.refuse_machines(&new, "destination")?;
                     self.remove_from(destination, &self.copied_roots(record).await?).await?;
                 }
                 // Another cluster may have begun to use a copy.
@@ -366,15 +382,9 @@ impl MoveCluster {
                 "etcd on the destination is gone, but its volumes have the newest writes; unpause the cluster there, so that etcd starts again; or {GIVE_UP}"
             )));
         }
-        let name = &self.target.name;
-        let old = self.clusters(&self.source).get(name).await?;
-        if let Some((old, new)) = old.zip(self.clusters(&self.destination).get(name).await?)
-            && let Some(field) = ["release", "controlPlaneRelease", "secretEncryption"]
-                .into_iter()
-                .find(|field| old.data["spec"][field] != new.data["spec"][field])
-        {
+        if let Some(setting) = self.changed_setting().await? {
             return Err(refused(format!(
-                "spec.{field} differs on the destination, so the source might not read its data; continue the move, and then move the cluster back"
+                "{setting} differs on the destination, so the source might not read its data; continue the move, and then move the cluster back"
             )));
         }
         let Some(mut backup) = record.work.moved.clone() else { return Ok(()) };
@@ -385,6 +395,27 @@ impl MoveCluster {
         let Ok(etcd) = self.refill(&self.source).connect().await else { return Ok(()) };
         let members = etcd.observe(Depth::Status).await.members;
         refuse_small_volumes(&self.source, &self.namespace, &members, &backup).await
+    }
+
+    /// Returns a setting that differs between the sides, and on which the data of etcd depend.
+    async fn changed_setting(&self) -> Result<Option<String>, RunbookError> {
+        let Self { source, destination, target, .. } = self;
+        let old = self.clusters(source).get(&target.name).await?;
+        let both = old.zip(self.clusters(destination).get(&target.name).await?);
+        let Some((old, new)) = both else { return Ok(None) };
+        let (old, new) = (&old.data["spec"], &new.data["spec"]);
+        let mut fields = ["release", "controlPlaneRelease", "secretEncryption"].into_iter();
+        if let Some(field) = fields.find(|field| old[field] != new[field]) {
+            return Ok(Some(format!("spec.{field}")));
+        }
+        let secrets = Objects::new(source, &target.namespace, "v1", "Secret");
+        for name in objects::references(&new["secretEncryption"]) {
+            let old = secrets.get(&name).await?.map(|it| it.data);
+            if secrets.at(destination).get(&name).await?.is_some_and(|new| Some(new.data) != old) {
+                return Ok(Some(format!("Secret {}/{name}", target.namespace)));
+            }
+        }
+        Ok(None)
     }
 
     /// Releases the health checks that the way back has paused, when the source sees its nodes again.
