@@ -142,7 +142,7 @@ impl RestoreInPlace {
                 record
             }
             unbegun => {
-                let earlier = unbegun.as_ref().filter(|it| it.work.is_named);
+                let earlier = unbegun.as_ref().filter(|it| it.work.is_named && !it.work.is_old());
                 let named = backup.or_else(|| Some(&earlier?.work.backup));
                 let planned = async {
                     let backup = choose(client, &target, &namespace, store, named).await?;
@@ -208,34 +208,47 @@ impl RestoreInPlace {
             return Err(*obstacle);
         }
         let journal = self.journal().await?;
-        let error = if journal.record.undo {
-            refused(format!(
-                "this restore is being undone; finish that with `undo`; if you cannot, {ANEW}"
-            ))
-        } else {
-            match self.is_outdated(&journal.record).await {
-                Ok(false) => return super::run(&self, journal, progress).await?.close().await,
-                Ok(true) => refused(format!(
-                    "this restore was planned at {:.0}, and the cluster has been in use since; undo it, and plan again if you still need a restore",
-                    journal.record.work.since
-                )),
-                Err(error) => error,
-            }
-        };
-        journal.release().await;
-        Err(error)
+        if let Err(error) = self.refuse_outdated(&journal.record).await {
+            journal.release().await;
+            return Err(error);
+        }
+        super::run(&self, journal, progress).await?.close().await
     }
 
-    /// Returns `true` if a restore was left before it replaced any data, and the cluster has served or was backed up since.
-    async fn is_outdated(&self, record: &Record<Restore>) -> Result<bool, RunbookError> {
+    /// Refuses to continue a restore that the caller may not mean: it is being undone, or the cluster has gone on without it.
+    async fn refuse_outdated(&self, record: &Record<Restore>) -> Result<(), RunbookError> {
         let Restore { since, attempts, .. } = record.work;
-        let is_left = attempts == 0
-            && (1..=Step::StartEtcd as usize).contains(&record.done)
-            && SystemClock.now().duration_since(since).unsigned_abs() > LONGEST;
-        if !is_left || self.refill().has_script().await? {
-            return Ok(false);
+        if record.undo {
+            return Err(refused(format!(
+                "this restore is being undone; finish that with `undo`; if you cannot, {ANEW}"
+            )));
+        } else if !record.is_old() {
+            return Ok(());
+        } else if self.has_new_writes(record).await? {
+            return Err(refused(format!(
+                "the restore of {since:.0} has put its data in place, and they have got writes since; repair the API servers and run again to close it; to restore once more, {ANEW}"
+            )));
+        } else if attempts > 0
+            || record.done > Step::StartEtcd as usize
+            || self.refill().has_script().await?
+        {
+            return Ok(());
         }
-        Ok(self.has_later_backup(record).await? || self.serves().await?)
+        let backups = self.store.list(&self.target.to_string()).await?;
+        if backups.iter().any(|it| it.time > since + LONGEST) || self.serves().await? {
+            return Err(refused(format!(
+                "this restore was planned at {since:.0}, and the cluster has been in use since; undo it, and plan again if you still need a restore"
+            )));
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if etcd serves the restored data, and clients have written to them.
+    async fn has_new_writes(&self, record: &Record<Restore>) -> Result<bool, RunbookError> {
+        let etcd = self.refill();
+        Ok(record.done >= Step::StartEtcd as usize
+            && etcd.revision().await.is_some()
+            && etcd.first_write_after(record.data().revision()).await?.is_some())
     }
 
     /// Returns `true` if an API server of the cluster is ready.
@@ -249,7 +262,11 @@ impl RestoreInPlace {
     /// If the API has already served the restored data, restart all its clients afterwards, such as kubelets and the rest of the
     /// control plane. The old data have lower revisions, so clients that watch would see no changes.
     ///
-    /// An hour after the stop of etcd, a restore can no longer be undone if its cluster has been in use again. `run` and `undo` then close it.
+    /// An hour after the stop of etcd, a restore whose API serves again can no longer be undone: `run` and `undo` close it. If the API is down
+    /// then, `undo` first backs up the writes that the restored data have got.
+    ///
+    /// If etcd had no quorum, the restore cannot be undone after step 3: members that have lost their volumes could start an empty cluster.
+    /// `undo` needs a majority of members with their old data, and does not repair the others.
     ///
     /// If the old data are gone, for example because somebody has deleted the volumes, the API stays down. Use
     /// [`plan_anew`](Self::plan_anew) then.
@@ -282,8 +299,13 @@ impl RestoreInPlace {
                 "the restore is complete, and cannot be undone; restore another backup instead",
             ));
         }
-        let record = &mut journal.record;
-        if !record.undo {
+        if !journal.record.undo {
+            let found = journal.record.clone();
+            if let Err(error) = journal.hold(self.prepare_undo(&found).boxed()).await? {
+                journal.release().await;
+                return Err(error);
+            }
+            let record = &mut journal.record;
             record.undo = true;
             record.work.is_untouched = record.done < Step::AddRestore as usize;
             record.work.has_stopped = record.done >= Step::StopEtcd as usize;
@@ -327,35 +349,33 @@ impl RestoreInPlace {
         )))
     }
 
-    /// Returns `true` if an hour has passed, and the cluster has gone on without the rest of the restore.
+    /// Returns `true` if an hour has passed, and the cluster serves without the rest of the restore.
     async fn is_in_use_again(&self, record: &Record<Restore>) -> Result<bool, RunbookError> {
-        let (done, now) = (record.done, SystemClock.now());
-        if done == 0 || now.duration_since(record.work.since).unsigned_abs() < LONGEST {
+        if !record.is_old() {
             return Ok(false);
         }
         let cluster = observe(&self.client, &self.target).await.map_err(Box::new)?.hosted_cluster;
-        let until = cluster.object.paused_until;
+        let (until, now) = (cluster.object.paused_until, SystemClock.now());
         let is_paused = effective_state(until.as_deref(), PausedKind::HostedCluster, now).paused;
-        if is_paused && !record.undo && done <= Step::StopServers as usize {
+        if is_paused && !record.undo && record.done <= Step::StopServers as usize {
             // The run has not stopped the API yet.
             return Ok(false);
-        } else if done > Step::StartServers as usize || self.serves().await? {
-            return Ok(true);
         }
-        // The API may be down for a new reason.
-        let (etcd, restored) = (self.refill(), record.data().revision());
-        let has_writes = match etcd.revision().await {
-            Some(_) => etcd.first_write_after(restored).await?.is_some(),
-            None => done > Step::StartEtcd as usize,
-        };
-        // An API server that never gets ready writes, too. The undo of such a restore must stay possible.
-        Ok(has_writes && (!is_paused || self.has_later_backup(record).await.unwrap_or(false)))
+        Ok(record.done > Step::StartServers as usize || self.serves().await?)
     }
 
-    /// Returns `true` if the cluster was backed up more than an hour after the restore began.
-    async fn has_later_backup(&self, record: &Record<Restore>) -> Result<bool, RunbookError> {
-        let backups = self.store.list(&self.target.to_string()).await?;
-        Ok(backups.iter().any(|it| it.time > record.work.since + LONGEST))
+    /// Refuses an undo that could destroy the old data. Backs up the writes that a late undo takes from the cluster.
+    async fn prepare_undo(&self, record: &Record<Restore>) -> Result<(), RunbookError> {
+        if record.done >= Step::StopEtcd as usize && !record.had_quorum() {
+            return Err(refused(format!(
+                "etcd in {} had no quorum before this restore, so members without data might start an empty cluster; run the restore to its end, or {ANEW}; each volume keeps its old data in data.before-…",
+                self.namespace
+            )));
+        }
+        if record.is_old() && self.has_new_writes(record).await? {
+            self.store.take(&self.target.to_string(), &self.refill().connect().await?).await?;
+        }
+        Ok(())
     }
 
     async fn advance(
@@ -387,6 +407,8 @@ impl RestoreInPlace {
             Step::StopServers => {
                 if !record.undo {
                     record.work.revision = self.refill().revision().await;
+                    record.work.ready =
+                        self.refill().etcd().get().await?.as_ref().map_or(0, ready_of);
                 }
                 Ok(None)
             }
@@ -426,8 +448,9 @@ impl RestoreInPlace {
                 for server in servers(&self.client, &self.namespace) {
                     let replicas = record.replicas_of(&server.name);
                     // A zone may be down. Without etcd, no pod was ready before the run either.
-                    let was_broken = record.undo && record.work.broken.contains(&server.name);
-                    let ready = replicas.min((record.may_have_quorum() && !was_broken).into());
+                    let was_broken =
+                        !record.had_quorum() || record.work.broken.contains(&server.name);
+                    let ready = replicas.min((!(record.undo && was_broken)).into());
                     missing = missing.or(server.start(replicas, ready).await?);
                 }
                 Ok(missing)
@@ -513,7 +536,7 @@ pub(super) struct Restore {
     is_named: bool,
     /// The time at which etcd was stopped.
     since: Timestamp,
-    /// The number of members of etcd that were ready before the run.
+    /// The number of members of etcd that were ready before its stop.
     ready: i32,
     /// The workloads without a ready pod before the run. The old data would not cure them.
     broken: Vec<String>,
@@ -529,10 +552,21 @@ pub(super) struct Restore {
     history: hcp_etcd::History,
 }
 
+impl Restore {
+    fn is_old(&self) -> bool {
+        SystemClock.now().duration_since(self.since).unsigned_abs() > LONGEST
+    }
+}
+
 impl Record<Restore> {
-    /// Returns `false` if the members get data back with which they had no quorum.
-    fn may_have_quorum(&self) -> bool {
-        !self.undo || self.work.ready > self.replicas_of(ETCD) / 2
+    /// Returns `true` if the old data could serve when the API servers were stopped.
+    fn had_quorum(&self) -> bool {
+        self.work.revision.is_some() || self.work.ready > self.replicas_of(ETCD) / 2
+    }
+
+    /// Returns `true` if the run has begun, and etcd was stopped, or the plan was made, more than an hour ago.
+    fn is_old(&self) -> bool {
+        self.done > 0 && self.work.is_old()
     }
 
     fn data(&self) -> Data<'_> {
@@ -717,9 +751,12 @@ impl fmt::Display for RestoreInPlace {
         let space = needed_space(backup).div_ceil(1_000_000);
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;
         f.write_str("The API is down from step 3 to step 9. ")?;
-        f.write_str(match self.record.work.attempts {
-            0 => "`undo` gives the members their old data back, until step 10 is done. An hour after step 4, it refuses if the cluster has been in use again.",
-            _ => "This restore replaces another one, and cannot be undone.",
+        f.write_str(if self.record.work.attempts > 0 {
+            "This restore replaces another one, and cannot be undone."
+        } else if self.record.had_quorum() {
+            "`undo` gives the members their old data back, until step 10 is done. An hour after step 4, it refuses if the API serves again."
+        } else {
+            "etcd has no quorum, so the restore cannot be undone after step 3. The volumes keep their old data."
         })
     }
 }

@@ -201,7 +201,7 @@ async fn a_cluster_that_lost_two_members_gets_its_backup_back_though_the_process
         world.etcd.destroy_volume(pod).await.unwrap();
     }
 
-    let mut killed = 0;
+    let (mut killed, mut has_refused) = (0, false);
     let restoring = async {
         loop {
             // Every attempt gets at least one write further.
@@ -217,10 +217,16 @@ async fn a_cluster_that_lost_two_members_gets_its_backup_back_though_the_process
             }
             println!("killed after {writes} writes");
             forget_the_dead(&world.env).await;
+            let plan = world.plan(&world.env.client()).await.unwrap();
+            if !has_refused && plan.to_string().contains("stop etcd (done)") {
+                // The two empty members would be a majority.
+                has_refused =
+                    plan.undo(|_| ()).await.unwrap_err().to_string().contains("no quorum");
+            }
         }
     };
     world.with_operators(restoring.boxed_local()).await.unwrap();
-    assert!(killed > 5, "killed {killed} times");
+    assert!(killed > 5 && has_refused, "killed {killed} times");
     assert_eq!(keys(&world.etcd).await, ["before"]);
     world.is_as_before().await;
 }
@@ -329,9 +335,11 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
 
         // The cluster was in use, and is down again. The old run must not pass for the restore that somebody wants now.
         leave("second").await;
-        world.back_up().await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
-        assert!(refused.to_string().contains("which is closed now"), "{refused}");
+        assert!(refused.to_string().contains("have got writes since"), "{refused}");
+        world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap();
+        let backups = world.store.list(PROD).await.unwrap();
+        assert_eq!(backups[0].keys, backups[1].keys + 1, "no backup has the second write");
     };
     world.with_operators(test.boxed_local()).await;
 }
@@ -435,6 +443,11 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
     let run = async |client: Client| world.plan(&client).await.unwrap().run(|_| ()).await;
     assert!(killed_after_write(&client, 1, run).await.is_none());
     forget_the_dead(&world.env).await;
+    change_record(&world.env, |record| {
+        record["work"]["is_named"] = true.into();
+        record["work"]["since"] = "2026-01-01T00:00:00Z".into();
+    })
+    .await;
     world.put("before").await;
     world.alarm(AlarmAction::Activate).await;
     let newest = world.back_up().await;
