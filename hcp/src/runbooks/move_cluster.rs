@@ -576,7 +576,9 @@ impl fmt::Display for MoveCluster {
             Step::StartPools => Some(
                 "the controllers run, the machines are the same, and their nodes have found the destination",
             ),
-            Step::Unpause => Some("the operators confirm the end of the pause"),
+            Step::Unpause => {
+                Some("the operators confirm the end of the pause, and the controllers run")
+            }
             Step::StartChecks => {
                 Some("the API has its names again, and all nodes have found the source")
             }

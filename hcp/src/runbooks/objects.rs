@@ -219,6 +219,33 @@ pub(super) fn changed_computers(old: &Graph, new: &Graph, run: &str) -> Vec<Stri
     changed.map(|(name, _)| name.clone()).chain(created.map(|(_, it)| it.name_any())).collect()
 }
 
+/// Returns the originals that are not being deleted, and whose copy `is_gone`.
+pub(super) fn deleted(
+    originals: &Graph,
+    copies: &Graph,
+    is_gone: impl Fn(Option<&DynamicObject>) -> bool,
+) -> Vec<String> {
+    let gone = originals.iter().filter(|it| !is_deleted(&it.1) && is_gone(namesake(copies, it)));
+    gone.map(|(kind, it)| format!("{} {}", kind.resource.kind, it.name_any())).collect()
+}
+
+/// Returns the object of a graph that has the same kind and name.
+pub(super) fn namesake<'a>(
+    graph: &'a Graph,
+    (kind, object): &(Objects, DynamicObject),
+) -> Option<&'a DynamicObject> {
+    let same = graph.iter().filter(|(its, _)| its.resource.kind == kind.resource.kind);
+    same.map(|(_, it)| it).find(|it| it.metadata.name == object.metadata.name)
+}
+
+pub(super) const fn is_deleted(object: &DynamicObject) -> bool {
+    object.metadata.deletion_timestamp.is_some()
+}
+
+pub(super) fn is_paused(object: &DynamicObject) -> bool {
+    object.annotations().contains_key(PAUSED)
+}
+
 /// Sets the pause annotation of these objects to a value, or removes it. Machines come before their owners.
 pub(super) async fn pause_machines(graph: &Graph, value: Option<&str>) -> Result<(), RunbookError> {
     let patch = json!({ "metadata": { "annotations": { PAUSED: value } } });

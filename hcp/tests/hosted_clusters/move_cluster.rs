@@ -111,6 +111,22 @@ impl World {
         deployments.create(&PostParams::default(), &from_value(broken).unwrap()).await.unwrap();
     }
 
+    /// Checks that `run` or `undo` waits for the broken Deployment, and ends when that is gone.
+    async fn waits_for_broken<F: Future<Output = Result<(), RunbookError>>>(
+        side: &Side,
+        plan: MoveCluster,
+        way: fn(MoveCluster, Listener<'static>) -> F,
+    ) {
+        let (waits, mut waiting) = tokio::sync::mpsc::unbounded_channel();
+        let run = way(plan, Box::new(move |progress| drop(waits.send(progress.to_string()))));
+        let repair = async {
+            while !waiting.recv().await.unwrap().contains("broken has no ready pod") {}
+            let deployments = side.objects("apps/v1", "Deployment");
+            deployments.delete("broken", &DeleteParams::default()).await.unwrap();
+        };
+        tokio::join!(run, repair).0.unwrap();
+    }
+
     /// Undoes a move whose destination serves. The store must work first, and the data must fit.
     async fn undoes_with_care(&self) {
         let (source, destination) = (self.source.env.client(), self.destination.env.client());
@@ -669,6 +685,13 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         world.undo_without_waiting().await.unwrap();
         world.old.fail_starts("etcd-2", false).await.unwrap();
 
+        // A part that worked before the move does not start again.
+        world.killed_at("back up etcd", true).await;
+        World::add_broken_deployment(&world.source).await;
+        change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;
+        let undo = world.plan(&source, &destination).await.unwrap();
+        World::waits_for_broken(&world.source, undo, MoveCluster::undo).await;
+
         world.killed_at("back up etcd", true).await;
         wipe(&world.old, &source).await;
         let plan = world.plan(&source, &destination).await.unwrap();
@@ -723,17 +746,8 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         // A part that worked on the source does not start on the destination.
         World::add_broken_deployment(&world.destination).await;
         change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;
-        let (waits, mut waiting) = tokio::sync::mpsc::unbounded_channel();
-        let run = plan()
-            .await
-            .abandoning_undo()
-            .run(move |progress| drop(waits.send(progress.to_string())));
-        let repair = async {
-            while !waiting.recv().await.unwrap().contains("broken has no ready pod") {}
-            let deployments = world.destination.objects("apps/v1", "Deployment");
-            deployments.delete("broken", &DeleteParams::default()).await.unwrap();
-        };
-        tokio::join!(run, repair).0.unwrap();
+        let run = plan().await.abandoning_undo();
+        World::waits_for_broken(&world.destination, run, MoveCluster::run).await;
     };
     let ((), written) = world.with_operators(test).await;
     let keys = keys(&world.new).await;
@@ -771,6 +785,14 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
         let deployments = world.source.objects("apps/v1", "Deployment");
         deployments.patch("kube-apiserver", &PatchParams::default(), &note).await.unwrap();
         world.killed_at("start the control plane on the destination", true).await;
+
+        // Somebody deletes a paused copy. Its computer must not end.
+        let copies = world.destination.machines();
+        let held = Patch::Merge(json!({ "metadata": { "finalizers": ["example.com/computer"] } }));
+        copies.patch("computer-0", &PatchParams::default(), &held).await.unwrap();
+        copies.delete("computer-0", &DeleteParams::default()).await.unwrap();
+        let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("(Machine computer-0)"), "{refused}");
 
         put(&world.new, "first").await;
         put(&world.old, "given up").await;

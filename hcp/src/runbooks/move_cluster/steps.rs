@@ -18,7 +18,7 @@ use super::sides::{nodes, releases};
 use super::way_back::Way;
 use super::{API_SERVER, Move, MoveCluster, STEPS, Step};
 use crate::runbooks::journal::{self, Record};
-use crate::runbooks::objects::{self, Objects, RUN};
+use crate::runbooks::objects::{self, Objects, RUN, is_deleted};
 use crate::runbooks::refill::{Data, ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_template;
 use crate::runbooks::workload::{Workload, ready_of, replicas_of};
@@ -213,6 +213,9 @@ impl MoveCluster {
             }
             Step::RemoveSource => {
                 if let Some(missing) = self.is_available(&self.destination, Duration::ZERO).await? {
+                    return Ok(Some(missing));
+                }
+                if let Some(missing) = self.first_down(record).await? {
                     return Ok(Some(missing));
                 }
                 self.refuse_late_machines(record).await?;
@@ -434,38 +437,46 @@ impl MoveCluster {
         })
     }
 
-    /// Returns a Deployment that worked before the move, or that the cluster needs, and that has no ready pod on this side.
-    pub(super) async fn first_down<'a>(
+    /// Describes a Deployment that has no ready pod on the side that stays, though it worked before the move, or the cluster needs it.
+    pub(super) async fn first_down(
         &self,
-        side: &Client,
-        record: &'a Record<Move>,
-    ) -> Result<Option<&'a str>, RunbookError> {
+        record: &Record<Move>,
+    ) -> Result<Option<String>, RunbookError> {
+        let (side, place) =
+            if record.undo { (&self.source, "source") } else { (&self.destination, "destination") };
         let all = Objects::new(side, &self.namespace, "apps/v1", "Deployment").list().await?;
         // The way back cannot cure a Deployment that was broken before.
         let needs = |name: &&str| !record.undo && record.replicas_of(name) > 0;
         let essential = ESSENTIAL.into_iter().filter(needs);
         let mut wanted = essential.chain(record.work.working.iter().map(String::as_str));
-        Ok(wanted.find(|name| match all.iter().find(|it| it.name_any() == *name) {
+        let down = wanted.find(|name| match all.iter().find(|it| it.name_any() == *name) {
             Some(found) if ready_of(found) > 0 => false,
             found => found.is_some_and(|it| replicas_of(it) > 0) || ESSENTIAL.contains(name),
+        });
+        Ok(down.map(|name| {
+            format!("{name} has no ready pod on the {place}; look at its pods, and at those of {API_SERVER}, which it may wait for")
         }))
     }
 
     /// Releases the machines and the node pools, and waits until the destination sees as many nodes as the source did.
     async fn start_pools(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
         let Self { source, destination, namespace, .. } = self;
-        if let Some(name) = self.first_down(destination, record).await? {
-            return Ok(Some(format!(
-                "{name} has no ready pod on the destination; look at its pods; the operator starts it when all pods of {API_SERVER} are ready"
-            )));
+        if let Some(missing) = self.first_down(record).await? {
+            return Ok(Some(missing));
         }
         let old = objects::machines(source, namespace).await?;
         let new = objects::machines(destination, namespace).await?;
-        let changed = objects::changed_computers(&old, &new, &record.run);
+        let roots = [self.roots(source).await?, self.roots(destination).await?];
+        let mut changed = objects::changed_computers(&old, &new, &record.run);
+        // Such a deletion would end computers as soon as the pause ends.
+        changed.extend(objects::deleted(&roots[0], &roots[1], |copy| copy.is_none_or(is_deleted)));
+        changed.extend(objects::deleted(&old, &new, |copy| {
+            copy.is_some_and(|it| is_deleted(it) && objects::is_paused(it))
+        }));
         if !changed.is_empty() {
             objects::pause_machines(&new, Some("true")).await?;
             return Err(refused(format!(
-                "the destination has created, changed or deleted machines ({}); they are paused now; find out why, then undo the move",
+                "the destination has created, changed or deleted machines or their owners ({}); the machines are paused now; find out why, then undo the move",
                 changed.join(", ")
             )));
         }
@@ -474,7 +485,7 @@ impl MoveCluster {
         let (checks, machines): (Vec<_>, Vec<_>) =
             objects::without_held(new, &old, &record.run).into_iter().partition(is_check);
         objects::pause_machines(&machines, None).await?;
-        if let Some(mut missing) = self.release_pools(record).await? {
+        if let Some(mut missing) = self.release_pools(record, &roots).await? {
             if objects::computers(&machines).len() < objects::computers(&old).len() {
                 missing += "; a Machine that a person had paused does not report its node, so remove its annotation cluster.x-k8s.io/paused on the destination";
             }
@@ -490,31 +501,22 @@ impl MoveCluster {
     }
 
     /// Unpauses the node pools on the destination. Returns the nodes that are missing there.
-    async fn release_pools(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
-        let (old, new) = (self.roots(&self.source).await?, self.roots(&self.destination).await?);
-        let find = |all: &objects::Graph, (kind, object): &(Objects, DynamicObject)| {
-            let mut same = all.iter().filter(|(its, _)| its.resource.kind == kind.resource.kind);
-            same.find(|(_, it)| it.metadata.name == object.metadata.name).map(|(_, it)| it.clone())
-        };
-        let stays =
-            |(_, root): &&(Objects, DynamicObject)| root.metadata.deletion_timestamp.is_none();
-        if let Some((_, gone)) = old.iter().filter(stays).find(|root| find(&new, root).is_none()) {
-            return Err(refused(format!(
-                "{} on the destination is gone; undo the move",
-                gone.name_any()
-            )));
-        }
+    async fn release_pools(
+        &self,
+        record: &Record<Move>,
+        [old, new]: &[objects::Graph; 2],
+    ) -> Result<Option<String>, RunbookError> {
         let mut missing = None;
         for pool @ (kind, copy) in new.iter().filter(|(kind, _)| kind.resource.kind == "NodePool") {
             // Somebody may have deleted the pool on the source.
-            let (name, original) = (copy.name_any(), find(&old, pool));
+            let (name, original) = (copy.name_any(), objects::namesake(old, pool));
             let is_ours = copy.data["spec"]["pausedUntil"] == PAUSED;
             if is_ours {
-                let before = original.as_ref().and_then(paused_before);
+                let before = original.and_then(paused_before);
                 kind.merge(&name, json!({ "spec": { "pausedUntil": before } })).await?;
             }
             let noted = record.work.nodes.get(&name).copied().unwrap_or(0);
-            let (before, now) = (original.as_ref().map_or(noted, nodes), nodes(copy));
+            let (before, now) = (original.map_or(noted, nodes), nodes(copy));
             if now < before {
                 let nodes = format!("{now} of {before} nodes of {name} have found the destination");
                 let is_paused = !is_ours && was_paused(copy, SystemClock.now());

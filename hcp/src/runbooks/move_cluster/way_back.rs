@@ -94,6 +94,7 @@ impl MoveCluster {
                 "this move is being undone; finish that with `undo`; if you cannot, run it with `abandoning_undo`",
             ));
         }
+        self.refuse_late_writes(record, Step::StartCluster).await?;
         // The garbage collector may have deleted these with the copy of the cluster. The others may be newer than those of the source.
         for (kind, object) in self.configuration().await? {
             let kind = kind.at(&self.destination);
@@ -312,7 +313,11 @@ impl MoveCluster {
                 // An earlier way back may have been abandoned.
                 self.refill(source).forbid_repairs(record.work.hands_off.as_deref()).await?;
                 record.work.unpaused = Some(SystemClock.now());
-                return unpause(source, target, record).await;
+                let missing = unpause(source, target, record).await?;
+                if missing.is_some() || record.work.trial.is_none() {
+                    return Ok(missing);
+                }
+                return self.first_down(record).await;
             }
         }
         Ok(None)
@@ -427,8 +432,8 @@ impl MoveCluster {
             ));
         }
         // Without its controllers, the source still shows the nodes from before the move.
-        if let Some(name) = self.first_down(source, record).await? {
-            return Ok(Some(format!("{name} has no ready pod on the source; look at its pods")));
+        if let Some(missing) = self.first_down(record).await? {
+            return Ok(Some(missing));
         }
         let machines = objects::machines(source, namespace).await?;
         // A pool may have shrunk since the end of the pause.
