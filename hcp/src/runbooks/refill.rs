@@ -52,6 +52,11 @@ pub(super) struct Data<'a> {
 }
 
 impl Data<'_> {
+    /// Returns the number of members that must have run the script. The others must never be a majority.
+    fn enough(&self) -> i32 {
+        self.ready.max(self.replicas / 2 + 1)
+    }
+
     /// Returns the revision at which the restored members start.
     pub(super) fn revision(&self) -> u64 {
         raised_revision(self.backup.revision, self.since)
@@ -143,7 +148,11 @@ impl Refill<'_> {
         }
         if data.undo {
             let is_moving = self.has_script().await?;
-            return if is_moving { self.etcd().wait_for(RESTORE).await } else { Ok(None) };
+            return if is_moving {
+                self.etcd().wait_for(RESTORE, data.enough()).await
+            } else {
+                Ok(None)
+            };
         }
         let (client, diagnosis) = self.diagnose(Depth::Everyone).await?;
         let revision = diagnosis.position.map_or(0, |read| read.position.revision);
@@ -211,7 +220,7 @@ impl Refill<'_> {
             // As long as the script is there, a new pod gives a member its data that has lost them since. Such a member
             // can only join the others when all start anew: the leader still believes that it has more.
             if replicas_of(&set) > 0
-                && let Some(missing) = self.etcd().wait_for(RESTORE).await?
+                && let Some(missing) = self.etcd().wait_for(RESTORE, data.enough()).await?
             {
                 return Ok(Some(missing));
             }

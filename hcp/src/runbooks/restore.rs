@@ -263,10 +263,10 @@ impl RestoreInPlace {
     /// control plane. The old data have lower revisions, so clients that watch would see no changes.
     ///
     /// An hour after the stop of etcd, a restore whose API serves again can no longer be undone: `run` and `undo` close it. If the API is down
-    /// then, `undo` first backs up the writes that the restored data have got.
+    /// then, `undo` first backs up the writes that the restored data have got. Each volume also keeps them, in `data.restored-….undone`.
     ///
     /// If etcd had no quorum, the restore cannot be undone after step 3: members that have lost their volumes could start an empty cluster.
-    /// `undo` needs a majority of members with their old data, and does not repair the others.
+    /// `undo` needs a majority of members with their old data. It waits five minutes for a pod that cannot start, and does not repair its member.
     ///
     /// If the old data are gone, for example because somebody has deleted the volumes, the API stays down. Use
     /// [`plan_anew`](Self::plan_anew) then.
@@ -372,7 +372,15 @@ impl RestoreInPlace {
                 self.namespace
             )));
         }
-        if record.is_old() && self.has_new_writes(record).await? {
+        if !record.is_old() {
+            return Ok(());
+        }
+        if record.done > Step::RemoveRestore as usize && self.refill().revision().await.is_none() {
+            return Err(refused(format!(
+                "etcd in {} does not serve, so the writes that it may have got since the restore cannot be backed up; repair etcd and undo again, or {ANEW}",
+                self.namespace
+            )));
+        } else if self.has_new_writes(record).await? {
             self.store.take(&self.target.to_string(), &self.refill().connect().await?).await?;
         }
         Ok(())
@@ -469,7 +477,7 @@ impl RestoreInPlace {
             return Ok(None);
         } else if !record.undo {
             return self.refill().still_has(record.data().revision(), ANEW).await;
-        } else if step == Step::Unpause || !record.work.has_stopped {
+        } else if !record.work.has_stopped {
             return Ok(None);
         }
         let least = record.work.revision.unwrap_or(record.work.backup.revision);

@@ -1,6 +1,7 @@
 //! Deployments and `StatefulSets` that are stopped and started.
 
 use futures_util::future::try_join_all;
+use hcp_core::jiff::Timestamp;
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, DynamicObject, ListParams};
@@ -181,8 +182,12 @@ impl Workload {
         Ok(Some(format!("{ready} of {replicas} pods of {} are ready{waits}", self.name)))
     }
 
-    /// Returns the pods in which this init container has not succeeded yet.
-    pub(super) async fn wait_for(&self, container: &str) -> Result<Option<String>, RunbookError> {
+    /// Returns the pods in which this init container has not succeeded yet. If `enough` have, the others get only five minutes.
+    pub(super) async fn wait_for(
+        &self,
+        container: &str,
+        enough: i32,
+    ) -> Result<Option<String>, RunbookError> {
         let Some(object) = self.get().await? else { return Ok(None) };
         let has_succeeded = |pod: &Pod| {
             if pod.metadata.deletion_timestamp.is_some() {
@@ -199,8 +204,13 @@ impl Workload {
         if i32::try_from(count).is_ok_and(|count| count < replicas) {
             return Ok(Some(format!("{count} of {replicas} pods of {} are there", self.name)));
         }
-        let waits = pods.iter().filter(|pod| !has_succeeded(pod));
+        let (ended, waits): (Vec<_>, Vec<_>) = pods.iter().partition(|pod| has_succeeded(pod));
+        let is_enough = i32::try_from(ended.len()).is_ok_and(|ended| ended >= enough);
+        if is_enough && waits.iter().all(|pod| is_overdue(pod, SystemClock.now())) {
+            return Ok(None);
+        }
         let waits: Vec<_> = waits
+            .into_iter()
             .map(|pod| why_not_ready(pod).unwrap_or_else(|| format!("{} is ready", pod.name_any())))
             .collect();
         Ok((!waits.is_empty()).then(|| format!("{container} has not ended: {}", waits.join("; "))))
@@ -289,6 +299,11 @@ fn why_not_ready(pod: &Pod) -> Option<String> {
     };
     let failed = failed.or_else(waits);
     Some(format!("{} {}", pod.name_any(), failed.unwrap_or_else(|| "is not ready".to_owned())))
+}
+
+/// Returns `true` if a pod has had five minutes to start.
+fn is_overdue(pod: &Pod, now: Timestamp) -> bool {
+    pod.creation_timestamp().is_some_and(|created| now.duration_since(created.0).as_mins() >= 5)
 }
 
 /// Returns `false` for a pod that has ended. Nobody deletes an evicted pod.

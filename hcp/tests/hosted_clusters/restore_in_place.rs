@@ -337,6 +337,15 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         leave("second").await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("have got writes since"), "{refused}");
+        let sets = Api::<StatefulSet>::namespaced(client.clone(), NAMESPACE);
+        let one = Patch::Merge(json!({ "spec": { "replicas": 1 } }));
+        sets.patch("etcd", &PatchParams::default(), &one).await.unwrap();
+        let is_down = async || (sets.get("etcd").await.ok()?.status?.replicas == 1).then_some(());
+        eventually("the end of the quorum", Duration::from_secs(60), is_down).await.unwrap();
+        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        assert!(refused.to_string().contains("cannot be backed up"), "{refused}");
+        sets.patch("etcd", &PatchParams::default(), &three).await.unwrap();
+        world.etcd.wait_ready().await.unwrap();
         world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap();
         let backups = world.store.list(PROD).await.unwrap();
         assert_eq!(backups[0].keys, backups[1].keys + 1, "no backup has the second write");
