@@ -224,7 +224,9 @@ impl RestoreInPlace {
             )));
         } else if !record.is_old() {
             return Ok(());
-        } else if self.has_new_writes(record).await? {
+        } else if record.done >= Step::StartEtcd as usize
+            && self.has_new_writes(record).await? == Some(true)
+        {
             return Err(refused(format!(
                 "the restore of {since:.0} has put its data in place, and they have got writes since; repair the API servers and run again to close it; to restore once more, {ANEW}"
             )));
@@ -243,12 +245,19 @@ impl RestoreInPlace {
         Ok(())
     }
 
-    /// Returns `true` if etcd serves the restored data, and clients have written to them.
-    async fn has_new_writes(&self, record: &Record<Restore>) -> Result<bool, RunbookError> {
+    /// Returns `true` if clients have written to the restored data, or `None` if they may have, and etcd cannot tell.
+    async fn has_new_writes(&self, record: &Record<Restore>) -> Result<Option<bool>, RunbookError> {
         let etcd = self.refill();
-        Ok(record.done >= Step::StartEtcd as usize
-            && etcd.revision().await.is_some()
-            && etcd.first_write_after(record.data().revision()).await?.is_some())
+        if etcd.revision().await.is_some() {
+            return Ok(Some(etcd.first_write_after(record.data().revision()).await?.is_some()));
+        }
+        Ok((self.generation().await? == record.work.generation).then_some(false))
+    }
+
+    /// Returns the generation of `kube-apiserver`, which changes with each start and stop.
+    async fn generation(&self) -> Result<Option<i64>, RunbookError> {
+        let server = Workload::new(&self.client, &self.namespace, "Deployment", SERVERS[0]);
+        Ok(server.get().await?.and_then(|it| it.metadata.generation))
     }
 
     /// Returns `true` if an API server of the cluster is ready.
@@ -299,13 +308,13 @@ impl RestoreInPlace {
                 "the restore is complete, and cannot be undone; restore another backup instead",
             ));
         }
-        if !journal.record.undo {
-            let found = journal.record.clone();
-            if let Err(error) = journal.hold(self.prepare_undo(&found).boxed()).await? {
-                journal.release().await;
-                return Err(error);
-            }
-            let record = &mut journal.record;
+        let found = journal.record.clone();
+        if let Err(error) = journal.hold(self.prepare_undo(&found).boxed()).await? {
+            journal.release().await;
+            return Err(error);
+        }
+        let record = &mut journal.record;
+        if !record.undo {
             record.undo = true;
             record.work.is_untouched = record.done < Step::AddRestore as usize;
             record.work.has_stopped = record.done >= Step::StopEtcd as usize;
@@ -366,21 +375,27 @@ impl RestoreInPlace {
 
     /// Refuses an undo that could destroy the old data. Backs up the writes that a late undo takes from the cluster.
     async fn prepare_undo(&self, record: &Record<Restore>) -> Result<(), RunbookError> {
-        if record.done >= Step::StopEtcd as usize && !record.had_quorum() {
+        if !record.undo && record.done >= Step::StopEtcd as usize && !record.had_quorum() {
             return Err(refused(format!(
                 "etcd in {} had no quorum before this restore, so members without data might start an empty cluster; run the restore to its end, or {ANEW}; each volume keeps its old data in data.before-…",
                 self.namespace
             )));
         }
-        if !record.is_old() {
+        let is_untouched = if record.undo {
+            record.work.is_untouched
+        } else {
+            record.done < Step::AddRestore as usize
+        };
+        if is_untouched || !record.is_old() {
             return Ok(());
         }
-        if record.done > Step::RemoveRestore as usize && self.refill().revision().await.is_none() {
-            return Err(refused(format!(
+        let has_writes = self.has_new_writes(record).await?.ok_or_else(|| {
+            refused(format!(
                 "etcd in {} does not serve, so the writes that it may have got since the restore cannot be backed up; repair etcd and undo again, or {ANEW}",
                 self.namespace
-            )));
-        } else if self.has_new_writes(record).await? {
+            ))
+        })?;
+        if has_writes {
             self.store.take(&self.target.to_string(), &self.refill().connect().await?).await?;
         }
         Ok(())
@@ -413,6 +428,7 @@ impl RestoreInPlace {
                 Ok(None)
             }
             Step::StopServers => {
+                record.work.generation = self.generation().await?;
                 if !record.undo {
                     record.work.revision = self.refill().revision().await;
                     record.work.ready =
@@ -463,7 +479,14 @@ impl RestoreInPlace {
                 }
                 Ok(missing)
             }
-            Step::Unpause => super::unpause(&self.client, &self.target, record).await,
+            Step::Unpause => {
+                let missing = super::unpause(&self.client, &self.target, record).await?;
+                let gone = format!(
+                    "Deployment {} is gone; only the operator can create it, without any pause",
+                    SERVERS[0]
+                );
+                Ok(missing.or(self.generation().await?.is_none().then_some(gone)))
+            }
         }
     }
 
@@ -554,6 +577,8 @@ pub(super) struct Restore {
     has_stopped: bool,
     /// The revision of the old data, or `None` if etcd did not serve.
     revision: Option<u64>,
+    /// The generation of `kube-apiserver` after its last stop.
+    generation: Option<i64>,
     /// The number of earlier restores that this one has replaced.
     attempts: u32,
     /// The history that the guard of etcd had before the run.
@@ -727,6 +752,7 @@ async fn begin(
             is_untouched: false,
             has_stopped: false,
             revision: None,
+            generation: None,
             attempts: 0,
             history,
         },

@@ -337,8 +337,17 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         leave("second").await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("have got writes since"), "{refused}");
+        // The same holds if an undo was begun, and was killed at once.
+        change_record(&world.env, |record| {
+            (record["undo"], record["done"]) = (true.into(), 1.into());
+            record["work"]["has_stopped"] = true.into();
+        })
+        .await;
         let sets = Api::<StatefulSet>::namespaced(client.clone(), NAMESPACE);
         let one = Patch::Merge(json!({ "spec": { "replicas": 1 } }));
+        // The generation shows that somebody has touched the API server.
+        let note = Patch::Merge(json!({ "metadata": { "annotations": { "ticket": "1" } } }));
+        deployments.patch("kube-apiserver", &PatchParams::default(), &note).await.unwrap();
         sets.patch("etcd", &PatchParams::default(), &one).await.unwrap();
         let is_down = async || (sets.get("etcd").await.ok()?.status?.replicas == 1).then_some(());
         eventually("the end of the quorum", Duration::from_secs(60), is_down).await.unwrap();
