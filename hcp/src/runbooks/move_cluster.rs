@@ -142,6 +142,8 @@ pub struct MoveCluster {
 pub(super) struct Move {
     /// The UID of the destination's namespace `kube-system`, which no other cluster has.
     destination: String,
+    /// The UID of the control-plane namespace that the run has created on the destination. A tool may remove its annotation.
+    namespace: Option<String>,
     /// The number of ready nodes in each pool before the move.
     nodes: BTreeMap<String, i64>,
     /// The time at which the way back unpaused the source. Its status from before says nothing about the nodes.

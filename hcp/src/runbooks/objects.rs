@@ -219,13 +219,19 @@ pub(super) fn changed_computers(old: &Graph, new: &Graph, run: &str) -> Vec<Stri
     changed.map(|(name, _)| name.clone()).chain(created.map(|(_, it)| it.name_any())).collect()
 }
 
-/// Returns the originals that are not being deleted, and whose copy `is_gone`.
-pub(super) fn deleted(
-    originals: &Graph,
-    copies: &Graph,
-    is_gone: impl Fn(Option<&DynamicObject>) -> bool,
-) -> Vec<String> {
-    let gone = originals.iter().filter(|it| !is_deleted(&it.1) && is_gone(namesake(copies, it)));
+/// Returns the originals whose copies somebody has deleted. This ends computers when the pause ends, or lets nobody end them.
+pub(super) fn deleted(originals: &Graph, copies: &Graph) -> Vec<String> {
+    let is_deleted = |it: &DynamicObject| it.metadata.deletion_timestamp.is_some();
+    let gone = originals.iter().filter(|original @ (kind, it)| {
+        // Controllers that run may delete objects of other kinds, such as old templates.
+        let is_needed = ["Machine", "NodePool", "HostedCluster"]
+            .iter()
+            .any(|end| kind.resource.kind.ends_with(end));
+        let is_harmful = |copy: &DynamicObject| {
+            is_deleted(copy) && (is_needed || copy.annotations().contains_key(PAUSED))
+        };
+        !is_deleted(it) && namesake(copies, original).map_or(is_needed, is_harmful)
+    });
     gone.map(|(kind, it)| format!("{} {}", kind.resource.kind, it.name_any())).collect()
 }
 
@@ -236,14 +242,6 @@ pub(super) fn namesake<'a>(
 ) -> Option<&'a DynamicObject> {
     let same = graph.iter().filter(|(its, _)| its.resource.kind == kind.resource.kind);
     same.map(|(_, it)| it).find(|it| it.metadata.name == object.metadata.name)
-}
-
-pub(super) const fn is_deleted(object: &DynamicObject) -> bool {
-    object.metadata.deletion_timestamp.is_some()
-}
-
-pub(super) fn is_paused(object: &DynamicObject) -> bool {
-    object.annotations().contains_key(PAUSED)
 }
 
 /// Sets the pause annotation of these objects to a value, or removes it. Machines come before their owners.
@@ -344,7 +342,9 @@ pub(super) fn copy(object: &DynamicObject) -> DynamicObject {
 pub(super) fn references(spec: &Value) -> BTreeSet<String> {
     match spec {
         Value::Object(members) => {
-            let name = members.get("name").and_then(Value::as_str).map(str::to_owned);
+            // An object with a type, such as an identity provider, has a name of its own.
+            let name = members.get("name").filter(|_| !members.contains_key("type"));
+            let name = name.and_then(Value::as_str).map(str::to_owned);
             members.values().flat_map(references).chain(name).collect()
         }
         Value::Array(items) => items.iter().flat_map(references).collect(),
@@ -419,7 +419,7 @@ mod tests {
         let spec = json!({
             "pullSecret": { "name": "pull" }, "clusterName": "prod",
             "secretEncryption": { "aescbc": { "activeKey": { "name": "key" } } },
-            "config": [{ "name": "tuning" }],
+            "config": [{ "name": "tuning" }], "identityProviders": [{ "name": "github", "type": "GitHub" }],
         });
         assert_eq!(references(&spec).into_iter().collect::<Vec<_>>(), ["key", "pull", "tuning"]);
     }

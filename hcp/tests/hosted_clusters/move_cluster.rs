@@ -791,8 +791,11 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
         let held = Patch::Merge(json!({ "metadata": { "finalizers": ["example.com/computer"] } }));
         copies.patch("computer-0", &PatchParams::default(), &held).await.unwrap();
         copies.delete("computer-0", &DeleteParams::default()).await.unwrap();
+        let computers = world.destination.infrastructure();
+        computers.delete("computer-1", &DeleteParams::default()).await.unwrap();
         let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
-        assert!(refused.contains("(Machine computer-0)"), "{refused}");
+        let names = ["Machine computer-0", "AgentMachine computer-1"];
+        assert!(names.iter().all(|it| refused.contains(it)), "{refused}");
 
         put(&world.new, "first").await;
         put(&world.old, "given up").await;
@@ -800,6 +803,14 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
             let refused = refused.unwrap_err().to_string();
             assert!(refused.contains("both sides may have new writes"), "{refused}");
         }
+        // A tool removes the annotations of the namespace, when the copy of the cluster is gone already.
+        let undo = |plan: MoveCluster, listener| plan.giving_up_source().undo(listener);
+        world
+            .killed_in(undo, "stop the control plane on the destination, except for etcd", true)
+            .await;
+        let unmarked = Patch::Merge(json!({ "metadata": { "annotations": null } }));
+        let namespaces = Api::<Namespace>::all(destination.clone());
+        namespaces.patch(NAMESPACE, &PatchParams::default(), &unmarked).await.unwrap();
         // The destination gets a write after its backup, while the source gets that backup.
         let (sender, mut steps) = tokio::sync::mpsc::unbounded_channel();
         let undo = plan().await.giving_up_source().undo(move |it| _ = sender.send(it.step));

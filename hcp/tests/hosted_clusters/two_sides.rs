@@ -108,7 +108,7 @@ impl Side {
         self.objects("cluster.x-k8s.io/v1beta1", "Machine")
     }
 
-    fn infrastructure(&self) -> Api<DynamicObject> {
+    pub(crate) fn infrastructure(&self) -> Api<DynamicObject> {
         self.objects("capi-provider.agent-install.openshift.io/v1beta1", "AgentMachine")
     }
 

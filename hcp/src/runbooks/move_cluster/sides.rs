@@ -114,7 +114,7 @@ impl MoveCluster {
         Ok(server.get().await?.is_some_and(|it| replicas_of(&it) > 0))
     }
 
-    /// Returns the generation of the API server on one side, or `None` if there is no API server.
+    /// Returns the generation of the API server on one side, or `None` if its Deployment is missing.
     pub(super) async fn generation(&self, side: &Client) -> Result<Option<i64>, RunbookError> {
         let server = Workload::new(side, &self.namespace, "Deployment", API_SERVER);
         Ok(server.get().await?.and_then(|it| it.metadata.generation))
@@ -225,7 +225,7 @@ impl MoveCluster {
         machines: &objects::Graph,
         side: &str,
     ) -> Result<(), RunbookError> {
-        // A deletion is no proof: no controller runs that would end the computer.
+        // Terminating machines count, too. Their controllers are stopped, so their computers still run.
         let Some((name, computer)) = objects::computers(machines).pop_first() else {
             return Ok(());
         };
@@ -313,7 +313,7 @@ impl MoveCluster {
         record: &Record<Move>,
     ) -> Result<Option<Namespace>, RunbookError> {
         let found = self.namespace_on(&self.destination).await?;
-        Ok(found.filter(|it| objects::is_of(it, &record.run)))
+        Ok(found.filter(|it| objects::is_of(it, &record.run) || it.uid() == record.work.namespace))
     }
 
     pub(super) fn clusters(&self, side: &Client) -> Objects {

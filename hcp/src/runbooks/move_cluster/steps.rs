@@ -18,20 +18,21 @@ use super::sides::{nodes, releases};
 use super::way_back::Way;
 use super::{API_SERVER, Move, MoveCluster, STEPS, Step};
 use crate::runbooks::journal::{self, Record};
-use crate::runbooks::objects::{self, Objects, RUN, is_deleted};
+use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{Data, ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_template;
 use crate::runbooks::workload::{Workload, ready_of, replicas_of};
 use crate::runbooks::{LONGEST, Runbook, RunbookError, TURN, has_lost, pause, refused};
 
-/// The Deployments without which a cluster does not work. The operator reports `Available` before it creates them.
-const ESSENTIAL: [&str; 6] = [
+/// The Deployments without which a cluster does not work. The operator reports `Available` before it creates most of them.
+const ESSENTIAL: [&str; 7] = [
     "kube-controller-manager",
     "kube-scheduler",
     "openshift-apiserver",
     "openshift-oauth-apiserver",
     "cluster-api",
     "capi-provider",
+    API_SERVER,
 ];
 /// `ConfigMaps` that every cluster writes into its namespaces itself.
 const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
@@ -122,7 +123,7 @@ impl MoveCluster {
             self.refuse_late_writes(record, step).boxed().await?;
         }
         // Somebody may have undone what an earlier step did.
-        if step != Step::RemoveSource
+        if (step != Step::RemoveSource || self.has_api_server(source).await?)
             && step < Step::StartSource
             && !self.has_left_source(record, step).await?
             && let Some(missing) = pause(source, target, record, step >= Step::StopSource).await?
@@ -177,6 +178,8 @@ impl MoveCluster {
             }
             Step::CopyConfiguration => {
                 self.copy_configuration(record).await?;
+                record.work.namespace =
+                    self.namespace_on(destination).await?.and_then(|it| it.uid());
                 // A webhook or a quota must refuse these now, and not when the API is down.
                 for (kind, object) in self.roots(source).await? {
                     kind.at(destination).try_create(&paused_copy(&object)).await?;
@@ -468,11 +471,8 @@ impl MoveCluster {
         let new = objects::machines(destination, namespace).await?;
         let roots = [self.roots(source).await?, self.roots(destination).await?];
         let mut changed = objects::changed_computers(&old, &new, &record.run);
-        // Such a deletion would end computers as soon as the pause ends.
-        changed.extend(objects::deleted(&roots[0], &roots[1], |copy| copy.is_none_or(is_deleted)));
-        changed.extend(objects::deleted(&old, &new, |copy| {
-            copy.is_some_and(|it| is_deleted(it) && objects::is_paused(it))
-        }));
+        changed.extend(objects::deleted(&roots[0], &roots[1]));
+        changed.extend(objects::deleted(&old, &new));
         if !changed.is_empty() {
             objects::pause_machines(&new, Some("true")).await?;
             return Err(refused(format!(
