@@ -182,6 +182,17 @@ impl Refill<'_> {
         self.connect().await?.first_write_after(revision).await.map_err(RunbookError::etcd)
     }
 
+    /// Returns the revision of the last write of a client, if it is among the last 50 up to `newest`. The others are ends of leases.
+    pub(super) async fn last_write(&self, newest: u64) -> Result<Option<u64>, RunbookError> {
+        let client = self.connect().await?;
+        for revision in (2..=newest).rev().take(50) {
+            if client.first_write_after(revision - 1).await.map_err(RunbookError::etcd)?.is_some() {
+                return Ok(Some(revision));
+            }
+        }
+        Ok(None)
+    }
+
     /// Refuses if etcd has fallen behind this revision. Returns the diagnosis while etcd does not serve.
     pub(super) async fn still_has(
         &self,

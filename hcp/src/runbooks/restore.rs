@@ -20,6 +20,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tokio::time::timeout;
 
 use super::journal::{Journal, Record, unfinished};
 use super::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
@@ -271,8 +272,9 @@ impl RestoreInPlace {
     /// If the API has already served the restored data, restart all its clients afterwards, such as kubelets and the rest of the
     /// control plane. The old data have lower revisions, so clients that watch would see no changes.
     ///
-    /// An hour after the stop of etcd, a restore whose API serves again can no longer be undone: `run` and `undo` close it. If the API is down
+    /// An hour after the stop of etcd, a restore that has passed step 9, or whose API serves again, can no longer be undone: `run` and `undo` close it. If the API is down
     /// then, `undo` first backs up the writes that the restored data have got. Each volume also keeps them, in `data.restored-….undone`.
+    /// That backup is then the newest one, so name the backup of your next restore.
     ///
     /// If etcd had no quorum, the restore cannot be undone after step 3: members that have lost their volumes could start an empty cluster.
     /// `undo` needs a majority of members with their old data. It waits five minutes for a pod that cannot start, and does not repair its member.
@@ -431,6 +433,11 @@ impl RestoreInPlace {
                 record.work.generation = self.generation().await?;
                 if !record.undo {
                     record.work.revision = self.refill().revision().await;
+                    if let Some(newest) = record.work.revision {
+                        // A broken etcd must not stop its own restore.
+                        let last = timeout(ANSWER, self.refill().last_write(newest)).await;
+                        record.work.last_write = last.ok().and_then(Result::ok).flatten();
+                    }
                     record.work.ready =
                         self.refill().etcd().get().await?.as_ref().map_or(0, ready_of);
                 }
@@ -505,6 +512,15 @@ impl RestoreInPlace {
         }
         let least = record.work.revision.unwrap_or(record.work.backup.revision);
         let missing = self.refill().still_has(least, ANEW).await?;
+        // A stale member and an empty one can form a quorum. Its revision grows, too, when leases end.
+        if let (None, Some(last)) = (&missing, record.work.last_write)
+            && self.refill().first_write_after(last - 1).await?.is_none()
+        {
+            return Err(refused(format!(
+                "the members of etcd in {} that serve lack the last writes, which the volume of another member may have; {ANEW}; each volume keeps its data in data.before-…",
+                self.namespace
+            )));
+        }
         let restored = record.data().revision();
         if least < restored && self.refill().revision().await >= Some(restored) {
             return Err(refused(format!(
@@ -577,6 +593,8 @@ pub(super) struct Restore {
     has_stopped: bool,
     /// The revision of the old data, or `None` if etcd did not serve.
     revision: Option<u64>,
+    /// The revision of the last write to the old data, if it is known.
+    last_write: Option<u64>,
     /// The generation of `kube-apiserver` after its last stop.
     generation: Option<i64>,
     /// The number of earlier restores that this one has replaced.
@@ -752,6 +770,7 @@ async fn begin(
             is_untouched: false,
             has_stopped: false,
             revision: None,
+            last_write: None,
             generation: None,
             attempts: 0,
             history,

@@ -301,6 +301,16 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         drop(world.stalled_after_step("start etcd").await);
         assert_eq!(keys(&world.etcd).await, ["before"]);
 
+        // The members come back with the right revision, but without the last write.
+        change_record(&world.env, |record| {
+            let last = &mut record["work"]["last_write"];
+            *last = (last.as_u64().unwrap() + 1).into();
+        })
+        .await;
+        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        assert!(refused.to_string().contains("lack the last writes"), "{refused}");
+        change_record(&world.env, |it| it["work"]["last_write"] = it["work"]["revision"].clone())
+            .await;
         let plan = world.plan(&client).await.unwrap();
         plan.undo(|progress| println!("{progress}")).await.unwrap();
     };
