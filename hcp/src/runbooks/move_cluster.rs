@@ -29,7 +29,7 @@ use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
 use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
-use self::sides::{infra_id, nodes, releases, remove_namespace};
+use self::sides::{infra_id, nodes_of_pools, releases, remove_namespace};
 use self::way_back::Way;
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
@@ -144,7 +144,7 @@ pub(super) struct Move {
     destination: String,
     /// The UID of the control-plane namespace that the run has created on the destination. A tool may remove its annotation.
     namespace: Option<String>,
-    /// The number of ready nodes in each pool before the move.
+    /// The number of ready nodes in each pool before the source was stopped.
     nodes: BTreeMap<String, i64>,
     /// The time at which the way back unpaused the source. Its status from before says nothing about the nodes.
     unpaused: Option<Timestamp>,
@@ -484,13 +484,11 @@ impl MoveCluster {
         let servers = all.iter().find(|it| it.name_any() == API_SERVER).map_or(0, ready_of);
         let working =
             all.iter().filter(|it| ready_of(it) > 0).map(DynamicObject::name_any).collect();
-        let pools = roots.iter().filter(|(kind, _)| kind.resource.kind == "NodePool");
-        let nodes = pools.map(|(_, pool)| (pool.name_any(), nodes(pool))).collect();
         Ok(Record::new(
             uid,
             replicas,
             Move {
-                nodes,
+                nodes: nodes_of_pools(&roots),
                 servers,
                 working,
                 hands_off,

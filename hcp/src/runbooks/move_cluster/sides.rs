@@ -1,6 +1,6 @@
 //! The objects of the cluster on each side: how a move finds them, knows its own, and removes them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hcp_etcd::backup::Backup;
 use k8s_openapi::api::core::v1::Namespace;
@@ -334,6 +334,12 @@ impl MoveCluster {
 /// Returns the number of ready nodes of a pool.
 pub(super) fn nodes(pool: &DynamicObject) -> i64 {
     pool.data["status"]["replicas"].as_i64().unwrap_or(0)
+}
+
+/// Returns the number of ready nodes of each pool among the roots.
+pub(super) fn nodes_of_pools(roots: &objects::Graph) -> BTreeMap<String, i64> {
+    let pools = roots.iter().filter(|(kind, _)| kind.resource.kind == "NodePool");
+    pools.map(|(_, pool)| (pool.name_any(), nodes(pool))).collect()
 }
 
 /// Returns `spec.infraID` of a `HostedCluster`.

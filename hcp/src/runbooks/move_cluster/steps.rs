@@ -14,9 +14,9 @@ use kube::{Client, ResourceExt as _};
 use serde_json::{Value, json};
 
 use super::obstacle::{paused_before, was_paused};
-use super::sides::{nodes, releases};
+use super::sides::{nodes, nodes_of_pools, releases};
 use super::way_back::Way;
-use super::{API_SERVER, Move, MoveCluster, STEPS, Step};
+use super::{API_SERVER, LAST, Move, MoveCluster, STEPS, Step};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{Data, ETCD, OURS, URL_LIFE};
@@ -221,8 +221,12 @@ impl MoveCluster {
                 if let Some(missing) = self.first_down(record).await? {
                     return Ok(Some(missing));
                 }
+                let roots = [self.roots(source).await?, self.roots(destination).await?];
+                if let Some(missing) = self.release_pools(record, &roots).await? {
+                    return Ok(Some(missing));
+                }
                 self.refuse_late_machines(record).await?;
-                self.remove_from(source, &self.roots(source).await?).await?;
+                self.remove_from(source, &roots[0]).await?;
                 // From now on, other runbooks can work on the cluster.
                 let leases = self.leases(destination);
                 let lease = leases.get(journal::NAME).await?;
@@ -251,13 +255,9 @@ impl MoveCluster {
 
     /// Backs up the stopped source, and notes how it is now.
     async fn take_last_backup(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
-        // A pool that has gone before the stop does not close the way back.
+        // The move may have stood still for days. Later, the status on the source says nothing about the nodes.
         let roots = self.roots(&self.source).await?;
-        record.work.nodes.retain(|name, _| {
-            roots
-                .iter()
-                .any(|(kind, it)| kind.resource.kind == "NodePool" && it.name_any() == *name)
-        });
+        record.work.nodes = nodes_of_pools(&roots);
         record.work.generation = self.generation(&self.source).await?;
         let backup = self.back_up_source().await?;
         if let Some(trial) = record.work.trial.as_ref().filter(|it| has_lost(it, &backup)) {
@@ -515,8 +515,15 @@ impl MoveCluster {
                 let before = original.and_then(paused_before);
                 kind.merge(&name, json!({ "spec": { "pausedUntil": before } })).await?;
             }
-            let noted = record.work.nodes.get(&name).copied().unwrap_or(0);
-            let (before, now) = (original.map_or(noted, nodes), nodes(copy));
+            let mut before = record.work.nodes.get(&name).copied().unwrap_or(0);
+            if record.done == LAST {
+                // The destination looks after the pool by now, so it may shrink.
+                let spec = &copy.data["spec"];
+                let least =
+                    spec["replicas"].as_i64().or_else(|| spec["autoScaling"]["min"].as_i64());
+                before = before.min(least.unwrap_or(before));
+            }
+            let now = nodes(copy);
             if now < before {
                 let nodes = format!("{now} of {before} nodes of {name} have found the destination");
                 let is_paused = !is_ours && was_paused(copy, SystemClock.now());

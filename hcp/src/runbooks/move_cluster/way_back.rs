@@ -271,7 +271,11 @@ impl MoveCluster {
                 let created = self.created_namespace(record).await?;
                 if created.is_some() {
                     let mut new = objects::machines(destination, namespace).await?;
-                    new.retain(|(_, it)| !objects::is_of(it, &record.run));
+                    let old = objects::machines(source, namespace).await?;
+                    // The source may have deleted originals by now, and a tool may have removed the mark of a copy.
+                    new.retain(|it| {
+                        !objects::is_of(&it.1, &record.run) && objects::namesake(&old, it).is_none()
+                    });
                     self.refuse_machines(&new, "destination")?;
                     self.remove_from(destination, &self.copied_roots(record).await?).await?;
                 }
