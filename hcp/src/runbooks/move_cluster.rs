@@ -269,7 +269,7 @@ impl MoveCluster {
 
     /// Lets [`undo`](Self::undo) go back to the data that the source has. **All writes on the destination are lost.** Use this if etcd
     /// there is broken, or if somebody has started the source again and its writes matter more. If the source has got data of the
-    /// destination already, it keeps them.
+    /// destination already, it keeps them. Once the undo has finished its first step, this choice also holds for later calls.
     ///
     /// Afterwards, restart all clients that have used the destination, such as kubelets and operators. The source has lower
     /// revisions, so clients that watch would see no changes.
@@ -596,7 +596,7 @@ impl fmt::Display for MoveCluster {
         if self.gives_up_source {
             writeln!(f, "All writes on the source since step 5 are lost.")?;
         }
-        f.write_str(if self.gives_up_destination || self.record.work.is_given_up {
+        f.write_str(if self.gives_up_destination || self.record.work.is_given_up && done > 0 {
             "`undo` loses all writes on the destination. Afterwards, restart the kubelets and all other clients that have used it."
         } else if undo {
             "This move is being undone."

@@ -445,6 +445,10 @@ impl MoveCluster {
         &self,
         record: &Record<Move>,
     ) -> Result<Option<String>, RunbookError> {
+        if record.work.trial.is_none() {
+            // The move has stopped nothing yet.
+            return Ok(None);
+        }
         let (side, place) =
             if record.undo { (&self.source, "source") } else { (&self.destination, "destination") };
         let all = Objects::new(side, &self.namespace, "apps/v1", "Deployment").list().await?;

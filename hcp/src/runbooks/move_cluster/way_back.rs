@@ -109,8 +109,9 @@ impl MoveCluster {
 
     /// Begins or continues the way back. Refuses before anything is stopped if the way back cannot end.
     pub(super) async fn turn_back(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
-        let was_given_up = record.work.is_given_up;
-        record.work.is_given_up |= self.gives_up_destination;
+        // Until its stop, the destination gets writes that nobody has given up.
+        let was_given_up = record.work.is_given_up && record.done > 0;
+        record.work.is_given_up = was_given_up || self.gives_up_destination;
         // The way back must not depend on a destination that does not answer. Its last step looks again.
         if let Err(taken @ RunbookError::Refused(_)) = self.refuse_takeover(record).await {
             return Err(taken);
@@ -137,7 +138,7 @@ impl MoveCluster {
             let ready = source.etcd().get().await?.as_ref().map_or(0, ready_of);
             if ready < record.replicas_of(ETCD) {
                 return Err(refused(format!(
-                    "only {ready} pods of etcd in {} on the source are ready, and all must get the data back; repair the others first, or continue the move",
+                    "only {ready} pods of etcd in {} on the source are ready, and all must get the data back; repair the others first, or scale etcd up if an earlier undo has stopped it; or continue the move",
                     self.namespace
                 )));
             }
@@ -268,6 +269,10 @@ impl MoveCluster {
                 return old.etcd().stop().await;
             }
             Step::RemoveDestination => {
+                // This step may come days later, if the destination was down.
+                if let Some(missing) = self.first_down(record).await? {
+                    return Ok(Some(missing));
+                }
                 let created = self.created_namespace(record).await?;
                 if created.is_some() {
                     let mut new = objects::machines(destination, namespace).await?;
@@ -318,10 +323,7 @@ impl MoveCluster {
                 self.refill(source).forbid_repairs(record.work.hands_off.as_deref()).await?;
                 record.work.unpaused = Some(SystemClock.now());
                 let missing = unpause(source, target, record).await?;
-                if missing.is_some() || record.work.trial.is_none() {
-                    return Ok(missing);
-                }
-                return self.first_down(record).await;
+                return if missing.is_some() { Ok(missing) } else { self.first_down(record).await };
             }
         }
         Ok(None)
