@@ -210,6 +210,13 @@ impl Refill<'_> {
         }
     }
 
+    /// Returns the diagnosis while an alarm makes etcd refuse writes.
+    pub(super) async fn alarm(&self) -> Result<Option<String>, RunbookError> {
+        let (_, diagnosis) = self.diagnose(Depth::Status).await?;
+        let problem = "etcd has an alarm, and refuses writes; remove the cause, and disarm it";
+        Ok((!diagnosis.alarms.is_empty()).then(|| format!("{problem}\n{diagnosis}")))
+    }
+
     /// Returns a client of the members.
     pub(super) async fn connect(&self) -> Result<hcp_etcd::Client, RunbookError> {
         let etcd = HostedEtcd::of_namespace(self.client, self.namespace).await;
@@ -269,8 +276,12 @@ impl Refill<'_> {
     }
 
     async fn set(&self) -> Result<DynamicObject, RunbookError> {
-        let gone =
-            || RunbookError::Refused(format!("StatefulSet {}/{ETCD} is gone", self.namespace));
+        let gone = || {
+            RunbookError::Refused(format!(
+                "StatefulSet {}/{ETCD} is gone, and only the operator can create it; see \"Giving a run up by hand\" in the documentation of hcp::runbooks",
+                self.namespace
+            ))
+        };
         self.etcd().get().await?.ok_or_else(gone)
     }
 }

@@ -70,6 +70,7 @@ const STEPS: [(Step, &str); 10] = [
 /// The backup must be in S3, because the members download it themselves. Your program must reach the pods of etcd, and each of
 /// them must be able to start: look at their nodes and volumes before you begin. The API servers start with their newest template,
 /// so first take back a change whose rollout fails. Choose a backup from the present release: the restore does not compare versions.
+/// Nor does it compare the size with the quota of etcd, so the backup of a full etcd gives a full one.
 pub struct RestoreInPlace {
     client: Client,
     target: Target,
@@ -506,7 +507,8 @@ impl RestoreInPlace {
         if step < Step::AllowRepairs {
             return Ok(None);
         } else if !record.undo {
-            return self.refill().still_has(record.data().revision(), ANEW).await;
+            let missing = self.refill().still_has(record.data().revision(), ANEW).await?;
+            return if missing.is_some() { Ok(missing) } else { self.refill().alarm().await };
         } else if !record.work.has_stopped {
             return Ok(None);
         }

@@ -556,15 +556,18 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
     world.with_operators(test.boxed_local()).await;
     assert_eq!(keys(&world.etcd).await, ["before"]);
 
-    let waits = tokio::sync::Notify::new();
-    let mut run = world.plan(&client).await.unwrap().run(|progress| {
-        if progress.missing.is_some_and(|it| it.contains("the HyperShift operator runs")) {
-            waits.notify_one();
-        }
-    });
+    world.alarm(AlarmAction::Activate).await;
+    let (sender, mut steps) = tokio::sync::mpsc::unbounded_channel();
+    let mut run =
+        world.plan(&client).await.unwrap().run(move |it| drop(sender.send(it.to_string())));
+    let waits = async {
+        while !steps.recv().await.unwrap().contains("etcd has an alarm") {}
+        world.alarm(AlarmAction::Deactivate).await;
+        while !steps.recv().await.unwrap().contains("the HyperShift operator runs") {}
+    };
     tokio::select! {
         ended = &mut run => panic!("{ended:?}"),
-        () = waits.notified() => {}
+        () = waits => {}
     }
     world.with_operators(run).await.unwrap();
     world.is_as_before().await;

@@ -221,6 +221,9 @@ impl MoveCluster {
                 if let Some(missing) = self.first_down(record).await? {
                     return Ok(Some(missing));
                 }
+                if let Some(missing) = new.alarm().await? {
+                    return Ok(Some(missing));
+                }
                 let roots = [self.roots(source).await?, self.roots(destination).await?];
                 if let Some(missing) = self.release_pools(record, &roots).await? {
                     return Ok(Some(missing));
