@@ -133,6 +133,7 @@ impl RestoreInPlace {
                 if is_anew {
                     record.work.backup = choose(client, &target, &namespace, store, backup).await?;
                     record.work.attempts += 1;
+                    record.work.since = SystemClock.now();
                     (record.undo, record.work.is_untouched) = (false, false);
                     record.done = Step::ForbidRepairs as usize;
                 } else if backup.is_some_and(|backup| *backup != record.work.backup) {
@@ -232,16 +233,17 @@ impl RestoreInPlace {
             return Err(refused(format!(
                 "the restore of {since:.0} has put its data in place, and they have got writes since; repair the API servers and run again to close it; to restore once more, {ANEW}"
             )));
-        } else if attempts > 0
-            || record.done > Step::StartEtcd as usize
-            || self.refill().has_script().await?
-        {
+        } else if record.done > Step::StartEtcd as usize || self.refill().has_script().await? {
             return Ok(());
         }
         let backups = self.store.list(&self.target.to_string()).await?;
         if backups.iter().any(|it| it.time > since + LONGEST) || self.serves().await? {
+            let remedy = match attempts {
+                0 => "undo it, and plan again if you still need a restore".to_owned(),
+                _ => format!("unpause the cluster and run again to close it, or {ANEW}"),
+            };
             return Err(refused(format!(
-                "this restore was planned at {since:.0}, and the cluster has been in use since; undo it, and plan again if you still need a restore"
+                "this restore was planned at {since:.0}, and the cluster has been in use since; {remedy}"
             )));
         }
         Ok(())

@@ -269,6 +269,9 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
             .await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("has been in use since; undo"), "{refused}");
+        change_record(&world.env, |record| record["work"]["attempts"] = 1.into()).await;
+        let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
+        assert!(refused.to_string().contains("has been in use since; unpause"), "{refused}");
         let by_hand = Patch::Merge(json!({ "spec": { "pausedUntil": "false" } }));
         let (clusters, ours) = (world.operator.api("HostedCluster"), PatchParams::default());
         clusters.patch("prod", &ours, &by_hand).await.unwrap();
