@@ -726,6 +726,12 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("has lost its data during this run"), "{refused}");
+        // The same holds if the undo began while etcd was down.
+        change_record(&world.source.env, |it| (it["undo"], it["done"]) = (true.into(), 0.into()))
+            .await;
+        let plan = world.plan(&source, &destination).await.unwrap();
+        let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("has lost its data during this run"), "{refused}");
     };
     world.with_operators(test).await;
 }

@@ -557,7 +557,7 @@ impl Record<Move> {
     fn least_revision(&self, step: Step) -> Option<u64> {
         match step {
             Step::StartSource | Step::RemoveDestination if self.work.way != Way::Refill => {
-                Some(self.work.moved.as_ref()?.revision)
+                Some(self.work.moved.as_ref().or(self.work.trial.as_ref())?.revision)
             }
             Step::StartSource | Step::RemoveDestination => Some(self.data().ok()?.revision()),
             _ if (Step::StartCluster..=Step::RemoveSource).contains(&step) => {

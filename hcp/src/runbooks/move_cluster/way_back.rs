@@ -273,6 +273,11 @@ impl MoveCluster {
                 if let Some(missing) = self.first_down(record).await? {
                     return Ok(Some(missing));
                 }
+                if record.work.way == Way::Refill
+                    && let Some(missing) = self.refill(source).alarm().await?
+                {
+                    return Ok(Some(missing));
+                }
                 let created = self.created_namespace(record).await?;
                 if created.is_some() {
                     let mut new = objects::machines(destination, namespace).await?;
