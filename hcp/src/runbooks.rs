@@ -40,6 +40,7 @@
 //! at once. Then delete its control-plane namespace. Stop its `HyperShift` operator meanwhile, so that it adds no finalizer again.
 
 mod bundle;
+mod fitness;
 mod journal;
 mod move_cluster;
 mod objects;

@@ -25,7 +25,7 @@ use super::{POLL, RunbookError, refused};
 pub(super) const NAME: &str = "hcp-runbook";
 const RECORD: &str = "hcp/runbook";
 /// The format of a record. Increase it when the steps of a runbook or their order change, because a record only has their number.
-const FORMAT: u32 = 4;
+const FORMAT: u32 = 5;
 /// The time after which a process that has stopped writing the Lease counts as dead.
 const DURATION: Duration = Duration::from_secs(30);
 /// The time after which a process writes the Lease again.
@@ -192,6 +192,18 @@ impl<W: Serialize + DeserializeOwned> Journal<W> {
             self.save().await?;
             written = Moment::now();
         }
+    }
+
+    /// Holds the Lease during a check. If the check fails, the next process can continue at once.
+    pub(super) async fn guard(
+        mut self,
+        check: impl Future<Output = Result<(), RunbookError>>,
+    ) -> Result<Self, RunbookError> {
+        if let Err(error) = self.hold(check).await? {
+            self.release().await;
+            return Err(error);
+        }
+        Ok(self)
     }
 
     /// Writes the record. Fails if another process has taken the Lease.

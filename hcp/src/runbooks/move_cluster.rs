@@ -1,5 +1,6 @@
 //! [`MoveCluster`]: a hosted cluster gets its control plane on another management cluster.
 
+mod goals;
 mod obstacle;
 mod sides;
 mod steps;
@@ -31,16 +32,15 @@ use serde::{Deserialize, Serialize};
 use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
 use self::sides::{infra_id, nodes_of_pools, releases, remove_namespace};
 use self::way_back::Way;
+use super::fitness::working;
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
-use super::workload::{Workload, ready_of, replicas_of};
+use super::workload::{API_SERVER, Workload, replicas_of};
 use super::{
     ANSWER, Bundle, Progress, Runbook as _, RunbookError, locate, objects, refused, write_steps,
 };
 
 const HYPERSHIFT: &str = "hypershift.openshift.io/v1beta1";
-/// The Deployment through which all writes come.
-const API_SERVER: &str = "kube-apiserver";
 
 /// The steps in their order, then those that go back.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
@@ -148,8 +148,6 @@ pub(super) struct Move {
     nodes: BTreeMap<String, i64>,
     /// The time at which the way back unpaused the source. Its status from before says nothing about the nodes.
     unpaused: Option<Timestamp>,
-    /// The number of ready API servers before the move.
-    servers: i32,
     /// The Deployments that had a ready pod before the move.
     working: Vec<String>,
     /// The backup with which the store was tried.
@@ -178,6 +176,13 @@ pub(super) struct Move {
     infra_id: Option<String>,
     /// The releases in the spec when the move began.
     releases: Option<String>,
+}
+
+impl Move {
+    /// Returns `true` if an API server was ready before the move.
+    fn had_api(&self) -> bool {
+        self.working.iter().any(|it| it == API_SERVER)
+    }
 }
 
 impl MoveCluster {
@@ -367,10 +372,7 @@ impl MoveCluster {
         } else {
             self.turn_forward(&mut record).boxed()
         };
-        if let Err(error) = journal.hold(turning).await? {
-            journal.release().await;
-            return Err(error);
-        }
+        journal = journal.guard(turning).await?;
         journal.record = record;
         journal.save().await?;
         Ok(journal)
@@ -480,17 +482,12 @@ impl MoveCluster {
         let uid = cluster.uid().unwrap_or_default();
         let logbook = LeaseLogbook::new(source.clone(), namespace).load().await;
         let hands_off = logbook.map_err(RunbookError::etcd)?.hands_off;
-        let all = objects::Objects::new(source, namespace, "apps/v1", "Deployment").list().await?;
-        let servers = all.iter().find(|it| it.name_any() == API_SERVER).map_or(0, ready_of);
-        let working =
-            all.iter().filter(|it| ready_of(it) > 0).map(DynamicObject::name_any).collect();
         Ok(Record::new(
             uid,
             replicas,
             Move {
                 nodes: nodes_of_pools(&roots),
-                servers,
-                working,
+                working: working(source, namespace).await?,
                 hands_off,
                 infra_id: infra_id(&cluster),
                 releases: Some(releases(&cluster)),

@@ -16,6 +16,7 @@ use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams};
 use serde_json::{Value, json};
 
 use super::RunbookError;
+use super::fitness::Etcd;
 use super::workload::{Workload, replicas_of};
 
 pub(super) const ETCD: &str = "etcd";
@@ -169,9 +170,14 @@ impl Refill<'_> {
         Ok(Some("an alarm was raised when the backup was taken, and must end".to_owned()))
     }
 
+    /// Returns the state of etcd. An etcd that cannot be asked does not serve.
+    pub(super) async fn state(&self) -> Etcd {
+        self.diagnose(Depth::Status).await.map(|(_, it)| Etcd::from(&it)).unwrap_or_default()
+    }
+
     /// Returns the revision of etcd, or `None` if etcd does not serve.
     pub(super) async fn revision(&self) -> Option<u64> {
-        Some(self.diagnose(Depth::Status).await.ok()?.1.position?.position.revision)
+        self.state().await.revision
     }
 
     /// Returns the first write of a client after this revision.
@@ -193,37 +199,16 @@ impl Refill<'_> {
         Ok(None)
     }
 
-    /// Refuses if etcd has fallen behind this revision. Returns the diagnosis while etcd does not serve.
-    pub(super) async fn still_has(
-        &self,
-        revision: u64,
-        remedy: &str,
-    ) -> Result<Option<String>, RunbookError> {
-        let (_, diagnosis) = self.diagnose(Depth::Status).await?;
-        match diagnosis.position {
-            None => Ok(Some(format!("etcd does not serve\n{diagnosis}"))),
-            Some(read) if read.position.revision >= revision => Ok(None),
-            Some(_) => Err(RunbookError::Refused(format!(
-                "etcd in {} has lost its data during this run; {remedy}",
-                self.namespace
-            ))),
-        }
-    }
-
-    /// Returns the diagnosis while an alarm makes etcd refuse writes.
-    pub(super) async fn alarm(&self) -> Result<Option<String>, RunbookError> {
-        let (_, diagnosis) = self.diagnose(Depth::Status).await?;
-        let problem = "etcd has an alarm, and refuses writes; remove the cause, and disarm it";
-        Ok((!diagnosis.alarms.is_empty()).then(|| format!("{problem}\n{diagnosis}")))
-    }
-
     /// Returns a client of the members.
     pub(super) async fn connect(&self) -> Result<hcp_etcd::Client, RunbookError> {
         let etcd = HostedEtcd::of_namespace(self.client, self.namespace).await;
         etcd.map_err(RunbookError::etcd)?.client().map_err(RunbookError::etcd)
     }
 
-    async fn diagnose(&self, depth: Depth) -> Result<(hcp_etcd::Client, Diagnosis), RunbookError> {
+    pub(super) async fn diagnose(
+        &self,
+        depth: Depth,
+    ) -> Result<(hcp_etcd::Client, Diagnosis), RunbookError> {
         let client = self.connect().await?;
         let seen = client.observe(depth).await;
         let (history, policy) = (History::default(), DiagnosisPolicy::default());

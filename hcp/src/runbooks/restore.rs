@@ -15,17 +15,18 @@ use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::health::MemberObservation;
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
 use hcp_etcd::recovery::{Depth, LogbookStore as _};
-use hcp_etcd::{Clock as _, SystemClock};
+use hcp_etcd::{Clock as _, ClusterId, SystemClock};
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::timeout;
 
+use super::fitness::{Etcd, Needs, working};
 use super::journal::{Journal, Record, unfinished};
 use super::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
 use super::space::{needed_space, refuse_small_volumes};
-use super::workload::{SERVERS, Workload, ready_of, replicas_of};
+use super::workload::{API_SERVER, SERVERS, Workload, replicas_of};
 use super::{ANSWER, LONGEST, Progress, Runbook, RunbookError, TURN, locate, refused, write_steps};
 
 /// The remedy if a restore can go neither way.
@@ -211,10 +212,8 @@ impl RestoreInPlace {
             return Err(*obstacle);
         }
         let journal = self.journal().await?;
-        if let Err(error) = self.refuse_outdated(&journal.record).await {
-            journal.release().await;
-            return Err(error);
-        }
+        let found = journal.record.clone();
+        let journal = journal.guard(self.refuse_outdated(&found).boxed()).await?;
         super::run(&self, journal, progress).await?.close().await
     }
 
@@ -237,7 +236,9 @@ impl RestoreInPlace {
             return Ok(());
         }
         let backups = self.store.list(&self.target.to_string()).await?;
-        if backups.iter().any(|it| it.time > since + LONGEST) || self.serves().await? {
+        if backups.iter().any(|it| it.time > since + LONGEST)
+            || self.api_server().ready().await? > 0
+        {
             let remedy = match attempts {
                 0 => "undo it, and plan again if you still need a restore".to_owned(),
                 _ => format!("unpause the cluster and run again to close it, or {ANEW}"),
@@ -255,19 +256,11 @@ impl RestoreInPlace {
         if etcd.revision().await.is_some() {
             return Ok(Some(etcd.first_write_after(record.data().revision()).await?.is_some()));
         }
-        Ok((self.generation().await? == record.work.generation).then_some(false))
+        Ok((self.api_server().generation().await? == record.work.generation).then_some(false))
     }
 
-    /// Returns the generation of `kube-apiserver`, which changes with each start and stop.
-    async fn generation(&self) -> Result<Option<i64>, RunbookError> {
-        let server = Workload::new(&self.client, &self.namespace, "Deployment", SERVERS[0]);
-        Ok(server.get().await?.and_then(|it| it.metadata.generation))
-    }
-
-    /// Returns `true` if an API server of the cluster is ready.
-    async fn serves(&self) -> Result<bool, RunbookError> {
-        let server = Workload::new(&self.client, &self.namespace, "Deployment", SERVERS[0]);
-        Ok(server.get().await?.as_ref().map_or(0, ready_of) > 0)
+    fn api_server(&self) -> Workload {
+        Workload::api_server(&self.client, &self.namespace)
     }
 
     /// Gives all members of an unfinished restore the data back that they had before it, and starts the cluster again.
@@ -277,7 +270,7 @@ impl RestoreInPlace {
     ///
     /// An hour after the stop of etcd, a restore that has passed step 9, or whose API serves again, can no longer be undone: `run` and `undo` close it. If the API is down
     /// then, `undo` first backs up the writes that the restored data have got. Each volume also keeps them, in `data.restored-….undone`.
-    /// That backup is then the newest one, so name the backup of your next restore.
+    /// While the newest backup has undone data, you must name the backup of a restore.
     ///
     /// If etcd had no quorum, the restore cannot be undone after step 3: members that have lost their volumes could start an empty cluster.
     /// `undo` needs a majority of members with their old data. It waits five minutes for a pod that cannot start, and does not repair its member.
@@ -314,10 +307,7 @@ impl RestoreInPlace {
             ));
         }
         let found = journal.record.clone();
-        if let Err(error) = journal.hold(self.prepare_undo(&found).boxed()).await? {
-            journal.release().await;
-            return Err(error);
-        }
+        journal = journal.guard(self.prepare_undo(&found).boxed()).await?;
         let record = &mut journal.record;
         if !record.undo {
             record.undo = true;
@@ -354,6 +344,12 @@ impl RestoreInPlace {
             return Ok(journal);
         }
         let since = journal.record.work.since;
+        // No operator does this if a person has paused the cluster, too.
+        for server in servers(client, namespace) {
+            if server.get().await?.is_some_and(|it| replicas_of(&it) == 0) {
+                server.start(journal.record.replicas_of(&server.name), 0).await?;
+            }
+        }
         self.refill().forbid_repairs(None).await?;
         self.refill().delete_secret().await?;
         unpause(client, target, &journal.record.owner()?).await.map_err(Box::new)?;
@@ -375,7 +371,7 @@ impl RestoreInPlace {
             // The run has not stopped the API yet.
             return Ok(false);
         }
-        Ok(record.done > Step::StartServers as usize || self.serves().await?)
+        Ok(record.done > Step::StartServers as usize || self.api_server().ready().await? > 0)
     }
 
     /// Refuses an undo that could destroy the old data. Backs up the writes that a late undo takes from the cluster.
@@ -433,16 +429,15 @@ impl RestoreInPlace {
                 Ok(None)
             }
             Step::StopServers => {
-                record.work.generation = self.generation().await?;
+                record.work.generation = self.api_server().generation().await?;
                 if !record.undo {
-                    record.work.revision = self.refill().revision().await;
-                    if let Some(newest) = record.work.revision {
+                    record.work.old = self.refill().state().await;
+                    if let Some(newest) = record.work.old.revision {
                         // A broken etcd must not stop its own restore.
                         let last = timeout(ANSWER, self.refill().last_write(newest)).await;
                         record.work.last_write = last.ok().and_then(Result::ok).flatten();
                     }
-                    record.work.ready =
-                        self.refill().etcd().get().await?.as_ref().map_or(0, ready_of);
+                    record.work.ready = self.refill().etcd().ready().await?;
                 }
                 Ok(None)
             }
@@ -483,7 +478,7 @@ impl RestoreInPlace {
                     let replicas = record.replicas_of(&server.name);
                     // A zone may be down. Without etcd, no pod was ready before the run either.
                     let was_broken =
-                        !record.had_quorum() || record.work.broken.contains(&server.name);
+                        !record.had_quorum() || !record.work.working.contains(&server.name);
                     let ready = replicas.min((!(record.undo && was_broken)).into());
                     missing = missing.or(server.start(replicas, ready).await?);
                 }
@@ -491,11 +486,12 @@ impl RestoreInPlace {
             }
             Step::Unpause => {
                 let missing = super::unpause(&self.client, &self.target, record).await?;
-                let gone = format!(
-                    "Deployment {} is gone; only the operator can create it, without any pause",
-                    SERVERS[0]
-                );
-                Ok(missing.or(self.generation().await?.is_none().then_some(gone)))
+                // The operators may have to repair the rest, so this comes after the pause.
+                if missing.is_some() {
+                    Ok(missing)
+                } else {
+                    record.goal().unmet(&self.refill()).await
+                }
             }
         }
     }
@@ -508,14 +504,10 @@ impl RestoreInPlace {
     ) -> Result<Option<String>, RunbookError> {
         if step < Step::AllowRepairs {
             return Ok(None);
-        } else if !record.undo {
-            let missing = self.refill().still_has(record.data().revision(), ANEW).await?;
-            return if missing.is_some() { Ok(missing) } else { self.refill().alarm().await };
-        } else if !record.work.has_stopped {
-            return Ok(None);
         }
-        let least = record.work.revision.unwrap_or(record.work.backup.revision);
-        let missing = self.refill().still_has(least, ANEW).await?;
+        let needs = record.needs();
+        let missing = needs.unmet(&self.refill()).await?;
+        let Some((least, _)) = needs.data.filter(|_| record.undo) else { return Ok(missing) };
         // A stale member and an empty one can form a quorum. Its revision grows, too, when leases end.
         if let (None, Some(last)) = (&missing, record.work.last_write)
             && self.refill().first_write_after(last - 1).await?.is_none()
@@ -532,8 +524,6 @@ impl RestoreInPlace {
                 self.namespace
             )));
         }
-        // An etcd that did not serve before cannot be expected to serve now.
-        let missing = missing.filter(|_| record.work.revision.is_some());
         Ok(missing.map(|missing| format!("{missing}\nif the old data are gone, {ANEW}")))
     }
 
@@ -589,14 +579,14 @@ pub(super) struct Restore {
     since: Timestamp,
     /// The number of members of etcd that were ready before its stop.
     ready: i32,
-    /// The workloads without a ready pod before the run. The old data would not cure them.
-    broken: Vec<String>,
+    /// The Deployments that had a ready pod before the run.
+    working: Vec<String>,
     /// `true` if the run is undone before any member could get other data.
     is_untouched: bool,
     /// `true` if the run is undone after etcd was stopped.
     has_stopped: bool,
-    /// The revision of the old data, or `None` if etcd did not serve.
-    revision: Option<u64>,
+    /// The state of etcd before its stop.
+    old: Etcd,
     /// The revision of the last write to the old data, if it is known.
     last_write: Option<u64>,
     /// The generation of `kube-apiserver` after its last stop.
@@ -616,12 +606,38 @@ impl Restore {
 impl Record<Restore> {
     /// Returns `true` if the old data could serve when the API servers were stopped.
     fn had_quorum(&self) -> bool {
-        self.work.revision.is_some() || self.work.ready > self.replicas_of(ETCD) / 2
+        self.work.old.revision.is_some() || self.work.ready > self.replicas_of(ETCD) / 2
     }
 
     /// Returns `true` if the run has begun, and etcd was stopped, or the plan was made, more than an hour ago.
     fn is_old(&self) -> bool {
         self.done > 0 && self.work.is_old()
+    }
+
+    /// Returns the state that etcd must have before the API starts.
+    fn needs(&self) -> Needs<'_> {
+        let Restore { old, backup, has_stopped, .. } = &self.work;
+        match (self.undo, old.revision) {
+            (false, _) => Needs { writes: true, ..Needs::data(self.data().revision(), ANEW) },
+            _ if !has_stopped => Needs::default(),
+            (true, Some(revision)) => Needs::data(revision, ANEW),
+            // An etcd that did not serve before cannot be expected to serve now.
+            (true, None) => Needs { members: 0, ..Needs::data(backup.revision, ANEW) },
+        }
+    }
+
+    /// Returns the state in which the run may end. An undo cannot cure what was broken before.
+    fn goal(&self) -> Needs<'_> {
+        let mut goal = self.needs();
+        if !self.undo {
+            goal.members = self.replicas_of(ETCD);
+            goal.deployments.extend(SERVERS.into_iter().filter(|it| self.replicas_of(it) > 0));
+        }
+        if !self.undo || self.had_quorum() {
+            goal.deployments.extend(self.work.working.iter().map(String::as_str));
+        }
+        goal.writes |= self.work.old.revision.is_some() && !self.work.old.has_alarm;
+        goal
     }
 
     fn data(&self) -> Data<'_> {
@@ -651,9 +667,14 @@ async fn choose(
     let hosted = Api::<HostedCluster>::namespaced(client.clone(), &target.namespace);
     let failed = RunbookError::api(format!("read HostedCluster {cluster}"));
     let id = hosted.get(&target.name).await.map_err(failed)?.spec.cluster_id;
+    Workload::refuse_unfit(client, namespace).await?;
+    let etcd = HostedEtcd::of_namespace(client, namespace).await.map_err(RunbookError::etcd)?;
+    let members = etcd.client().map_err(RunbookError::etcd)?.observe(Depth::Status).await.members;
+    let running = members.iter().filter_map(|it| it.status.as_ref().ok());
+    let running: Vec<_> = running.map(|it| (it.cluster_id, it.revision)).collect();
     let chosen = match named {
         Some(backup) => Some(backup.clone()),
-        None => newest_of(store.list(&cluster).await?, id.as_deref())?,
+        None => newest_of(store.list(&cluster).await?, id.as_deref(), &running)?,
     };
     let Some(backup) = chosen else {
         return Err(refused(format!(
@@ -669,9 +690,6 @@ async fn choose(
         )));
     }
     // These fail now rather than when the cluster is down.
-    Workload::refuse_unfit(client, namespace).await?;
-    let etcd = HostedEtcd::of_namespace(client, namespace).await.map_err(RunbookError::etcd)?;
-    let members = etcd.client().map_err(RunbookError::etcd)?.observe(Depth::Status).await.members;
     refuse_small_volumes(client, namespace, &members, &backup).await?;
     refuse_unreachable(client, namespace, &members).await?;
     store.verify(&backup).await?;
@@ -690,8 +708,8 @@ async fn refuse_unreachable(
     namespace: &str,
     members: &[MemberObservation],
 ) -> Result<(), RunbookError> {
-    let set = Workload::new(client, namespace, "StatefulSet", ETCD).get().await?;
-    if set.as_ref().map_or(0, ready_of) == 0 || members.iter().any(|it| it.status.is_ok()) {
+    let ready = Workload::new(client, namespace, "StatefulSet", ETCD).ready().await?;
+    if ready == 0 || members.iter().any(|it| it.status.is_ok()) {
         return Ok(());
     }
     Err(refused(format!(
@@ -700,8 +718,12 @@ async fn refuse_unreachable(
 }
 
 /// Returns the first backup of the cluster with that id, which is the newest. Refuses if etcd may have lost its data before it was
-/// taken.
-fn newest_of(mut backups: Vec<Backup>, id: Option<&str>) -> Result<Option<Backup>, RunbookError> {
+/// taken, or has gone back to older ones since. `running` has the cluster id and the revision of each member that answers.
+fn newest_of(
+    mut backups: Vec<Backup>,
+    id: Option<&str>,
+    running: &[(ClusterId, u64)],
+) -> Result<Option<Backup>, RunbookError> {
     // Another management cluster may have a cluster of the same name in the store. While a cluster is being installed, and after
     // etcd has lost its data, backups have no id.
     backups.retain(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
@@ -710,6 +732,15 @@ fn newest_of(mut backups: Vec<Backup>, id: Option<&str>) -> Result<Option<Backup
     if let Some(fuller) = backups.iter().find(|it| super::has_lost(it, newest)) {
         return Err(refused(format!(
             "etcd has lost data, or has gone back to older ones, since {fuller}; the newest backup is {newest}; name the right one"
+        )));
+    }
+    let goes_on =
+        |it: &&Backup| running.iter().any(|(id, now)| *id == it.cluster_id && *now >= it.revision);
+    if let Some(older) =
+        backups.iter().find(goes_on).filter(|it| it.cluster_id != newest.cluster_id)
+    {
+        return Err(refused(format!(
+            "etcd has gone back to the data of {older}, as after an undo; the newest backup, {newest}, has other data; name the right one"
         )));
     }
     Ok(backups.into_iter().next())
@@ -721,7 +752,7 @@ async fn lost_key(
     namespace: &str,
     backup: &Backup,
 ) -> Result<Option<String>, RunbookError> {
-    let server = Workload::new(client, namespace, "Deployment", SERVERS[0]).get().await?;
+    let server = Workload::api_server(client, namespace).get().await?;
     let volumes = server.as_ref().map(|server| &server.data["spec"]["template"]["spec"]["volumes"]);
     let mut volumes = volumes.and_then(Value::as_array).into_iter().flatten();
     let config = volumes.find(|volume| volume["name"] == "kas-secret-encryption-config");
@@ -746,16 +777,14 @@ async fn begin(
     backup: Backup,
 ) -> Result<Record<Restore>, RunbookError> {
     let etcd = Workload::new(client, namespace, "StatefulSet", ETCD);
-    let (mut replicas, mut ready, mut broken) = (BTreeMap::new(), 0, Vec::new());
+    let (mut replicas, ready) = (BTreeMap::new(), etcd.ready().await?);
     for workload in servers(client, namespace).into_iter().chain([etcd]) {
         let object = workload.get().await?;
-        // etcd is the last.
-        ready = object.as_ref().map_or(0, ready_of);
-        broken.extend((ready == 0).then(|| workload.name.clone()));
         replicas.extend(object.map(|object| (workload.name.clone(), replicas_of(&object))));
     }
-    for needed in [SERVERS[0], ETCD] {
-        if replicas.get(needed).is_none_or(|replicas| *replicas == 0) {
+    for needed in SERVERS.into_iter().chain([ETCD]) {
+        // Some clusters have no API server for OAuth.
+        if replicas.get(needed).map_or([API_SERVER, ETCD].contains(&needed), |it| *it == 0) {
             return Err(refused(format!(
                 "{needed} in {namespace} has no replicas, so it is unknown how many it must have afterwards; scale it up first"
             )));
@@ -770,10 +799,10 @@ async fn begin(
             is_named: false,
             since: SystemClock.now(),
             ready,
-            broken,
+            working: working(client, namespace).await?,
             is_untouched: false,
             has_stopped: false,
-            revision: None,
+            old: Etcd::default(),
             last_write: None,
             generation: None,
             attempts: 0,
@@ -796,7 +825,9 @@ impl fmt::Display for RestoreInPlace {
             Step::StartEtcd => Some("every member has put its data in place"),
             Step::RemoveRestore => Some("the members serve, and their hashes are equal"),
             Step::StartServers => Some("each has its replicas again, and a pod that is ready"),
-            Step::Unpause => Some("the operators confirm the end of the pause"),
+            Step::Unpause => Some(
+                "the operators confirm the end of the pause, and etcd and the Deployments work",
+            ),
             _ => None,
         })?;
         if *undo {
@@ -826,7 +857,6 @@ impl fmt::Debug for RestoreInPlace {
 
 #[cfg(test)]
 mod tests {
-    use hcp_etcd::ClusterId;
     use serde_json::json;
 
     use super::*;
@@ -842,25 +872,33 @@ mod tests {
 
     #[test]
     fn the_backup_of_an_emptied_etcd_is_not_restored_by_default() {
-        assert_eq!(newest_of(vec![], None).unwrap(), None);
-        let newest = newest_of(vec![backup(9), backup(9), backup(3)], None).unwrap();
+        assert_eq!(newest_of(vec![], None, &[]).unwrap(), None);
+        let newest = newest_of(vec![backup(9), backup(9), backup(3)], None, &[]).unwrap();
         assert_eq!(newest.unwrap().revision, 9);
         let refused =
-            newest_of(vec![backup(4), backup(3), backup(9)], None).unwrap_err().to_string();
+            newest_of(vec![backup(4), backup(3), backup(9)], None, &[]).unwrap_err().to_string();
         assert!(refused.contains("etcd has lost data"), "{refused}");
         let (mut emptied, mut young) = (backup(9), backup(4));
         (emptied.born, young.born) = (Some(6), Some(3));
-        newest_of(vec![emptied, young], None).unwrap_err();
+        newest_of(vec![emptied, young], None, &[]).unwrap_err();
     }
 
     #[test]
-    fn a_late_backup_of_the_source_of_a_move_is_not_restored_by_default() {
+    fn a_backup_of_data_that_the_cluster_has_left_is_not_restored_by_default() {
         let of = |cluster_id: u64, revision| {
             let mut backup = backup(revision);
             (backup.cluster_id, backup.born) = (ClusterId::new(cluster_id), Some(3));
             backup
         };
-        newest_of(vec![of(1, 9), of(2, 1_000), of(1, 9)], None).unwrap_err();
+        newest_of(vec![of(1, 9), of(2, 1_000), of(1, 9)], None, &[]).unwrap_err();
+        // After an undo, the members have the first data again. An emptied member has their id, too.
+        for (id, revision, is_refused) in [(1, 12, true), (1, 1, false), (2, 1_001, false)] {
+            let running = [(ClusterId::new(id), revision)];
+            assert_eq!(
+                newest_of(vec![of(2, 1_000), of(1, 9)], None, &running).is_err(),
+                is_refused
+            );
+        }
     }
 
     #[test]
@@ -871,9 +909,9 @@ mod tests {
             backup
         };
         let both = vec![of("theirs", 9), of("ours", 5), of("theirs", 8)];
-        assert_eq!(newest_of(both, Some("ours")).unwrap(), Some(of("ours", 5)));
-        assert_eq!(newest_of(vec![of("theirs", 9)], Some("ours")).unwrap(), None);
+        assert_eq!(newest_of(both, Some("ours"), &[]).unwrap(), Some(of("ours", 5)));
+        assert_eq!(newest_of(vec![of("theirs", 9)], Some("ours"), &[]).unwrap(), None);
         let installing = vec![backup(6), of("ours", 5)];
-        assert_eq!(newest_of(installing, Some("ours")).unwrap(), Some(of("ours", 5)));
+        assert_eq!(newest_of(installing, Some("ours"), &[]).unwrap(), Some(of("ours", 5)));
     }
 }

@@ -19,7 +19,8 @@ fi
 
 if [ -e "$old" ] && ! [ -e "$new" ]; then exit 0; fi
 if ! [ -e "$new" ]; then
-  rm -rf "$new.part" "$new.snapshot"
+  # The copies of an earlier attempt may have filled the volume.
+  rm -rf "$ETCD_DATA_DIR".restored-*.part "$ETCD_DATA_DIR".restored-*.snapshot
   # The URL is a secret: it must not be an argument.
   curl --config /etc/restore/curl --fail --silent --show-error --retry 5 --output "$new.snapshot"
   echo "$RESTORE_SHA256  $new.snapshot" | sha256sum --check --quiet

@@ -12,9 +12,11 @@ use super::RunbookError;
 use super::objects::Objects;
 use super::refill::ETCD;
 
+/// The Deployment through which all writes of clients come.
+pub(super) const API_SERVER: &str = "kube-apiserver";
 /// Everything that writes to etcd.
 pub(super) const SERVERS: [&str; 3] =
-    ["kube-apiserver", "openshift-apiserver", "openshift-oauth-apiserver"];
+    [API_SERVER, "openshift-apiserver", "openshift-oauth-apiserver"];
 
 /// A Deployment or a `StatefulSet`.
 pub(super) struct Workload {
@@ -32,6 +34,10 @@ impl Workload {
             pods: Api::namespaced(client.clone(), namespace),
             claims: Objects::new(client, namespace, "v1", "PersistentVolumeClaim"),
         }
+    }
+
+    pub(super) fn api_server(client: &Client, namespace: &str) -> Self {
+        Self::new(client, namespace, "Deployment", API_SERVER)
     }
 
     /// Returns everything that runs in a control plane except for etcd, and the number of its pods.
@@ -117,6 +123,16 @@ impl Workload {
     /// Returns the object, or `None` if the cluster has no such workload.
     pub(super) async fn get(&self) -> Result<Option<DynamicObject>, RunbookError> {
         self.objects.get(&self.name).await
+    }
+
+    /// Returns the generation, which changes with each start and stop.
+    pub(super) async fn generation(&self) -> Result<Option<i64>, RunbookError> {
+        Ok(self.get().await?.and_then(|it| it.metadata.generation))
+    }
+
+    /// Returns the number of ready pods.
+    pub(super) async fn ready(&self) -> Result<i32, RunbookError> {
+        Ok(self.get().await?.as_ref().map_or(0, ready_of))
     }
 
     /// Changes the object, if it is still the one that was read.

@@ -303,6 +303,7 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
             .unwrap();
         drop(world.stalled_after_step("start etcd").await);
         assert_eq!(keys(&world.etcd).await, ["before"]);
+        world.back_up().await;
 
         // The members come back with the right revision, but without the last write.
         change_record(&world.env, |record| {
@@ -312,10 +313,14 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         .await;
         let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("lack the last writes"), "{refused}");
-        change_record(&world.env, |it| it["work"]["last_write"] = it["work"]["revision"].clone())
-            .await;
+        change_record(&world.env, |it| {
+            it["work"]["last_write"] = it["work"]["old"]["revision"].clone()
+        })
+        .await;
         let plan = world.plan(&client).await.unwrap();
         plan.undo(|progress| println!("{progress}")).await.unwrap();
+        let refused = world.plan(&client).await.unwrap_err().to_string();
+        assert!(refused.contains("as after an undo"), "{refused}");
     };
     world.with_operators(test.boxed_local()).await;
     world.etcd.wait_ready().await.unwrap();
@@ -345,6 +350,8 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("which is closed now"), "{refused}");
         assert_eq!(keys(&world.etcd).await, ["first"]);
+        let other = deployments.get("openshift-apiserver").await.unwrap();
+        assert_eq!(other.spec.unwrap().replicas, Some(2));
 
         // The cluster was in use, and is down again. The old run must not pass for the restore that somebody wants now.
         leave("second").await;
@@ -563,16 +570,32 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
     let (sender, mut steps) = tokio::sync::mpsc::unbounded_channel();
     let mut run =
         world.plan(&client).await.unwrap().run(move |it| drop(sender.send(it.to_string())));
+    let mut reports = async |text| while !steps.recv().await.unwrap().contains(text) {};
     let waits = async {
-        while !steps.recv().await.unwrap().contains("etcd has an alarm") {}
+        reports("etcd has an alarm").await;
         world.alarm(AlarmAction::Deactivate).await;
-        while !steps.recv().await.unwrap().contains("the HyperShift operator runs") {}
+        reports("the HyperShift operator runs").await;
     };
     tokio::select! {
         ended = &mut run => panic!("{ended:?}"),
         () = waits => {}
     }
-    world.with_operators(run).await.unwrap();
+    // Nor does the run end without a member, or without an API server.
+    let scale = async |replicas: i32| {
+        let patch = Patch::Merge(json!({ "spec": { "replicas": replicas } }));
+        let deployments = Api::<Deployment>::namespaced(client.clone(), NAMESPACE);
+        deployments.patch("openshift-apiserver", &PatchParams::default(), &patch).await.unwrap();
+    };
+    scale(0).await;
+    world.etcd.fail_starts("etcd-2", true).await.unwrap();
+    world.etcd.kill("etcd-2").await.unwrap();
+    let repairs = async {
+        reports("2 of 3 members of etcd are healthy").await;
+        world.etcd.fail_starts("etcd-2", false).await.unwrap();
+        reports("openshift-apiserver has no ready pod").await;
+        scale(2).await;
+    };
+    world.with_operators(async { tokio::join!(run, repairs).0 }.boxed_local()).await.unwrap();
     world.is_as_before().await;
 }
 

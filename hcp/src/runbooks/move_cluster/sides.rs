@@ -10,7 +10,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::way_back::Way;
-use super::{API_SERVER, HYPERSHIFT, Move, MoveCluster, Step, identity};
+use super::{HYPERSHIFT, Move, MoveCluster, Step, identity};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::Refill;
@@ -110,14 +110,15 @@ impl MoveCluster {
 
     /// Returns `true` if the Deployment of the API server on one side asks for pods.
     pub(super) async fn has_api_server(&self, side: &Client) -> Result<bool, RunbookError> {
-        let server = Workload::new(side, &self.namespace, "Deployment", API_SERVER);
-        Ok(server.get().await?.is_some_and(|it| replicas_of(&it) > 0))
+        Ok(Workload::api_server(side, &self.namespace)
+            .get()
+            .await?
+            .is_some_and(|it| replicas_of(&it) > 0))
     }
 
     /// Returns the generation of the API server on one side, or `None` if its Deployment is missing.
     pub(super) async fn generation(&self, side: &Client) -> Result<Option<i64>, RunbookError> {
-        let server = Workload::new(side, &self.namespace, "Deployment", API_SERVER);
-        Ok(server.get().await?.and_then(|it| it.metadata.generation))
+        Workload::api_server(side, &self.namespace).generation().await
     }
 
     /// Returns `true` if the destination may have had an API server. A person may have deleted the Deployment since.

@@ -5,35 +5,24 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::Backup;
-use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Namespace;
+use kube::ResourceExt as _;
 use kube::api::{Api, DynamicObject, Patch, PatchParams, PostParams};
-use kube::{Client, ResourceExt as _};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::obstacle::{paused_before, was_paused};
-use super::sides::{nodes, nodes_of_pools, releases};
+use super::goals::NODES_REPORT;
+use super::obstacle::paused_before;
+use super::sides::{nodes_of_pools, releases};
 use super::way_back::Way;
-use super::{API_SERVER, LAST, Move, MoveCluster, STEPS, Step};
+use super::{Move, MoveCluster, STEPS, Step};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{Data, ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_template;
-use crate::runbooks::workload::{Workload, ready_of, replicas_of};
+use crate::runbooks::workload::Workload;
 use crate::runbooks::{LONGEST, Runbook, RunbookError, TURN, has_lost, pause, refused};
 
-/// The Deployments without which a cluster does not work. The operator reports `Available` before it creates most of them.
-const ESSENTIAL: [&str; 7] = [
-    "kube-controller-manager",
-    "kube-scheduler",
-    "openshift-apiserver",
-    "openshift-oauth-apiserver",
-    "cluster-api",
-    "capi-provider",
-    API_SERVER,
-];
 /// `ConfigMaps` that every cluster writes into its namespaces itself.
 const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
 /// The annotations of Secrets that only their own management cluster trusts: tokens of service accounts, and certificates of its service CA.
@@ -43,13 +32,7 @@ const ISSUED: [&str; 3] = [
     "service.beta.openshift.io/originating-service-name",
 ];
 /// The pause of the copies on the destination. No person sets such a time, so the pause of a person is recognised, and stays.
-const PAUSED: &str = "2100-01-01T00:00:00Z";
-/// The time after which a new control plane has marked the nodes that do not reach it, and their pools show this.
-pub(super) const NODES_REPORT: Duration = Duration::from_secs(2 * 60);
-/// The remedy if the destination has lost its data.
-const LOST: &str = "undo the move; in its last step, delete the Lease hcp-runbook on the destination and restore the newest backup there instead";
-/// The remedy if the source has lost its data on the way back.
-const LOST_BACK: &str = "delete the Lease hcp-runbook on the source, scale kube-apiserver up there, restore the newest backup, and release the cluster as in \"Giving a run up by hand\" in the documentation of hcp::runbooks";
+pub(super) const PAUSED: &str = "2100-01-01T00:00:00Z";
 
 impl Runbook for MoveCluster {
     type Step = Step;
@@ -98,7 +81,7 @@ impl MoveCluster {
         record: &mut Record<Move>,
         step: Step,
     ) -> Result<Option<String>, RunbookError> {
-        let Self { source, destination, namespace, target, .. } = self;
+        let Self { source, namespace, target, .. } = self;
         if step == Step::Pause {
             // Much may have happened since the plan.
             *record = Record { run: record.run.clone(), ..self.begin().await? };
@@ -146,19 +129,12 @@ impl MoveCluster {
         if must_stop && let Some(missing) = Workload::stop_all(source, namespace).await? {
             return Ok(Some(missing));
         }
-        // The side that gets the data of the other one.
-        let new = self.refill(if record.undo { source } else { destination });
+        let new = self.refill(self.staying(record));
         if step == Step::StartSource {
             // The way back may have stopped etcd before a person chose its data.
             new.etcd().start(record.replicas_of(ETCD), 0).await?;
         }
-        if let Some(revision) = record.least_revision(step)
-            && let Some(missing) =
-                new.still_has(revision, if record.undo { LOST_BACK } else { LOST }).await?
-        {
-            return Ok(Some(missing));
-        }
-        Ok(None)
+        record.needs(step).unmet(&new).await
     }
 
     /// Works on a step of the move. The way back shares those that fill etcd.
@@ -168,7 +144,7 @@ impl MoveCluster {
         step: Step,
     ) -> Result<Option<String>, RunbookError> {
         let Self { source, destination, namespace, store, .. } = self;
-        let new = self.refill(if record.undo { source } else { destination });
+        let new = self.refill(self.staying(record));
         match step {
             Step::TryStore => {
                 let backup = self.back_up_source().await?;
@@ -215,17 +191,9 @@ impl MoveCluster {
                 return self.start_pools(record).await;
             }
             Step::RemoveSource => {
-                if let Some(missing) = self.is_available(&self.destination, Duration::ZERO).await? {
-                    return Ok(Some(missing));
-                }
-                if let Some(missing) = self.first_down(record).await? {
-                    return Ok(Some(missing));
-                }
-                if let Some(missing) = new.alarm().await? {
-                    return Ok(Some(missing));
-                }
                 let roots = [self.roots(source).await?, self.roots(destination).await?];
-                if let Some(missing) = self.release_pools(record, &roots).await? {
+                release_pools(&roots).await?;
+                if let Some(missing) = self.serves_nodes(record, Duration::ZERO).await? {
                     return Ok(Some(missing));
                 }
                 self.refuse_late_machines(record).await?;
@@ -411,69 +379,9 @@ impl MoveCluster {
         self.is_available(&self.destination, Duration::ZERO).await
     }
 
-    /// Returns what is missing until the API of the hosted cluster has served from one side for this time.
-    pub(super) async fn is_available(
-        &self,
-        side: &Client,
-        at_least: Duration,
-    ) -> Result<Option<String>, RunbookError> {
-        let cluster = self.clusters(side).get(&self.target.name).await?;
-        let cluster =
-            cluster.filter(|it| it.metadata.deletion_timestamp.is_none()).ok_or_else(|| {
-                refused(format!("{} is gone from the side that should serve it", self.target))
-            })?;
-        Ok(match available(&cluster) {
-            Some(found) if found["status"] == "True" && at_least.is_zero() => None,
-            Some(found) if found["status"] == "True" => {
-                // This controller marks the nodes that do not report. It may start long after the API.
-                let marker = Workload::new(side, &self.namespace, "Deployment", ESSENTIAL[0]);
-                let has_run =
-                    |it: &DynamicObject| is_available_for(it, at_least, SystemClock.now());
-                let is_new =
-                    !has_run(&cluster) || marker.get().await?.is_some_and(|it| !has_run(&it));
-                is_new.then(|| format!("the nodes may only be ready in the restored data; waiting until {} has run for two minutes", ESSENTIAL[0]))
-            }
-            _ if was_paused(&cluster, SystemClock.now()) => Some(why_paused(&cluster)),
-            Some(available) => {
-                let why = available["message"].as_str().filter(|it| !it.is_empty());
-                let why = why.unwrap_or("its operator names no reason");
-                Some(format!("the cluster is not available: {why}"))
-            }
-            None => Some("the operator has not looked at the cluster yet".to_owned()),
-        })
-    }
-
-    /// Describes a Deployment that has no ready pod on the side that stays, though it worked before the move, or the cluster needs it.
-    pub(super) async fn first_down(
-        &self,
-        record: &Record<Move>,
-    ) -> Result<Option<String>, RunbookError> {
-        if record.work.trial.is_none() {
-            // The move has stopped nothing yet.
-            return Ok(None);
-        }
-        let (side, place) =
-            if record.undo { (&self.source, "source") } else { (&self.destination, "destination") };
-        let all = Objects::new(side, &self.namespace, "apps/v1", "Deployment").list().await?;
-        // The way back cannot cure a Deployment that was broken before.
-        let needs = |name: &&str| !record.undo && record.replicas_of(name) > 0;
-        let essential = ESSENTIAL.into_iter().filter(needs);
-        let mut wanted = essential.chain(record.work.working.iter().map(String::as_str));
-        let down = wanted.find(|name| match all.iter().find(|it| it.name_any() == *name) {
-            Some(found) if ready_of(found) > 0 => false,
-            found => found.is_some_and(|it| replicas_of(it) > 0) || ESSENTIAL.contains(name),
-        });
-        Ok(down.map(|name| {
-            format!("{name} has no ready pod on the {place}; look at its pods, and at those of {API_SERVER}, which it may wait for")
-        }))
-    }
-
     /// Releases the machines and the node pools, and waits until the destination sees as many nodes as the source did.
     async fn start_pools(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
         let Self { source, destination, namespace, .. } = self;
-        if let Some(missing) = self.first_down(record).await? {
-            return Ok(Some(missing));
-        }
         let old = objects::machines(source, namespace).await?;
         let new = objects::machines(destination, namespace).await?;
         let roots = [self.roots(source).await?, self.roots(destination).await?];
@@ -492,52 +400,11 @@ impl MoveCluster {
         let (checks, machines): (Vec<_>, Vec<_>) =
             objects::without_held(new, &old, &record.run).into_iter().partition(is_check);
         objects::pause_machines(&machines, None).await?;
-        if let Some(mut missing) = self.release_pools(record, &roots).await? {
-            if objects::computers(&machines).len() < objects::computers(&old).len() {
-                missing += "; a Machine that a person had paused does not report its node, so remove its annotation cluster.x-k8s.io/paused on the destination";
-            }
+        release_pools(&roots).await?;
+        if let Some(missing) = self.serves_nodes(record, NODES_REPORT).await? {
             return Ok(Some(missing));
         }
-        if !objects::computers(&machines).is_empty()
-            && let Some(missing) = self.is_available(&self.destination, NODES_REPORT).await?
-        {
-            return Ok(Some(missing));
-        }
-        objects::pause_machines(&checks, None).await?;
-        Ok(None)
-    }
-
-    /// Unpauses the node pools on the destination. Returns the nodes that are missing there.
-    async fn release_pools(
-        &self,
-        record: &Record<Move>,
-        [old, new]: &[objects::Graph; 2],
-    ) -> Result<Option<String>, RunbookError> {
-        let mut missing = None;
-        for pool @ (kind, copy) in new.iter().filter(|(kind, _)| kind.resource.kind == "NodePool") {
-            // Somebody may have deleted the pool on the source.
-            let (name, original) = (copy.name_any(), objects::namesake(old, pool));
-            let is_ours = copy.data["spec"]["pausedUntil"] == PAUSED;
-            if is_ours {
-                let before = original.and_then(paused_before);
-                kind.merge(&name, json!({ "spec": { "pausedUntil": before } })).await?;
-            }
-            let mut before = record.work.nodes.get(&name).copied().unwrap_or(0);
-            if record.done == LAST {
-                // The destination looks after the pool by now, so it may shrink.
-                let spec = &copy.data["spec"];
-                let least =
-                    spec["replicas"].as_i64().or_else(|| spec["autoScaling"]["min"].as_i64());
-                before = before.min(least.unwrap_or(before));
-            }
-            let now = nodes(copy);
-            if now < before {
-                let nodes = format!("{now} of {before} nodes of {name} have found the destination");
-                let is_paused = !is_ours && was_paused(copy, SystemClock.now());
-                missing.get_or_insert_with(|| if is_paused { why_paused(copy) } else { nodes });
-            }
-        }
-        Ok(missing)
+        objects::pause_machines(&checks, None).await.map(|()| None)
     }
 
     /// Backs up etcd, and writes the bundle if the caller wants one.
@@ -553,22 +420,8 @@ impl MoveCluster {
 }
 
 impl Record<Move> {
-    /// Returns the revision that the side that stays must have, if this step lets it serve or removes the other one.
-    fn least_revision(&self, step: Step) -> Option<u64> {
-        match step {
-            Step::StartSource | Step::RemoveDestination if self.work.way != Way::Refill => {
-                Some(self.work.moved.as_ref().or(self.work.trial.as_ref())?.revision)
-            }
-            Step::StartSource | Step::RemoveDestination => Some(self.data().ok()?.revision()),
-            _ if (Step::StartCluster..=Step::RemoveSource).contains(&step) => {
-                Some(self.data().ok()?.revision())
-            }
-            _ => None,
-        }
-    }
-
     /// Returns the data that the other side gets.
-    fn data(&self) -> Result<Data<'_>, RunbookError> {
+    pub(super) fn data(&self) -> Result<Data<'_>, RunbookError> {
         let backup = if self.undo { &self.work.returned } else { &self.work.moved };
         let backup = backup.as_ref().ok_or_else(|| refused("the run has no backup"))?;
         // The volumes keep replaced data under this name, so each way has its own.
@@ -580,6 +433,18 @@ impl Record<Move> {
         let members = self.replicas_of(ETCD);
         Ok(Data { run, backup, since: backup.time, undo: false, replicas: members, ready: members })
     }
+}
+
+/// Ends our pause of the node pools on the destination.
+async fn release_pools([old, new]: &[objects::Graph; 2]) -> Result<(), RunbookError> {
+    for pool @ (kind, copy) in new.iter().filter(|(kind, _)| kind.resource.kind == "NodePool") {
+        if copy.data["spec"]["pausedUntil"] == PAUSED {
+            // Somebody may have deleted the pool on the source.
+            let before = objects::namesake(old, pool).and_then(paused_before);
+            kind.merge(&copy.name_any(), json!({ "spec": { "pausedUntil": before } })).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the remedy if the source has lost its data while the move has only the backup of step 2.
@@ -594,25 +459,6 @@ fn paused_copy(object: &DynamicObject) -> DynamicObject {
     let mut copy = objects::copy(object);
     copy.data["spec"]["pausedUntil"] = PAUSED.into();
     copy
-}
-
-/// Returns the condition `Available` of a `HostedCluster` or a Deployment.
-fn available(object: &DynamicObject) -> Option<&Value> {
-    object.data["status"]["conditions"].as_array()?.iter().find(|it| it["type"] == "Available")
-}
-
-fn is_available_for(object: &DynamicObject, time: Duration, now: Timestamp) -> bool {
-    available(object).filter(|it| it["status"] == "True").is_some_and(|it| {
-        let since = it["lastTransitionTime"].as_str().and_then(|it| it.parse().ok());
-        since.is_none_or(|since| now.duration_since(since).unsigned_abs() >= time)
-    })
-}
-
-/// Says that a person has paused an object on the destination.
-fn why_paused(object: &DynamicObject) -> String {
-    let until = object.data["spec"]["pausedUntil"].as_str().unwrap_or_default();
-    let name = object.name_any();
-    format!("somebody has paused {name} on the destination (pausedUntil: {until}); unpause {name}")
 }
 
 /// Returns `true` if etcd and the control plane need this object of the control-plane namespace, and cannot make it themselves.

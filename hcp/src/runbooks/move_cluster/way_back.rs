@@ -11,16 +11,18 @@ use kube::api::{Api, Patch, PatchParams};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::sides::{nodes, remove_namespace};
-use super::steps::{NODES_REPORT, lost_early};
+use super::goals::NODES_REPORT;
+use super::sides::remove_namespace;
+use super::steps::lost_early;
 use super::writes::{Choice, GIVE_UP, start_of};
-use super::{API_SERVER, LAST, Move, MoveCluster, Step};
+use super::{LAST, Move, MoveCluster, Step};
 use crate::causes::causes;
+use crate::runbooks::fitness::Needs;
 use crate::runbooks::journal::Record;
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_volumes;
-use crate::runbooks::workload::{Workload, ready_of};
+use crate::runbooks::workload::{API_SERVER, Workload};
 use crate::runbooks::{RunbookError, refused, unpause};
 
 const STEPS_BACK: [(Step, &str); 10] = [
@@ -135,7 +137,7 @@ impl MoveCluster {
         record.follow(self.choose(record).await?);
         let source = self.refill(&self.source);
         if record.work.way == Way::Refill {
-            let ready = source.etcd().get().await?.as_ref().map_or(0, ready_of);
+            let ready = source.etcd().ready().await?;
             if ready < record.replicas_of(ETCD) {
                 return Err(refused(format!(
                     "only {ready} pods of etcd in {} on the source are ready, and all must get the data back; repair the others first, or scale etcd up if an earlier undo has stopped it; or continue the move",
@@ -144,7 +146,9 @@ impl MoveCluster {
             }
             self.try_way_back(record).await?;
         } else if let Some(moved) = &record.work.moved {
-            if let Some(problem) = source.still_has(moved.revision, "continue the move").await? {
+            if let Some(problem) =
+                Needs::data(moved.revision, "continue the move").unmet(&source).await?
+            {
                 return Err(refused(format!(
                     "repair etcd on the source first, or continue the move: {problem}"
                 )));
@@ -152,7 +156,7 @@ impl MoveCluster {
         } else if let Some(trial) = &record.work.trial
             && done >= Step::StopSource as usize
             && let Err(lost @ RunbookError::Refused(_)) =
-                source.still_has(trial.revision, &lost_early(trial)).await
+                Needs::data(trial.revision, &lost_early(trial)).unmet(&source).await
         {
             return Err(lost);
         }
@@ -270,11 +274,8 @@ impl MoveCluster {
             }
             Step::RemoveDestination => {
                 // This step may come days later, if the destination was down.
-                if let Some(missing) = self.first_down(record).await? {
-                    return Ok(Some(missing));
-                }
-                if record.work.way == Way::Refill
-                    && let Some(missing) = self.refill(source).alarm().await?
+                if record.work.way != Way::Early
+                    && let Some(missing) = self.serves_nodes(record, Duration::ZERO).await?
                 {
                     return Ok(Some(missing));
                 }
@@ -318,7 +319,7 @@ impl MoveCluster {
                     let replicas = *record.replicas.get(&it.name).unwrap_or(now);
                     // Others may have been broken before the move.
                     let ready =
-                        replicas.min((it.name == API_SERVER && record.work.servers > 0).into());
+                        replicas.min((it.name == API_SERVER && record.work.had_api()).into());
                     it.start(replicas, ready)
                 });
                 return Ok(try_join_all(started).await?.into_iter().flatten().next());
@@ -328,7 +329,8 @@ impl MoveCluster {
                 self.refill(source).forbid_repairs(record.work.hands_off.as_deref()).await?;
                 record.work.unpaused = Some(SystemClock.now());
                 let missing = unpause(source, target, record).await?;
-                return if missing.is_some() { Ok(missing) } else { self.first_down(record).await };
+                let (needs, source) = (record.needs(Step::RemoveDestination), self.refill(source));
+                return if missing.is_some() { Ok(missing) } else { needs.unmet(&source).await };
             }
         }
         Ok(None)
@@ -442,36 +444,17 @@ impl MoveCluster {
                 "the operators have not created the routes and load balancers again".to_owned(),
             ));
         }
-        // Without its controllers, the source still shows the nodes from before the move.
-        if let Some(missing) = self.first_down(record).await? {
-            return Ok(Some(missing));
-        }
-        let machines = objects::machines(source, namespace).await?;
-        // A pool may have shrunk since the end of the pause.
-        let most = i64::try_from(objects::computers(&machines).len()).unwrap_or(i64::MAX);
-        let before = most.min(record.work.nodes.values().sum());
-        let checks = objects::health_checks(machines, Some(&record.run));
-        if checks.is_empty() && (before == 0 || record.work.servers == 0) {
-            return Ok(self
-                .is_available(source, Duration::ZERO)
-                .await?
-                .filter(|_| record.work.servers > 0));
-        }
-        if record
-            .work
-            .unpaused
-            .is_some_and(|at| SystemClock.now().duration_since(at).unsigned_abs() < NODES_REPORT)
+        let checks = objects::machines(source, namespace).await?;
+        let checks = objects::health_checks(checks, Some(&record.run));
+        let Move { nodes, unpaused, .. } = &record.work;
+        // At first, the source still shows the nodes from before the move.
+        let is_new = |at| SystemClock.now().duration_since(at).unsigned_abs() < NODES_REPORT;
+        if (!checks.is_empty() || nodes.values().any(|it| *it > 0)) && unpaused.is_some_and(is_new)
         {
             return Ok(Some("the nodes need two minutes to report".to_owned()));
         }
-        if let Some(missing) = self.is_available(source, NODES_REPORT).await? {
-            return Ok(Some(missing));
-        }
-        let now: i64 = self.roots(source).await?.iter().map(|(_, root)| nodes(root)).sum();
-        if now < before {
-            return Ok(Some(format!(
-                "{now} of {before} nodes have found the source; check DNS; if the others are gone, delete their Machines in {namespace}"
-            )));
+        if let Some(missing) = self.serves_nodes(record, NODES_REPORT).await? {
+            return Ok(Some(missing + "; if a computer is gone, delete its Machine"));
         }
         objects::pause_machines(&checks, None).await.map(|()| None)
     }

@@ -1,0 +1,223 @@
+//! The state that each step of a move needs on the side that stays: the destination, or the source during an undo.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use hcp_core::jiff::Timestamp;
+use hcp_etcd::{Clock as _, SystemClock};
+use kube::api::DynamicObject;
+use kube::{Client, ResourceExt as _};
+use serde_json::Value;
+
+use super::obstacle::was_paused;
+use super::sides::nodes;
+use super::steps::PAUSED;
+use super::way_back::Way;
+use super::{Move, MoveCluster, Step};
+use crate::runbooks::fitness::{ESSENTIAL, NODE_MARKER, Needs};
+use crate::runbooks::journal::Record;
+use crate::runbooks::refill::ETCD;
+use crate::runbooks::workload::Workload;
+use crate::runbooks::{RunbookError, objects, refused};
+
+/// The time after which a new control plane has marked the nodes that do not reach it, and their pools show this.
+pub(super) const NODES_REPORT: Duration = Duration::from_secs(2 * 60);
+/// The remedy if the destination has lost its data.
+const LOST: &str = "undo the move; in its last step, delete the Lease hcp-runbook on the destination and restore the newest backup there instead";
+/// The remedy if the source has lost its data on the way back.
+const LOST_BACK: &str = "delete the Lease hcp-runbook on the source, scale kube-apiserver up there, restore the newest backup, and release the cluster as in \"Giving a run up by hand\" in the documentation of hcp::runbooks";
+
+impl Record<Move> {
+    /// Returns the state that the control plane must have before this step.
+    pub(super) fn needs(&self, step: Step) -> Needs<'_> {
+        let is_complete = match step {
+            Step::StartCluster | Step::RemoveNames | Step::StartSource | Step::Unpause => false,
+            Step::StartPools | Step::RemoveSource | Step::StartChecks | Step::RemoveDestination => {
+                true
+            }
+            _ => return Needs::default(),
+        };
+        let Move { moved, trial, way, working, .. } = &self.work;
+        let is_filled = !self.undo || *way == Way::Refill;
+        let revision = if is_filled {
+            self.data().ok().map(|data| data.revision())
+        } else {
+            moved.as_ref().or(trial.as_ref()).map(|backup| backup.revision)
+        };
+        // Before its first backup, the move has stopped nothing.
+        let Some(revision) = revision else { return Needs::default() };
+        let needs = Needs::data(revision, if self.undo { LOST_BACK } else { LOST });
+        if !is_complete {
+            return needs;
+        }
+        // The way back cannot cure members and Deployments that were broken before.
+        let essential = ESSENTIAL.into_iter().filter(|it| !self.undo && self.replicas_of(it) > 0);
+        Needs {
+            members: if is_filled { self.replicas_of(ETCD) } else { 1 },
+            writes: true,
+            deployments: essential.chain(working.iter().map(String::as_str)).collect(),
+            ..needs
+        }
+    }
+}
+
+impl MoveCluster {
+    /// Returns the side that keeps the cluster.
+    pub(super) const fn staying(&self, record: &Record<Move>) -> &Client {
+        if record.undo { &self.source } else { &self.destination }
+    }
+
+    /// Returns what is missing until the side that stays serves the cluster and its nodes. The API must have served for this time.
+    pub(super) async fn serves_nodes(
+        &self,
+        record: &Record<Move>,
+        at_least: Duration,
+    ) -> Result<Option<String>, RunbookError> {
+        if record.undo && !record.work.had_api() {
+            return Ok(None);
+        }
+        let side = self.staying(record);
+        let machines = objects::computers(&objects::machines(side, &self.namespace).await?).len();
+        let pools = self.roots(side).await?.into_iter().map(|(_, root)| root);
+        let pools: Vec<_> = pools.filter(|it| it.data["spec"]["clusterName"].is_string()).collect();
+        let at_least = if machines == 0 { Duration::ZERO } else { at_least };
+        let place = if record.undo { "source" } else { "destination" };
+        let Some((pool, wanted)) = lacks_nodes(&record.work.nodes, &pools, machines) else {
+            return self.is_available(side, at_least).await;
+        };
+        if pool.data["spec"]["pausedUntil"] != PAUSED && was_paused(pool, SystemClock.now()) {
+            return Ok(Some(why_paused(pool)));
+        }
+        Ok(Some(format!(
+            "{} of {wanted} nodes of {} have found the {place}; check DNS, and the Machines in {}: a paused one does not report its node",
+            nodes(pool),
+            pool.name_any(),
+            self.namespace
+        )))
+    }
+
+    /// Returns what is missing until the API of the hosted cluster has served from one side for this time.
+    pub(super) async fn is_available(
+        &self,
+        side: &Client,
+        at_least: Duration,
+    ) -> Result<Option<String>, RunbookError> {
+        let cluster = self.clusters(side).get(&self.target.name).await?;
+        let cluster =
+            cluster.filter(|it| it.metadata.deletion_timestamp.is_none()).ok_or_else(|| {
+                refused(format!("{} is gone from the side that should serve it", self.target))
+            })?;
+        Ok(match available(&cluster) {
+            Some(found) if found["status"] == "True" && at_least.is_zero() => None,
+            Some(found) if found["status"] == "True" => {
+                // This controller may start long after the API.
+                let marker = Workload::new(side, &self.namespace, "Deployment", NODE_MARKER);
+                let has_run =
+                    |it: &DynamicObject| is_available_for(it, at_least, SystemClock.now());
+                let is_new =
+                    !has_run(&cluster) || marker.get().await?.is_some_and(|it| !has_run(&it));
+                is_new.then(|| format!("the nodes may only be ready in the restored data; waiting until {NODE_MARKER} has run for two minutes"))
+            }
+            _ if was_paused(&cluster, SystemClock.now()) => Some(why_paused(&cluster)),
+            Some(available) => {
+                let why = available["message"].as_str().filter(|it| !it.is_empty());
+                let why = why.unwrap_or("its operator names no reason");
+                Some(format!("the cluster is not available: {why}"))
+            }
+            None => Some("the operator has not looked at the cluster yet".to_owned()),
+        })
+    }
+}
+
+/// Returns a pool that has lost ready nodes since the move began, and the number that it must have.
+fn lacks_nodes<'a>(
+    before: &BTreeMap<String, i64>,
+    pools: &'a [DynamicObject],
+    machines: usize,
+) -> Option<(&'a DynamicObject, i64)> {
+    let has_all =
+        usize::try_from(pools.iter().map(nodes).sum::<i64>()).is_ok_and(|it| it >= machines);
+    pools.iter().filter(|pool| pool.metadata.deletion_timestamp.is_none()).find_map(|pool| {
+        let (spec, before) = (&pool.data["spec"], *before.get(&pool.name_any())?);
+        // The autoscaler has made a pool smaller only if the machines are gone, too.
+        let least = spec["autoScaling"]["min"].as_i64().filter(|_| has_all);
+        let wanted = spec["replicas"].as_i64().or(least).map_or(before, |it| it.min(before));
+        (nodes(pool) < wanted).then_some((pool, wanted))
+    })
+}
+
+/// Returns the condition `Available` of a `HostedCluster` or a Deployment.
+fn available(object: &DynamicObject) -> Option<&Value> {
+    object.data["status"]["conditions"].as_array()?.iter().find(|it| it["type"] == "Available")
+}
+
+fn is_available_for(object: &DynamicObject, time: Duration, now: Timestamp) -> bool {
+    available(object).filter(|it| it["status"] == "True").is_some_and(|it| {
+        let since = it["lastTransitionTime"].as_str().and_then(|it| it.parse().ok());
+        since.is_none_or(|since| now.duration_since(since).unsigned_abs() >= time)
+    })
+}
+
+/// Says that a person has paused an object.
+fn why_paused(object: &DynamicObject) -> String {
+    let until = object.data["spec"]["pausedUntil"].as_str().unwrap_or_default();
+    let name = object.name_any();
+    format!("somebody has paused {name} (pausedUntil: {until}); unpause {name}")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::super::STEPS;
+    use super::*;
+
+    #[test]
+    fn in_each_direction_an_api_needs_the_data_and_a_removal_needs_everything() {
+        let backup = from_value(json!({
+            "format": 1, "cluster": "clusters/prod", "time": "2026-01-01T00:00:00Z", "cluster_id": "c494b4b56931f010",
+            "revision": 7, "keys": 1, "size": 1, "sha256": "ab".repeat(32), "member": "etcd-0",
+            "etcd_version": "3.5.33", "encryption_keys": [], "unsaved_keys": [], "file": "a.db",
+        }));
+        let (moved, working) = (backup.ok(), vec!["router".to_owned()]);
+        let work = Move { returned: moved.clone(), moved, working, ..Move::default() };
+        let mut record = Record::new(String::new(), [(ETCD.to_owned(), 3)].into(), work);
+        for (way, members) in
+            [(None, 3), (Some(Way::Early), 1), (Some(Way::Own), 1), (Some(Way::Refill), 3)]
+        {
+            (record.undo, record.work.way) = (way.is_some(), way.unwrap_or_default());
+            let steps = if record.undo { record.steps_back() } else { STEPS.into() };
+            let steps = steps.iter().map(|(step, _)| *step);
+            let serving =
+                steps.skip_while(|it| !matches!(it, Step::StartCluster | Step::StartSource));
+            let needs: Vec<_> = serving.map(|step| record.needs(step)).collect();
+            assert!(needs.iter().all(|it| it.members > 0 && it.data.unwrap().0 >= 7), "{needs:?}");
+            let last = needs.last().unwrap();
+            assert_eq!(
+                (last.members, last.writes, &*last.deployments),
+                (members, true, &["router"][..])
+            );
+        }
+    }
+
+    #[test]
+    fn a_pool_may_shrink_but_not_lose_nodes() {
+        let (fixed, scaled) =
+            (|n| json!({ "replicas": n }), json!({ "autoScaling": { "min": 1 } }));
+        for (spec, nodes, machines, expected) in [
+            (fixed(3), 3, 3, None),
+            (fixed(3), 2, 3, Some(3)),
+            (fixed(3), 0, 0, Some(3)),
+            (fixed(2), 2, 2, None),
+            (fixed(5), 3, 5, None),
+            (scaled.clone(), 1, 1, None),
+            (scaled.clone(), 1, 3, Some(3)),
+            (scaled, 0, 0, Some(1)),
+        ] {
+            let pool = json!({ "metadata": { "name": "a" }, "spec": spec, "status": { "replicas": nodes } });
+            let (pools, before) = ([from_value(pool).unwrap()], [("a".to_owned(), 3)].into());
+            let wanted = lacks_nodes(&before, &pools, machines).map(|(_, wanted)| wanted);
+            assert_eq!(wanted, expected, "{spec} {nodes} {machines}");
+        }
+    }
+}
