@@ -4,6 +4,7 @@ mod goals;
 mod obstacle;
 mod sides;
 mod steps;
+mod stopped;
 mod way_back;
 mod writes;
 
@@ -294,7 +295,7 @@ impl MoveCluster {
     }
 
     /// Lets [`run`](Self::run) go on with a move whose [`undo`](Self::undo) cannot end, for example because the source cannot download the
-    /// data. The destination starts again, with all writes to its API and with the `HostedCluster` and the node pools of the source.
+    /// data. The destination starts again, as it was before the undo.
     /// This is possible if the move had reached step 10, until the undo has started the control plane on the source.
     #[must_use]
     pub const fn abandoning_undo(mut self) -> Self {
@@ -456,7 +457,7 @@ impl MoveCluster {
         }
         let kinds = needed.values().map(|kind| &kind.resource);
         self.may_create(kinds).await?;
-        for (kind, object) in self.configuration().await? {
+        for (kind, object) in self.configuration(source, &roots).await? {
             kind.at(destination).check(&objects::copy(&object)).await?;
         }
         let etcd = Workload::new(source, namespace, "StatefulSet", ETCD).get().await?;

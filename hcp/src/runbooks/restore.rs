@@ -784,7 +784,8 @@ async fn begin(
     }
     for needed in SERVERS.into_iter().chain([ETCD]) {
         // Some clusters have no API server for OAuth.
-        if replicas.get(needed).map_or([API_SERVER, ETCD].contains(&needed), |it| *it == 0) {
+        let is_optional = ![API_SERVER, ETCD].contains(&needed);
+        if replicas.get(needed).map_or(!is_optional, |it| *it == 0) {
             return Err(refused(format!(
                 "{needed} in {namespace} has no replicas, so it is unknown how many it must have afterwards; scale it up first"
             )));

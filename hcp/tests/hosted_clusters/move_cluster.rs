@@ -186,6 +186,40 @@ impl World {
         self.undo_without_waiting().await.unwrap();
     }
 
+    /// Kills an undo that gives up the destination. Its choice must not hide a takeover, nor a key that only the destination has.
+    async fn keeps_the_key_of_the_destination(&self) {
+        let (source, destination) = (self.source.env.client(), self.destination.env.client());
+        let undo = async || self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        let key = json!({ "type": "aescbc", "aescbc": { "activeKey": { "name": "new" } } });
+        let key = Patch::Merge(json!({ "spec": { "secretEncryption": key } }));
+        let clusters = self.destination.operator.api("HostedCluster");
+        clusters.patch("prod", &PatchParams::default(), &key).await.unwrap();
+        let give_up = |plan: MoveCluster, listener| plan.giving_up_destination().undo(listener);
+        self.killed_in(give_up, "stop the control plane on the destination, except for etcd", true)
+            .await;
+
+        let leases = Api::<Lease>::namespaced(destination.clone(), NAMESPACE);
+        let mut lease = leases.get("hcp-runbook").await.unwrap();
+        leases.delete("hcp-runbook", &DeleteParams::default()).await.unwrap();
+        let mut rebuilt = stranger();
+        let original = self.source.operator.api("HostedCluster").get("prod").await.unwrap();
+        rebuilt["spec"]["infraID"] = original.data["spec"]["infraID"].clone();
+        self.destination.operator.create("HostedCluster", rebuilt).await.unwrap();
+        assert!(undo().await.unwrap_err().to_string().contains("over on the destination"));
+        clusters.delete("prod", &DeleteParams::default()).await.unwrap();
+        lease.metadata.resource_version = None;
+        leases.create(&PostParams::default(), &lease).await.unwrap();
+
+        change_record(&self.source.env, |record| record["done"] = 0.into()).await;
+        assert!(undo().await.unwrap_err().to_string().contains("secretEncryption differs"));
+        let abandon = |plan: MoveCluster, listener| plan.abandoning_undo().run(listener);
+        self.killed_in(abandon, "start the control plane on the destination", true).await;
+        let spec = clusters.get("prod").await.unwrap().data["spec"].take();
+        assert_eq!(spec["secretEncryption"]["aescbc"]["activeKey"]["name"], "new");
+        let old = self.source.operator.api("HostedCluster");
+        old.patch("prod", &PatchParams::default(), &key).await.unwrap();
+    }
+
     /// Changes the release on the source just before it is copied.
     async fn refuses_another_release(&self) {
         self.killed_at("copy the machines, paused", true).await;
@@ -301,7 +335,11 @@ impl World {
         self.killed_at("remove the cluster from the source", false).await;
         clusters.get("prod").await.unwrap();
         pause(Value::Null).await;
+        // The source has the last copy of a Secret.
+        let copies = Api::<Secret>::namespaced(destination.clone(), "clusters");
+        copies.delete("ssh-key", &DeleteParams::default()).await.unwrap();
         self.killed_at("remove the cluster from the source", true).await;
+        copies.get("ssh-key").await.unwrap();
         assert_eq!(secrets.get("pull-secret").await.unwrap().owner_references(), []);
         // Before the process continues, somebody creates a cluster of the same name on the source.
         self.source.operator.create("HostedCluster", stranger()).await.unwrap();
@@ -754,6 +792,7 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         }
         lease.metadata.resource_version = None;
         leases.create(&PostParams::default(), &lease).await.unwrap();
+        world.keeps_the_key_of_the_destination().await;
         world.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
         // A person cleans up the source, whose controllers would end the computers.
         world.source.machines().delete("computer-0", &DeleteParams::default()).await.unwrap();

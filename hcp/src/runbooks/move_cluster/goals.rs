@@ -10,7 +10,7 @@ use kube::{Client, ResourceExt as _};
 use serde_json::Value;
 
 use super::obstacle::was_paused;
-use super::sides::nodes;
+use super::sides::{is_cluster, nodes};
 use super::steps::PAUSED;
 use super::way_back::Way;
 use super::{Move, MoveCluster, Step};
@@ -78,8 +78,8 @@ impl MoveCluster {
         }
         let side = self.staying(record);
         let machines = objects::computers(&objects::machines(side, &self.namespace).await?).len();
-        let pools = self.roots(side).await?.into_iter().map(|(_, root)| root);
-        let pools: Vec<_> = pools.filter(|it| it.data["spec"]["clusterName"].is_string()).collect();
+        let pools = self.roots(side).await?.into_iter().filter(|it| !is_cluster(it));
+        let pools: Vec<_> = pools.map(|(_, pool)| pool).collect();
         let at_least = if machines == 0 { Duration::ZERO } else { at_least };
         let place = if record.undo { "source" } else { "destination" };
         let Some((pool, wanted)) = lacks_nodes(&record.work.nodes, &pools, machines) else {

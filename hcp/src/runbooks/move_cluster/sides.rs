@@ -89,7 +89,8 @@ impl MoveCluster {
             record.work.moved.is_some() && (!record.undo || record.work.way != Way::Early);
         if is_held && (is_expected || !self.destination_has_started().await?)
             || is_copy && !has_data
-            || record.work.is_given_up && (is_copy || is_held || has_data)
+            // A choice from before the takeover says nothing about the writes since.
+            ||             record.work.is_given_up && (is_held || self.gives_up_destination && (is_copy || has_data))
         {
             return Ok(());
         }
@@ -198,14 +199,14 @@ impl MoveCluster {
         Ok(used)
     }
 
-    /// Removes the cluster and its node pools. The garbage collector must leave their Secrets and `ConfigMaps` if others use them.
+    /// Removes the cluster and its node pools. The garbage collector must leave the Secrets and `ConfigMaps` that are `used`.
     pub(super) async fn forget_roots(
         &self,
         side: &Client,
         roots: &objects::Graph,
+        used: &BTreeSet<String>,
     ) -> Result<(), RunbookError> {
         let uids: Vec<_> = roots.iter().filter_map(|(_, root)| root.uid()).collect();
-        let used = self.used_on(side, &uids).await?;
         for kind in ["Secret", "ConfigMap"] {
             let kind = Objects::new(side, &self.target.namespace, "v1", kind);
             for object in kind.list().await?.iter().filter(|it| used.contains(&it.name_any())) {
@@ -247,7 +248,8 @@ impl MoveCluster {
         let planes = Objects::new(side, &self.namespace, HYPERSHIFT, "HostedControlPlane");
         let found = planes.list().await?.into_iter().map(|plane| (planes.clone(), plane));
         objects::forget(&found.collect()).await?;
-        self.forget_roots(side, roots).await?;
+        let uids: Vec<_> = roots.iter().filter_map(|(_, root)| root.uid()).collect();
+        self.forget_roots(side, roots, &self.used_on(side, &uids).await?).await?;
         // The operator on the other side replaces the endpoints in the network of the nodes. What belongs to this side goes with the
         // namespace.
         for (api_version, kind) in [(HYPERSHIFT, "AWSEndpointService"), ("apps/v1", "Deployment")] {
@@ -332,6 +334,11 @@ impl MoveCluster {
     }
 }
 
+/// Returns `true` for a `HostedCluster`, and `false` for a node pool.
+pub(super) fn is_cluster((kind, _): &(Objects, DynamicObject)) -> bool {
+    kind.resource.kind == "HostedCluster"
+}
+
 /// Returns the number of ready nodes of a pool.
 pub(super) fn nodes(pool: &DynamicObject) -> i64 {
     pool.data["status"]["replicas"].as_i64().unwrap_or(0)
@@ -339,7 +346,7 @@ pub(super) fn nodes(pool: &DynamicObject) -> i64 {
 
 /// Returns the number of ready nodes of each pool among the roots.
 pub(super) fn nodes_of_pools(roots: &objects::Graph) -> BTreeMap<String, i64> {
-    let pools = roots.iter().filter(|(kind, _)| kind.resource.kind == "NodePool");
+    let pools = roots.iter().filter(|it| !is_cluster(it));
     pools.map(|(_, pool)| (pool.name_any(), nodes(pool))).collect()
 }
 

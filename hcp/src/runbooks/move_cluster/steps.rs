@@ -7,13 +7,13 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use hcp_etcd::backup::Backup;
 use k8s_openapi::api::core::v1::Namespace;
-use kube::ResourceExt as _;
 use kube::api::{Api, DynamicObject, Patch, PatchParams, PostParams};
+use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use super::goals::NODES_REPORT;
 use super::obstacle::paused_before;
-use super::sides::{nodes_of_pools, releases};
+use super::sides::{is_cluster, nodes_of_pools, releases};
 use super::way_back::Way;
 use super::{Move, MoveCluster, STEPS, Step};
 use crate::runbooks::journal::{self, Record};
@@ -87,17 +87,19 @@ impl MoveCluster {
             *record = Record { run: record.run.clone(), ..self.begin().await? };
         }
         if !record.undo && (Step::StopSource..Step::RemoveSource).contains(&step)
-            || matches!(step, Step::StopDestination | Step::RemoveDestination)
+            || step.needs_destination()
         {
             self.refuse_takeover(record).boxed().await?;
         }
         // A slow operator, or a tool such as Argo CD, may start the destination again. The source does not wait for a dead destination.
-        if step >= Step::StartSource
-            && record.work.way != Way::Early
-            && self.has_no_stranger(record).await.unwrap_or(false)
-            && let Some(missing) = self.stop_destination(record).await?
-        {
-            return Ok(Some(missing));
+        if step >= Step::StartSource && record.work.way != Way::Early {
+            let is_ours = match self.refuse_takeover(record).boxed().await {
+                Err(taken @ RunbookError::Refused(_)) => return Err(taken),
+                answer => answer.is_ok() && self.has_no_stranger(record).await.unwrap_or(false),
+            };
+            if is_ours && let Some(missing) = self.stop_destination(record).await? {
+                return Ok(Some(missing));
+            }
         }
         self.check_sides(record, step).boxed().await?;
         if record.undo {
@@ -192,6 +194,7 @@ impl MoveCluster {
             }
             Step::RemoveSource => {
                 let roots = [self.roots(source).await?, self.roots(destination).await?];
+                self.complete_configuration(record, &roots[1]).await?;
                 release_pools(&roots).await?;
                 if let Some(missing) = self.serves_nodes(record, Duration::ZERO).await? {
                     return Ok(Some(missing));
@@ -266,14 +269,17 @@ impl MoveCluster {
         })
     }
 
-    /// Returns the Secrets and `ConfigMaps` to which the cluster and its node pools refer.
-    pub(super) async fn configuration(&self) -> Result<objects::Graph, RunbookError> {
-        let roots = self.roots(&self.source).await?;
+    /// Returns the Secrets and `ConfigMaps` of one side to which a cluster and its node pools refer.
+    pub(super) async fn configuration(
+        &self,
+        side: &Client,
+        roots: &objects::Graph,
+    ) -> Result<objects::Graph, RunbookError> {
         let named = roots.iter().flat_map(|(_, root)| objects::references(&root.data["spec"]));
         let named: BTreeSet<_> = named.collect();
         let mut found = objects::Graph::new();
         for kind in ["Secret", "ConfigMap"] {
-            let kind = Objects::new(&self.source, &self.target.namespace, "v1", kind);
+            let kind = Objects::new(side, &self.target.namespace, "v1", kind);
             let objects = kind.list().await?.into_iter();
             let objects = objects.filter(|object| named.contains(&object.name_any()));
             found.extend(objects.map(|object| (kind.clone(), object)));
@@ -281,9 +287,27 @@ impl MoveCluster {
         Ok(found)
     }
 
+    /// Gives the side that stays the configuration that somebody has deleted there. The other side may have the last copy.
+    pub(super) async fn complete_configuration(
+        &self,
+        record: &Record<Move>,
+        roots: &objects::Graph,
+    ) -> Result<(), RunbookError> {
+        let other = if record.undo { &self.destination } else { &self.source };
+        for (kind, object) in self.configuration(other, roots).await? {
+            let kind = kind.at(self.staying(record));
+            // On the destination, an object of that name may belong to somebody else.
+            let is_ours = !record.undo || objects::is_of(&object, &record.run);
+            if is_ours && kind.get(&object.name_any()).await?.is_none() {
+                kind.create(&record.run, objects::copy(&object)).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the configuration, and the objects of the control-plane namespace that no operator can make again.
     async fn settings(&self) -> Result<objects::Graph, RunbookError> {
-        let mut found = self.configuration().await?;
+        let mut found = self.configuration(&self.source, &self.roots(&self.source).await?).await?;
         for name in ["Secret", "ConfigMap", "ServiceAccount", "Service"] {
             let kind = Objects::new(&self.source, &self.namespace, "v1", name);
             let needed = kind.list().await?.into_iter().filter(|it| is_needed(name, it));
@@ -354,29 +378,51 @@ impl MoveCluster {
         let clusters = self.clusters(&self.destination);
         let name = &self.target.name;
         let found = clusters.get(name).await?.filter(|it| objects::is_of(it, &record.run));
+        let stopped = self.stopped_roots().await?;
         let Some(cluster) = found else {
-            let roots = self.roots(&self.source).await?;
-            // The operator takes the copy for a new installation, and so checks no upgrade.
-            if let Some(before) = &record.work.releases
-                && roots.last().is_some_and(|(_, it)| releases(it) != *before)
-            {
-                return Err(refused(format!(
-                    "somebody has changed the release of {} on the source; write {before} back, and upgrade after the move",
-                    self.target
-                )));
-            }
-            for (kind, object) in roots {
-                kind.at(&self.destination).create(&record.run, paused_copy(&object)).await?;
-            }
+            self.copy_roots(record, stopped).await?;
             // A process that was suspended here looks at the Lease first. Another one may have undone the move.
             return Ok(Some("the cluster is still paused on the destination".to_owned()));
         };
+        // An undo may have been killed after it had removed some node pools.
+        for (kind, root) in stopped {
+            if kind.get(&root.name_any()).await?.is_none() {
+                kind.create(&record.run, paused_copy(&root)).await?;
+            }
+        }
+        self.drop_stopped().await?;
         if cluster.data["spec"]["pausedUntil"] == PAUSED {
             let this = json!({ "uid": cluster.uid() });
             let start = json!({ "metadata": this, "spec": { "pausedUntil": null } });
             clusters.merge(name, start).await?;
         }
         self.is_available(&self.destination, Duration::ZERO).await
+    }
+
+    /// Creates the node pools and then the cluster on the destination, paused. Those that an undo has `stopped` come back as they were.
+    async fn copy_roots(
+        &self,
+        record: &Record<Move>,
+        stopped: objects::Graph,
+    ) -> Result<(), RunbookError> {
+        let mut roots = self.roots(&self.source).await?;
+        roots.retain(|root| objects::namesake(&stopped, root).is_none());
+        // The operator takes the copy for a new installation, and so checks no upgrade.
+        if let Some(before) = &record.work.releases
+            && roots.iter().any(|it| is_cluster(it) && releases(&it.1) != *before)
+        {
+            return Err(refused(format!(
+                "somebody has changed the release of {} on the source; write {before} back, and upgrade after the move",
+                self.target
+            )));
+        }
+        roots.extend(stopped);
+        roots.sort_by_key(is_cluster);
+        self.complete_configuration(record, &roots).await?;
+        for (kind, root) in roots {
+            kind.at(&self.destination).create(&record.run, paused_copy(&root)).await?;
+        }
+        Ok(())
     }
 
     /// Releases the machines and the node pools, and waits until the destination sees as many nodes as the source did.
@@ -437,7 +483,7 @@ impl Record<Move> {
 
 /// Ends our pause of the node pools on the destination.
 async fn release_pools([old, new]: &[objects::Graph; 2]) -> Result<(), RunbookError> {
-    for pool @ (kind, copy) in new.iter().filter(|(kind, _)| kind.resource.kind == "NodePool") {
+    for pool @ (kind, copy) in new.iter().filter(|it| !is_cluster(it)) {
         if copy.data["spec"]["pausedUntil"] == PAUSED {
             // Somebody may have deleted the pool on the source.
             let before = objects::namesake(old, pool).and_then(paused_before);

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::goals::NODES_REPORT;
-use super::sides::remove_namespace;
+use super::sides::{is_cluster, remove_namespace};
 use super::steps::lost_early;
 use super::writes::{Choice, GIVE_UP, start_of};
 use super::{LAST, Move, MoveCluster, Step};
@@ -97,13 +97,6 @@ impl MoveCluster {
             ));
         }
         self.refuse_late_writes(record, Step::StartCluster).await?;
-        // The garbage collector may have deleted these with the copy of the cluster. The others may be newer than those of the source.
-        for (kind, object) in self.configuration().await? {
-            let kind = kind.at(&self.destination);
-            if kind.get(&object.name_any()).await?.is_none() {
-                kind.create(&record.run, objects::copy(&object)).await?;
-            }
-        }
         (record.work.generation_back, record.work.is_given_up) = (None, false);
         (record.undo, record.done) = (false, Step::StartCluster as usize);
         Ok(())
@@ -279,6 +272,7 @@ impl MoveCluster {
                 {
                     return Ok(Some(missing));
                 }
+                self.complete_configuration(record, &self.roots(source).await?).await?;
                 let created = self.created_namespace(record).await?;
                 if created.is_some() {
                     let mut new = objects::machines(destination, namespace).await?;
@@ -345,6 +339,7 @@ impl MoveCluster {
         if let Some(missing) = Workload::stop_all(destination, namespace).await? {
             return Ok(Some(missing));
         }
+        self.refuse_other_settings().await?;
         let generation = self.generation(destination).await?;
         let backup = match self.back_up(destination).await {
             Err(error) if !error.is_final() => {
@@ -370,17 +365,20 @@ impl MoveCluster {
     ) -> Result<Option<String>, RunbookError> {
         let Self { destination, namespace, .. } = self;
         let roots = self.copied_roots(record).await?;
-        if roots.iter().any(|(kind, _)| kind.resource.kind == "HostedCluster")
-            && self.namespace_on(destination).await?.is_some()
+        if roots.iter().any(is_cluster)
+            && let Some(found) = self.namespace_on(destination).await?
         {
             // If somebody has deleted the namespace, the operator has created it again for our copy.
             let ours = Patch::Merge(json!({ "metadata": { "annotations": { RUN: record.run } } }));
             let namespaces = Api::<Namespace>::all(destination.clone());
             let marked = namespaces.patch(namespace, &PatchParams::default(), &ours).await;
             marked.map_err(RunbookError::api(format!("annotate namespace {namespace}")))?;
+            if found.metadata.deletion_timestamp.is_none() {
+                self.save_stopped(&roots, &record.run).await?;
+            }
         }
         // Without the cluster and its pools, no operator starts the control plane again.
-        self.forget_roots(destination, &roots).await?;
+        self.forget_roots(destination, &roots, &self.used_on(destination, &[]).await?).await?;
         if self.created_namespace(record).await?.is_none() {
             // The data of the destination are gone. A control plane of this name there is not ours.
             return Ok(None);
@@ -400,11 +398,7 @@ impl MoveCluster {
                 "etcd on the destination is gone, but its volumes have the newest writes; unpause the cluster there, so that etcd starts again; or {GIVE_UP}"
             )));
         }
-        if let Some(setting) = self.changed_setting().await? {
-            return Err(refused(format!(
-                "{setting} differs on the destination, so the source might not read its data; continue the move, and then move the cluster back"
-            )));
-        }
+        self.refuse_other_settings().await?;
         let Some(mut backup) = record.work.moved.clone() else { return Ok(()) };
         if matches!(self.is_available(&self.destination, Duration::ZERO).await, Ok(None)) {
             backup = self.back_up(&self.destination).await?;
@@ -415,12 +409,25 @@ impl MoveCluster {
         refuse_small_volumes(&self.source, &self.namespace, &members, &backup).await
     }
 
+    /// Refuses to give the data of the destination to a source that might not read them.
+    async fn refuse_other_settings(&self) -> Result<(), RunbookError> {
+        let Some(setting) = self.changed_setting().await? else { return Ok(()) };
+        let option =
+            if self.stopped_roots().await?.is_empty() { "" } else { " with `abandoning_undo`" };
+        Err(refused(format!(
+            "{setting} differs on the destination, so the source might not read its data; continue the move{option}, and then move the cluster back"
+        )))
+    }
+
     /// Returns a setting that differs between the sides, and on which the data of etcd depend.
     async fn changed_setting(&self) -> Result<Option<String>, RunbookError> {
         let Self { source, destination, target, .. } = self;
         let old = self.clusters(source).get(&target.name).await?;
-        let both = old.zip(self.clusters(destination).get(&target.name).await?);
-        let Some((old, new)) = both else { return Ok(None) };
+        let new = match self.stopped_roots().await?.pop().filter(is_cluster) {
+            Some((_, stopped)) => Some(stopped),
+            None => self.clusters(destination).get(&target.name).await?,
+        };
+        let Some((old, new)) = old.zip(new) else { return Ok(None) };
         let (old, new) = (&old.data["spec"], &new.data["spec"]);
         let mut fields = ["release", "controlPlaneRelease", "secretEncryption"].into_iter();
         if let Some(field) = fields.find(|field| old[field] != new[field]) {
