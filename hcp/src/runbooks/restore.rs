@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::timeout;
 
-use super::fitness::{Etcd, Needs, working};
+use super::fitness::{ESSENTIAL, Etcd, Needs, working};
 use super::journal::{Journal, Record, unfinished};
 use super::refill::{Data, ETCD, OURS, Refill, URL_LIFE};
 use super::space::{needed_space, refuse_small_volumes};
@@ -103,7 +103,8 @@ impl RestoreInPlace {
     }
 
     /// Plans a new restore in place of one that can neither be finished nor undone, for example because somebody has deleted the
-    /// volumes. **The new restore cannot be undone.** If its process is killed, continue it with [`plan`](Self::plan).
+    /// volumes. **The new restore cannot be undone.** If its process is killed after it has reported progress, continue it with
+    /// [`plan`](Self::plan). Before that, `plan` still finds the earlier restore.
     ///
     /// # Errors
     /// As [`plan`](Self::plan).
@@ -236,15 +237,15 @@ impl RestoreInPlace {
             return Ok(());
         }
         let backups = self.store.list(&self.target.to_string()).await?;
-        if backups.iter().any(|it| it.time > since + LONGEST)
-            || self.api_server().ready().await? > 0
-        {
+        let serves = self.api_server().ready().await? > 0;
+        if serves || backups.iter().any(|it| it.time > since + LONGEST) {
             let remedy = match attempts {
                 0 => "undo it, and plan again if you still need a restore".to_owned(),
-                _ => format!("unpause the cluster and run again to close it, or {ANEW}"),
+                _ if serves => format!("unpause the cluster and run again to close it, or {ANEW}"),
+                _ => ANEW.to_owned(),
             };
             return Err(refused(format!(
-                "this restore was planned at {since:.0}, and the cluster has been in use since; {remedy}"
+                "this restore was planned at {since:.0}, and the cluster has served or was backed up since; {remedy}"
             )));
         }
         Ok(())
@@ -631,7 +632,7 @@ impl Record<Restore> {
         let mut goal = self.needs();
         if !self.undo {
             goal.members = self.replicas_of(ETCD);
-            goal.deployments.extend(SERVERS.into_iter().filter(|it| self.replicas_of(it) > 0));
+            goal.deployments.extend(ESSENTIAL.into_iter().filter(|it| self.replicas_of(it) > 0));
         }
         if !self.undo || self.had_quorum() {
             goal.deployments.extend(self.work.working.iter().map(String::as_str));
@@ -778,7 +779,8 @@ async fn begin(
 ) -> Result<Record<Restore>, RunbookError> {
     let etcd = Workload::new(client, namespace, "StatefulSet", ETCD);
     let (mut replicas, ready) = (BTreeMap::new(), etcd.ready().await?);
-    for workload in servers(client, namespace).into_iter().chain([etcd]) {
+    let essential = ESSENTIAL.map(|name| Workload::new(client, namespace, "Deployment", name));
+    for workload in essential.into_iter().chain([etcd]) {
         let object = workload.get().await?;
         replicas.extend(object.map(|object| (workload.name.clone(), replicas_of(&object))));
     }

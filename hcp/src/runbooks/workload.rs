@@ -4,7 +4,7 @@ use futures_util::future::try_join_all;
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Pod;
-use kube::api::{Api, DynamicObject, ListParams};
+use kube::api::{Api, DeleteParams, DynamicObject, ListParams, Preconditions};
 use kube::{Client, ResourceExt};
 use serde_json::{Value, json};
 
@@ -62,7 +62,11 @@ impl Workload {
     pub(super) async fn refuse_unfit(client: &Client, namespace: &str) -> Result<(), RunbookError> {
         let sets = Objects::new(client, namespace, "apps/v1", "StatefulSet").list().await?;
         sets.iter().try_for_each(keeps_volumes)?;
-        sets.iter().filter(|it| it.name_any() == ETCD).try_for_each(has_all_members)?;
+        for etcd in sets.iter().filter(|it| it.name_any() == ETCD) {
+            has_all_members(etcd)?;
+            // Without a quorum, the rollout cannot end, and a stop loses nothing.
+            has_rolled_out("StatefulSet", etcd, replicas_of(etcd) / 2)?;
+        }
         Self::new(client, namespace, "StatefulSet", ETCD).refuse_deleted_claims().await?;
         let Some(shard) = sets.iter().map(ResourceExt::name_any).find(|it| it.starts_with("etcd-"))
         else {
@@ -73,21 +77,13 @@ impl Workload {
         )))
     }
 
-    /// Refuses if a Deployment has pods of an earlier template. After a stop, only the new ones would start, and they may not work.
+    /// Refuses if a Deployment that works has pods of an earlier template.
     pub(super) async fn refuse_rollouts(
         client: &Client,
         namespace: &str,
     ) -> Result<(), RunbookError> {
         let all = Objects::new(client, namespace, "apps/v1", "Deployment").list().await?;
-        let rolls = |it: &&DynamicObject| {
-            ready_of(it) > 0
-                && it.data["status"]["updatedReplicas"].as_i64()
-                    < it.data["status"]["replicas"].as_i64()
-        };
-        let Some(name) = all.iter().find(rolls).map(ResourceExt::name_any) else { return Ok(()) };
-        Err(RunbookError::Refused(format!(
-            "Deployment {namespace}/{name} is being rolled out, and might not start again after a stop; wait for the end, or take the change back"
-        )))
+        all.iter().try_for_each(|it| has_rolled_out("Deployment", it, 0))
     }
 
     /// Stops everything in a control plane except for etcd. Returns the pods that are still there.
@@ -192,6 +188,15 @@ impl Workload {
             return Ok((!is_updated).then(|| format!("pods of {} must start anew", self.name)));
         }
         let pods = self.pods(&object).await?;
+        // A `StatefulSet` replaces one pod after the other, and none gets ready without a quorum. So a repaired template would never help.
+        for pod in pods.iter().filter(|pod| is_seen && fails_with_old_template(pod, &object)) {
+            let this = Preconditions { uid: pod.uid(), resource_version: None };
+            let deleted = self
+                .pods
+                .delete(&pod.name_any(), &DeleteParams::default().preconditions(this))
+                .await;
+            deleted.map_err(RunbookError::api(format!("delete pod {}", pod.name_any())))?;
+        }
         let waits = pods.iter().filter_map(why_not_ready).collect::<Vec<_>>().join("; ");
         let ready = ready_of(&object);
         let waits = if waits.is_empty() { waits } else { format!(": {waits}") };
@@ -261,7 +266,21 @@ fn keeps_volumes(object: &DynamicObject) -> Result<(), RunbookError> {
     )))
 }
 
-/// Refuses if somebody has scaled etcd down. The new cluster would have all members, and lack the pods of some.
+/// Refuses if a workload has pods of an earlier template, and more than `few` are ready. After a stop, only new pods would start, and they
+/// may not work.
+fn has_rolled_out(kind: &str, object: &DynamicObject, few: i32) -> Result<(), RunbookError> {
+    let number = |name| object.data["status"][name].as_i64();
+    if ready_of(object) <= few || number("updatedReplicas") >= number("replicas") {
+        return Ok(());
+    }
+    Err(RunbookError::Refused(format!(
+        "{kind} {}/{} is being rolled out, and might not start again after a stop; wait for the end, or take the change back",
+        object.namespace().unwrap_or_default(),
+        object.name_any()
+    )))
+}
+
+/// Refuses if somebody has scaled etcd. The new cluster has the members of the template, and needs one pod for each.
 fn has_all_members(set: &DynamicObject) -> Result<(), RunbookError> {
     let containers = set.data["spec"]["template"]["spec"]["containers"].as_array();
     let variables = containers.into_iter().flatten().filter_map(|it| it["env"].as_array());
@@ -270,7 +289,7 @@ fn has_all_members(set: &DynamicObject) -> Result<(), RunbookError> {
     let list = variables.flatten().find(is_list).and_then(|it| it["value"].as_str());
     let members = list.map_or(0, |list| list.split(',').count());
     match usize::try_from(replicas_of(set)) {
-        Ok(pods @ 1..) if pods < members => Err(RunbookError::Refused(format!(
+        Ok(pods @ 1..) if members > 0 && pods != members => Err(RunbookError::Refused(format!(
             "StatefulSet {}/{ETCD} has {pods} replicas for {members} members; scale it to {members} first, even if the pods do not get ready",
             set.namespace().unwrap_or_default()
         ))),
@@ -290,13 +309,31 @@ pub(super) fn ready_of(object: &DynamicObject) -> i32 {
     ready.map_or(0, |ready| i32::try_from(ready).unwrap_or(i32::MAX))
 }
 
+/// Returns `true` if a pod of a `StatefulSet` cannot start, and a new one would get another template.
+fn fails_with_old_template(pod: &Pod, set: &DynamicObject) -> bool {
+    let newest = set.data["status"]["updateRevision"].as_str();
+    let partition = set.data["spec"]["updateStrategy"]["rollingUpdate"]["partition"].as_i64();
+    let own = pod.labels().get("controller-revision-hash").map(String::as_str);
+    own.zip(newest).is_some_and(|(own, newest)| own != newest)
+        && partition.unwrap_or(0) == 0
+        && pod.metadata.deletion_timestamp.is_none()
+        && failure(pod).is_some()
+}
+
 /// Says why a pod is not ready.
 fn why_not_ready(pod: &Pod) -> Option<String> {
-    let status = pod.status.as_ref()?;
-    let conditions = status.conditions.iter().flatten();
-    if conditions.into_iter().any(|it| it.type_ == "Ready" && it.status == "True") {
-        return None;
-    }
+    let failed = || failure(pod).unwrap_or_else(|| "is not ready".to_owned());
+    (!is_ready(pod)).then(|| format!("{} {}", pod.name_any(), failed()))
+}
+
+fn is_ready(pod: &Pod) -> bool {
+    let mut conditions = pod.status.iter().flat_map(|it| &it.conditions).flatten();
+    conditions.any(|it| it.type_ == "Ready" && it.status == "True")
+}
+
+/// Returns the reason that Kubernetes gives for a pod that is not ready.
+fn failure(pod: &Pod) -> Option<String> {
+    let status = pod.status.as_ref().filter(|_| !is_ready(pod))?;
     let containers = status.init_container_statuses.iter().chain(&status.container_statuses);
     let failed = containers.flatten().find_map(|container| {
         let last = container.last_state.as_ref()?.terminated.as_ref()?;
@@ -313,8 +350,7 @@ fn why_not_ready(pod: &Pod) -> Option<String> {
         let unplaced = status.conditions.iter().flatten().find(|it| it.type_ == "PodScheduled");
         Some(format!("waits: {}", waiting.next().or_else(|| unplaced?.message.as_ref())?))
     };
-    let failed = failed.or_else(waits);
-    Some(format!("{} {}", pod.name_any(), failed.unwrap_or_else(|| "is not ready".to_owned())))
+    failed.or_else(waits)
 }
 
 /// Returns `true` if a pod has had five minutes to start.
@@ -380,9 +416,9 @@ mod tests {
     }
 
     #[test]
-    fn an_etcd_that_was_scaled_down_is_refused() {
+    fn an_etcd_that_was_scaled_is_refused() {
         let env = json!([{ "name": "ETCD_INITIAL_CLUSTER", "value": "a=a,b=b,c=c" }]);
-        for (replicas, is_fit) in [(0, true), (2, false), (3, true)] {
+        for (replicas, is_fit) in [(0, true), (2, false), (3, true), (4, false)] {
             let template = json!({ "spec": { "containers": [{ "env": env }] } });
             let set =
                 json!({ "metadata": {}, "spec": { "replicas": replicas, "template": template } });

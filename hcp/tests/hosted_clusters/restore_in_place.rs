@@ -268,10 +268,10 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         change_record(&world.env, |record| record["work"]["since"] = "2026-01-01T00:00:00Z".into())
             .await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
-        assert!(refused.to_string().contains("has been in use since; undo"), "{refused}");
+        assert!(refused.to_string().contains("backed up since; undo"), "{refused}");
         change_record(&world.env, |record| record["work"]["attempts"] = 1.into()).await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
-        assert!(refused.to_string().contains("has been in use since; unpause"), "{refused}");
+        assert!(refused.to_string().contains("backed up since; unpause"), "{refused}");
         let by_hand = Patch::Merge(json!({ "spec": { "pausedUntil": "false" } }));
         let (clusters, ours) = (world.operator.api("HostedCluster"), PatchParams::default());
         clusters.patch("prod", &ours, &by_hand).await.unwrap();
@@ -449,6 +449,46 @@ async fn a_restore_is_undone_though_a_member_was_broken_before() {
     world.etcd.fail_starts("etcd-2", false).await.unwrap();
     world.etcd.wait_ready().await.unwrap();
     assert_eq!(keys(&world.etcd).await, ["after", "before"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_wrong_template_of_etcd_is_refused_and_its_repair_reaches_all_pods() {
+    let Some(world) = World::new().await else { return };
+    world.back_up().await;
+    let client = world.env.client();
+    let sets = Api::<StatefulSet>::namespaced(client.clone(), NAMESPACE);
+    let set_count = async |value: &str| {
+        let etcd =
+            json!({ "name": "etcd", "env": [{ "name": "ETCD_SNAPSHOT_COUNT", "value": value }] });
+        let patch = json!({ "spec": { "template": { "spec": { "containers": [etcd] } } } });
+        sets.patch("etcd", &PatchParams::default(), &Patch::Strategic(patch)).await.unwrap();
+    };
+    let test = async {
+        drop(world.stalled_after_step("stop etcd").await);
+        set_count("wrong").await;
+        let (sender, mut steps) = tokio::sync::mpsc::unbounded_channel();
+        let plan = world.plan(&client).await.unwrap();
+        let repair = async {
+            while steps.recv().await.map(|it: String| it.matches("etcd failed").count()) != Some(3)
+            {
+            }
+            set_count("10000").await;
+        };
+        let undo = plan.undo(move |progress| {
+            println!("{progress}");
+            drop(sender.send(progress.to_string()));
+        });
+        tokio::join!(undo, repair).0.unwrap();
+
+        world.etcd.wait_ready().await.unwrap();
+        set_count("wrong").await;
+        let is_refused = async || {
+            let refused = world.plan(&client).await.err()?.to_string();
+            refused.contains("etcd is being rolled out").then_some(())
+        };
+        eventually("the refusal", Duration::from_secs(60), is_refused).await.unwrap();
+    };
+    world.with_operators(test.boxed_local()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
