@@ -333,7 +333,7 @@ impl MoveCluster {
     }
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
-    /// the `HostedCluster` and its node pools on the destination do not come back. From step 10 on, all pods of etcd on the source
+    /// the `HostedCluster`, its node pools and their Secrets and `ConfigMaps` do not come back; those Secrets and `ConfigMaps` stay on the destination. From step 10 on, all pods of etcd on the source
     /// must be ready, and both sides must have the same release and encryption keys. The pods must also reach the store; if they
     /// do not, [`abandoning_undo`](Self::abandoning_undo) starts the destination again.
     ///
@@ -441,7 +441,8 @@ impl MoveCluster {
                 "list {plural} of {api_version} on the destination, which must know them"
             )))?;
         }
-        for (kind, root) in roots.iter().rev() {
+        // A node pool of another name would join the cluster.
+        for (kind, root) in roots.iter().rev().chain(&self.roots(destination).await?) {
             let name = root.name_any();
             if kind.at(destination).get(&name).await?.is_some() {
                 return Err(refused(format!(
@@ -452,7 +453,7 @@ impl MoveCluster {
         }
         if self.namespace_on(destination).await?.is_some() {
             return Err(refused(format!(
-                "the destination has a namespace {namespace} already; look what it holds, and delete it"
+                "the destination has a namespace {namespace} already; if it has the Lease hcp-runbook, another move uses it; otherwise, look what it holds, and delete it"
             )));
         }
         let kinds = needed.values().map(|kind| &kind.resource);

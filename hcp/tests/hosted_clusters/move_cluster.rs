@@ -745,10 +745,33 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         world.killed_at("back up etcd", true).await;
         World::add_broken_deployment(&world.source).await;
         change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;
+        let secrets = Api::<Secret>::namespaced(destination.clone(), "clusters");
+        let renew = async |key: &str| {
+            let key = Patch::Merge(json!({ "stringData": { "key": key } }));
+            secrets.patch("ssh-key", &PatchParams::default(), &key).await.unwrap();
+        };
+        renew("renewed").await;
         let undo = world.plan(&source, &destination).await.unwrap();
         World::waits_for_broken(&world.source, undo, MoveCluster::undo).await;
+        // The only copy of the new value is still there.
+        renew("ssh-key").await;
 
+        // The namespace on the destination is now that of another move.
         world.killed_at("back up etcd", true).await;
+        change_record(&world.source.env, |it| it["work"]["namespace"] = "other".into()).await;
+        let namespaces = Api::<Namespace>::all(destination.clone());
+        let mark = async |annotations: Value| {
+            let patch = Patch::Merge(json!({ "metadata": { "annotations": annotations } }));
+            namespaces.patch(NAMESPACE, &PatchParams::default(), &patch).await.unwrap();
+        };
+        let ours = namespaces.get(NAMESPACE).await.unwrap().metadata.annotations;
+        mark(json!({ "hcp/run": "other" })).await;
+        let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
+        assert!(
+            refused.unwrap_err().to_string().contains("not the one that this move has created")
+        );
+        mark(json!(ours)).await;
+
         wipe(&world.old, &source).await;
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.undo(|_| {}).await.unwrap_err().to_string();

@@ -10,6 +10,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::way_back::Way;
+use super::writes::GIVE_UP;
 use super::{HYPERSHIFT, Move, MoveCluster, Step, identity};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
@@ -35,13 +36,26 @@ impl MoveCluster {
         if is_far && identity(destination, "destination").await? != record.work.destination {
             return Err(refused("the destination is another management cluster than before"));
         }
-        if is_far && step >= Step::StartCluster {
-            self.has_copy(record).await?;
-        } else if !record.undo && self.clusters(destination).get(&self.target.name).await?.is_some()
+        let has_copy = is_far && step >= Step::StartCluster && self.has_copy(record).await?;
+        if !record.undo
+            && step < Step::StartCluster
+            && self.clusters(destination).get(&self.target.name).await?.is_some()
         {
             return Err(refused(format!(
                 "somebody has created {} on the destination, whose operator would disturb the move; undo the move",
                 self.target
+            )));
+        }
+        // These steps stop, fill or read whatever runs in the namespace.
+        let (is_used, remedy) = if record.undo {
+            (step == Step::BackUpDestination && !record.work.is_given_up, GIVE_UP)
+        } else {
+            (step > Step::CopyConfiguration && !has_copy, "undo the move")
+        };
+        if is_used && self.created_namespace(record).await?.is_none() {
+            return Err(refused(format!(
+                "namespace {} on the destination is gone, or is not the one that this move has created; {remedy}",
+                self.namespace
             )));
         }
         if step == Step::RemoveSource {

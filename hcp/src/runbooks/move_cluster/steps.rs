@@ -14,6 +14,7 @@ use serde_json::json;
 use super::goals::NODES_REPORT;
 use super::obstacle::paused_before;
 use super::sides::{is_cluster, nodes_of_pools, releases};
+use super::stopped::STOPPED;
 use super::way_back::Way;
 use super::{Move, MoveCluster, STEPS, Step};
 use crate::runbooks::journal::{self, Record};
@@ -514,7 +515,7 @@ fn is_needed(kind: &str, object: &DynamicObject) -> bool {
         "Service" => name.starts_with("etcd-"),
         "ServiceAccount" => name.starts_with("etcd"),
         "Secret" => ISSUED.iter().all(|key| !object.annotations().contains_key(*key)),
-        _ => !LOCAL.contains(&name.as_str()),
+        _ => !LOCAL.contains(&name.as_str()) && !name.starts_with(STOPPED),
     }
 }
 

@@ -284,18 +284,7 @@ impl MoveCluster {
                     self.refuse_machines(&new, "destination")?;
                     self.remove_from(destination, &self.copied_roots(record).await?).await?;
                 }
-                // Another cluster may have begun to use a copy.
-                let used = self.used_on(destination, &[]).await?;
-                for kind in ["Secret", "ConfigMap"] {
-                    let kind = Objects::new(destination, &target.namespace, "v1", kind);
-                    for object in kind.list().await? {
-                        if objects::is_of(&object, &record.run)
-                            && !used.contains(&object.name_any())
-                        {
-                            kind.delete(&object).await?;
-                        }
-                    }
-                }
+                self.remove_configuration(record).await?;
                 if let Some(created) = created {
                     remove_namespace(destination, &created).await?;
                 }
@@ -328,6 +317,23 @@ impl MoveCluster {
             }
         }
         Ok(None)
+    }
+
+    /// Deletes our copies of Secrets and `ConfigMaps`, unless another cluster uses them, or they differ from those on the source.
+    async fn remove_configuration(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        let used = self.used_on(&self.destination, &[]).await?;
+        for kind in ["Secret", "ConfigMap"] {
+            let kind = Objects::new(&self.destination, &self.target.namespace, "v1", kind);
+            for copy in kind.list().await?.iter().filter(|it| objects::is_of(*it, &record.run)) {
+                let original = kind.at(&self.source).get(&copy.name_any()).await?;
+                if !used.contains(&copy.name_any())
+                    && original.is_none_or(|it| it.data == copy.data)
+                {
+                    kind.delete(copy).await?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Backs up the stopped destination. Refuses if the backup would replace data of the source that it lacks.
@@ -374,7 +380,7 @@ impl MoveCluster {
             let marked = namespaces.patch(namespace, &PatchParams::default(), &ours).await;
             marked.map_err(RunbookError::api(format!("annotate namespace {namespace}")))?;
             if found.metadata.deletion_timestamp.is_none() {
-                self.save_stopped(&roots, &record.run).await?;
+                self.save_stopped(&roots).await?;
             }
         }
         // Without the cluster and its pools, no operator starts the control plane again.
@@ -422,22 +428,25 @@ impl MoveCluster {
     /// Returns a setting that differs between the sides, and on which the data of etcd depend.
     async fn changed_setting(&self) -> Result<Option<String>, RunbookError> {
         let Self { source, destination, target, .. } = self;
-        let old = self.clusters(source).get(&target.name).await?;
-        let new = match self.stopped_roots().await?.pop().filter(is_cluster) {
-            Some((_, stopped)) => Some(stopped),
-            None => self.clusters(destination).get(&target.name).await?,
-        };
-        let Some((old, new)) = old.zip(new) else { return Ok(None) };
-        let (old, new) = (&old.data["spec"], &new.data["spec"]);
-        let mut fields = ["release", "controlPlaneRelease", "secretEncryption"].into_iter();
-        if let Some(field) = fields.find(|field| old[field] != new[field]) {
-            return Ok(Some(format!("spec.{field}")));
-        }
+        let Some(old) = self.clusters(source).get(&target.name).await? else { return Ok(None) };
         let secrets = Objects::new(source, &target.namespace, "v1", "Secret");
-        for name in objects::references(&new["secretEncryption"]) {
-            let old = secrets.get(&name).await?.map(|it| it.data);
-            if secrets.at(destination).get(&name).await?.is_some_and(|new| Some(new.data) != old) {
-                return Ok(Some(format!("Secret {}/{name}", target.namespace)));
+        let copies = [self.roots(destination).await?, self.stopped_roots().await?].concat();
+        for (_, new) in copies.into_iter().filter(is_cluster) {
+            let (old, new) = (&old.data["spec"], &new.data["spec"]);
+            let mut fields = ["release", "controlPlaneRelease", "secretEncryption"].into_iter();
+            if let Some(field) = fields.find(|field| old[field] != new[field]) {
+                return Ok(Some(format!("spec.{field}")));
+            }
+            for name in objects::references(&new["secretEncryption"]) {
+                let old = secrets.get(&name).await?.map(|it| it.data);
+                if secrets
+                    .at(destination)
+                    .get(&name)
+                    .await?
+                    .is_some_and(|new| Some(new.data) != old)
+                {
+                    return Ok(Some(format!("Secret {}/{name}", target.namespace)));
+                }
             }
         }
         Ok(None)
