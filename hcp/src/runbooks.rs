@@ -185,6 +185,8 @@ async fn work<R: Runbook>(
     journal: &mut Journal<R::Work>,
     mut progress: impl FnMut(&Progress<'_>),
 ) -> Result<(), RunbookError> {
+    // Success is reported only after a new look, also if an earlier process has finished the last step.
+    journal.record.done = journal.record.done.min(R::steps(&journal.record).len() - 1);
     while let steps = R::steps(&journal.record)
         && let Some(&(this, step)) = steps.get(journal.record.done)
     {

@@ -141,7 +141,14 @@ impl World {
             "{command} --data-dir=/var/lib/data --initial-cluster=${{INITIAL_CLUSTER}} --initial-advertise-peer-urls={own}:2380 --advertise-client-urls={own}:2379"
         );
         let patch = Patch::Merge(json!({ "spec": { "template": { "spec": pod } } }));
-        sets.patch("etcd", &PatchParams::default(), &patch).await.unwrap();
+        let set = sets.patch("etcd", &PatchParams::default(), &patch).await.unwrap();
+        let has_rolled = async || {
+            let status = sets.get("etcd").await.ok()?.status?;
+            let pods = (status.updated_replicas, status.ready_replicas);
+            (status.observed_generation == set.metadata.generation && pods == (Some(3), Some(3)))
+                .then_some(())
+        };
+        eventually("the rollout", Duration::from_secs(120), has_rolled).await.unwrap();
     }
 
     /// Checks that a restore has removed everything that it had added.
@@ -606,6 +613,8 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
     world.with_operators(test.boxed_local()).await;
     assert_eq!(keys(&world.etcd).await, ["before"]);
 
+    // A process that finds all steps done must look again.
+    change_record(&world.env, |record| record["done"] = 10.into()).await;
     world.alarm(AlarmAction::Activate).await;
     let (sender, mut steps) = tokio::sync::mpsc::unbounded_channel();
     let mut run =
