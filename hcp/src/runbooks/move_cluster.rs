@@ -119,6 +119,7 @@ const LAST: usize = STEPS.len() - 1;
 /// cluster there again; before an undo, do the same on the destination. From step 9 on, changes on the source are not copied. Wait for step 10, and make them on the destination.
 /// Do not let a pool grow or shrink before the end: a machine that comes or goes stops the move. The move cannot check
 /// nodes that have no `Machine`, as on the platform `None`. Its last step deletes the old volumes of etcd, with the data of earlier restores.
+/// Step 11 deletes all routes and load balancers of the old control plane. Save those that you have made: no operator creates them again.
 ///
 /// A cluster cannot move if its nodes depend on the source: virtual machines of `KubeVirt` on the source, and hosts of the platform
 /// `Agent`.
@@ -167,6 +168,8 @@ pub(super) struct Move {
     hands_off: Option<String>,
     /// `true` once the destination has the data and the machines, so that the cluster can start there.
     has_machines: bool,
+    /// The names of the copied Machines.
+    machines: Vec<String>,
     /// The steps of the way back.
     way: Way,
     /// `true` if the way back may have replaced the data of the source.

@@ -30,7 +30,7 @@ use super::workload::{API_SERVER, SERVERS, Workload, replicas_of};
 use super::{ANSWER, LONGEST, Progress, Runbook, RunbookError, TURN, locate, refused, write_steps};
 
 /// The remedy if a restore can go neither way.
-const ANEW: &str = "begin a new restore with `plan_anew`";
+const ANEW: &str = "begin a new restore with `plan_anew`, and name its backup";
 
 /// The steps in their order.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
@@ -227,13 +227,24 @@ impl RestoreInPlace {
             )));
         } else if !record.is_old() {
             return Ok(());
-        } else if record.done >= Step::StartEtcd as usize
-            && self.has_new_writes(record).await? == Some(true)
-        {
-            return Err(refused(format!(
-                "the restore of {since:.0} has put its data in place, and they have got writes since; repair the API servers and run again to close it; to restore once more, {ANEW}"
-            )));
-        } else if record.done > Step::StartEtcd as usize || self.refill().has_script().await? {
+        }
+        let etcd = self.refill();
+        let has_script = etcd.has_script().await?;
+        if has_script || record.done >= Step::StartEtcd as usize {
+            if etcd.revision().await < Some(record.data().revision()) {
+                // The members may have lost the restored data, with all writes to them.
+                if self.api_server().generation().await? != record.work.generation {
+                    return Err(refused(format!(
+                        "the API was started since the restore of {since:.0}, and etcd does not serve its data now; repair etcd and run again, or {ANEW}"
+                    )));
+                }
+            } else if self.has_new_writes(record).await? == Some(true) {
+                return Err(refused(format!(
+                    "the restore of {since:.0} has put its data in place, and they have got writes since; repair the API servers and run again to close it; to restore once more, {ANEW}"
+                )));
+            }
+        }
+        if has_script || record.done > Step::StartEtcd as usize {
             return Ok(());
         }
         let backups = self.store.list(&self.target.to_string()).await?;
@@ -379,7 +390,7 @@ impl RestoreInPlace {
     async fn prepare_undo(&self, record: &Record<Restore>) -> Result<(), RunbookError> {
         if !record.undo && record.done >= Step::StopEtcd as usize && !record.had_quorum() {
             return Err(refused(format!(
-                "etcd in {} had no quorum before this restore, so members without data might start an empty cluster; run the restore to its end, or {ANEW}; each volume keeps its old data in data.before-…",
+                "etcd in {} had no quorum before this restore, so members without data might start an empty cluster; run the restore to its end, or {ANEW}; each volume keeps its old data in data.before-…; if etcd has healed, see \"Giving a run up by hand\" in the documentation of hcp::runbooks",
                 self.namespace
             )));
         }

@@ -821,6 +821,12 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         world.source.machines().delete("computer-0", &DeleteParams::default()).await.unwrap();
         let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("deleted Machine computer-0"), "{refused}");
+        let forced = Patch::Merge(json!({ "metadata": { "finalizers": null } }));
+        for api in [world.source.infrastructure(), world.source.machines()] {
+            api.patch("computer-0", &PatchParams::default(), &forced).await.unwrap();
+        }
+        let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("deleted Machine computer-0"), "{refused}");
         let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } });
         let clusters = world.source.operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();

@@ -380,6 +380,11 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         eventually("the end of the quorum", Duration::from_secs(60), is_down).await.unwrap();
         let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("cannot be backed up"), "{refused}");
+        // Nor may the run put its old backup in place once more.
+        change_record(&world.env, |it| (it["undo"], it["done"]) = (false.into(), 5.into())).await;
+        let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
+        assert!(refused.to_string().contains("the API was started since"), "{refused}");
+        change_record(&world.env, |it| (it["undo"], it["done"]) = (true.into(), 1.into())).await;
         sets.patch("etcd", &PatchParams::default(), &three).await.unwrap();
         world.etcd.wait_ready().await.unwrap();
         world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap();

@@ -185,6 +185,7 @@ impl MoveCluster {
                 let machines = objects::machines(source, namespace).await?;
                 objects::copy_machines(&machines, destination, &record.run).await?;
                 record.work.has_machines = true;
+                record.work.machines = objects::computers(&machines).into_keys().collect();
             }
             Step::StartCluster => return self.start_cluster(record).await,
             Step::RemoveNames => self.remove_names(source).await?,

@@ -225,16 +225,22 @@ impl MoveCluster {
         let mut gone = gone.map(|(kind, name)| format!("{kind} {name}"));
         if let (None, true, Some(moved)) = (&gone, has_machines, moved) {
             // Such a deletion waits for the controllers of the source.
-            let mut machines = objects::machines(&self.source, &self.namespace).await?.into_iter();
-            let found = machines.find(|(_, it)| {
+            let machines = objects::machines(&self.source, &self.namespace).await?;
+            let found = machines.iter().find(|(_, it)| {
                 it.metadata.deletion_timestamp.as_ref().is_some_and(|at| at.0 > moved.time)
             });
             gone = found.map(|(kind, it)| format!("{} {}", kind.resource.kind, it.name_any()));
+            // If no controller has run, the computer of a missing Machine still runs, and only the destination knows it.
+            if gone.is_none() && self.generation(&self.source).await? == record.work.generation {
+                let left = objects::computers(&machines);
+                let lost = record.work.machines.iter().find(|name| !left.contains_key(*name));
+                gone = lost.map(|name| format!("Machine {name}"));
+            }
         }
         let Some(gone) = gone else { return Ok(()) };
         let option = if record.undo { " with `abandoning_undo`" } else { "" };
         Err(refused(format!(
-            "somebody has deleted {gone} on the source, whose start would end machines; there is no way back, so run the move to its end{option}, or see \"Giving a run up by hand\" in the documentation of hcp::runbooks"
+            "somebody has deleted {gone} on the source, whose start would end or forget machines; there is no way back, so run the move to its end{option}, or see \"Giving a run up by hand\" in the documentation of hcp::runbooks"
         )))
     }
 
