@@ -278,7 +278,8 @@ impl MoveCluster {
 
     /// Lets [`undo`](Self::undo) go back to the data that the source has. **All writes on the destination are lost.** Use this if etcd
     /// there is broken, or if somebody has started the source again and its writes matter more. If the source has got data of the
-    /// destination already, it keeps them. Once the undo has finished its first step, this choice also holds for later calls.
+    /// destination already, it keeps them. Once the undo has finished its first step, this choice also holds for later calls,
+    /// unless a person takes the cluster over on the destination.
     ///
     /// Afterwards, restart all clients that have used the destination, such as kubelets and operators. The source has lower
     /// revisions, so clients that watch would see no changes.
@@ -336,7 +337,8 @@ impl MoveCluster {
     }
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
-    /// the `HostedCluster`, its node pools and their Secrets and `ConfigMaps` do not come back; those Secrets and `ConfigMaps` stay on the destination. From step 10 on, all pods of etcd on the source
+    /// the `HostedCluster`, its node pools and their Secrets and `ConfigMaps` do not come back. Changed Secrets and `ConfigMaps`
+    /// stay on the destination. From step 10 on, all pods of etcd on the source
     /// must be ready, and both sides must have the same release and encryption keys. The pods must also reach the store; if they
     /// do not, [`abandoning_undo`](Self::abandoning_undo) starts the destination again.
     ///

@@ -321,7 +321,7 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("lack the last writes"), "{refused}");
         change_record(&world.env, |it| {
-            it["work"]["last_write"] = it["work"]["old"]["revision"].clone()
+            it["work"]["last_write"] = it["work"]["old"]["revision"].clone();
         })
         .await;
         let plan = world.plan(&client).await.unwrap();

@@ -101,10 +101,11 @@ impl MoveCluster {
         // Otherwise, the way back does not expect any writes on the destination.
         let is_expected =
             record.work.moved.is_some() && (!record.undo || record.work.way != Way::Early);
+        // A choice from before the takeover says nothing about the writes since.
+        let is_chosen_again = self.gives_up_destination;
         if is_held && (is_expected || !self.destination_has_started().await?)
             || is_copy && !has_data
-            // A choice from before the takeover says nothing about the writes since.
-            ||             record.work.is_given_up && (is_held || self.gives_up_destination && (is_copy || has_data))
+            || record.work.is_given_up && (is_held || is_chosen_again && (is_copy || has_data))
         {
             return Ok(());
         }
@@ -125,10 +126,8 @@ impl MoveCluster {
 
     /// Returns `true` if the Deployment of the API server on one side asks for pods.
     pub(super) async fn has_api_server(&self, side: &Client) -> Result<bool, RunbookError> {
-        Ok(Workload::api_server(side, &self.namespace)
-            .get()
-            .await?
-            .is_some_and(|it| replicas_of(&it) > 0))
+        let server = Workload::api_server(side, &self.namespace).get().await?;
+        Ok(server.is_some_and(|it| replicas_of(&it) > 0))
     }
 
     /// Returns the generation of the API server on one side, or `None` if its Deployment is missing.
