@@ -85,6 +85,7 @@ async fn an_environment_is_a_kubernetes_api() {
     a_config_map_is_created_read_patched_watched_and_deleted(&env).await;
     rbac_refuses_what_is_not_granted_and_allows_what_is(&env).await;
     an_installed_definition_is_served_and_refuses_what_it_does_not_allow(&env).await;
+    new_kinds_can_be_listed_at_once(&env).await;
     only_the_owner_can_read_the_keys(&env);
 }
 
@@ -146,6 +147,23 @@ async fn an_installed_definition_is_served_and_refuses_what_it_does_not_allow(en
     let refused = api.create(&PostParams::default(), &widget("bad", 0)).await.unwrap_err();
     assert_eq!(code(&refused), Some(422));
     assert!(refused.to_string().contains("spec.size"), "{refused}");
+}
+
+/// The first request for a new kind starts its cache. Until that is filled, the server answers lists with 429.
+async fn new_kinds_can_be_listed_at_once(env: &KubeEnv) {
+    let crds = (0..20).map(|number| {
+        let mut crd = widgets();
+        crd.spec.group = format!("shop{number}.testkit.example");
+        crd.metadata.name = Some(format!("widgets.{}", crd.spec.group));
+        crd
+    });
+    let crds: Vec<_> = crds.collect();
+    env.install_crds(&crds).await.unwrap();
+    let lists = crds.iter().map(async |crd| {
+        let kind = ApiResource::from_gvk(&GroupVersionKind::gvk(&crd.spec.group, "v1", "Widget"));
+        Api::<DynamicObject>::all_with(env.client(), &kind).list(&ListParams::default()).await
+    });
+    futures_util::future::try_join_all(lists).await.unwrap();
 }
 
 #[tokio::test]

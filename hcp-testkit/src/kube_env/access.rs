@@ -3,18 +3,20 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use http::Uri;
+use http::{Method, Request, Response, StatusCode, Uri};
 use hyper_util::client::legacy::Client as HyperClient;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
-use kube::client::ConfigExt;
+use kube::client::retry::RetryPolicy;
+use kube::client::{Body, ConfigExt};
 use kube::{Client, Config};
 use rustls::ClientConfig;
 use rustls::RootCertStore;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::json;
-use tower::ServiceBuilder;
+use tower::retry::Policy;
+use tower::{BoxError, ServiceBuilder};
 
 use crate::{Certificate, Pki, TestkitError};
 
@@ -95,8 +97,37 @@ impl Access {
         let service = ServiceBuilder::new()
             .layer(config.base_uri_layer())
             .layer(headers.map_err(TestkitError::kube("set the headers of a client"))?)
+            .retry(BusyReads(RetryPolicy::server_retry()))
+            .map_err(BoxError::from)
             .service(HyperClient::builder(TokioExecutor::new()).build(https));
         Ok(Client::new(service, config.default_namespace))
+    }
+}
+
+/// Repeats reads that get 429, as the default client of kube does. The server gives that answer while it fills the cache of a kind.
+///
+/// Tests see all other answers, such as the 429 of a refused eviction.
+#[derive(Clone)]
+struct BusyReads(RetryPolicy);
+
+impl<B> Policy<Request<Body>, Response<B>, BoxError> for BusyReads {
+    type Future = tokio::time::Sleep;
+
+    fn retry(
+        &mut self,
+        request: &mut Request<Body>,
+        answer: &mut Result<Response<B>, BoxError>,
+    ) -> Option<Self::Future> {
+        let is_busy = answer.as_ref().is_ok_and(|it| it.status() == StatusCode::TOO_MANY_REQUESTS);
+        if is_busy && request.method() == Method::GET {
+            self.0.retry(request, answer)
+        } else {
+            None
+        }
+    }
+
+    fn clone_request(&mut self, request: &Request<Body>) -> Option<Request<Body>> {
+        Policy::<_, Response<B>, _>::clone_request(&mut self.0, request)
     }
 }
 
