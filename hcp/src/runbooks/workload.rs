@@ -61,11 +61,11 @@ impl Workload {
     /// members would not start again.
     pub(super) async fn refuse_unfit(client: &Client, namespace: &str) -> Result<(), RunbookError> {
         let sets = Objects::new(client, namespace, "apps/v1", "StatefulSet").list().await?;
-        sets.iter().try_for_each(keeps_volumes)?;
+        sets.iter().try_for_each(refuse_volatile)?;
         for etcd in sets.iter().filter(|it| it.name_any() == ETCD) {
-            has_all_members(etcd)?;
+            refuse_scaled(etcd)?;
             // Without a quorum, the rollout cannot end, and a stop loses nothing.
-            has_rolled_out("StatefulSet", etcd, replicas_of(etcd) / 2)?;
+            refuse_rollout("StatefulSet", etcd, replicas_of(etcd) / 2)?;
         }
         Self::new(client, namespace, "StatefulSet", ETCD).refuse_deleted_claims().await?;
         let Some(shard) = sets.iter().map(ResourceExt::name_any).find(|it| it.starts_with("etcd-"))
@@ -83,7 +83,7 @@ impl Workload {
         namespace: &str,
     ) -> Result<(), RunbookError> {
         let all = Objects::new(client, namespace, "apps/v1", "Deployment").list().await?;
-        all.iter().try_for_each(|it| has_rolled_out("Deployment", it, 0))
+        all.iter().try_for_each(|it| refuse_rollout("Deployment", it, 0))
     }
 
     /// Stops everything in a control plane except for etcd. Returns the pods that are still there.
@@ -144,7 +144,7 @@ impl Workload {
     /// Stops the workload. Returns the pods that are still there.
     pub(super) async fn stop(&self) -> Result<Option<String>, RunbookError> {
         let Some(object) = self.get().await? else { return Ok(None) };
-        keeps_volumes(&object)?;
+        refuse_volatile(&object)?;
         if self.name == ETCD && replicas_of(&object) > 0 {
             self.refuse_deleted_claims().await?;
         }
@@ -255,7 +255,7 @@ impl Workload {
 }
 
 /// Refuses if Kubernetes would delete the volumes of a workload when its pods are stopped.
-fn keeps_volumes(object: &DynamicObject) -> Result<(), RunbookError> {
+fn refuse_volatile(object: &DynamicObject) -> Result<(), RunbookError> {
     if object.data["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] != "Delete" {
         return Ok(());
     }
@@ -268,7 +268,7 @@ fn keeps_volumes(object: &DynamicObject) -> Result<(), RunbookError> {
 
 /// Refuses if a workload has pods of an earlier template, and more than `few` are ready. After a stop, only new pods would start, and they
 /// may not work.
-fn has_rolled_out(kind: &str, object: &DynamicObject, few: i32) -> Result<(), RunbookError> {
+fn refuse_rollout(kind: &str, object: &DynamicObject, few: i32) -> Result<(), RunbookError> {
     let number = |name| object.data["status"][name].as_i64();
     if ready_of(object) <= few || number("updatedReplicas") >= number("replicas") {
         return Ok(());
@@ -281,7 +281,7 @@ fn has_rolled_out(kind: &str, object: &DynamicObject, few: i32) -> Result<(), Ru
 }
 
 /// Refuses if somebody has scaled etcd. The new cluster has the members of the template, and needs one pod for each.
-fn has_all_members(set: &DynamicObject) -> Result<(), RunbookError> {
+fn refuse_scaled(set: &DynamicObject) -> Result<(), RunbookError> {
     let containers = set.data["spec"]["template"]["spec"]["containers"].as_array();
     let variables = containers.into_iter().flatten().filter_map(|it| it["env"].as_array());
     let is_list =
@@ -422,7 +422,7 @@ mod tests {
             let template = json!({ "spec": { "containers": [{ "env": env }] } });
             let set =
                 json!({ "metadata": {}, "spec": { "replicas": replicas, "template": template } });
-            assert_eq!(has_all_members(&from_value(set).unwrap()).is_ok(), is_fit);
+            assert_eq!(refuse_scaled(&from_value(set).unwrap()).is_ok(), is_fit);
         }
     }
 }
