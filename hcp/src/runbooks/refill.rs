@@ -123,6 +123,14 @@ impl Refill<'_> {
         Ok(())
     }
 
+    /// Replaces the URL that an earlier process has given to the script.
+    async fn renew_url(&self, data: &Data<'_>) -> Result<(), RunbookError> {
+        if !data.undo && !self.has_written.load(Ordering::Relaxed) && self.has_script().await? {
+            self.write_secret(data).await?;
+        }
+        Ok(())
+    }
+
     /// Starts all members with the script. The operator removes the script if somebody unpauses the cluster.
     pub(super) async fn start_with_script(
         &self,
@@ -138,9 +146,7 @@ impl Refill<'_> {
 
     /// Starts all members, and waits until they hold the same data. With their old data, only the pods must be ready.
     pub(super) async fn start(&self, data: &Data<'_>) -> Result<Option<String>, RunbookError> {
-        if !data.undo && !self.has_written.load(Ordering::Relaxed) && self.has_script().await? {
-            self.write_secret(data).await?;
-        }
+        self.renew_url(data).await?;
         let missing = self.etcd().start(data.replicas, data.ready).await?;
         if let Some(missing) = missing {
             let is_untrusted = ["curl: (60)", "curl: (77)"].iter().any(|it| missing.contains(it));
@@ -225,6 +231,7 @@ impl Refill<'_> {
             if replicas_of(&set) > 0
                 && let Some(missing) = self.etcd().wait_for(RESTORE, data.enough()).await?
             {
+                self.renew_url(data).await?;
                 return Ok(Some(missing));
             }
             // A rolling update would wait for members that were broken before the run.
