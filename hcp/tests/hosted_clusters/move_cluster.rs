@@ -317,21 +317,13 @@ impl World {
         let refused = self.plan(&source, &destination).await.unwrap().run(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("only the source knows Machine"));
         machines.delete("late", &DeleteParams::default()).await.unwrap();
-        // The destination loses its nodes. The played operator leaves the status of a paused pool alone.
+        // A paused pool still reports its nodes, whatever has happened to them.
         let pools = self.destination.operator.api("NodePool");
         let pause = async |until: Value| {
-            let patch = Patch::Merge(json!({ "spec": { "pausedUntil": until, "replicas": 2 } }));
+            let patch = Patch::Merge(json!({ "spec": { "pausedUntil": until } }));
             pools.patch("workers", &PatchParams::default(), &patch).await.unwrap();
         };
         pause("true".into()).await;
-        let none = Patch::Merge(json!({ "status": { "replicas": 0 } }));
-        let lost = async || {
-            let pool = pools.get("workers").await.ok()?;
-            let conditions = pool.data["status"]["conditions"].to_string();
-            pools.patch_status("workers", &PatchParams::default(), &none).await.ok()?;
-            (conditions.contains("Paused") && pool.data["status"]["replicas"] == 0).then_some(())
-        };
-        eventually("the loss of the nodes", PATIENCE, lost).await.unwrap();
         self.killed_at("remove the cluster from the source", false).await;
         clusters.get("prod").await.unwrap();
         pause(Value::Null).await;

@@ -81,15 +81,26 @@ impl MoveCluster {
         let pools = self.roots(side).await?.into_iter().filter(|it| !is_cluster(it));
         let pools: Vec<_> = pools.map(|(_, pool)| pool).collect();
         let at_least = if machines == 0 { Duration::ZERO } else { at_least };
-        let place = if record.undo { "source" } else { "destination" };
+        // The operator does not update the status of a paused pool.
+        let is_silent = |pool: &&DynamicObject| {
+            record.work.nodes.get(&pool.name_any()).is_some_and(|before| *before > 0)
+                && pool.metadata.deletion_timestamp.is_none()
+                && pool.data["spec"]["pausedUntil"] != PAUSED
+                && was_paused(pool, SystemClock.now())
+        };
+        if let Some(pool) = pools.iter().find(is_silent) {
+            return Ok(Some(why_paused(pool)));
+        }
         let Some((pool, wanted)) = lacks_nodes(&record.work.nodes, &pools, machines) else {
             return self.is_available(side, at_least).await;
         };
-        if pool.data["spec"]["pausedUntil"] != PAUSED && was_paused(pool, SystemClock.now()) {
-            return Ok(Some(why_paused(pool)));
-        }
+        let (place, remedy) = if record.undo {
+            ("source", "; if a computer is gone, delete its Machine")
+        } else {
+            ("destination", "")
+        };
         Ok(Some(format!(
-            "{} of {wanted} nodes of {} have found the {place}; check DNS, and the Machines in {}: a paused one does not report its node",
+            "{} of {wanted} nodes of {} have found the {place}; check DNS, and the Machines in {}: a paused one does not report its node{remedy}",
             nodes(pool),
             pool.name_any(),
             self.namespace
@@ -162,7 +173,9 @@ fn is_available_for(object: &DynamicObject, time: Duration, now: Timestamp) -> b
 fn why_paused(object: &DynamicObject) -> String {
     let until = object.data["spec"]["pausedUntil"].as_str().unwrap_or_default();
     let name = object.name_any();
-    format!("somebody has paused {name} (pausedUntil: {until}); unpause {name}")
+    format!(
+        "somebody has paused {name} (pausedUntil: {until}), so its status is old; unpause {name}"
+    )
 }
 
 #[cfg(test)]

@@ -87,18 +87,21 @@ impl MoveCluster {
             // Much may have happened since the plan.
             *record = Record { run: record.run.clone(), ..self.begin().await? };
         }
-        if !record.undo && (Step::StopSource..Step::RemoveSource).contains(&step)
-            || step.needs_destination()
-        {
-            self.refuse_takeover(record).boxed().await?;
-        }
-        // A slow operator, or a tool such as Argo CD, may start the destination again. The source does not wait for a dead destination.
-        if step >= Step::StartSource && record.work.way != Way::Early {
-            let is_ours = match self.refuse_takeover(record).boxed().await {
-                Err(taken @ RunbookError::Refused(_)) => return Err(taken),
-                answer => answer.is_ok() && self.has_no_stranger(record).await.unwrap_or(false),
+        let needs_answer = step.needs_destination()
+            || !record.undo && (Step::StopSource..Step::RemoveSource).contains(&step);
+        // A slow operator, or a tool such as Argo CD, may start the destination again.
+        let must_stay_down = step >= Step::StartSource && record.work.way != Way::Early;
+        if needs_answer || must_stay_down {
+            let has_answered = match self.refuse_takeover(record).boxed().await {
+                Err(error) if needs_answer || error.is_final() => return Err(error),
+                // The source does not wait for a dead destination.
+                answer => answer.is_ok(),
             };
-            if is_ours && let Some(missing) = self.stop_destination(record).await? {
+            if must_stay_down
+                && has_answered
+                && self.has_no_stranger(record).await.unwrap_or(false)
+                && let Some(missing) = self.stop_destination(record).await?
+            {
                 return Ok(Some(missing));
             }
         }

@@ -476,7 +476,7 @@ impl MoveCluster {
             return Ok(Some("the nodes need two minutes to report".to_owned()));
         }
         if let Some(missing) = self.serves_nodes(record, NODES_REPORT).await? {
-            return Ok(Some(missing + "; if a computer is gone, delete its Machine"));
+            return Ok(Some(missing));
         }
         objects::pause_machines(&checks, None).await.map(|()| None)
     }
