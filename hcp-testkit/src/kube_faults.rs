@@ -22,7 +22,7 @@ use tower::{BoxError, service_fn};
 pub struct KubeCall {
     /// The number of this request, counted from 1.
     pub number: usize,
-    /// The number of this request among those that may change something; `None` for a `GET`.
+    /// The number of this request among those that may change something; `None` for a `GET` or a dry run.
     pub write: Option<usize>,
     /// The HTTP method.
     pub method: Method,
@@ -234,7 +234,8 @@ impl<F: FnMut(&KubeCall) -> Option<KubeFault>> Script<F> {
 
     pub(crate) fn next<B>(&mut self, request: &Request<B>) -> Option<KubeFault> {
         self.calls += 1;
-        let is_write = request.method() != Method::GET;
+        let is_dry = request.uri().query().is_some_and(|query| query.contains("dryRun="));
+        let is_write = request.method() != Method::GET && !is_dry;
         self.writes += usize::from(is_write);
         (self.decide)(&KubeCall {
             number: self.calls,
