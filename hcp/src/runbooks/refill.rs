@@ -3,12 +3,10 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::health::AlarmKind;
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
 use hcp_etcd::recovery::{ClusterApi as _, Depth, LogbookStore as _, Maintenance, hands_off};
-use hcp_etcd::snapshot::raised_revision;
 use hcp_etcd::{Clock as _, Diagnosis, DiagnosisPolicy, History, SystemClock, diagnose};
 use k8s_openapi::api::core::v1::Secret;
 use kube::Client;
@@ -17,6 +15,7 @@ use serde_json::{Value, json};
 
 use super::RunbookError;
 use super::fitness::Etcd;
+use super::objects::Objects;
 use super::workload::{Workload, replicas_of};
 
 pub(super) const ETCD: &str = "etcd";
@@ -43,8 +42,8 @@ pub(super) struct Data<'a> {
     /// A name for the directories on the volumes.
     pub(super) run: String,
     pub(super) backup: &'a Backup,
-    /// The time from which on clients must see only new revisions.
-    pub(super) since: Timestamp,
+    /// The revision at which the restored members start.
+    pub(super) revision: u64,
     /// `true` if the members get the data back that they had before.
     pub(super) undo: bool,
     pub(super) replicas: i32,
@@ -56,11 +55,6 @@ impl Data<'_> {
     /// Returns the number of members that must have run the script. The others must never be a majority.
     fn enough(&self) -> i32 {
         self.ready.max(self.replicas / 2 + 1)
-    }
-
-    /// Returns the revision at which the restored members start.
-    pub(super) fn revision(&self) -> u64 {
-        raised_revision(self.backup.revision, self.since)
     }
 }
 
@@ -97,12 +91,26 @@ impl Refill<'_> {
         if !data.undo {
             self.write_secret(data).await?;
         }
-        let template = with_restore(&set, data).ok_or_else(|| {
+        self.etcd().patch(&set, self.template(&set, data)?).await?;
+        Ok(None)
+    }
+
+    /// Asks the API server if it would accept the script. A policy must refuse it now, and not when etcd is down.
+    pub(super) async fn try_add(&self, backup: &Backup) -> Result<(), RunbookError> {
+        let (run, revision) = ("trial".to_owned(), backup.revision);
+        let data = Data { run, backup, revision, undo: false, replicas: 0, ready: 0 };
+        let template = Patch::Merge(self.template(&self.set().await?, &data)?);
+        let sets = Objects::new(self.client, self.namespace, "apps/v1", "StatefulSet").api;
+        let tried = sets.patch(ETCD, &PatchParams::default().dry_run(), &template).await;
+        let what = format!("add an init container to StatefulSet {}/{ETCD}", self.namespace);
+        tried.map(drop).map_err(RunbookError::api(what))
+    }
+
+    fn template(&self, set: &DynamicObject, data: &Data<'_>) -> Result<Value, RunbookError> {
+        with_restore(set, data).ok_or_else(|| {
             let namespace = self.namespace;
             RunbookError::Refused(format!("StatefulSet {namespace}/{ETCD} has no container {ETCD}"))
-        })?;
-        self.etcd().patch(&set, template).await?;
-        Ok(None)
+        })
     }
 
     /// Tells the pods where they get the backup.
@@ -163,7 +171,7 @@ impl Refill<'_> {
         }
         let (client, diagnosis) = self.diagnose(Depth::Everyone).await?;
         let revision = diagnosis.position.map_or(0, |read| read.position.revision);
-        if !diagnosis.all_stores_agree() || revision < data.revision() {
+        if !diagnosis.all_stores_agree() || revision < data.revision {
             return Ok(Some(format!(
                 "the members do not hold the same restored data\n{diagnosis}"
             )));
@@ -326,7 +334,7 @@ fn with_restore(set: &DynamicObject, data: &Data<'_>) -> Option<Value> {
         [
             ("RESTORE_RUN", data.run.clone()),
             ("RESTORE_SHA256", data.backup.sha256.to_string()),
-            ("RESTORE_BUMP", (data.revision() - data.backup.revision).to_string()),
+            ("RESTORE_BUMP", (data.revision - data.backup.revision).to_string()),
             ("RESTORE_UNDO", data.undo.to_string()),
         ]
         .map(|(name, value)| json!({ "name": name, "value": value })),

@@ -19,7 +19,7 @@ use kube::Client;
 use self::choice::choose;
 use self::record::{Restore, begin};
 use super::journal::{Record, unfinished};
-use super::refill::Refill;
+use super::refill::{ETCD, Refill};
 use super::space::needed_space;
 use super::workload::{SERVERS, Workload};
 use super::{ANSWER, Progress, Runbook, RunbookError, locate, refused, write_steps};
@@ -76,6 +76,8 @@ pub struct RestoreInPlace {
     has_written_url: AtomicBool,
     /// The reason why a restore that was killed in its first step can only be undone.
     obstacle: Option<Box<RunbookError>>,
+    /// The generation of the `StatefulSet` of etcd at the time of the plan. Every restore changes it.
+    generation: Option<i64>,
     record: Record<Restore>,
 }
 
@@ -123,6 +125,8 @@ impl RestoreInPlace {
         let client = &with_time_limit(client, ANSWER);
         let observed = observe(client, &target).await.map_err(Box::new)?;
         let uid = observed.hosted_cluster.object.uid;
+        let generation =
+            Workload::new(client, &namespace, "StatefulSet", ETCD).generation().await?;
         let mut obstacle = None;
         let record = match unfinished::<Restore>(client, &namespace).await? {
             Some(mut record) if record.undo || record.done > 0 => {
@@ -130,7 +134,7 @@ impl RestoreInPlace {
                 if is_anew {
                     record.work.backup = choose(client, &target, &namespace, store, backup).await?;
                     record.work.attempts += 1;
-                    record.work.since = SystemClock.now();
+                    record.work.stamp(SystemClock.now());
                     (record.undo, record.work.is_untouched) = (false, false);
                     record.done = Step::ForbidRepairs as usize;
                 } else if backup.is_some_and(|backup| *backup != record.work.backup) {
@@ -169,6 +173,7 @@ impl RestoreInPlace {
             ca: None,
             has_written_url: false.into(),
             obstacle,
+            generation,
             record,
         })
     }
@@ -206,6 +211,13 @@ impl RestoreInPlace {
     async fn begin(mut self, progress: impl FnMut(&Progress<'_>)) -> Result<(), RunbookError> {
         if let Some(obstacle) = self.obstacle.take() {
             return Err(*obstacle);
+        }
+        if !self.record.is_continued && self.refill().etcd().generation().await? != self.generation
+        {
+            return Err(refused(format!(
+                "etcd of {} was changed since this plan, for example by another restore; look at the cluster, and plan again if you still need a restore",
+                self.target
+            )));
         }
         let journal = self.journal().await?;
         let found = journal.record.clone();

@@ -11,6 +11,9 @@ use hcp::etcd::recovery::{LogbookStore as _, hands_off};
 use hcp::runbooks::{Progress, RestoreInPlace, RunbookError};
 use hcp_core::jiff::Timestamp;
 use hcp_testkit::{HostedEtcd, KubeEnv, S3Server, eventually, killed_after_write};
+use k8s_openapi::api::admissionregistration::v1::{
+    ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
+};
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, Secret};
@@ -149,6 +152,28 @@ impl World {
                 .then_some(())
         };
         eventually("the rollout", Duration::from_secs(120), has_rolled).await.unwrap();
+    }
+
+    /// Checks that no restore begins while the cluster would reject its init container.
+    async fn refuses_what_a_policy_denies(&self) {
+        let client = self.env.client();
+        let rule = json!({ "apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["statefulsets"] });
+        let same = json!({ "expression": "object.spec.template == oldObject.spec.template" });
+        let spec =
+            json!({ "matchConstraints": { "resourceRules": [rule] }, "validations": [same] });
+        let policy = json!({ "metadata": { "name": "frozen" }, "spec": spec });
+        let spec = json!({ "policyName": "frozen", "validationActions": ["Deny"] });
+        let binding = json!({ "metadata": { "name": "frozen" }, "spec": spec });
+        let policies = Api::<ValidatingAdmissionPolicy>::all(client.clone());
+        let bindings = Api::<ValidatingAdmissionPolicyBinding>::all(client.clone());
+        let create = PostParams::default();
+        policies.create(&create, &serde_json::from_value(policy).unwrap()).await.unwrap();
+        bindings.create(&create, &serde_json::from_value(binding).unwrap()).await.unwrap();
+        let patience = Duration::from_secs(60);
+        let refused = eventually("the policy", patience, async || self.plan(&client).await.err());
+        assert!(refused.await.unwrap().to_string().contains("add an init container"));
+        bindings.delete("frozen", &DeleteParams::default()).await.unwrap();
+        eventually("the plan", patience, async || self.plan(&client).await.ok()).await.unwrap();
     }
 
     /// Checks that a restore has removed everything that it had added.
@@ -528,8 +553,11 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
     unreadable.encryption_keys = serde_json::from_value(key("key-2")).unwrap();
     RestoreInPlace::plan(&client, PROD, &world.store, Some(&unreadable)).await.unwrap();
 
-    // The process dies before it has changed anything, and nobody notices for a while.
     world.back_up().await;
+    world.refuses_what_a_policy_denies().await;
+    let stale = world.plan(&client).await.unwrap();
+
+    // The process dies before it has changed anything, and nobody notices for a while.
     let run = async |client: Client| world.plan(&client).await.unwrap().run(|_| ()).await;
     assert!(killed_after_write(&client, 1, run).await.is_none());
     forget_the_dead(&world.env).await;
@@ -566,6 +594,8 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
         world.put("later").await;
         let error = (&mut stalled).await.unwrap_err();
         assert!(matches!(error, RunbookError::Taken { .. }), "{error}");
+        let error = stale.run(|_| ()).await.unwrap_err().to_string();
+        assert!(error.contains("was changed since this plan"), "{error}");
     };
     world.with_operators(test.boxed_local()).await;
     assert_eq!(keys(&world.etcd).await, ["before", "later"]);

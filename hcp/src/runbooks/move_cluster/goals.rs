@@ -40,7 +40,7 @@ impl Record<Move> {
         let Move { moved, trial, way, working, .. } = &self.work;
         let is_filled = !self.undo || *way == Way::Refill;
         let revision = if is_filled {
-            self.data().ok().map(|data| data.revision())
+            self.data().ok().map(|data| data.revision)
         } else {
             moved.as_ref().or(trial.as_ref()).map(|backup| backup.revision)
         };

@@ -16,6 +16,7 @@ use super::obstacle::paused_before;
 use super::sides::{is_cluster, nodes_of_pools, releases};
 use super::stopped::STOPPED;
 use super::way_back::Way;
+use super::writes::start_of;
 use super::{Move, MoveCluster, STEPS, Step};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
@@ -167,6 +168,9 @@ impl MoveCluster {
                     kind.at(destination).try_create(&paused_copy(&object)).await?;
                 }
                 new.forbid_repairs(Some(&format!("{OURS} moves the cluster here"))).await?;
+                if let Some(trial) = &record.work.trial {
+                    new.try_add(trial).await?;
+                }
             }
             Step::BackUp => self.take_last_backup(record).await?,
             Step::AddData => {
@@ -222,7 +226,8 @@ impl MoveCluster {
     /// Refuses if the source has created machines since its stop, because somebody has started it again.
     async fn refuse_late_machines(&self, record: &Record<Move>) -> Result<(), RunbookError> {
         let Self { source, destination, namespace, .. } = self;
-        let (stop, mut late) = (record.data()?.since, objects::machines(source, namespace).await?);
+        let (stop, mut late) =
+            (record.data()?.backup.time, objects::machines(source, namespace).await?);
         let known = objects::computers(&objects::machines(destination, namespace).await?);
         // The destination may have deleted older ones by now.
         late.retain(|(_, it)| {
@@ -481,8 +486,8 @@ impl Record<Move> {
         } else {
             self.run.clone()
         };
-        let members = self.replicas_of(ETCD);
-        Ok(Data { run, backup, since: backup.time, undo: false, replicas: members, ready: members })
+        let (revision, members) = (start_of(backup), self.replicas_of(ETCD));
+        Ok(Data { run, backup, revision, undo: false, replicas: members, ready: members })
     }
 }
 

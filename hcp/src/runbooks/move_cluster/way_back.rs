@@ -416,6 +416,7 @@ impl MoveCluster {
             backup = self.back_up(&self.destination).await?;
         }
         self.store.presigned_url(&backup, URL_LIFE).await?;
+        self.refill(&self.source).try_add(&backup).await?;
         let Ok(etcd) = self.refill(&self.source).connect().await else { return Ok(()) };
         let members = etcd.observe(Depth::Status).await.members;
         refuse_small_volumes(&self.source, &self.namespace, &members, &backup).await

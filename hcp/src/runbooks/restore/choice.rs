@@ -11,7 +11,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
 use serde_json::Value;
 
-use crate::runbooks::refill::{ETCD, URL_LIFE};
+use crate::runbooks::refill::{ETCD, Refill, URL_LIFE};
 use crate::runbooks::space::refuse_small_volumes;
 use crate::runbooks::workload::Workload;
 use crate::runbooks::{RunbookError, refused};
@@ -55,6 +55,9 @@ pub(super) async fn choose(
     refuse_unreachable(client, namespace, &members).await?;
     store.verify(&backup).await?;
     store.presigned_url(&backup, URL_LIFE).await?;
+    Refill { client, namespace, store, ca: None, has_written: &false.into() }
+        .try_add(&backup)
+        .await?;
     if let Some(key) = lost_key(client, namespace, &backup).await? {
         return Err(refused(format!(
             "Secrets in the backup cannot be read without the encryption key {key}, which the API server does not have; make it the backup key in spec.secretEncryption first"
@@ -131,12 +134,12 @@ async fn lost_key(
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use serde_json::json;
 
     use super::*;
 
-    fn backup(revision: u64) -> Backup {
+    pub(crate) fn backup(revision: u64) -> Backup {
         let backup = json!({
             "format": 1, "cluster": "clusters/prod", "time": "2026-01-01T00:00:00Z", "cluster_id": "c494b4b56931f010",
             "revision": revision, "keys": 1, "size": 1, "sha256": "ab".repeat(32), "member": "etcd-0",

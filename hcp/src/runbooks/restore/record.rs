@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::Backup;
+use hcp_etcd::snapshot::raised_revision;
 use hcp_etcd::{Clock as _, SystemClock};
 use kube::Client;
 use serde::{Deserialize, Serialize};
@@ -23,6 +24,8 @@ pub(in crate::runbooks) struct Restore {
     pub(super) is_named: bool,
     /// The time at which etcd was stopped.
     pub(super) since: Timestamp,
+    /// The revision at which the restored members start.
+    revision: u64,
     /// The number of members of etcd that were ready before its stop.
     pub(super) ready: i32,
     /// The Deployments that had a ready pod before the run.
@@ -44,6 +47,13 @@ pub(in crate::runbooks) struct Restore {
 }
 
 impl Restore {
+    /// Sets the time of the restore, and the revision that follows from it.
+    pub(super) fn stamp(&mut self, now: Timestamp) {
+        // An earlier restore may have had a clock that was ahead.
+        let latest = self.backup.revision.max(self.revision).max(self.old.revision.unwrap_or(0));
+        (self.since, self.revision) = (now, raised_revision(latest, now));
+    }
+
     pub(super) fn is_old(&self) -> bool {
         SystemClock.now().duration_since(self.since).unsigned_abs() > LONGEST
     }
@@ -64,7 +74,7 @@ impl Record<Restore> {
     pub(super) fn needs(&self) -> Needs<'_> {
         let Restore { old, backup, has_stopped, .. } = &self.work;
         match (self.undo, old.revision) {
-            (false, _) => Needs { writes: true, ..Needs::data(self.data().revision(), ANEW) },
+            (false, _) => Needs { writes: true, ..Needs::data(self.data().revision, ANEW) },
             _ if !has_stopped => Needs::default(),
             (true, Some(revision)) => Needs::data(revision, ANEW),
             // An etcd that did not serve before cannot be expected to serve now.
@@ -93,7 +103,7 @@ impl Record<Restore> {
         Data {
             run: format!("{}-{}", self.run, self.work.attempts),
             backup: &self.work.backup,
-            since: self.work.since,
+            revision: self.work.revision,
             undo: self.undo,
             replicas,
             ready,
@@ -124,14 +134,15 @@ pub(super) async fn begin(
             )));
         }
     }
-    let history = hcp_etcd::History::default();
+    let (history, since) = (hcp_etcd::History::default(), SystemClock.now());
     Ok(Record::new(
         uid,
         replicas,
         Restore {
+            revision: raised_revision(backup.revision, since),
             backup,
             is_named: false,
-            since: SystemClock.now(),
+            since,
             ready,
             working: working(client, namespace).await?,
             is_untouched: false,
@@ -143,4 +154,24 @@ pub(super) async fn begin(
             history,
         },
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn the_revision_rises_though_an_earlier_restore_had_a_fast_clock() {
+        let old = 4_000_000_000_000_u64;
+        let work = json!({
+            "backup": super::super::choice::tests::backup(7), "is_named": false, "since": "2026-01-01T00:00:00Z",
+            "ready": 3, "working": [], "is_untouched": false, "has_stopped": false, "attempts": 0, "revision": 7,
+            "old": { "revision": old, "has_alarm": false, "healthy": 3 }, "history": hcp_etcd::History::default(),
+        });
+        let mut work: Restore = from_value(work).unwrap();
+        work.stamp(work.since);
+        assert!(work.revision > old);
+    }
 }

@@ -26,7 +26,7 @@ impl RestoreInPlace {
         let etcd = self.refill();
         let has_script = etcd.has_script().await?;
         if has_script || record.done >= Step::StartEtcd as usize {
-            if etcd.revision().await < Some(record.data().revision()) {
+            if etcd.revision().await < Some(record.data().revision) {
                 // The members may have lost the restored data, with all writes to them.
                 if self.api_server().generation().await? != record.work.generation {
                     return Err(refused(format!(
@@ -61,7 +61,7 @@ impl RestoreInPlace {
     async fn has_new_writes(&self, record: &Record<Restore>) -> Result<Option<bool>, RunbookError> {
         let etcd = self.refill();
         if etcd.revision().await.is_some() {
-            return Ok(Some(etcd.first_write_after(record.data().revision()).await?.is_some()));
+            return Ok(Some(etcd.first_write_after(record.data().revision).await?.is_some()));
         }
         Ok((self.api_server().generation().await? == record.work.generation).then_some(false))
     }

@@ -90,7 +90,7 @@ impl RestoreInPlace {
             Step::StopEtcd => {
                 if !record.undo {
                     // Another restore may have ended since the plan.
-                    record.work.since = SystemClock.now();
+                    record.work.stamp(SystemClock.now());
                 }
                 self.refill().etcd().stop().await
             }
@@ -158,7 +158,7 @@ impl RestoreInPlace {
                 self.namespace
             )));
         }
-        let restored = record.data().revision();
+        let restored = record.data().revision;
         if least < restored && self.refill().revision().await >= Some(restored) {
             return Err(refused(format!(
                 "etcd in {} still has the restored data, because the directories data.before-… are gone from its volumes; {ANEW}",
