@@ -282,7 +282,8 @@ impl MoveCluster {
     /// unless a person takes the cluster over on the destination.
     ///
     /// Afterwards, restart all clients that have used the destination, such as kubelets and operators. The source has lower
-    /// revisions, so clients that watch would see no changes.
+    /// revisions, so clients that watch would see no changes. If the store has a backup of the destination, you can restore it on the
+    /// source then, with [`RestoreInPlace`](super::RestoreInPlace).
     #[must_use]
     pub const fn giving_up_destination(mut self) -> Self {
         self.gives_up_destination = true;

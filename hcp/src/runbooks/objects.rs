@@ -24,6 +24,8 @@ const MACHINES: [&str; 3] = [
 const PAUSED: &str = "cluster.x-k8s.io/paused";
 /// The annotation with the run that has created an object.
 pub(super) const RUN: &str = "hcp/run";
+/// The field manager of the objects that a run creates.
+const MANAGER: &str = "hcp";
 /// Annotations that say something about the old place of an object.
 const STALE: [&str; 2] =
     ["kubectl.kubernetes.io/last-applied-configuration", hcp_core::pause::MARKER_ANNOTATION];
@@ -84,9 +86,10 @@ impl Objects {
     ) -> Result<String, RunbookError> {
         object.annotations_mut().insert(RUN.to_owned(), run.to_owned());
         let name = object.name_any();
+        let ours = PostParams { field_manager: Some(MANAGER.to_owned()), ..PostParams::default() };
         let created = match self.get(&name).await? {
             Some(found) => Ok(found),
-            None => self.api.create(&PostParams::default(), &object).await,
+            None => self.api.create(&ours, &object).await,
         };
         let created = created.map_err(self.failed("create", &name))?;
         if !is_of(&created, run) {
@@ -98,7 +101,7 @@ impl Objects {
             }
         } else if ["data", "binaryData"].iter().any(|it| created.data[it] != object.data[it]) {
             object.metadata = created.metadata.clone();
-            let replaced = self.api.replace(&name, &PostParams::default(), &object).await;
+            let replaced = self.api.replace(&name, &ours, &object).await;
             replaced.map_err(self.failed("change", &name))?;
         }
         Ok(created.uid().unwrap_or_default())
@@ -181,6 +184,15 @@ impl Objects {
 /// Returns `true` if this run has created the object.
 pub(super) fn is_of(object: &impl kube::Resource, run: &str) -> bool {
     object.annotations().get(RUN).is_some_and(|creator| creator == run)
+}
+
+/// Returns `true` if somebody else has written data to this Secret or `ConfigMap`. The annotation of a run survives `kubectl apply`.
+pub(super) fn has_foreign_data(object: &DynamicObject) -> bool {
+    let others = object.managed_fields().iter().filter(|it| it.manager.as_deref() != Some(MANAGER));
+    let mut fields = others.filter_map(|it| it.fields_v1.as_ref());
+    fields.any(|it| {
+        ["f:data", "f:binaryData", "f:stringData"].iter().any(|key| it.0.get(key).is_some())
+    })
 }
 
 /// Objects of a hosted cluster, each with its kind.

@@ -615,6 +615,11 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
             record["work"]["returned"]["file"] = "gone.db".into();
         })
         .await;
+        // The destination cannot give a new backup, so the undo must not forget the old one.
+        let (dead, _) = faulty_client(&destination, |_| Some(KubeFault::Before(Harm::Status(500))));
+        let refused = world.plan(&source, &dead).await.unwrap().undo(|_| {}).await.unwrap_err();
+        assert!(refused.to_string().contains("cannot take a new backup"), "{refused}");
+        assert!(plan().await.to_string().contains("stop etcd on the source (done)"));
         world.undo_with(MoveCluster::giving_up_destination).await.unwrap();
         world.is_ready().await;
 
@@ -733,16 +738,19 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         world.undo_without_waiting().await.unwrap();
         world.old.fail_starts("etcd-2", false).await.unwrap();
 
-        // A part that worked before the move does not start again.
+        // Somebody writes other data into a copy.
         world.killed_at("back up etcd", true).await;
-        World::add_broken_deployment(&world.source).await;
-        change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;
         let secrets = Api::<Secret>::namespaced(destination.clone(), "clusters");
         let renew = async |key: &str| {
             let key = Patch::Merge(json!({ "stringData": { "key": key } }));
             secrets.patch("ssh-key", &PatchParams::default(), &key).await.unwrap();
         };
         renew("renewed").await;
+        let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("another Secret clusters/ssh-key"));
+        // A part that worked before the move does not start again.
+        World::add_broken_deployment(&world.source).await;
+        change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;
         let undo = world.plan(&source, &destination).await.unwrap();
         World::waits_for_broken(&world.source, undo, MoveCluster::undo).await;
         // The only copy of the new value is still there.

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hcp_core::jiff::Timestamp;
+use hcp_core::jiff::fmt::rfc2822::DateTimeParser;
 use hcp_etcd::{Clock as _, SystemClock};
 use kube::api::DynamicObject;
+use kube::client::Body;
 use kube::{Client, ResourceExt as _};
 use serde_json::Value;
 
@@ -123,8 +125,8 @@ impl MoveCluster {
             Some(found) if found["status"] == "True" => {
                 // This controller may start long after the API.
                 let marker = Workload::new(side, &self.namespace, "Deployment", NODE_MARKER);
-                let has_run =
-                    |it: &DynamicObject| is_available_for(it, at_least, SystemClock.now());
+                let now = time_of(side).await?;
+                let has_run = |it: &DynamicObject| is_available_for(it, at_least, now);
                 let is_new =
                     !has_run(&cluster) || marker.get().await?.is_some_and(|it| !has_run(&it));
                 is_new.then(|| format!("the nodes may only be ready in the restored data; waiting until {NODE_MARKER} has run for two minutes"))
@@ -138,6 +140,17 @@ impl MoveCluster {
             None => Some("the operator has not looked at the cluster yet".to_owned()),
         })
     }
+}
+
+/// Returns the time on the clock of a management cluster, which has written the conditions. The clock of this program may differ.
+async fn time_of(side: &Client) -> Result<Timestamp, RunbookError> {
+    let mut request = http::Request::new(Body::empty());
+    *request.uri_mut() = http::Uri::from_static("/version");
+    let answer = side.send(request).await.map_err(RunbookError::api("ask for the time"))?;
+    let date = answer.headers().get(http::header::DATE);
+    // A proxy may remove the header.
+    let time = date.and_then(|it| DateTimeParser::new().parse_timestamp(it).ok());
+    Ok(time.unwrap_or_else(|| SystemClock.now()))
 }
 
 /// Returns a pool that has lost ready nodes since the move began, and the number that it must have.
@@ -165,7 +178,7 @@ fn available(object: &DynamicObject) -> Option<&Value> {
 fn is_available_for(object: &DynamicObject, time: Duration, now: Timestamp) -> bool {
     available(object).filter(|it| it["status"] == "True").is_some_and(|it| {
         let since = it["lastTransitionTime"].as_str().and_then(|it| it.parse().ok());
-        since.is_none_or(|since| now.duration_since(since).unsigned_abs() >= time)
+        since.is_none_or(|since| since <= now && now.duration_since(since).unsigned_abs() >= time)
     })
 }
 
@@ -210,6 +223,23 @@ mod tests {
                 (last.members, last.writes, &*last.deployments),
                 (members, true, &["router"][..])
             );
+        }
+    }
+
+    #[tokio::test]
+    async fn the_clock_of_the_cluster_says_how_long_an_api_has_served() {
+        let server = tower::service_fn(async |_| {
+            http::Response::builder()
+                .header("Date", "Thu, 01 Jan 2026 00:03:00 GMT")
+                .body(Body::empty())
+        });
+        let now = time_of(&Client::new(server, "default")).await.unwrap();
+        for (minute, expected) in [(0, true), (2, false), (9, false)] {
+            let since = format!("2026-01-01T00:0{minute}:00Z");
+            let condition =
+                json!({ "type": "Available", "status": "True", "lastTransitionTime": since });
+            let object = json!({ "metadata": {}, "status": { "conditions": [condition] } });
+            assert_eq!(is_available_for(&from_value(object).unwrap(), NODES_REPORT, now), expected);
         }
     }
 

@@ -226,13 +226,11 @@ impl MoveCluster {
     /// Refuses if the source has created machines since its stop, because somebody has started it again.
     async fn refuse_late_machines(&self, record: &Record<Move>) -> Result<(), RunbookError> {
         let Self { source, destination, namespace, .. } = self;
-        let (stop, mut late) =
-            (record.data()?.backup.time, objects::machines(source, namespace).await?);
+        let mut late = objects::machines(source, namespace).await?;
         let known = objects::computers(&objects::machines(destination, namespace).await?);
-        // The destination may have deleted older ones by now.
+        // The destination may have deleted copies by now.
         late.retain(|(_, it)| {
-            it.creation_timestamp().is_some_and(|created| created.0 > stop)
-                && !known.contains_key(&it.name_any())
+            !record.work.machines.contains(&it.name_any()) && !known.contains_key(&it.name_any())
         });
         self.refuse_machines(&late, "source")
     }
@@ -328,7 +326,17 @@ impl MoveCluster {
 
     async fn copy_settings(&self, record: &Record<Move>) -> Result<(), RunbookError> {
         for (kind, object) in self.settings().await? {
-            kind.at(&self.destination).create(&record.run, objects::copy(&object)).await?;
+            let (kind, copy) = (kind.at(&self.destination), objects::copy(&object));
+            // Other clusters share this namespace, and their owners may have used the name since the first copy.
+            if object.namespace().as_ref() == Some(&self.target.namespace)
+                && kind
+                    .get(&copy.name_any())
+                    .await?
+                    .is_some_and(|it| objects::has_foreign_data(&it))
+            {
+                kind.check(&copy).await?;
+            }
+            kind.create(&record.run, copy).await?;
         }
         Ok(())
     }

@@ -168,14 +168,21 @@ impl MoveCluster {
             return Ok(());
         }
         if let (Choice::Saved, Some(backup)) = (choice, &record.work.returned) {
-            let is_readable = self.store.verify(backup).await.is_ok();
+            let unreadable = self.store.verify(backup).await.err();
             let is_too_late = !was_given_up && record.has_undone(Step::StopEtcd);
-            if self.gives_up_destination && (is_too_late || !is_readable) {
+            if self.gives_up_destination && (is_too_late || unreadable.is_some()) {
                 return Err(refused(
                     "the source already gets the data of the destination; undo without `giving_up_destination`, or run with `abandoning_undo`",
                 ));
-            } else if !is_readable {
-                // The backup is damaged, or in another store. The destination still has the data.
+            } else if let Some(error) = unreadable {
+                // The undo begins again only if a new backup can replace this one. This one may have the last copy of the writes.
+                let is_replaceable = self.store.list(&self.target.to_string()).await.is_ok()
+                    && self.refill(&self.destination).revision().await >= Some(backup.revision);
+                if !is_replaceable && record.has_undone(Step::BackUpDestination) {
+                    return Err(refused(format!(
+                        "the undo needs {backup}, and cannot take a new backup of the destination: {error}; repair the store or etcd on the destination, and undo again; only if both are lost, {GIVE_UP}"
+                    )));
+                }
                 (record.work.is_given_up, record.done) = (false, 0);
             }
         }
@@ -219,16 +226,14 @@ impl MoveCluster {
                     && root.metadata.deletion_timestamp.is_none()
             })
         };
-        let Move { has_machines, nodes, moved, .. } = &record.work;
+        let Move { has_machines, nodes, .. } = &record.work;
         let pools = nodes.keys().filter(|_| *has_machines).map(|name| ("NodePool", name));
         let gone = [("HostedCluster", &self.target.name)].into_iter().chain(pools).find(is_gone);
         let mut gone = gone.map(|(kind, name)| format!("{kind} {name}"));
-        if let (None, true, Some(moved)) = (&gone, has_machines, moved) {
+        if gone.is_none() && *has_machines {
             // Such a deletion waits for the controllers of the source.
             let machines = objects::machines(&self.source, &self.namespace).await?;
-            let found = machines.iter().find(|(_, it)| {
-                it.metadata.deletion_timestamp.as_ref().is_some_and(|at| at.0 > moved.time)
-            });
+            let found = machines.iter().find(|(_, it)| it.metadata.deletion_timestamp.is_some());
             gone = found.map(|(kind, it)| format!("{} {}", kind.resource.kind, it.name_any()));
             // If no controller has run, the computer of a missing Machine still runs, and only the destination knows it.
             if gone.is_none() && self.generation(&self.source).await? == record.work.generation {
@@ -325,7 +330,7 @@ impl MoveCluster {
         Ok(None)
     }
 
-    /// Deletes our copies of Secrets and `ConfigMaps`, unless another cluster uses them, or they differ from those on the source.
+    /// Deletes our copies of Secrets and `ConfigMaps`, unless somebody else uses or has written them, or they differ from those on the source.
     async fn remove_configuration(&self, record: &Record<Move>) -> Result<(), RunbookError> {
         let used = self.used_on(&self.destination, &[]).await?;
         for kind in ["Secret", "ConfigMap"] {
@@ -333,6 +338,7 @@ impl MoveCluster {
             for copy in kind.list().await?.iter().filter(|it| objects::is_of(*it, &record.run)) {
                 let original = kind.at(&self.source).get(&copy.name_any()).await?;
                 if !used.contains(&copy.name_any())
+                    && !objects::has_foreign_data(copy)
                     && original.is_none_or(|it| it.data == copy.data)
                 {
                     kind.delete(copy).await?;

@@ -160,10 +160,11 @@ impl MoveCluster {
             History::Unavailable => {}
         }
         let now = self.generation(&self.source).await?;
-        let was_started = now.is_some() && now != *generation;
         // With the script, etcd cannot start with its old data.
-        let is_stopped = !refills.is_empty() && self.refill(&self.source).has_script().await?;
-        Ok((was_started && !is_stopped).then(|| STARTED.to_owned()))
+        let has_served = now.is_some()
+            && now != *generation
+            && (refills.is_empty() || !self.refill(&self.source).has_script().await?);
+        Ok(has_served.then(|| STARTED.to_owned()))
     }
 
     /// Returns a sign of writes on the destination that no backup has.
