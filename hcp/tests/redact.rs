@@ -417,9 +417,13 @@ fn other_tools_can_decode_a_redacted_secret() {
 
 #[test]
 fn names_of_variables_and_headers_give_a_secret_away() {
-    for (name, stays) in
-        [("DB_PASSWORD_PROD", false), ("Authorization", false), ("DB_PASSWORD_FILE", true)]
-    {
+    for (name, stays) in [
+        ("DB_PASSWORD_PROD", false),
+        ("Authorization", false),
+        ("DB_PASSWORD_FILE", true),
+        ("password-admin", false),
+        ("password-file", true),
+    ] {
         let mut pair = json!({ "name": name, "value": "Token short" });
         object(&mut pair);
         assert_eq!(pair["value"] == "Token short", stays, "{name}");

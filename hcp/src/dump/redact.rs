@@ -426,8 +426,12 @@ impl LogRedactor {
 /// Returns `true` if a field, a variable or a flag with this name contains a secret.
 pub(super) fn is_secret_name(name: &str) -> bool {
     let name = name.trim_end_matches(".txt");
+    // Keys such as `password-admin` follow the rules of variables.
+    let variable = name.replace(['-', '.'], "_");
+    let matches = |name: &str| ASSIGNMENT.is_match(&format!("\"{name}\":0")) && !is_reference(name);
     name.to_ascii_lowercase().ends_with("authorization")
-        || ASSIGNMENT.is_match(&format!("\"{name}\":0")) && !is_reference(name)
+        || matches(name)
+        || variable.starts_with("password_") && matches(&variable)
 }
 
 /// Returns `true` for a variable that only says where a secret is, such as `DB_PASSWORD_FILE`.
