@@ -19,6 +19,7 @@
 //! process can repeat a step at any time. The Lease `hcp-runbook` of the control-plane namespace keeps the finished steps, and
 //! values that no later process can read, such as the number of replicas before a shutdown. Only the process that holds this
 //! Lease works on the cluster. After a process was killed, the next one waits 30 seconds for the Lease, and reports no progress meanwhile.
+//! The Lease does not keep the store, `with_ca` or other options, so give them to each process.
 //!
 //! Use the client of a cluster administrator. A runbook reads Secrets and changes the pods of etcd, and a move creates and deletes namespaces.
 //!

@@ -338,8 +338,11 @@ impl MoveCluster {
     }
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
-    /// the `HostedCluster`, its node pools and their Secrets and `ConfigMaps` do not come back. Changed Secrets and `ConfigMaps`
-    /// stay on the destination. From step 10 on, all pods of etcd on the source
+    /// the `HostedCluster`, its node pools and their Secrets and `ConfigMaps` do not come back. Secrets and `ConfigMaps`
+    /// stay on the destination if they were changed, or if another cluster uses them.
+    ///
+    /// The numbers of steps in this text are those of the move. From step 10 on, an undo stops the API again, and gives the data of the
+    /// destination to etcd on the source. Then all pods of etcd on the source
     /// must be ready, and both sides must have the same release and encryption keys. The pods must also reach the store; if they
     /// do not, [`abandoning_undo`](Self::abandoning_undo) starts the destination again.
     ///
@@ -566,7 +569,8 @@ async fn operator(client: &Client) -> Result<Operator, RunbookError> {
 impl fmt::Display for MoveCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Record { done, undo, .. } = self.record;
-        writeln!(f, "move {} to another management cluster", self.target)?;
+        let what = if undo { "undo the move of" } else { "move" };
+        writeln!(f, "{what} {} to another management cluster", self.target)?;
         write_steps(f, &Self::steps(&self.record), done, |step| match step {
             Step::Pause => Some("the operators confirm the pause"),
             Step::TryStore | Step::BackUp | Step::BackUpDestination => {

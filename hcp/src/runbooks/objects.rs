@@ -126,7 +126,7 @@ impl Objects {
         }
         let (kind, namespace, name) = (&self.resource.kind, &self.namespace, object.name_any());
         Err(RunbookError::Refused(format!(
-            "the destination has another {kind} {namespace}/{name}; look whose it is, and rename or remove it"
+            "the destination has another {kind} {namespace}/{name}; look whose it is, and rename or remove it; one with the annotation {RUN} may be left from an earlier move"
         )))
     }
 

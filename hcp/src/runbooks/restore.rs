@@ -58,7 +58,8 @@ const STEPS: [(Step, &str); 10] = [
 /// Replaces the data of a hosted cluster's etcd by those of a backup, in all members at once.
 ///
 /// The API of the hosted cluster is down meanwhile. Nodes and their pods go on running. What was written after the backup is
-/// lost to the cluster; each volume keeps the old data in the directory `data.before-…`, until you delete it.
+/// lost to the cluster; each volume keeps the old data in the directory `data.before-…`, until you delete it. The revision of etcd jumps
+/// far ahead, so that all clients notice the restore.
 ///
 /// A node that has joined after the backup is unknown to the cluster afterwards. Restart its kubelet, so that it registers again. In a pool
 /// with `autoRepair`, its machine is replaced instead; switch that off first if the node has data of its own.
