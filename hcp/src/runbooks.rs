@@ -36,6 +36,8 @@
 //!    node pools.
 //! 3. After a move, remove the annotation `cluster.x-k8s.io/paused` from all objects of Cluster API. Release the `MachineHealthCheck`s last,
 //!    when all nodes are ready.
+//! 4. The operator now removes the init container `hcp-restore` from the `StatefulSet` `etcd`. Delete the pods that still have it. If etcd
+//!    does not get healthy, restore a backup with [`RestoreInPlace`].
 //!
 //! To clean the other side, remove the finalizers of its `HostedCluster`, its node pools and its objects of Cluster API, and delete each of them
 //! at once. Then delete its control-plane namespace. Stop its `HyperShift` operator meanwhile, so that it adds no finalizer again.

@@ -18,8 +18,6 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{Target, observe};
 use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS, with_time_limit};
 use hcp_etcd::backup::{Backup, BackupStore};
-use hcp_etcd::kube::LeaseLogbook;
-use hcp_etcd::recovery::LogbookStore as _;
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
@@ -164,7 +162,7 @@ pub(super) struct Move {
     generation: Option<i64>,
     /// The same for the destination, once the way back has stopped it and saved its writes. 0 if it had no API server.
     generation_back: Option<i64>,
-    /// The reason for which somebody had forbidden automatic repairs of etcd before the run. It stays, wherever the cluster is.
+    /// The reason for which somebody had forbidden automatic repairs of etcd before the last backup. It stays, wherever the cluster is.
     hands_off: Option<String>,
     /// `true` once the destination has the data and the machines, so that the cluster can start there.
     has_machines: bool,
@@ -300,7 +298,7 @@ impl MoveCluster {
     }
 
     /// Lets [`run`](Self::run) go on with a move whose [`undo`](Self::undo) cannot end, for example because the source cannot download the
-    /// data. The destination starts again, as it was before the undo.
+    /// data. The destination starts again, with the specs that it had before the undo, except for their pauses.
     /// This is possible if the move had reached step 10, until the undo has started the control plane on the source.
     #[must_use]
     pub const fn abandoning_undo(mut self) -> Self {
@@ -491,15 +489,13 @@ impl MoveCluster {
         let others = others.into_iter().map(|(workload, replicas)| (workload.name, replicas));
         let replicas = others.chain([(ETCD.to_owned(), members)]).collect();
         let uid = cluster.uid().unwrap_or_default();
-        let logbook = LeaseLogbook::new(source.clone(), namespace).load().await;
-        let hands_off = logbook.map_err(RunbookError::etcd)?.hands_off;
         Ok(Record::new(
             uid,
             replicas,
             Move {
                 nodes: nodes_of_pools(&roots),
                 working: working(source, namespace).await?,
-                hands_off,
+                hands_off: self.refill(source).hands_off().await?,
                 infra_id: infra_id(&cluster),
                 releases: Some(releases(&cluster)),
                 ..self.record.work.clone()

@@ -63,13 +63,18 @@ impl Refill<'_> {
         Workload::new(self.client, self.namespace, "StatefulSet", ETCD)
     }
 
+    /// Returns the reason for which automatic repairs are forbidden.
+    pub(super) async fn hands_off(&self) -> Result<Option<String>, RunbookError> {
+        let logbook = LeaseLogbook::new(self.client.clone(), self.namespace).load().await;
+        Ok(logbook.map_err(RunbookError::etcd)?.hands_off)
+    }
+
     /// Forbids automatic repairs for this reason, or allows them. If a person has forbidden them, this stays.
     pub(super) async fn forbid_repairs(&self, why: Option<&str>) -> Result<(), RunbookError> {
-        let logbook = LeaseLogbook::new(self.client.clone(), self.namespace);
-        let found = logbook.load().await.map_err(RunbookError::etcd)?.hands_off;
-        if found.is_some_and(|it| !it.starts_with(OURS)) {
+        if self.hands_off().await?.is_some_and(|it| !it.starts_with(OURS)) {
             return Ok(());
         }
+        let logbook = LeaseLogbook::new(self.client.clone(), self.namespace);
         hands_off(&logbook, why).await.map_err(RunbookError::etcd)
     }
 

@@ -817,6 +817,10 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         leases.create(&PostParams::default(), &lease).await.unwrap();
         world.keeps_the_key_of_the_destination().await;
         world.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
+        // This undo has left etcd on the source down. That must not stop the next one.
+        let abandon = |plan: MoveCluster, listener| plan.abandoning_undo().run(listener);
+        world.killed_in(abandon, "start the control plane on the destination", true).await;
+        world.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
         // A person cleans up the source, whose controllers would end the computers.
         world.source.machines().delete("computer-0", &DeleteParams::default()).await.unwrap();
         let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();

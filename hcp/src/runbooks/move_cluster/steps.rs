@@ -241,6 +241,7 @@ impl MoveCluster {
         let roots = self.roots(&self.source).await?;
         record.work.nodes = nodes_of_pools(&roots);
         record.work.generation = self.generation(&self.source).await?;
+        record.work.hands_off = self.refill(&self.source).hands_off().await?;
         let backup = self.back_up_source().await?;
         if let Some(trial) = record.work.trial.as_ref().filter(|it| has_lost(it, &backup)) {
             return Err(refused(format!(

@@ -22,7 +22,7 @@ use crate::runbooks::journal::Record;
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_volumes;
-use crate::runbooks::workload::{API_SERVER, Workload};
+use crate::runbooks::workload::{API_SERVER, Workload, replicas_of};
 use crate::runbooks::{RunbookError, refused, unpause};
 
 const STEPS_BACK: [(Step, &str); 10] = [
@@ -129,18 +129,23 @@ impl MoveCluster {
         (record.undo, record.done) = (true, 0);
         record.follow(self.choose(record).await?);
         let source = self.refill(&self.source);
+        // An undo that was abandoned has left etcd down, and only the next one can start it.
+        let is_left_down = record.work.returned.is_some()
+            && (source.has_script().await?
+                || source.etcd().get().await?.is_some_and(|it| replicas_of(&it) == 0));
         if record.work.way == Way::Refill {
             let ready = source.etcd().ready().await?;
-            if ready < record.replicas_of(ETCD) {
+            if ready < record.replicas_of(ETCD) && !is_left_down {
                 return Err(refused(format!(
-                    "only {ready} pods of etcd in {} on the source are ready, and all must get the data back; repair the others first, or scale etcd up if an earlier undo has stopped it; or continue the move",
+                    "only {ready} pods of etcd in {} on the source are ready, and all must get the data back; repair the others first, or continue the move",
                     self.namespace
                 )));
             }
             self.try_way_back(record).await?;
         } else if let Some(moved) = &record.work.moved {
-            if let Some(problem) =
-                Needs::data(moved.revision, "continue the move").unmet(&source).await?
+            if !is_left_down
+                && let Some(problem) =
+                    Needs::data(moved.revision, "continue the move").unmet(&source).await?
             {
                 return Err(refused(format!(
                     "repair etcd on the source first, or continue the move: {problem}"
@@ -172,7 +177,7 @@ impl MoveCluster {
             let is_too_late = !was_given_up && record.has_undone(Step::StopEtcd);
             if self.gives_up_destination && (is_too_late || unreadable.is_some()) {
                 return Err(refused(
-                    "the source already gets the data of the destination; undo without `giving_up_destination`, or run with `abandoning_undo`",
+                    "the source already gets the data of the destination; undo without `giving_up_destination`, or run with `abandoning_undo`; if neither can end, see \"Giving a run up by hand\" in the documentation of hcp::runbooks",
                 ));
             } else if let Some(error) = unreadable {
                 // The undo begins again only if a new backup can replace this one. This one may have the last copy of the writes.
