@@ -43,7 +43,8 @@ pub(super) struct Etcd {
     /// The revision, or `None` if etcd does not serve.
     pub(super) revision: Option<u64>,
     pub(super) has_alarm: bool,
-    healthy: i32,
+    /// The number of healthy members that vote.
+    pub(super) healthy: i32,
 }
 
 impl From<&Diagnosis> for Etcd {

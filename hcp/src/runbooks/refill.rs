@@ -149,7 +149,12 @@ impl Refill<'_> {
         &self,
         data: &Data<'_>,
     ) -> Result<Option<String>, RunbookError> {
+        // If all members serve the new data, one of them may have joined later, and the script would replace its data.
+        let is_filled = |it: Etcd| {
+            !data.undo && it.healthy >= data.replicas && it.revision >= Some(data.revision)
+        };
         if !self.has_script().await?
+            && !is_filled(self.state().await)
             && let Some(missing) = self.add(data).await?
         {
             return Ok(Some(missing));

@@ -62,7 +62,8 @@ const STEPS: [(Step, &str); 10] = [
 /// far ahead, so that all clients notice the restore.
 ///
 /// A node that has joined after the backup is unknown to the cluster afterwards. Restart its kubelet, so that it registers again. In a pool
-/// with `autoRepair`, its machine is replaced instead; switch that off first if the node has data of its own.
+/// with `autoRepair`, its machine is replaced instead. So may be that of a node that was not ready in the backup. Switch `autoRepair` off
+/// first if nodes have data of their own.
 ///
 /// The backup must be in S3, because the members download it themselves. Your program must reach the pods of etcd, and each of
 /// them must be able to start: look at their nodes and volumes before you begin. The API servers start with their newest template,
@@ -147,9 +148,16 @@ impl RestoreInPlace {
                 record
             }
             unbegun => {
-                let earlier = unbegun.as_ref().filter(|it| it.work.is_named && !it.work.is_old());
-                let named = backup.or_else(|| Some(&earlier?.work.backup));
+                let earlier = unbegun.as_ref().map(|it| &it.work).filter(|it| it.is_named);
+                let named = backup.or_else(|| Some(&earlier?.backup));
                 let planned = async {
+                    // The caller may mean that backup, or may know nothing of that run.
+                    if let Some(old) = earlier.filter(|it| backup.is_none() && it.is_old()) {
+                        return Err(refused(format!(
+                            "a restore from {} was begun at {:.0}, and is still in its first step; name the right backup, or undo that restore",
+                            old.backup, old.since
+                        )));
+                    }
                     let backup = choose(client, &target, &namespace, store, named).await?;
                     let mut planned = begin(client, &namespace, uid, backup).await?;
                     planned.work.is_named = named.is_some();
@@ -322,7 +330,7 @@ impl fmt::Display for RestoreInPlace {
             return f.write_str("This restore is being undone.");
         }
         if let Some(obstacle) = &self.obstacle {
-            return write!(f, "This restore can only be undone: {obstacle}");
+            return write!(f, "This plan can only be undone: {obstacle}");
         }
         let space = needed_space(backup).div_ceil(1_000_000);
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;

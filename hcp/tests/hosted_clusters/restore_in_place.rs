@@ -566,6 +566,9 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
         record["work"]["since"] = "2026-01-01T00:00:00Z".into();
     })
     .await;
+    let error = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err().to_string();
+    assert!(error.contains("name the right backup"), "{error}");
+    change_record(&world.env, |record| record["work"]["is_named"] = false.into()).await;
     world.put("before").await;
     world.alarm(AlarmAction::Activate).await;
     let newest = world.back_up().await;

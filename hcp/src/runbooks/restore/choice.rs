@@ -58,11 +58,7 @@ pub(super) async fn choose(
     Refill { client, namespace, store, ca: None, has_written: &false.into() }
         .try_add(&backup)
         .await?;
-    if let Some(key) = lost_key(client, namespace, &backup).await? {
-        return Err(refused(format!(
-            "Secrets in the backup cannot be read without the encryption key {key}, which the API server does not have; make it the backup key in spec.secretEncryption first"
-        )));
-    }
+    refuse_lost_key(client, namespace, &backup).await?;
     Ok(backup)
 }
 
@@ -108,6 +104,20 @@ fn newest_of(
         )));
     }
     Ok(backups.into_iter().next())
+}
+
+/// Refuses if the API server could not read the Secrets in the backup.
+pub(super) async fn refuse_lost_key(
+    client: &Client,
+    namespace: &str,
+    backup: &Backup,
+) -> Result<(), RunbookError> {
+    if let Some(key) = lost_key(client, namespace, backup).await? {
+        return Err(refused(format!(
+            "Secrets in the backup cannot be read without the encryption key {key}, which the API server does not have; make it the backup key in spec.secretEncryption first"
+        )));
+    }
+    Ok(())
 }
 
 /// Returns an encryption key that the backup needs and the API server does not have.

@@ -9,6 +9,7 @@ use hcp_etcd::recovery::LogbookStore as _;
 use hcp_etcd::{Clock as _, SystemClock};
 use tokio::time::timeout;
 
+use super::choice::refuse_lost_key;
 use super::record::Restore;
 use super::{ANEW, RestoreInPlace, STEPS, Step, servers};
 use crate::runbooks::journal::Record;
@@ -65,6 +66,8 @@ impl RestoreInPlace {
         }
         match step {
             Step::Pause => {
+                // A rotation may have ended since the plan. From now on, no operator changes the keys.
+                refuse_lost_key(&self.client, &self.namespace, &record.work.backup).await?;
                 let logbook = LeaseLogbook::new(self.client.clone(), &self.namespace).load().await;
                 record.work.history = logbook.map_err(RunbookError::etcd)?.history;
                 Ok(None)
