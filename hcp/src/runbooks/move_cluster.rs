@@ -106,7 +106,8 @@ const LAST: usize = STEPS.len() - 1;
 ///
 /// From its last backup on, each step asks the old etcd for newer writes, and stops the move if there are any. They can come from an API
 /// server that somebody has started again, or whose pod was deleted with `--force`. If both sides have new writes, you must choose:
-/// [`giving_up_source`](Self::giving_up_source) or [`giving_up_destination`](Self::giving_up_destination).
+/// [`giving_up_source`](Self::giving_up_source) or [`giving_up_destination`](Self::giving_up_destination). Steps 10 and 13, and
+/// the last step of an undo, wait for the answer of the etcd that they leave behind, unless you give its writes up.
 ///
 /// All public endpoints in `spec.services` need a host name that does not depend on the management cluster. Its DNS records must follow
 /// the routes and load balancers of the new control plane, as `HyperShift`'s external DNS does. The store must be in S3, because the

@@ -319,7 +319,8 @@ fn list(set: &DynamicObject, name: &str) -> Vec<Value> {
     list.into_iter().flatten().filter(|item| item["name"] != RESTORE).cloned().collect()
 }
 
-fn has_restore(set: &DynamicObject) -> bool {
+/// Returns `true` if the template of etcd has the restore script.
+pub(super) fn has_restore(set: &DynamicObject) -> bool {
     set.data
         .pointer("/spec/template/spec/initContainers")
         .and_then(Value::as_array)

@@ -105,12 +105,23 @@ impl Workload {
         Ok((!missing.is_empty()).then(|| missing.join("; ")))
     }
 
+    /// Returns the claims of the members of etcd.
+    async fn claims(&self) -> Result<Vec<DynamicObject>, RunbookError> {
+        let mut all = self.claims.list().await?;
+        all.retain(|it| it.name_any().starts_with("data-etcd-"));
+        Ok(all)
+    }
+
+    /// Returns `true` if a member of etcd has a volume.
+    pub(super) async fn has_claims(&self) -> Result<bool, RunbookError> {
+        Ok(!self.claims().await?.is_empty())
+    }
+
     /// Refuses if a claim of etcd is being deleted. Kubernetes removes the volume as soon as its pod stops.
-    async fn refuse_deleted_claims(&self) -> Result<(), RunbookError> {
-        let all = self.claims.list().await?;
-        let is_deleted = |it: &&DynamicObject| it.metadata.deletion_timestamp.is_some();
-        let mut names = all.iter().filter(is_deleted).map(ResourceExt::name_any);
-        let Some(claim) = names.find(|it| it.starts_with("data-etcd-")) else { return Ok(()) };
+    pub(super) async fn refuse_deleted_claims(&self) -> Result<(), RunbookError> {
+        let all = self.claims().await?;
+        let deleted = all.iter().find(|it| it.metadata.deletion_timestamp.is_some());
+        let Some(claim) = deleted.map(ResourceExt::name_any) else { return Ok(()) };
         Err(RunbookError::Refused(format!(
             "claim {claim} is being deleted, so a stop of etcd would destroy its data; take a backup if etcd serves, then delete the pod that uses the claim"
         )))

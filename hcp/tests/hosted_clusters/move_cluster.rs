@@ -864,15 +864,34 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let test = async {
         world.is_ready().await;
-        let mut old = world.old.client("etcd-0").await.unwrap();
         world.killed_at("back up etcd", true).await;
         put(&world.old, "early").await;
         let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains(r#"written "early""#), "{refused}");
-        plan().await.undo(|_| {}).await.unwrap();
+        // Somebody stops etcd to end the writes. The destination must not start without them.
+        let sets = world.source.objects("apps/v1", "StatefulSet");
+        let scale = async |replicas: i32| {
+            let patch = Patch::Merge(json!({ "spec": { "replicas": replicas } }));
+            sets.patch("etcd", &PatchParams::default(), &patch).await.unwrap();
+        };
+        scale(0).await;
+        let (sender, mut steps) = tokio::sync::mpsc::unbounded_channel();
+        let run = plan().await.run(move |it| _ = sender.send(it.to_string()));
+        tokio::select! {
+            ended = run => panic!("{ended:?}"),
+            () = async { while !steps.recv().await.unwrap().contains("does not tell this program") {} } => {}
+        }
+        forget_the_dead(&world.source.env).await;
+        scale(3).await;
+        let has_started = async || {
+            (sets.get("etcd").await.ok()?.data["status"]["readyReplicas"] == 3).then_some(())
+        };
+        eventually("the start of etcd", PATIENCE, has_started).await.unwrap();
+        world.undo_without_waiting().await.unwrap();
         world.is_ready().await;
 
         // Neither the end of a lease nor an annotation is a write.
+        let mut old = world.old.client("etcd-0").await.unwrap();
         let lease = old.lease_grant(3600, None).await.unwrap().id();
         old.put("event", "", Some(etcd_client::PutOptions::new().with_lease(lease))).await.unwrap();
         world.killed_at("back up etcd", true).await;

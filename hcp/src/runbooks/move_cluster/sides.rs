@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hcp_etcd::backup::Backup;
 use k8s_openapi::api::core::v1::Namespace;
-use kube::api::{Api, DeleteParams, DynamicObject, Preconditions};
+use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, Preconditions};
 use kube::{Client, ResourceExt as _};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -23,6 +23,8 @@ const STOPPED: [&str; 2] = [
     "hypershift.openshift.io/control-plane-operator-finalizer",
     "hypershift.openshift.io/component-finalizer",
 ];
+/// The annotation of a namespace whose removal has begun. From then on, the garbage collector may stop its etcd.
+const REMOVED: &str = "hcp/removed-by";
 
 impl MoveCluster {
     /// Refuses if a side is not the one of the plan, or has another cluster in the place of ours.
@@ -146,10 +148,8 @@ impl MoveCluster {
 
     /// Returns `true` if somebody has deleted the control plane on the destination, and the volumes of its etcd are left.
     pub(super) async fn has_only_volumes(&self) -> Result<bool, RunbookError> {
-        let claims =
-            Objects::new(&self.destination, &self.namespace, "v1", "PersistentVolumeClaim");
-        Ok(self.refill(&self.destination).etcd().get().await?.is_none()
-            && claims.get("data-etcd-0").await?.is_some())
+        let etcd = self.refill(&self.destination).etcd();
+        Ok(etcd.get().await?.is_none() && etcd.has_claims().await?)
     }
 
     /// Refuses if another cluster depends on the control-plane namespace that the move would remove. Either its `HostedCluster` is there,
@@ -257,6 +257,7 @@ impl MoveCluster {
         side: &Client,
         roots: &objects::Graph,
     ) -> Result<(), RunbookError> {
+        self.mark_namespace(side, REMOVED).await?;
         objects::forget(&objects::machines(side, &self.namespace).await?).await?;
         let planes = Objects::new(side, &self.namespace, HYPERSHIFT, "HostedControlPlane");
         let found = planes.list().await?.into_iter().map(|plane| (planes.clone(), plane));
@@ -320,6 +321,26 @@ impl MoveCluster {
     ) -> Result<Option<Namespace>, RunbookError> {
         let found = Api::<Namespace>::all(side.clone()).get_opt(&self.namespace).await;
         found.map_err(RunbookError::api(format!("read namespace {}", self.namespace)))
+    }
+
+    /// Writes the name of the run into an annotation of the control-plane namespace.
+    pub(super) async fn mark_namespace(
+        &self,
+        side: &Client,
+        key: &str,
+    ) -> Result<(), RunbookError> {
+        let ours = Patch::Merge(json!({ "metadata": { "annotations": { key: self.record.run } } }));
+        let namespaces = Api::<Namespace>::all(side.clone());
+        let marked = namespaces.patch(&self.namespace, &PatchParams::default(), &ours).await;
+        marked
+            .map(drop)
+            .map_err(RunbookError::api(format!("annotate namespace {}", self.namespace)))
+    }
+
+    /// Returns `true` if this run has begun to remove one side.
+    pub(super) async fn is_being_removed(&self, side: &Client) -> Result<bool, RunbookError> {
+        let found = self.namespace_on(side).await?;
+        Ok(found.is_some_and(|it| it.annotations().get(REMOVED) == Some(&self.record.run)))
     }
 
     /// Returns the control-plane namespace that this run has created on the destination. If there is none, a cluster of the same name

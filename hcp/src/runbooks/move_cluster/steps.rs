@@ -209,6 +209,7 @@ impl MoveCluster {
                     return Ok(Some(missing));
                 }
                 self.refuse_late_machines(record).await?;
+                new.etcd().refuse_deleted_claims().await?;
                 self.remove_from(source, &roots[0]).await?;
                 // From now on, other runbooks can work on the cluster.
                 let leases = self.leases(destination);
@@ -325,7 +326,13 @@ impl MoveCluster {
         Ok(found)
     }
 
+    /// Copies the settings and the Lease of the run, or brings the copies up to date.
     async fn copy_settings(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        // This keeps other runbooks away from the destination until the move has ended.
+        let leases = self.leases(&self.source);
+        if let Some(lease) = leases.get(journal::NAME).await? {
+            leases.at(&self.destination).create(&record.run, objects::copy(&lease)).await?;
+        }
         for (kind, object) in self.settings().await? {
             let (kind, copy) = (kind.at(&self.destination), objects::copy(&object));
             // Other clusters share this namespace, and their owners may have used the name since the first copy.
@@ -350,11 +357,6 @@ impl MoveCluster {
             return Err(refused(format!(
                 "somebody else has created {namespace} on the destination"
             )));
-        }
-        // This keeps other runbooks away from the destination until the move has ended.
-        let leases = self.leases(source);
-        if let Some(lease) = leases.get(journal::NAME).await? {
-            leases.at(destination).create(&record.run, objects::copy(&lease)).await?;
         }
         self.copy_settings(record).await?;
         // A single member of etcd has no account of its own, and pulls its image with the secret of this one.

@@ -5,11 +5,8 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use hcp_etcd::recovery::Depth;
 use hcp_etcd::{Clock as _, SystemClock};
-use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt as _;
-use kube::api::{Api, Patch, PatchParams};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
 use super::goals::NODES_REPORT;
 use super::sides::{is_cluster, remove_namespace};
@@ -22,7 +19,7 @@ use crate::runbooks::journal::Record;
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_volumes;
-use crate::runbooks::workload::{API_SERVER, Workload, replicas_of};
+use crate::runbooks::workload::{API_SERVER, Workload};
 use crate::runbooks::{RunbookError, refused, unpause};
 
 const STEPS_BACK: [(Step, &str); 10] = [
@@ -129,10 +126,7 @@ impl MoveCluster {
         (record.undo, record.done) = (true, 0);
         record.follow(self.choose(record).await?);
         let source = self.refill(&self.source);
-        // An undo that was abandoned has left etcd down, and only the next one can start it.
-        let is_left_down = record.work.returned.is_some()
-            && (source.has_script().await?
-                || source.etcd().get().await?.is_some_and(|it| replicas_of(&it) == 0));
+        let is_left_down = self.is_left_down(record).await?;
         if record.work.way == Way::Refill {
             let ready = source.etcd().ready().await?;
             if ready < record.replicas_of(ETCD) && !is_left_down {
@@ -298,6 +292,7 @@ impl MoveCluster {
                         !objects::is_of(&it.1, &record.run) && objects::namesake(&old, it).is_none()
                     });
                     self.refuse_machines(&new, "destination")?;
+                    self.refill(source).etcd().refuse_deleted_claims().await?;
                     self.remove_from(destination, &self.copied_roots(record).await?).await?;
                 }
                 self.remove_configuration(record).await?;
@@ -392,10 +387,7 @@ impl MoveCluster {
             && let Some(found) = self.namespace_on(destination).await?
         {
             // If somebody has deleted the namespace, the operator has created it again for our copy.
-            let ours = Patch::Merge(json!({ "metadata": { "annotations": { RUN: record.run } } }));
-            let namespaces = Api::<Namespace>::all(destination.clone());
-            let marked = namespaces.patch(namespace, &PatchParams::default(), &ours).await;
-            marked.map_err(RunbookError::api(format!("annotate namespace {namespace}")))?;
+            self.mark_namespace(destination, RUN).await?;
             if found.metadata.deletion_timestamp.is_none() {
                 self.save_stopped(&roots).await?;
             }

@@ -9,6 +9,7 @@ use kube::Client;
 use super::way_back::Way;
 use super::{Move, MoveCluster, Step};
 use crate::runbooks::journal::Record;
+use crate::runbooks::refill::has_restore;
 use crate::runbooks::workload::{ready_of, replicas_of};
 use crate::runbooks::{RunbookError, refused};
 
@@ -77,10 +78,13 @@ impl MoveCluster {
         let has_started = record.has_undone(Step::StartSource);
         let on_destination = match step {
             _ if is_given_up => None,
-            Some(step) if step.needs_destination() => self.writes_on_destination(record).await?,
+            Some(step) if step.needs_destination() => {
+                let is_final = step == Step::RemoveDestination && way != Way::Early;
+                self.writes_on_destination(record, is_final).await?
+            }
             // The source does not wait for a dead destination. The last step looks again.
             _ if has_started || way == Way::Early => None,
-            _ => self.writes_on_destination(record).await.unwrap_or(None),
+            _ => self.writes_on_destination(record, false).await.unwrap_or(None),
         };
         let source = self.refill(&self.source);
         let otherwise = match &record.work.returned {
@@ -91,7 +95,7 @@ impl MoveCluster {
             Some(_) => Choice::Saved,
         };
         let matters = on_destination.is_some() || otherwise == Choice::Saved;
-        let on_source = if matters { self.writes_on_source(record).await? } else { None };
+        let on_source = if matters { self.writes_on_source(record, false).await? } else { None };
         let facts = Facts {
             source_has_writes: on_source.is_some(),
             destination: match on_destination {
@@ -119,11 +123,14 @@ impl MoveCluster {
         record: &Record<Move>,
         step: Step,
     ) -> Result<(), RunbookError> {
-        let Some(write) = self.writes_on_source(record).await? else { return Ok(()) };
+        // These steps leave the data of the source behind for good.
+        let is_final = matches!(step, Step::StartCluster | Step::RemoveSource)
+            && !self.is_left_down(record).await?;
+        let Some(write) = self.writes_on_source(record, is_final).await? else { return Ok(()) };
         let remedy = if step == Step::RemoveSource {
             format!("save what you need from etcd on the source, then {GIVE_UP_SOURCE}")
         } else if record.work.returned.is_some()
-            || !matches!(self.writes_on_destination(record).await, Ok(None))
+            || !matches!(self.writes_on_destination(record, false).await, Ok(None))
         {
             format!("either {GIVE_UP}; or {GIVE_UP_SOURCE}")
         } else {
@@ -146,6 +153,7 @@ impl MoveCluster {
     async fn writes_on_source(
         &self,
         record: &Record<Move>,
+        is_final: bool,
     ) -> Result<Option<String>, RunbookError> {
         let Move { moved: Some(moved), refills, generation, .. } = &record.work else {
             return Ok(None);
@@ -154,7 +162,7 @@ impl MoveCluster {
             return Ok(None);
         }
         let known: Vec<_> = refills.iter().copied().chain([moved.revision]).collect();
-        match self.history(&self.source, &known).await? {
+        match self.history(&self.source, &known, is_final).await? {
             History::Read(write) => return Ok(write),
             History::Hidden => return Err(hidden("source", GIVE_UP_SOURCE)),
             History::Unavailable => {}
@@ -171,13 +179,14 @@ impl MoveCluster {
     async fn writes_on_destination(
         &self,
         record: &Record<Move>,
+        is_final: bool,
     ) -> Result<Option<String>, RunbookError> {
         let Some(known) = record.work.saved_revision() else { return Ok(None) };
         if self.created_namespace(record).await?.is_none() && !self.has_copy(record).await? {
             return Ok(None);
         }
         let has_started = self.destination_has_started().await?;
-        match self.history(&self.destination, &[known]).await? {
+        match self.history(&self.destination, &[known], is_final).await? {
             History::Read(write) => return Ok(write),
             History::Hidden if has_started => return Err(hidden("destination", GIVE_UP)),
             History::Hidden | History::Unavailable => {}
@@ -191,20 +200,39 @@ impl MoveCluster {
     }
 
     /// Asks etcd for the first write after the highest `known` revision that it has reached.
-    async fn history(&self, side: &Client, known: &[u64]) -> Result<History, RunbookError> {
-        let side = self.refill(side);
-        let Some(set) = side.etcd().get().await?.filter(|set| replicas_of(set) > 0) else {
-            return Ok(History::Unavailable);
-        };
-        if let Some(now) = side.revision().await {
+    ///
+    /// If the answer `is_final`, an etcd that is down proves nothing as long as its volumes exist.
+    async fn history(
+        &self,
+        client: &Client,
+        known: &[u64],
+        is_final: bool,
+    ) -> Result<History, RunbookError> {
+        let side = self.refill(client);
+        let set = side.etcd().get().await?.filter(|set| replicas_of(set) > 0);
+        if set.is_some()
+            && let Some(now) = side.revision().await
+        {
             let Some(known) = known.iter().filter(|known| **known <= now).max() else {
                 return Ok(History::Unavailable);
             };
             let write = side.first_write_after(*known).await?;
             return Ok(History::Read(write.map(|write| write.to_string())));
         }
-        let serves = ready_of(&set) > replicas_of(&set) / 2;
-        Ok(if serves { History::Hidden } else { History::Unavailable })
+        let is_hidden = set.is_some_and(|set| ready_of(&set) > replicas_of(&set) / 2)
+            || is_final
+                && side.etcd().has_claims().await?
+                && !self.is_being_removed(client).await?;
+        Ok(if is_hidden { History::Hidden } else { History::Unavailable })
+    }
+
+    /// Returns `true` if an undo that was abandoned has left etcd on the source down. Only the next undo starts it.
+    pub(super) async fn is_left_down(&self, record: &Record<Move>) -> Result<bool, RunbookError> {
+        if record.work.returned.is_none() {
+            return Ok(false);
+        }
+        let set = self.refill(&self.source).etcd().get().await?;
+        Ok(set.is_some_and(|set| replicas_of(&set) == 0 || has_restore(&set)))
     }
 }
 
@@ -212,7 +240,7 @@ impl MoveCluster {
 enum History {
     /// The first new write, if there is one.
     Read(Option<String>),
-    /// Most pods are ready, so other clients may write. This process gets no answer.
+    /// etcd may have new writes, but this process gets no answer.
     Hidden,
     /// etcd is down, or has lost its data.
     Unavailable,
@@ -232,7 +260,7 @@ pub(super) fn start_of(backup: &Backup) -> u64 {
 
 fn hidden(side: &str, remedy: &str) -> RunbookError {
     RunbookError::Etcd(
-        format!("the pods of etcd on the {side} are ready, but do not tell this program if they have new writes; repair the connection, or {remedy}").into(),
+        format!("etcd on the {side} does not tell this program if it has new writes; start etcd there or repair the connection, or {remedy}").into(),
     )
 }
 
