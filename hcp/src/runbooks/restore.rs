@@ -151,7 +151,7 @@ impl RestoreInPlace {
                 let earlier = unbegun.as_ref().map(|it| &it.work).filter(|it| it.is_named);
                 let named = backup.or_else(|| Some(&earlier?.backup));
                 let planned = async {
-                    // The caller may mean that backup, or may know nothing of that run.
+                    // The caller may have forgotten the old run, so no default is safe.
                     if let Some(old) = earlier.filter(|it| backup.is_none() && it.is_old()) {
                         return Err(refused(format!(
                             "a restore from {} was begun at {:.0}, and is still in its first step; name the right backup, or undo that restore",

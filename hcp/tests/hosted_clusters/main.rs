@@ -39,7 +39,7 @@ async fn keys(etcd: &HostedEtcd) -> Vec<String> {
 }
 
 /// Changes the record of a run.
-async fn change_record(env: &KubeEnv, change: fn(&mut Value)) {
+async fn change_record(env: &KubeEnv, change: impl FnOnce(&mut Value)) {
     let leases = Api::<Lease>::namespaced(env.client(), "clusters-prod");
     let lease = leases.get("hcp-runbook").await.unwrap();
     let mut record: Value = serde_json::from_str(&lease.annotations()["hcp/runbook"]).unwrap();

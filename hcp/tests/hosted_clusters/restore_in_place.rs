@@ -466,6 +466,18 @@ async fn a_restore_is_undone_though_a_member_was_broken_before() {
     let test = async {
         let before = generation().await;
         drop(world.stalled_after_step("forbid automatic repairs of etcd").await);
+        // Even this early, the undo notices that etcd has a lower revision than before.
+        let shift = async |by: i64| {
+            change_record(&world.env, |record| {
+                let highest = &mut record["work"]["highest"];
+                *highest = (highest.as_i64().unwrap() + by).into();
+            })
+            .await;
+        };
+        shift(1).await;
+        let refused = world.plan(&client).await.unwrap().undo(|_| {}).await.unwrap_err();
+        assert!(refused.to_string().contains("has lost its data"), "{refused}");
+        shift(-1).await;
         world.plan(&client).await.unwrap().undo(|progress| println!("{progress}")).await.unwrap();
         assert_eq!(generation().await, before, "the API servers were stopped");
         world.is_as_before().await;

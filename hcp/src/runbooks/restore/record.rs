@@ -36,6 +36,8 @@ pub(in crate::runbooks) struct Restore {
     pub(super) has_stopped: bool,
     /// The state of etcd before its stop.
     pub(super) old: Etcd,
+    /// The highest revision of the old data that the run has seen.
+    highest: Option<u64>,
     /// The revision of the last write to the old data, if it is known.
     pub(super) last_write: Option<u64>,
     /// The generation of `kube-apiserver` after its last stop.
@@ -47,10 +49,15 @@ pub(in crate::runbooks) struct Restore {
 }
 
 impl Restore {
+    /// Notes the state of the old data.
+    pub(super) fn note(&mut self, old: Etcd) {
+        (self.old, self.highest) = (old, self.highest.max(old.revision));
+    }
+
     /// Sets the time of the restore, and the revision that follows from it.
     pub(super) fn stamp(&mut self, now: Timestamp) {
         // An earlier restore may have had a clock that was ahead.
-        let latest = self.backup.revision.max(self.revision).max(self.old.revision.unwrap_or(0));
+        let latest = self.backup.revision.max(self.revision).max(self.highest.unwrap_or(0));
         (self.since, self.revision) = (now, raised_revision(latest, now));
     }
 
@@ -72,13 +79,14 @@ impl Record<Restore> {
 
     /// Returns the state that etcd must have before the API starts.
     pub(super) fn needs(&self) -> Needs<'_> {
-        let Restore { old, backup, has_stopped, .. } = &self.work;
-        match (self.undo, old.revision) {
-            (false, _) => Needs { writes: true, ..Needs::data(self.data().revision, ANEW) },
-            _ if !has_stopped => Needs::default(),
-            (true, Some(revision)) => Needs::data(revision, ANEW),
-            // An etcd that did not serve before cannot be expected to serve now.
-            (true, None) => Needs { members: 0, ..Needs::data(backup.revision, ANEW) },
+        let Restore { highest, backup, has_stopped, .. } = &self.work;
+        if !self.undo {
+            Needs { writes: true, ..Needs::data(self.work.revision, ANEW) }
+        } else if highest.is_some() || *has_stopped {
+            Needs::data(highest.unwrap_or(backup.revision), ANEW)
+        } else {
+            // The run has stopped nothing that worked.
+            Needs::default()
         }
     }
 
@@ -148,6 +156,7 @@ pub(super) async fn begin(
             is_untouched: false,
             has_stopped: false,
             old: Etcd::default(),
+            highest: None,
             last_write: None,
             generation: None,
             attempts: 0,
@@ -168,7 +177,7 @@ mod tests {
         let work = json!({
             "backup": super::super::choice::tests::backup(7), "is_named": false, "since": "2026-01-01T00:00:00Z",
             "ready": 3, "working": [], "is_untouched": false, "has_stopped": false, "attempts": 0, "revision": 7,
-            "old": { "revision": old, "has_alarm": false, "healthy": 3 }, "history": hcp_etcd::History::default(),
+            "highest": old, "old": Etcd::default(), "history": hcp_etcd::History::default(),
         });
         let mut work: Restore = from_value(work).unwrap();
         work.stamp(work.since);

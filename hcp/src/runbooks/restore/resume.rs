@@ -1,5 +1,6 @@
-//! The checks before an unfinished restore goes on, in either direction. The cluster may have been in use meanwhile.
+//! Checks an unfinished restore before the run continues, in either direction. The cluster may have been in use meanwhile.
 
+use futures_util::FutureExt as _;
 use hcp_core::pause::{PausedKind, effective_state, observe, unpause};
 use hcp_etcd::{Clock as _, SystemClock};
 
@@ -84,6 +85,10 @@ impl RestoreInPlace {
             return Ok(journal);
         }
         let since = journal.record.work.since;
+        if self.api_server().get().await?.is_some_and(|it| replicas_of(&it) == 0) {
+            let found = journal.record.clone();
+            journal = journal.guard(self.refuse_unfit_data(&found).boxed()).await?;
+        }
         // No operator does this if a person has paused the cluster, too.
         for server in servers(client, namespace) {
             if server.get().await?.is_some_and(|it| replicas_of(&it) == 0) {
@@ -97,6 +102,12 @@ impl RestoreInPlace {
         Err(refused(format!(
             "the cluster has been in use since the restore of {since:.0}, which is closed now; for a new restore, plan again"
         )))
+    }
+
+    /// Refuses to start an API that a person has stopped, unless etcd serves its data.
+    async fn refuse_unfit_data(&self, record: &Record<Restore>) -> Result<(), RunbookError> {
+        let Some(problem) = record.needs().unmet(&self.refill()).await? else { return Ok(()) };
+        Err(refused(format!("repair etcd, or {ANEW}: {problem}")))
     }
 
     /// Returns `true` if an hour has passed, and the cluster serves without the rest of the restore.

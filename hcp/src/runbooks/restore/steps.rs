@@ -75,7 +75,7 @@ impl RestoreInPlace {
             Step::StopServers => {
                 record.work.generation = self.api_server().generation().await?;
                 if !record.undo {
-                    record.work.old = self.refill().state().await;
+                    record.work.note(self.refill().state().await);
                     if let Some(newest) = record.work.old.revision {
                         // A broken etcd must not stop its own restore.
                         let last = timeout(ANSWER, self.refill().last_write(newest)).await;
@@ -86,6 +86,10 @@ impl RestoreInPlace {
                 Ok(None)
             }
             Step::ForbidRepairs => {
+                if !record.undo {
+                    // An undo during the next step must know the data, too.
+                    record.work.note(self.refill().state().await);
+                }
                 let why = format!("{OURS} restores the backup of {}", record.work.backup.time);
                 self.refill().forbid_repairs(Some(&why)).await?;
                 Ok(None)
