@@ -290,7 +290,7 @@ impl MoveCluster {
     }
 
     /// Lets [`run`](Self::run) or [`undo`](Self::undo) go on with the data of the destination, though the source has got writes
-    /// since step 5. **These writes are lost.** First end the API server that makes them. Once an undo has started the source again, this
+    /// since step 5. **These writes are lost.** First end the API server that makes them. Once an undo has finished the start of the source, this
     /// has no effect.
     #[must_use]
     pub const fn giving_up_source(mut self) -> Self {
@@ -300,7 +300,7 @@ impl MoveCluster {
 
     /// Lets [`run`](Self::run) go on with a move whose [`undo`](Self::undo) cannot end, for example because the source cannot download the
     /// data. The destination starts again, with the specs that it had before the undo, except for their pauses.
-    /// This is possible if the move had reached step 10, until the undo has started the control plane on the source.
+    /// This is possible if the move had reached step 10, until the undo has finished the start of the source.
     #[must_use]
     pub const fn abandoning_undo(mut self) -> Self {
         self.abandons_undo = true;

@@ -29,6 +29,18 @@ const MANAGER: &str = "hcp";
 /// Annotations that say something about the old place of an object.
 const STALE: [&str; 2] =
     ["kubectl.kubernetes.io/last-applied-configuration", hcp_core::pause::MARKER_ANNOTATION];
+/// The fields of a `HostedCluster` and a node pool that refer to `ConfigMaps`.
+const MAP_FIELDS: [&str; 9] = [
+    "additionalTrustBundle",
+    "additionalTrustedCA",
+    "ca",
+    "clientCA",
+    "config",
+    "issuerCertificateAuthority",
+    "oauthMetadata",
+    "trustedCA",
+    "tuningConfig",
+];
 /// The number of attempts to delete an object before its controller changes it again.
 const ATTEMPTS: usize = 100;
 
@@ -350,16 +362,21 @@ pub(super) fn copy(object: &DynamicObject) -> DynamicObject {
     copy
 }
 
-/// Returns the names of all objects that a spec refers to, as in `pullSecret: {name: …}`.
-pub(super) fn references(spec: &Value) -> BTreeSet<String> {
+/// Returns the names of the Secrets or `ConfigMaps` that a spec may refer to, as in `pullSecret: {name: …}`. An unknown field counts for both kinds.
+pub(super) fn references(spec: &Value, kind: &str) -> BTreeSet<String> {
+    let may_refer = |field: &str| match kind {
+        "Secret" => !MAP_FIELDS.contains(&field),
+        _ => !field.ends_with("Secret") && !field.ends_with("Key"),
+    };
     match spec {
         Value::Object(members) => {
             // An object with a type, such as an identity provider, has a name of its own.
             let name = members.get("name").filter(|_| !members.contains_key("type"));
             let name = name.and_then(Value::as_str).map(str::to_owned);
-            members.values().flat_map(references).chain(name).collect()
+            let fields = members.iter().filter(|(field, _)| may_refer(field));
+            fields.flat_map(|(_, it)| references(it, kind)).chain(name).collect()
         }
-        Value::Array(items) => items.iter().flat_map(references).collect(),
+        Value::Array(items) => items.iter().flat_map(|it| references(it, kind)).collect(),
         _ => BTreeSet::new(),
     }
 }
@@ -429,10 +446,11 @@ mod tests {
     #[test]
     fn everything_that_is_referred_to_by_name_is_found() {
         let spec = json!({
-            "pullSecret": { "name": "pull" }, "clusterName": "prod",
+            "pullSecret": { "name": "pull" }, "clusterName": "prod", "unknown": { "name": "new" },
             "secretEncryption": { "aescbc": { "activeKey": { "name": "key" } } },
             "config": [{ "name": "tuning" }], "identityProviders": [{ "name": "github", "type": "GitHub" }],
         });
-        assert_eq!(references(&spec).into_iter().collect::<Vec<_>>(), ["key", "pull", "tuning"]);
+        assert_eq!(Vec::from_iter(references(&spec, "Secret")), ["key", "new", "pull"]);
+        assert_eq!(Vec::from_iter(references(&spec, "ConfigMap")), ["new", "tuning"]);
     }
 }

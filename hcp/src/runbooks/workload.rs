@@ -4,8 +4,11 @@ use futures_util::future::try_join_all;
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::api::{Api, DeleteParams, DynamicObject, ListParams, Preconditions};
+use kube::core::Selector;
 use kube::{Client, ResourceExt};
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::RunbookError;
@@ -256,10 +259,9 @@ impl Workload {
     }
 
     async fn pods(&self, object: &DynamicObject) -> Result<Vec<Pod>, RunbookError> {
-        let labels = object.data.pointer("/spec/selector/matchLabels").and_then(Value::as_object);
-        let labels = labels.into_iter().flatten();
-        let labels = labels.map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or("")));
-        let labels = ListParams::default().labels(&labels.collect::<Vec<_>>().join(","));
+        let selector = LabelSelector::deserialize(&object.data["spec"]["selector"]).ok();
+        let selector = selector.and_then(|it| Selector::try_from(it).ok()).unwrap_or_default();
+        let labels = ListParams::default().labels_from(&selector);
         let failed = RunbookError::api(format!("list the pods of {}", self.name));
         Ok(self.pods.list(&labels).await.map_err(failed)?.items)
     }

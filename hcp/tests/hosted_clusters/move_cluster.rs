@@ -29,6 +29,14 @@ async fn checks_machines(side: &Side) -> bool {
     !checks.get("prod").await.unwrap().annotations().contains_key("cluster.x-k8s.io/paused")
 }
 
+/// Deletes the `HostedControlPlane`. Its finalizer keeps it, as it does until the real operator has removed everything.
+async fn delete_plane(side: &Side) {
+    let planes = side.operator.api("HostedControlPlane");
+    let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } });
+    planes.patch("prod", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();
+    planes.delete("prod", &DeleteParams::default()).await.unwrap();
+}
+
 /// Returns a cluster with the name of the one that moves. Its operators do nothing.
 fn stranger() -> Value {
     let mut spec = Specs::full().hosted_cluster;
@@ -704,6 +712,9 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         let undo = async || plan().await.undo(|step| println!("{step}")).await;
         let refused = plan().await.run(|step| println!("{step}")).await.unwrap_err().to_string();
         assert!(refused.contains("has lost its data"), "{refused}");
+        delete_plane(&world.destination).await;
+        let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("is being deleted on the side"), "{refused}");
         let refused = undo().await.unwrap_err().to_string();
         assert!(refused.contains("lacks data that the source has"), "{refused}");
 
@@ -831,6 +842,9 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         }
         let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("deleted Machine computer-0"), "{refused}");
+        delete_plane(&world.source).await;
+        let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("deleted the HostedControlPlane"), "{refused}");
         let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } });
         let clusters = world.source.operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();

@@ -176,6 +176,29 @@ impl MoveCluster {
         )))
     }
 
+    /// Returns `true` if somebody has deleted the `HostedControlPlane` of the source.
+    pub(super) async fn has_lost_plane(&self) -> Result<bool, RunbookError> {
+        let planes = Objects::new(&self.source, &self.namespace, HYPERSHIFT, "HostedControlPlane");
+        Ok(planes.list().await?.iter().all(|it| it.metadata.deletion_timestamp.is_some()))
+    }
+
+    /// Refuses to rely on a side whose operators will remove the control plane or all machines.
+    pub(super) async fn refuse_dying(&self, side: &Client) -> Result<(), RunbookError> {
+        let namespace = &self.namespace;
+        for (group, kind) in
+            [(HYPERSHIFT, "HostedControlPlane"), ("cluster.x-k8s.io/v1beta1", "Cluster")]
+        {
+            let all = Objects::new(side, namespace, group, kind).list().await?;
+            if let Some(found) = all.iter().find(|it| it.metadata.deletion_timestamp.is_some()) {
+                return Err(refused(format!(
+                    "{kind} {namespace}/{} is being deleted on the side that should keep the cluster; go the other way, with `undo` or `run`; if that is refused, see \"Giving a run up by hand\" in the documentation of hcp::runbooks",
+                    found.name_any()
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the routes and load balancers of one side.
     pub(super) async fn names(&self, side: &Client) -> Result<objects::Graph, RunbookError> {
         let mut names = objects::Graph::new();
@@ -207,7 +230,9 @@ impl MoveCluster {
         for kind in ["HostedCluster", "NodePool"] {
             let all = Objects::new(side, &self.target.namespace, HYPERSHIFT, kind).list().await?;
             let others = all.iter().filter(|it| !except.contains(&it.uid().unwrap_or_default()));
-            used.extend(others.flat_map(|it| objects::references(&it.data["spec"])));
+            for (it, kind) in others.flat_map(|it| [(it, "Secret"), (it, "ConfigMap")]) {
+                used.extend(objects::references(&it.data["spec"], kind));
+            }
         }
         Ok(used)
     }

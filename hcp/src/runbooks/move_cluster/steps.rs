@@ -136,12 +136,15 @@ impl MoveCluster {
         if must_stop && let Some(missing) = Workload::stop_all(source, namespace).await? {
             return Ok(Some(missing));
         }
-        let new = self.refill(self.staying(record));
+        let (new, needs) = (self.refill(self.staying(record)), record.needs(step));
+        if needs.data.is_some() {
+            self.refuse_dying(new.client).await?;
+        }
         if step == Step::StartSource {
             // The way back may have stopped etcd before a person chose its data.
             new.etcd().start(record.replicas_of(ETCD), 0).await?;
         }
-        record.needs(step).unmet(&new).await
+        needs.unmet(&new).await
     }
 
     /// Works on a step of the move. The way back shares those that fill etcd.
@@ -274,7 +277,7 @@ impl MoveCluster {
         let name = &self.target.name;
         let old = self.clusters(&self.source).get(name).await?;
         Ok(match old {
-            Some(old) => old.metadata.deletion_timestamp.is_some(),
+            Some(old) => old.metadata.deletion_timestamp.is_some() || self.has_lost_plane().await?,
             None => self.clusters(&self.destination).get(name).await?.is_some(),
         })
     }
@@ -285,10 +288,11 @@ impl MoveCluster {
         side: &Client,
         roots: &objects::Graph,
     ) -> Result<objects::Graph, RunbookError> {
-        let named = roots.iter().flat_map(|(_, root)| objects::references(&root.data["spec"]));
-        let named: BTreeSet<_> = named.collect();
         let mut found = objects::Graph::new();
         for kind in ["Secret", "ConfigMap"] {
+            let named =
+                roots.iter().flat_map(|(_, it)| objects::references(&it.data["spec"], kind));
+            let named: BTreeSet<_> = named.collect();
             let kind = Objects::new(side, &self.target.namespace, "v1", kind);
             let objects = kind.list().await?.into_iter();
             let objects = objects.filter(|object| named.contains(&object.name_any()));

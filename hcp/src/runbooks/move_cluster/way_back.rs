@@ -229,6 +229,9 @@ impl MoveCluster {
         let pools = nodes.keys().filter(|_| *has_machines).map(|name| ("NodePool", name));
         let gone = [("HostedCluster", &self.target.name)].into_iter().chain(pools).find(is_gone);
         let mut gone = gone.map(|(kind, name)| format!("{kind} {name}"));
+        if gone.is_none() && self.has_lost_plane().await? {
+            gone = Some("the HostedControlPlane".to_owned());
+        }
         if gone.is_none() && *has_machines {
             // Such a deletion waits for the controllers of the source.
             let machines = objects::machines(&self.source, &self.namespace).await?;
@@ -447,7 +450,7 @@ impl MoveCluster {
             if let Some(field) = fields.find(|field| old[field] != new[field]) {
                 return Ok(Some(format!("spec.{field}")));
             }
-            for name in objects::references(&new["secretEncryption"]) {
+            for name in objects::references(&new["secretEncryption"], "Secret") {
                 let old = secrets.get(&name).await?.map(|it| it.data);
                 if secrets
                     .at(destination)

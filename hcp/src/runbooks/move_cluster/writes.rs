@@ -129,6 +129,8 @@ impl MoveCluster {
         let Some(write) = self.writes_on_source(record, is_final).await? else { return Ok(()) };
         let remedy = if step == Step::RemoveSource {
             format!("save what you need from etcd on the source, then {GIVE_UP_SOURCE}")
+        } else if record.undo {
+            format!("finish the undo; or {GIVE_UP_SOURCE}")
         } else if record.work.returned.is_some()
             || !matches!(self.writes_on_destination(record, false).await, Ok(None))
         {
