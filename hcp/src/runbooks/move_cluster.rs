@@ -169,6 +169,8 @@ pub(super) struct Move {
     has_machines: bool,
     /// The names of the copied Machines.
     machines: Vec<String>,
+    /// The number of steps that were done when the undo began.
+    turned_at: usize,
     /// The steps of the way back.
     way: Way,
     /// `true` if the way back may have replaced the data of the source.
@@ -300,7 +302,7 @@ impl MoveCluster {
 
     /// Lets [`run`](Self::run) go on with a move whose [`undo`](Self::undo) cannot end, for example because the source cannot download the
     /// data. The destination starts again, with the specs that it had before the undo, except for their pauses.
-    /// This is possible if the move had reached step 10, until the undo has finished the start of the source.
+    /// This is possible until the undo has finished the start of the source.
     #[must_use]
     pub const fn abandoning_undo(mut self) -> Self {
         self.abandons_undo = true;

@@ -749,15 +749,31 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         world.undo_without_waiting().await.unwrap();
         world.old.fail_starts("etcd-2", false).await.unwrap();
 
-        // Somebody writes other data into a copy.
+        // An undo has just begun, and somebody deletes an object of Cluster API. The move can still go on.
         world.killed_at("back up etcd", true).await;
+        change_record(&world.source.env, |it| {
+            (it["undo"], it["done"], it["work"]["turned_at"]) = (true.into(), 0.into(), 5.into());
+        })
+        .await;
+        let (machines, create) = (world.source.machines(), PostParams::default());
+        let metadata = json!({ "name": "old", "finalizers": ["example.com/computer"] });
+        let old = json!({ "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "Machine", "metadata": metadata });
+        machines.create(&create, &from_value(old).unwrap()).await.unwrap();
+        machines.delete("old", &DeleteParams::default()).await.unwrap();
+        let refused = world.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("deleted Machine old"));
+        let free = Patch::Merge(json!({ "metadata": { "finalizers": null } }));
+        machines.patch("old", &PatchParams::default(), &free).await.unwrap();
+
+        // Somebody writes other data into a copy.
         let secrets = Api::<Secret>::namespaced(destination.clone(), "clusters");
         let renew = async |key: &str| {
             let key = Patch::Merge(json!({ "stringData": { "key": key } }));
             secrets.patch("ssh-key", &PatchParams::default(), &key).await.unwrap();
         };
         renew("renewed").await;
-        let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
+        let refused =
+            world.plan(&source, &destination).await.unwrap().abandoning_undo().run(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("another Secret clusters/ssh-key"));
         // A part that worked before the move does not start again.
         World::add_broken_deployment(&world.source).await;

@@ -271,7 +271,10 @@ impl MoveCluster {
         record: &Record<Move>,
         step: Step,
     ) -> Result<bool, RunbookError> {
-        if record.undo || step <= Step::StopSource {
+        if record.undo
+            || step < Step::StopSource
+            || step == Step::StopSource && self.has_api_server(&self.source).await?
+        {
             return Ok(false);
         }
         let name = &self.target.name;

@@ -86,7 +86,8 @@ impl Record<Move> {
 impl MoveCluster {
     /// Leaves the way back, if the caller wants that and the destination has all that it needs.
     pub(super) async fn turn_forward(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
-        if !record.work.has_machines || record.has_undone(Step::StartSource) {
+        let Move { has_machines, way, turned_at, .. } = record.work;
+        if !has_machines && way != Way::Early || record.has_undone(Step::StartSource) {
             return Err(refused("this move is being undone; finish that with `undo`"));
         } else if !self.abandons_undo {
             return Err(refused(
@@ -95,7 +96,7 @@ impl MoveCluster {
         }
         self.refuse_late_writes(record, Step::StartCluster).await?;
         (record.work.generation_back, record.work.is_given_up) = (None, false);
-        (record.undo, record.done) = (false, Step::StartCluster as usize);
+        (record.undo, record.done) = (false, turned_at.min(Step::StartCluster as usize));
         Ok(())
     }
 
@@ -117,7 +118,8 @@ impl MoveCluster {
                 "the cluster is being removed from the source; run the move to its end, then move the cluster back",
             ));
         }
-        if done > Step::StopSource as usize {
+        record.work.turned_at = done;
+        if done > Step::StopSource as usize || self.has_stopped_source(record).await? {
             self.refuse_deleted(record).await?;
         }
         if record.work.has_machines || self.has_copy(record).await.unwrap_or(false) {
@@ -198,10 +200,7 @@ impl MoveCluster {
         step: Step,
     ) -> Result<(), RunbookError> {
         // Once the source runs again, its operators do what people ask for.
-        if record.work.has_machines
-            && !record.has_undone(Step::StartSource)
-            && !self.has_api_server(&self.source).await?
-        {
+        if !record.has_undone(Step::StartSource) && self.has_stopped_source(record).await? {
             self.refuse_deleted(record).await?;
         }
         let before = (record.work.way, record.done);
@@ -215,7 +214,13 @@ impl MoveCluster {
         )))
     }
 
-    /// Refuses if somebody has deleted the cluster on the source. Once the destination has copies, node pools and machines count, too.
+    /// Returns `true` if the move had stopped the API on the source before the undo, and it has not started since.
+    async fn has_stopped_source(&self, record: &Record<Move>) -> Result<bool, RunbookError> {
+        Ok(record.work.turned_at >= Step::StopSource as usize
+            && !self.has_api_server(&self.source).await?)
+    }
+
+    /// Refuses if somebody has deleted the cluster or machines on the source. Once the destination has copies, node pools count, too.
     async fn refuse_deleted(&self, record: &Record<Move>) -> Result<(), RunbookError> {
         let roots = self.roots(&self.source).await?;
         let is_gone = |(kind, name): &(&str, &String)| {
@@ -232,7 +237,7 @@ impl MoveCluster {
         if gone.is_none() && self.has_lost_plane().await? {
             gone = Some("the HostedControlPlane".to_owned());
         }
-        if gone.is_none() && *has_machines {
+        if gone.is_none() {
             // Such a deletion waits for the controllers of the source.
             let machines = objects::machines(&self.source, &self.namespace).await?;
             let found = machines.iter().find(|(_, it)| it.metadata.deletion_timestamp.is_some());
@@ -260,6 +265,8 @@ impl MoveCluster {
         let Self { source, destination, namespace, target, .. } = self;
         match step {
             Step::StopDestination => {
+                // Without its configuration, the operator of the source would not start the cluster.
+                self.complete_configuration(record, &self.roots(source).await?).await?;
                 if let Some(missing) = self.stop_destination(record).await? {
                     return Ok(Some(missing));
                 }
