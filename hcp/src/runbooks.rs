@@ -31,7 +31,7 @@
 //!
 //! Then release the cluster on the side that keeps it:
 //!
-//! 1. Delete the Lease `hcp-runbook`, and remove the annotation `etcd.hcp/hands-off` from the Lease `hcp-etcd`.
+//! 1. Delete the Lease `hcp-runbook` and the Secret `hcp-restore`, and remove the annotation `etcd.hcp/hands-off` from the Lease `hcp-etcd`.
 //! 2. Remove `spec.pausedUntil` and the annotation [`MARKER_ANNOTATION`](hcp_core::pause::MARKER_ANNOTATION) from the `HostedCluster` and its
 //!    node pools.
 //! 3. After a move, remove the annotation `cluster.x-k8s.io/paused` from all objects of Cluster API. Release the `MachineHealthCheck`s last,

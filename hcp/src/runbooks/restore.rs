@@ -245,7 +245,7 @@ impl RestoreInPlace {
     ///
     /// An hour after the stop of etcd, a restore that has passed step 9, or whose API serves again, can no longer be undone: `run` and `undo` close it. If the API is down
     /// then, `undo` first backs up the writes that the restored data have got. Each volume also keeps them, in `data.restored-….undone`.
-    /// While the newest backup has undone data, you must name the backup of a restore.
+    /// If the store has a backup of the undone data, `undo` tries to back up the old data at its end. From then on, you must name the backup of a restore.
     ///
     /// If etcd had no quorum, the restore cannot be undone after step 3: members that have lost their volumes could start an empty cluster.
     /// `undo` needs a majority of members with their old data. It waits five minutes for a pod that cannot start, and does not repair its member.
@@ -298,7 +298,11 @@ impl RestoreInPlace {
             } as usize;
             journal.save().await?;
         }
-        super::run(&self, journal, progress).await?.close().await
+        let mut journal = super::run(&self, journal, progress).await?;
+        // The store may be the reason for the undo, so its failure must not stop the end.
+        let restored = journal.record.data().revision;
+        let _ = journal.hold(self.outdate_backups(restored).boxed()).await?;
+        journal.close().await
     }
 
     fn refill(&self) -> Refill<'_> {

@@ -352,7 +352,7 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         let plan = world.plan(&client).await.unwrap();
         plan.undo(|progress| println!("{progress}")).await.unwrap();
         let refused = world.plan(&client).await.unwrap_err().to_string();
-        assert!(refused.contains("as after an undo"), "{refused}");
+        assert!(refused.contains("has gone back to older ones"), "{refused}");
     };
     world.with_operators(test.boxed_local()).await;
     world.etcd.wait_ready().await.unwrap();
@@ -414,7 +414,7 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         world.etcd.wait_ready().await.unwrap();
         world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap();
         let backups = world.store.list(PROD).await.unwrap();
-        assert_eq!(backups[0].keys, backups[1].keys + 1, "no backup has the second write");
+        assert_eq!(backups[1].keys, backups[2].keys + 1, "no backup has the second write");
     };
     world.with_operators(test.boxed_local()).await;
 }

@@ -125,6 +125,15 @@ impl RestoreInPlace {
         Ok(record.done > Step::StartServers as usize || self.api_server().ready().await? > 0)
     }
 
+    /// Backs up the old data if the newest backup has the undone data. That backup must not be the default of the next restore.
+    pub(super) async fn outdate_backups(&self, restored: u64) -> Result<(), RunbookError> {
+        let cluster = self.target.to_string();
+        if self.store.list(&cluster).await?.first().is_some_and(|it| it.revision >= restored) {
+            self.store.take(&cluster, &self.refill().connect().await?).await?;
+        }
+        Ok(())
+    }
+
     /// Refuses an undo that could destroy the old data. Backs up the writes that a late undo takes from the cluster.
     pub(super) async fn prepare_undo(&self, record: &Record<Restore>) -> Result<(), RunbookError> {
         if !record.undo && record.done >= Step::StopEtcd as usize && !record.had_quorum() {
