@@ -2,7 +2,10 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
 use http::{Method, Request, Response, StatusCode, Uri};
 use hyper_util::client::legacy::Client as HyperClient;
 use hyper_util::client::legacy::connect::HttpConnector;
@@ -15,6 +18,7 @@ use rustls::RootCertStore;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::json;
+use tokio::task::spawn_blocking;
 use tower::retry::Policy;
 use tower::{BoxError, ServiceBuilder};
 
@@ -111,7 +115,7 @@ impl Access {
 struct BusyReads(RetryPolicy);
 
 impl<B> Policy<Request<Body>, Response<B>, BoxError> for BusyReads {
-    type Future = tokio::time::Sleep;
+    type Future = BoxFuture<'static, ()>;
 
     fn retry(
         &mut self,
@@ -119,11 +123,12 @@ impl<B> Policy<Request<Body>, Response<B>, BoxError> for BusyReads {
         answer: &mut Result<Response<B>, BoxError>,
     ) -> Option<Self::Future> {
         let is_busy = answer.as_ref().is_ok_and(|it| it.status() == StatusCode::TOO_MANY_REQUESTS);
-        if is_busy && request.method() == Method::GET {
-            self.0.retry(request, answer)
-        } else {
-            None
+        if !is_busy || request.method() != Method::GET {
+            return None;
         }
+        // The policy counts the attempts. Its delay would never end in a test that has frozen the clock of Tokio.
+        drop(self.0.retry(request, answer)?);
+        Some(spawn_blocking(|| std::thread::sleep(Duration::from_secs(1))).map(drop).boxed())
     }
 
     fn clone_request(&mut self, request: &Request<Body>) -> Option<Request<Body>> {
