@@ -85,7 +85,7 @@ impl Record<Restore> {
         } else if highest.is_some() || *has_stopped {
             Needs::data(highest.unwrap_or(backup.revision), ANEW)
         } else {
-            // The run has stopped nothing that worked.
+            // The undo began before step 3, or etcd did not serve before the run.
             Needs::default()
         }
     }
