@@ -289,9 +289,11 @@ fn redact_log(log: &str) -> String {
 
 #[test]
 fn logs_lose_their_secrets() {
-    let escaped = json!({ "body": json!({ "user": "me", "password": PLANTED }).to_string() });
+    let escaped =
+        |password| json!({ "body": json!({ "password": password, "user": "me" }).to_string() });
     for line in [
-        escaped.to_string(),
+        escaped(PLANTED.to_owned()).to_string(),
+        escaped(format!("a\"{PLANTED}\\")).to_string(),
         json!({ "key": private_key(), "user": "me" }).to_string(),
         format!("I0201 10:00:00 user=me token={PLANTED}"),
         format!("user=me config={{Password:{PLANTED} Port:5432}}"),

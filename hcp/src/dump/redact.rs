@@ -49,10 +49,12 @@ const KEY: &str = r#"(?:
     | (?:access|account|api|client|encryption|license|master|private|routing|secret|service|shared|signing|user)
       [-_.]?keys?(?:[-_.]?(?:data|id|base))? )"#;
 
-/// A value: a text in quotes, which can be converted as in `string("…")`, a block of YAML, a list, or a word.
+/// A value: a text in quotes, which can be converted as in `string("…")`, a block of YAML, a list, or a word. In JSON inside of JSON, a
+/// quote with three backslashes is a part of the text.
 const VALUE: &str = r#"(?:
     """ .*? (?: """ | $ ) | ''' .*? (?: ''' | $ )
-    | (?: [bru] | [\w.*\[\]]+\( )? (?: \\+" .*? (?: \\+" | $ ) | " (?: \\. | [^"\\] )* "? | ' (?: [^'] | '' )* '? )
+    | (?: [bru] | [\w.*\[\]]+\( )? (?:
+        \\" (?: \\\\ \\?. | \\[^"] | [^\\] )* (?: \\" )? | \\+" .*? (?: \\+" | $ ) | " (?: \\. | [^"\\] )* "? | ' (?: [^'] | '' )* '? )
     | [|>][-+0-9]* [\ \t]* (?: \n[\ \t]+[^\n]* )+
     | \[\]\w+\{ [^}]* \} | \[ [^\]]+ (?: \] | $ ) [^\s"'\\,}]* | \{ \\*"value\\*" [^}]* \}
     | [^\s"'\\]+ (?: '\w [^\s"'\\]* )* )"#;
