@@ -77,6 +77,8 @@ use self::task::{Error, Work, supervise};
 const HEARTBEAT: Duration = Duration::from_secs(15);
 /// The time in which the Kubernetes API must answer. It gives up a request at this time itself.
 const ANSWER: Duration = Duration::from_secs(60);
+/// The pause between a failed watch and the next list of all its objects.
+const RELIST: Duration = Duration::from_secs(5);
 /// The time for tasks to end when the process must.
 const GOODBYE: Duration = Duration::from_secs(20);
 
@@ -382,12 +384,17 @@ where
     };
     // After a restore of its etcd, the API server accepts a watch from the future, and sends nothing. So each error leads to a new list.
     let start = move || watcher(Api::all(client.clone()), watcher::Config::default()).boxed();
-    let events = unfold((start(), start), async |(mut events, start)| {
+    let events = unfold((Some(start()), start), async |(events, start)| {
+        if events.is_none() {
+            // The backoff of kube would begin again with each `Init`.
+            sleep(RELIST).await;
+        }
+        let mut events = events.unwrap_or_else(&start);
         let event = events.next().await?;
-        let events = if event.is_err() { start() } else { events };
+        let events = event.is_ok().then_some(events);
         Some((event, (events, start)))
     });
-    let events = events.default_backoff().try_filter_map(move |event| {
+    let events = events.try_filter_map(move |event| {
         ready(Ok(match event {
             Event::Init => {
                 // An object that could not be read may be gone by now.
