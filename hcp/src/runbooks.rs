@@ -56,8 +56,8 @@ use std::fmt;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use hcp_core::control_plane_namespace;
 use hcp_core::pause::{self, PauseError, PauseGap, PauseRequest, PausedUntil, Target};
+use hcp_core::{Finding, control_plane_namespace};
 use hcp_etcd::backup::{Backup, BackupError};
 use hcp_etcd::{Clock as _, SystemClock};
 use kube::Client;
@@ -82,6 +82,9 @@ const LONGEST: Duration = Duration::from_secs(60 * 60);
 const TURN: Duration = Duration::from_secs(60);
 /// The time in which the Kubernetes API must answer.
 const ANSWER: Duration = Duration::from_secs(20);
+
+/// The remedy if neither `run` nor `undo` can end.
+const BY_HAND: &str = "see \"Giving a run up by hand\" in the documentation of hcp::runbooks";
 
 /// The reason why a runbook did not begin, or stopped.
 #[non_exhaustive]
@@ -285,7 +288,10 @@ async fn pause<W>(
             matches!(gap.rule, PauseGap::NotObserved { .. } | PauseGap::StillActive { .. });
         !(is_stopped && is_report && gap.object.starts_with("HostedControlPlane"))
     });
-    Ok((!missing.gaps.is_empty()).then(|| missing.to_string()))
+    // A healthy run shows these, too, so they must not read like refusals.
+    let gaps = missing.gaps.iter().map(Finding::row);
+    let gaps = gaps.map(|gap| format!("\n  {}: {}; {}", gap.object, gap.message, gap.remedy));
+    Ok(gaps.reduce(|all, gap| all + &gap).map(|all| format!("waiting for the operators{all}")))
 }
 
 /// Ends the pause of this run. Returns what the operators still have to do.

@@ -13,10 +13,10 @@ use kube::Client;
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams};
 use serde_json::{Value, json};
 
-use super::RunbookError;
 use super::fitness::Etcd;
 use super::objects::Objects;
 use super::workload::{Workload, replicas_of};
+use super::{BY_HAND, RunbookError};
 
 pub(super) const ETCD: &str = "etcd";
 /// The beginning of each reason for which a runbook forbids repairs.
@@ -63,10 +63,13 @@ impl Refill<'_> {
         Workload::new(self.client, self.namespace, "StatefulSet", ETCD)
     }
 
+    pub(super) fn logbook(&self) -> LeaseLogbook {
+        LeaseLogbook::new(self.client.clone(), self.namespace)
+    }
+
     /// Returns the reason for which automatic repairs are forbidden.
     pub(super) async fn hands_off(&self) -> Result<Option<String>, RunbookError> {
-        let logbook = LeaseLogbook::new(self.client.clone(), self.namespace).load().await;
-        Ok(logbook.map_err(RunbookError::etcd)?.hands_off)
+        Ok(self.logbook().load().await.map_err(RunbookError::etcd)?.hands_off)
     }
 
     /// Forbids automatic repairs for this reason, or allows them. If a person has forbidden them, this stays.
@@ -74,8 +77,7 @@ impl Refill<'_> {
         if self.hands_off().await?.is_some_and(|it| !it.starts_with(OURS)) {
             return Ok(());
         }
-        let logbook = LeaseLogbook::new(self.client.clone(), self.namespace);
-        hands_off(&logbook, why).await.map_err(RunbookError::etcd)
+        hands_off(&self.logbook(), why).await.map_err(RunbookError::etcd)
     }
 
     /// Declares that the cluster with the new data is the right one.
@@ -288,7 +290,7 @@ impl Refill<'_> {
     async fn set(&self) -> Result<DynamicObject, RunbookError> {
         let gone = || {
             RunbookError::Refused(format!(
-                "StatefulSet {}/{ETCD} is gone, and only the operator can create it; see \"Giving a run up by hand\" in the documentation of hcp::runbooks",
+                "StatefulSet {}/{ETCD} is gone, and only the operator can create it; {BY_HAND}",
                 self.namespace
             ))
         };

@@ -231,7 +231,7 @@ impl RestoreInPlace {
         let journal = self.journal().await?;
         let found = journal.record.clone();
         let journal = journal.guard(self.refuse_outdated(&found).boxed()).await?;
-        super::run(&self, journal, progress).await?.close().await
+        super::run(&self, journal, progress).await.map_err(with_remedy)?.close().await
     }
 
     fn api_server(&self) -> Workload {
@@ -298,17 +298,21 @@ impl RestoreInPlace {
             } as usize;
             journal.save().await?;
         }
-        let mut journal = super::run(&self, journal, progress).await?;
-        // The store may be the reason for the undo, so its failure must not stop the end.
-        let restored = journal.record.data().revision;
-        let _ = journal.hold(self.outdate_backups(restored).boxed()).await?;
-        journal.close().await
+        self.close(super::run(&self, journal, progress).await.map_err(with_remedy)?).await
     }
 
     fn refill(&self) -> Refill<'_> {
         let Self { client, namespace, store, ca, .. } = self;
         Refill { client, namespace, store, ca: ca.as_deref(), has_written: &self.has_written_url }
     }
+}
+
+/// Names the way out if a run is stuck, because waiting does not bring a volume back.
+fn with_remedy(mut error: RunbookError) -> RunbookError {
+    if let RunbookError::Stuck { missing, .. } = &mut error {
+        *missing = format!("{missing} (if etcd has lost a volume during this run, {ANEW})");
+    }
+    error
 }
 
 fn servers(client: &Client, namespace: &str) -> [Workload; 3] {

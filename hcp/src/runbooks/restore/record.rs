@@ -16,6 +16,9 @@ use crate::runbooks::refill::{Data, ETCD};
 use crate::runbooks::workload::{API_SERVER, SERVERS, Workload, replicas_of};
 use crate::runbooks::{LONGEST, RunbookError, refused};
 
+/// The remedy if the members serve without their old data after an undo.
+const LOST_BACK: &str = "save the volume of each member that does not answer, which may still have the data; then begin a new restore with `plan_anew`, and name its backup";
+
 /// The values that a later process needs.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::runbooks) struct Restore {
@@ -83,7 +86,7 @@ impl Record<Restore> {
         if !self.undo {
             Needs { writes: true, ..Needs::data(self.work.revision, ANEW) }
         } else if highest.is_some() || *has_stopped {
-            Needs::data(highest.unwrap_or(backup.revision), ANEW)
+            Needs::data(highest.unwrap_or(backup.revision), LOST_BACK)
         } else {
             // The undo began before step 3, or etcd did not serve before the run.
             Needs::default()

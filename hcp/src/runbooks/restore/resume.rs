@@ -8,7 +8,7 @@ use super::record::Restore;
 use super::{ANEW, RestoreInPlace, Step, servers};
 use crate::runbooks::journal::{Journal, Record};
 use crate::runbooks::workload::replicas_of;
-use crate::runbooks::{LONGEST, RunbookError, refused};
+use crate::runbooks::{BY_HAND, LONGEST, RunbookError, refused};
 
 impl RestoreInPlace {
     /// Refuses to continue a restore that the caller may not mean: it is being undone, or the cluster has gone on without it.
@@ -95,12 +95,19 @@ impl RestoreInPlace {
                 server.start(journal.record.replicas_of(&server.name), 0).await?;
             }
         }
+        let Record { undo, done, .. } = journal.record;
+        let is_restored = self.refill().revision().await >= Some(journal.record.data().revision);
+        if is_restored && !undo && done <= Step::AllowRepairs as usize {
+            // Otherwise, the guard of etcd takes the restored members for another cluster.
+            self.refill().accept().await?;
+        }
         self.refill().forbid_repairs(None).await?;
         self.refill().delete_secret().await?;
         unpause(client, target, &journal.record.owner()?).await.map_err(Box::new)?;
-        journal.close().await?;
+        self.close(journal).await?;
+        let what = if undo { "the undo of the restore" } else { "the restore" };
         Err(refused(format!(
-            "the cluster has been in use since the restore of {since:.0}, which is closed now; for a new restore, plan again"
+            "the cluster has been in use since {what} of {since:.0}, which is closed now; for a new restore, plan again"
         )))
     }
 
@@ -125,8 +132,17 @@ impl RestoreInPlace {
         Ok(record.done > Step::StartServers as usize || self.api_server().ready().await? > 0)
     }
 
+    /// Ends the run. The store may be the reason for an undo, so its failure does not stop the end.
+    pub(super) async fn close(&self, mut journal: Journal<Restore>) -> Result<(), RunbookError> {
+        if journal.record.undo {
+            let restored = journal.record.data().revision;
+            let _ = journal.hold(self.outdate_backups(restored).boxed()).await?;
+        }
+        journal.close().await
+    }
+
     /// Backs up the old data if the newest backup has the undone data. That backup must not be the default of the next restore.
-    pub(super) async fn outdate_backups(&self, restored: u64) -> Result<(), RunbookError> {
+    async fn outdate_backups(&self, restored: u64) -> Result<(), RunbookError> {
         let cluster = self.target.to_string();
         if self.store.list(&cluster).await?.first().is_some_and(|it| it.revision >= restored) {
             self.store.take(&cluster, &self.refill().connect().await?).await?;
@@ -138,7 +154,7 @@ impl RestoreInPlace {
     pub(super) async fn prepare_undo(&self, record: &Record<Restore>) -> Result<(), RunbookError> {
         if !record.undo && record.done >= Step::StopEtcd as usize && !record.had_quorum() {
             return Err(refused(format!(
-                "etcd in {} had no quorum before this restore, so members without data might start an empty cluster; run the restore to its end, or {ANEW}; each volume keeps its old data in data.before-…; if etcd has healed, see \"Giving a run up by hand\" in the documentation of hcp::runbooks",
+                "etcd in {} had no quorum before this restore, so members without data might start an empty cluster; run the restore to its end, or {ANEW}; each volume keeps its old data in data.before-…; if etcd has healed, {BY_HAND}",
                 self.namespace
             )));
         }

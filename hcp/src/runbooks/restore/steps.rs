@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use hcp_etcd::kube::LeaseLogbook;
 use hcp_etcd::recovery::LogbookStore as _;
 use hcp_etcd::{Clock as _, SystemClock};
 use tokio::time::timeout;
@@ -68,7 +67,7 @@ impl RestoreInPlace {
             Step::Pause => {
                 // A rotation may have ended since the plan. From now on, no operator changes the keys.
                 refuse_lost_key(&self.client, &self.namespace, &record.work.backup).await?;
-                let logbook = LeaseLogbook::new(self.client.clone(), &self.namespace).load().await;
+                let logbook = self.refill().logbook().load().await;
                 record.work.history = logbook.map_err(RunbookError::etcd)?.history;
                 Ok(None)
             }
@@ -112,7 +111,7 @@ impl RestoreInPlace {
                     self.refill().accept().await?;
                 } else if !record.work.is_untouched {
                     // If the old data had lost their history, the guard must say so again.
-                    let store = LeaseLogbook::new(self.client.clone(), &self.namespace);
+                    let store = self.refill().logbook();
                     let mut logbook = store.load().await.map_err(RunbookError::etcd)?;
                     logbook.history = record.work.history.clone();
                     store.save(&logbook).await.map_err(RunbookError::etcd)?;
