@@ -1,5 +1,6 @@
 //! [`MoveCluster`]: a hosted cluster gets its control plane on another management cluster.
 
+mod deletions;
 mod goals;
 mod obstacle;
 mod sides;
@@ -116,8 +117,10 @@ const LAST: usize = STEPS.len() - 1;
 ///
 /// If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
 /// cluster there again; before an undo, do the same on the destination. From step 9 on, changes on the source are not copied. Wait for step 10, and make them on the destination.
-/// Do not let a pool grow or shrink before the end: a machine that comes or goes stops the move. The move cannot check
-/// nodes that have no `Machine`, as on the platform `None`. Its last step deletes the old volumes of etcd, with the data of earlier restores.
+/// Do not let a pool grow or shrink before the end, and do not delete the cluster, its pools or its machines on either side. The move cannot take a
+/// deletion back: it stops and names the object, and you may have to [finish by hand](super#giving-a-run-up-by-hand). The move cannot check
+/// nodes that have no `Machine`, as on the platform `None`. If the cluster has machines, at least one of their nodes must become ready.
+/// The last step deletes the old control-plane namespace with all its volumes, also with the data of earlier restores.
 /// Step 11 deletes all routes and load balancers of the old control plane. Save those that you have made: no operator creates them again.
 ///
 /// A cluster cannot move if its nodes depend on the source: virtual machines of `KubeVirt` on the source, and hosts of the platform
@@ -145,7 +148,7 @@ pub(super) struct Move {
     destination: String,
     /// The UID of the control-plane namespace that the run has created on the destination. A tool may remove its annotation.
     namespace: Option<String>,
-    /// The number of ready nodes in each pool before the source was stopped.
+    /// The highest number of ready nodes that the run has seen in each pool before the source was stopped.
     nodes: BTreeMap<String, i64>,
     /// The time at which the way back unpaused the source. Its status from before says nothing about the nodes.
     unpaused: Option<Timestamp>,
@@ -184,9 +187,9 @@ pub(super) struct Move {
 }
 
 impl Move {
-    /// Returns `true` if an API server was ready before the move.
-    fn had_api(&self) -> bool {
-        self.working.iter().any(|it| it == API_SERVER)
+    /// Returns `true` if an undo must end with an API that works. Only an early undo may leave one that was broken before the move.
+    fn needs_api(&self) -> bool {
+        self.way != Way::Early || self.working.iter().any(|it| it == API_SERVER)
     }
 }
 
@@ -347,7 +350,8 @@ impl MoveCluster {
     /// must be ready, and both sides must have the same release and encryption keys. The pods must also reach the store; if they
     /// do not, [`abandoning_undo`](Self::abandoning_undo) starts the destination again.
     ///
-    /// From step 10 on, an undo also waits two minutes for the nodes, while the API already serves.
+    /// From step 10 on, an undo ends only when the source works, and waits two minutes for the nodes, while the API already serves.
+    /// An earlier undo does not wait for the nodes, nor for parts of the control plane that were broken before the move.
     ///
     /// If the destination does not answer, this depends on how far the move has come. Before step 10, the cluster works on the source
     /// again at once, and only the last step waits for the destination. Later, the destination may own the machines, so the source must

@@ -80,6 +80,11 @@ impl Objects {
         }
     }
 
+    /// Lists the objects, each with its kind.
+    pub(super) async fn graph(&self) -> Result<Graph, RunbookError> {
+        Ok(self.list().await?.into_iter().map(|it| (self.clone(), it)).collect())
+    }
+
     pub(super) async fn get(&self, name: &str) -> Result<Option<DynamicObject>, RunbookError> {
         self.api.get_opt(name).await.map_err(self.failed("read", name))
     }
@@ -219,11 +224,7 @@ pub(super) async fn machines(client: &Client, namespace: &str) -> Result<Graph, 
         .filter(|(_, it)| it.scope == Scope::Namespaced && it.supports_operation(verbs::LIST))
         .map(|(resource, _)| Objects::of(client, namespace, &resource))
         .collect();
-    let lists = try_join_all(kinds.iter().map(Objects::list)).await?;
-    let objects = kinds.into_iter().zip(lists);
-    Ok(objects
-        .flat_map(|(kind, list)| list.into_iter().map(move |it| (kind.clone(), it)))
-        .collect())
+    Ok(try_join_all(kinds.iter().map(Objects::graph)).await?.concat())
 }
 
 /// Returns the computer behind each machine, such as `aws:///us-east-1a/i-0123`.
@@ -248,9 +249,7 @@ pub(super) fn deleted(originals: &Graph, copies: &Graph) -> Vec<String> {
     let is_deleted = |it: &DynamicObject| it.metadata.deletion_timestamp.is_some();
     let gone = originals.iter().filter(|original @ (kind, it)| {
         // Controllers that run may delete objects of other kinds, such as old templates.
-        let is_needed = ["Machine", "NodePool", "HostedCluster"]
-            .iter()
-            .any(|end| kind.resource.kind.ends_with(end));
+        let is_needed = kind.resource.kind.ends_with("Machine");
         let is_harmful = |copy: &DynamicObject| {
             is_deleted(copy) && (is_needed || copy.annotations().contains_key(PAUSED))
         };

@@ -327,14 +327,17 @@ impl World {
         machines.delete("late", &DeleteParams::default()).await.unwrap();
         // A paused pool still reports its nodes, whatever has happened to them.
         let pools = self.destination.operator.api("NodePool");
-        let pause = async |until: Value| {
-            let patch = Patch::Merge(json!({ "spec": { "pausedUntil": until } }));
-            pools.patch("workers", &PatchParams::default(), &patch).await.unwrap();
-        };
-        pause("true".into()).await;
+        let spec = pools.get("workers").await.unwrap().data["spec"].take();
+        let pause = Patch::Merge(json!({ "spec": { "pausedUntil": "true" } }));
+        pools.patch("workers", &PatchParams::default(), &pause).await.unwrap();
         self.killed_at("remove the cluster from the source", false).await;
         clusters.get("prod").await.unwrap();
-        pause(Value::Null).await;
+        // The machines must not be left without their pool.
+        pools.delete("workers", &DeleteParams::default()).await.unwrap();
+        let refused = self.plan(&source, &destination).await.unwrap().run(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("NodePool workers is missing"));
+        let pool = json!({ "metadata": { "name": "workers" }, "spec": spec });
+        self.destination.operator.create("NodePool", pool).await.unwrap();
         // The source has the last copy of a Secret.
         let copies = Api::<Secret>::namespaced(destination.clone(), "clusters");
         copies.delete("ssh-key", &DeleteParams::default()).await.unwrap();
@@ -714,7 +717,10 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         assert!(refused.contains("has lost its data"), "{refused}");
         delete_plane(&world.destination).await;
         let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
-        assert!(refused.contains("is being deleted on the side"), "{refused}");
+        assert!(
+            refused.contains("prod is missing or being deleted on the destination"),
+            "{refused}"
+        );
         let refused = undo().await.unwrap_err().to_string();
         assert!(refused.contains("lacks data that the source has"), "{refused}");
 
@@ -860,7 +866,7 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         assert!(refused.contains("deleted Machine computer-0"), "{refused}");
         delete_plane(&world.source).await;
         let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
-        assert!(refused.contains("deleted the HostedControlPlane"), "{refused}");
+        assert!(refused.contains("deleted HostedControlPlane prod"), "{refused}");
         let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } });
         let clusters = world.source.operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();

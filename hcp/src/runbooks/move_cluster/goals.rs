@@ -29,16 +29,26 @@ const LOST: &str = "undo the move; in its last step, delete the Lease hcp-runboo
 /// The remedy if the source has lost its data on the way back.
 const LOST_BACK: &str = "delete the Lease hcp-runbook on the source, scale kube-apiserver up there, restore the newest backup, and release the cluster as in \"Giving a run up by hand\" in the documentation of hcp::runbooks";
 
+impl Step {
+    /// Returns `true` if this step trusts the side that stays with the machines, or removes the other side.
+    pub(super) const fn needs_everything(self) -> bool {
+        matches!(
+            self,
+            Self::StartPools | Self::RemoveSource | Self::StartChecks | Self::RemoveDestination
+        )
+    }
+}
+
 impl Record<Move> {
     /// Returns the state that the control plane must have before this step.
     pub(super) fn needs(&self, step: Step) -> Needs<'_> {
-        let is_complete = match step {
-            Step::StartCluster | Step::RemoveNames | Step::StartSource | Step::Unpause => false,
-            Step::StartPools | Step::RemoveSource | Step::StartChecks | Step::RemoveDestination => {
-                true
-            }
-            _ => return Needs::default(),
-        };
+        let starts_api = matches!(
+            step,
+            Step::StartCluster | Step::RemoveNames | Step::StartSource | Step::Unpause
+        );
+        if !starts_api && !step.needs_everything() {
+            return Needs::default();
+        }
         let Move { moved, trial, way, working, .. } = &self.work;
         let is_filled = !self.undo || *way == Way::Refill;
         let revision = if is_filled {
@@ -49,11 +59,12 @@ impl Record<Move> {
         // Before its first backup, the move has stopped nothing.
         let Some(revision) = revision else { return Needs::default() };
         let needs = Needs::data(revision, if self.undo { LOST_BACK } else { LOST });
-        if !is_complete {
+        if starts_api {
             return needs;
         }
-        // The way back cannot cure members and Deployments that were broken before.
-        let essential = ESSENTIAL.into_iter().filter(|it| !self.undo && self.replicas_of(it) > 0);
+        // The way back cannot cure what was broken before. But it must not remove a destination that may work better.
+        let must_work = !self.undo || *way != Way::Early;
+        let essential = ESSENTIAL.into_iter().filter(|it| must_work && self.replicas_of(it) > 0);
         Needs {
             members: if is_filled { self.replicas_of(ETCD) } else { 1 },
             writes: true,
@@ -75,9 +86,6 @@ impl MoveCluster {
         record: &Record<Move>,
         at_least: Duration,
     ) -> Result<Option<String>, RunbookError> {
-        if record.undo && !record.work.had_api() {
-            return Ok(None);
-        }
         let side = self.staying(record);
         let machines = objects::computers(&objects::machines(side, &self.namespace).await?).len();
         let pools = self.roots(side).await?.into_iter().filter(|it| !is_cluster(it));
@@ -86,7 +94,6 @@ impl MoveCluster {
         // The operator does not update the status of a paused pool.
         let is_silent = |pool: &&DynamicObject| {
             record.work.nodes.get(&pool.name_any()).is_some_and(|before| *before > 0)
-                && pool.metadata.deletion_timestamp.is_none()
                 && pool.data["spec"]["pausedUntil"] != PAUSED
                 && was_paused(pool, SystemClock.now())
         };
@@ -154,20 +161,24 @@ async fn time_of(side: &Client) -> Result<Timestamp, RunbookError> {
 }
 
 /// Returns a pool that has lost ready nodes since the move began, and the number that it must have.
+///
+/// If no node was ready before the move, one must be ready now. Nothing else shows that the machines can reach this side.
 fn lacks_nodes<'a>(
     before: &BTreeMap<String, i64>,
     pools: &'a [DynamicObject],
     machines: usize,
 ) -> Option<(&'a DynamicObject, i64)> {
-    let has_all =
-        usize::try_from(pools.iter().map(nodes).sum::<i64>()).is_ok_and(|it| it >= machines);
-    pools.iter().filter(|pool| pool.metadata.deletion_timestamp.is_none()).find_map(|pool| {
+    let ready = usize::try_from(pools.iter().map(nodes).sum::<i64>()).unwrap_or(0);
+    let (has_all, has_none) = (ready >= machines, ready == 0 && machines > 0);
+    let short = pools.iter().find_map(|pool| {
         let (spec, before) = (&pool.data["spec"], *before.get(&pool.name_any())?);
         // The autoscaler has made a pool smaller only if the machines are gone, too.
         let least = spec["autoScaling"]["min"].as_i64().filter(|_| has_all);
         let wanted = spec["replicas"].as_i64().or(least).map_or(before, |it| it.min(before));
         (nodes(pool) < wanted).then_some((pool, wanted))
-    })
+    });
+    let used = pools.iter().max_by_key(|pool| pool.data["spec"]["replicas"].as_i64() != Some(0));
+    short.or_else(|| Some((used.filter(|_| has_none)?, 1)))
 }
 
 /// Returns the condition `Available` of a `HostedCluster` or a Deployment.
@@ -197,6 +208,7 @@ mod tests {
 
     use super::super::STEPS;
     use super::*;
+    use crate::runbooks::workload::API_SERVER;
 
     #[test]
     fn in_each_direction_an_api_needs_the_data_and_a_removal_needs_everything() {
@@ -207,7 +219,11 @@ mod tests {
         }));
         let (moved, working) = (backup.ok(), vec!["router".to_owned()]);
         let work = Move { returned: moved.clone(), moved, working, ..Move::default() };
-        let mut record = Record::new(String::new(), [(ETCD.to_owned(), 3)].into(), work);
+        let mut record = Record::new(
+            String::new(),
+            [ETCD, API_SERVER].map(|it| (it.to_owned(), 3)).into(),
+            work,
+        );
         for (way, members) in
             [(None, 3), (Some(Way::Early), 1), (Some(Way::Own), 1), (Some(Way::Refill), 3)]
         {
@@ -219,10 +235,10 @@ mod tests {
             let needs: Vec<_> = serving.map(|step| record.needs(step)).collect();
             assert!(needs.iter().all(|it| it.members > 0 && it.data.unwrap().0 >= 7), "{needs:?}");
             let last = needs.last().unwrap();
-            assert_eq!(
-                (last.members, last.writes, &*last.deployments),
-                (members, true, &["router"][..])
-            );
+            assert_eq!((last.members, last.writes), (members, true));
+            // The API was not ready before the move.
+            let deployments = [API_SERVER, "router"];
+            assert_eq!(last.deployments, deployments[usize::from(way == Some(Way::Early))..]);
         }
     }
 
@@ -251,6 +267,7 @@ mod tests {
             (fixed(3), 3, 3, None),
             (fixed(3), 2, 3, Some(3)),
             (fixed(3), 0, 0, Some(3)),
+            (fixed(3), 0, 3, Some(3)),
             (fixed(2), 2, 2, None),
             (fixed(5), 3, 5, None),
             (scaled.clone(), 1, 1, None),
@@ -261,6 +278,9 @@ mod tests {
             let (pools, before) = ([from_value(pool).unwrap()], [("a".to_owned(), 3)].into());
             let wanted = lacks_nodes(&before, &pools, machines).map(|(_, wanted)| wanted);
             assert_eq!(wanted, expected, "{spec} {nodes} {machines}");
+            // No node was ready before the move.
+            let needs_one = lacks_nodes(&[("a".to_owned(), 0)].into(), &pools, machines).is_some();
+            assert_eq!(needs_one, nodes == 0 && machines > 0, "{spec} {nodes} {machines}");
         }
     }
 }

@@ -16,7 +16,7 @@ use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::Refill;
 use crate::runbooks::workload::{Workload, replicas_of};
-use crate::runbooks::{PATIENCE, POLL, RunbookError, refused};
+use crate::runbooks::{BY_HAND, PATIENCE, POLL, RunbookError, refused};
 
 /// The finalizers of the operators, which do nothing more when their cluster is removed.
 const STOPPED: [&str; 2] = [
@@ -112,7 +112,7 @@ impl MoveCluster {
             return Ok(());
         }
         Err(refused(format!(
-            "somebody has taken {} over on the destination, so this move must touch neither side; see \"Giving a run up by hand\" in the documentation of hcp::runbooks",
+            "somebody has taken {} over on the destination, so this move must touch neither side; {BY_HAND}",
             self.target
         )))
     }
@@ -139,10 +139,8 @@ impl MoveCluster {
 
     /// Returns `true` if the destination may have had an API server. A person may have deleted the Deployment since.
     pub(super) async fn destination_has_started(&self) -> Result<bool, RunbookError> {
-        let planes =
-            Objects::new(&self.destination, &self.namespace, HYPERSHIFT, "HostedControlPlane");
         Ok(self.generation(&self.destination).await?.is_some()
-            || !planes.list().await?.is_empty()
+            || !self.planes(&self.destination).list().await?.is_empty()
             || self.has_only_volumes().await?)
     }
 
@@ -176,38 +174,13 @@ impl MoveCluster {
         )))
     }
 
-    /// Returns `true` if somebody has deleted the `HostedControlPlane` of the source.
-    pub(super) async fn has_lost_plane(&self) -> Result<bool, RunbookError> {
-        let planes = Objects::new(&self.source, &self.namespace, HYPERSHIFT, "HostedControlPlane");
-        Ok(planes.list().await?.iter().all(|it| it.metadata.deletion_timestamp.is_some()))
-    }
-
-    /// Refuses to rely on a side whose operators will remove the control plane or all machines.
-    pub(super) async fn refuse_dying(&self, side: &Client) -> Result<(), RunbookError> {
-        let namespace = &self.namespace;
-        for (group, kind) in
-            [(HYPERSHIFT, "HostedControlPlane"), ("cluster.x-k8s.io/v1beta1", "Cluster")]
-        {
-            let all = Objects::new(side, namespace, group, kind).list().await?;
-            if let Some(found) = all.iter().find(|it| it.metadata.deletion_timestamp.is_some()) {
-                return Err(refused(format!(
-                    "{kind} {namespace}/{} is being deleted on the side that should keep the cluster; go the other way, with `undo` or `run`; if that is refused, see \"Giving a run up by hand\" in the documentation of hcp::runbooks",
-                    found.name_any()
-                )));
-            }
-        }
-        Ok(())
-    }
-
     /// Returns the routes and load balancers of one side.
     pub(super) async fn names(&self, side: &Client) -> Result<objects::Graph, RunbookError> {
         let mut names = objects::Graph::new();
         for (api_version, name) in [("route.openshift.io/v1", "Route"), ("v1", "Service")] {
-            let kind = Objects::new(side, &self.namespace, api_version, name);
-            let all = kind.list().await?.into_iter();
-            let public =
-                all.filter(|it| name == "Route" || it.data["spec"]["type"] == "LoadBalancer");
-            names.extend(public.map(|object| (kind.clone(), object)));
+            let mut all = Objects::new(side, &self.namespace, api_version, name).graph().await?;
+            all.retain(|(_, it)| name == "Route" || it.data["spec"]["type"] == "LoadBalancer");
+            names.extend(all);
         }
         Ok(names)
     }
@@ -284,9 +257,7 @@ impl MoveCluster {
     ) -> Result<(), RunbookError> {
         self.mark_namespace(side, REMOVED).await?;
         objects::forget(&objects::machines(side, &self.namespace).await?).await?;
-        let planes = Objects::new(side, &self.namespace, HYPERSHIFT, "HostedControlPlane");
-        let found = planes.list().await?.into_iter().map(|plane| (planes.clone(), plane));
-        objects::forget(&found.collect()).await?;
+        objects::forget(&self.planes(side).graph().await?).await?;
         let uids: Vec<_> = roots.iter().filter_map(|(_, root)| root.uid()).collect();
         self.forget_roots(side, roots, &self.used_on(side, &uids).await?).await?;
         // The operator on the other side replaces the endpoints in the network of the nodes. What belongs to this side goes with the
@@ -308,13 +279,8 @@ impl MoveCluster {
     /// Returns the node pools of the cluster, then the `HostedCluster`.
     pub(super) async fn roots(&self, side: &Client) -> Result<objects::Graph, RunbookError> {
         let pools = Objects::new(side, &self.target.namespace, HYPERSHIFT, "NodePool");
-        let mut roots: objects::Graph = pools
-            .list()
-            .await?
-            .into_iter()
-            .filter(|pool| pool.data["spec"]["clusterName"] == self.target.name.as_str())
-            .map(|pool| (pools.clone(), pool))
-            .collect();
+        let mut roots = pools.graph().await?;
+        roots.retain(|(_, pool)| pool.data["spec"]["clusterName"] == self.target.name.as_str());
         let clusters = self.clusters(side);
         let cluster = clusters.get(&self.target.name).await?;
         roots.extend(cluster.map(|cluster| (clusters, cluster)));

@@ -18,12 +18,13 @@ use super::stopped::STOPPED;
 use super::way_back::Way;
 use super::writes::start_of;
 use super::{Move, MoveCluster, STEPS, Step};
+use crate::runbooks::fitness::working;
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{Data, ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_template;
 use crate::runbooks::workload::Workload;
-use crate::runbooks::{LONGEST, Runbook, RunbookError, TURN, has_lost, pause, refused};
+use crate::runbooks::{BY_HAND, LONGEST, Runbook, RunbookError, TURN, has_lost, pause, refused};
 
 /// `ConfigMaps` that every cluster writes into its namespaces itself.
 const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
@@ -138,7 +139,7 @@ impl MoveCluster {
         }
         let (new, needs) = (self.refill(self.staying(record)), record.needs(step));
         if needs.data.is_some() {
-            self.refuse_dying(new.client).await?;
+            self.refuse_deleted(record, step).boxed().await?;
         }
         if step == Step::StartSource {
             // The way back may have stopped etcd before a person chose its data.
@@ -174,6 +175,10 @@ impl MoveCluster {
                 if let Some(trial) = &record.work.trial {
                     new.try_add(trial).await?;
                 }
+                // A Deployment may have been restarting in step 1.
+                let mut late = working(source, namespace).await?;
+                late.retain(|it| !record.work.working.contains(it));
+                record.work.working.extend(late);
             }
             Step::BackUp => self.take_last_backup(record).await?,
             Step::AddData => {
@@ -243,7 +248,13 @@ impl MoveCluster {
     async fn take_last_backup(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
         // The move may have stood still for days. Later, the status on the source says nothing about the nodes.
         let roots = self.roots(&self.source).await?;
-        record.work.nodes = nodes_of_pools(&roots);
+        // A pool that is gone by now may have left its machines behind.
+        record.work.nodes.retain(|_, nodes| *nodes > 0);
+        for (pool, now) in nodes_of_pools(&roots) {
+            // The nodes may not have come back yet from an earlier stop of the API.
+            let before = record.work.nodes.entry(pool).or_default();
+            *before = now.max(*before);
+        }
         record.work.generation = self.generation(&self.source).await?;
         record.work.hands_off = self.refill(&self.source).hands_off().await?;
         let backup = self.back_up_source().await?;
@@ -296,10 +307,8 @@ impl MoveCluster {
             let named =
                 roots.iter().flat_map(|(_, it)| objects::references(&it.data["spec"], kind));
             let named: BTreeSet<_> = named.collect();
-            let kind = Objects::new(side, &self.target.namespace, "v1", kind);
-            let objects = kind.list().await?.into_iter();
-            let objects = objects.filter(|object| named.contains(&object.name_any()));
-            found.extend(objects.map(|object| (kind.clone(), object)));
+            let all = Objects::new(side, &self.target.namespace, "v1", kind).graph().await?;
+            found.extend(all.into_iter().filter(|(_, it)| named.contains(&it.name_any())));
         }
         Ok(found)
     }
@@ -326,9 +335,8 @@ impl MoveCluster {
     async fn settings(&self) -> Result<objects::Graph, RunbookError> {
         let mut found = self.configuration(&self.source, &self.roots(&self.source).await?).await?;
         for name in ["Secret", "ConfigMap", "ServiceAccount", "Service"] {
-            let kind = Objects::new(&self.source, &self.namespace, "v1", name);
-            let needed = kind.list().await?.into_iter().filter(|it| is_needed(name, it));
-            found.extend(needed.map(|object| (kind.clone(), object)));
+            let all = Objects::new(&self.source, &self.namespace, "v1", name).graph().await?;
+            found.extend(all.into_iter().filter(|(_, it)| is_needed(name, it)));
         }
         Ok(found)
     }
@@ -460,12 +468,11 @@ impl MoveCluster {
         let new = objects::machines(destination, namespace).await?;
         let roots = [self.roots(source).await?, self.roots(destination).await?];
         let mut changed = objects::changed_computers(&old, &new, &record.run);
-        changed.extend(objects::deleted(&roots[0], &roots[1]));
         changed.extend(objects::deleted(&old, &new));
         if !changed.is_empty() {
             objects::pause_machines(&new, Some("true")).await?;
             return Err(refused(format!(
-                "the destination has created, changed or deleted machines or their owners ({}); the machines are paused now; find out why, then undo the move",
+                "the destination has created, changed or deleted machines or their owners ({}); the machines are paused now; find out why, then undo the move; if that is refused, {BY_HAND}",
                 changed.join(", ")
             )));
         }

@@ -20,7 +20,7 @@ use crate::runbooks::objects::{self, Objects, RUN};
 use crate::runbooks::refill::{ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_volumes;
 use crate::runbooks::workload::{API_SERVER, Workload};
-use crate::runbooks::{RunbookError, refused, unpause};
+use crate::runbooks::{BY_HAND, RunbookError, refused, unpause};
 
 const STEPS_BACK: [(Step, &str); 10] = [
     (Step::StopDestination, "stop the control plane on the destination, except for etcd"),
@@ -120,7 +120,7 @@ impl MoveCluster {
         }
         record.work.turned_at = done;
         if done > Step::StopSource as usize || self.has_stopped_source(record).await? {
-            self.refuse_deleted(record).await?;
+            self.refuse_deleted_on_source(record).await?;
         }
         if record.work.has_machines || self.has_copy(record).await.unwrap_or(false) {
             record.work.way = Way::Own;
@@ -172,9 +172,9 @@ impl MoveCluster {
             let unreadable = self.store.verify(backup).await.err();
             let is_too_late = !was_given_up && record.has_undone(Step::StopEtcd);
             if self.gives_up_destination && (is_too_late || unreadable.is_some()) {
-                return Err(refused(
-                    "the source already gets the data of the destination; undo without `giving_up_destination`, or run with `abandoning_undo`; if neither can end, see \"Giving a run up by hand\" in the documentation of hcp::runbooks",
-                ));
+                return Err(refused(format!(
+                    "the source already gets the data of the destination; undo without `giving_up_destination`, or run with `abandoning_undo`; if neither can end, {BY_HAND}"
+                )));
             } else if let Some(error) = unreadable {
                 // The undo begins again only if a new backup can replace this one. This one may have the last copy of the writes.
                 let is_replaceable = self.store.list(&self.target.to_string()).await.is_ok()
@@ -201,7 +201,7 @@ impl MoveCluster {
     ) -> Result<(), RunbookError> {
         // Once the source runs again, its operators do what people ask for.
         if !record.has_undone(Step::StartSource) && self.has_stopped_source(record).await? {
-            self.refuse_deleted(record).await?;
+            self.refuse_deleted_on_source(record).await?;
         }
         let before = (record.work.way, record.done);
         record.follow(self.choose(record).await?);
@@ -218,42 +218,6 @@ impl MoveCluster {
     async fn has_stopped_source(&self, record: &Record<Move>) -> Result<bool, RunbookError> {
         Ok(record.work.turned_at >= Step::StopSource as usize
             && !self.has_api_server(&self.source).await?)
-    }
-
-    /// Refuses if somebody has deleted the cluster or machines on the source. Once the destination has copies, node pools count, too.
-    async fn refuse_deleted(&self, record: &Record<Move>) -> Result<(), RunbookError> {
-        let roots = self.roots(&self.source).await?;
-        let is_gone = |(kind, name): &(&str, &String)| {
-            !roots.iter().any(|(its, root)| {
-                its.resource.kind == *kind
-                    && root.name_any() == **name
-                    && root.metadata.deletion_timestamp.is_none()
-            })
-        };
-        let Move { has_machines, nodes, .. } = &record.work;
-        let pools = nodes.keys().filter(|_| *has_machines).map(|name| ("NodePool", name));
-        let gone = [("HostedCluster", &self.target.name)].into_iter().chain(pools).find(is_gone);
-        let mut gone = gone.map(|(kind, name)| format!("{kind} {name}"));
-        if gone.is_none() && self.has_lost_plane().await? {
-            gone = Some("the HostedControlPlane".to_owned());
-        }
-        if gone.is_none() {
-            // Such a deletion waits for the controllers of the source.
-            let machines = objects::machines(&self.source, &self.namespace).await?;
-            let found = machines.iter().find(|(_, it)| it.metadata.deletion_timestamp.is_some());
-            gone = found.map(|(kind, it)| format!("{} {}", kind.resource.kind, it.name_any()));
-            // If no controller has run, the computer of a missing Machine still runs, and only the destination knows it.
-            if gone.is_none() && self.generation(&self.source).await? == record.work.generation {
-                let left = objects::computers(&machines);
-                let lost = record.work.machines.iter().find(|name| !left.contains_key(*name));
-                gone = lost.map(|name| format!("Machine {name}"));
-            }
-        }
-        let Some(gone) = gone else { return Ok(()) };
-        let option = if record.undo { " with `abandoning_undo`" } else { "" };
-        Err(refused(format!(
-            "somebody has deleted {gone} on the source, whose start would end or forget machines; there is no way back, so run the move to its end{option}, or see \"Giving a run up by hand\" in the documentation of hcp::runbooks"
-        )))
     }
 
     /// Works on a step that brings the cluster back.
@@ -323,7 +287,7 @@ impl MoveCluster {
                     let replicas = *record.replicas.get(&it.name).unwrap_or(now);
                     // Others may have been broken before the move.
                     let ready =
-                        replicas.min((it.name == API_SERVER && record.work.had_api()).into());
+                        replicas.min((it.name == API_SERVER && record.work.needs_api()).into());
                     it.start(replicas, ready)
                 });
                 return Ok(try_join_all(started).await?.into_iter().flatten().next());
@@ -482,11 +446,11 @@ impl MoveCluster {
         }
         let checks = objects::machines(source, namespace).await?;
         let checks = objects::health_checks(checks, Some(&record.run));
-        let Move { nodes, unpaused, .. } = &record.work;
+        let Move { nodes, machines, unpaused, .. } = &record.work;
+        let has_nodes = !machines.is_empty() || nodes.values().any(|it| *it > 0);
         // At first, the source still shows the nodes from before the move.
         let is_new = |at| SystemClock.now().duration_since(at).unsigned_abs() < NODES_REPORT;
-        if (!checks.is_empty() || nodes.values().any(|it| *it > 0)) && unpaused.is_some_and(is_new)
-        {
+        if (has_nodes || !checks.is_empty()) && unpaused.is_some_and(is_new) {
             return Ok(Some("the nodes need two minutes to report".to_owned()));
         }
         if let Some(missing) = self.serves_nodes(record, NODES_REPORT).await? {
