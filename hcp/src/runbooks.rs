@@ -25,9 +25,18 @@
 //!
 //! # Giving a run up by hand
 //!
-//! Do this only if neither `run` nor `undo` can end. First choose the side of a move that keeps the cluster: **from step 10 on, only the
-//! destination has the newest writes.** On the other side, keep the `HostedCluster` paused and scale all Deployments to zero. Otherwise, two
+//! Do this only if neither `run` nor `undo` can end, or if a side is lost. First choose the side of a move that keeps the cluster.
+//! **From step 10 on, only the destination has the newest writes, until an undo starts the control plane on the source.**
+//! On the other side, keep the `HostedCluster` paused and scale all Deployments to zero. Otherwise, two
 //! control planes serve the same nodes. Never delete that `HostedCluster` with its finalizers: its operator would end the machines.
+//!
+//! Before step 10, the destination has no `HostedCluster` and no node pools. If the source is lost then, create them from a [`Bundle`] or
+//! from your own files; before step 9, the destination also lacks the machines. An undo deletes the cluster and its pools on the destination, and saves them in
+//! the `ConfigMap` `hcp-stopped-RUN` of the control-plane namespace. This command brings them back:
+//!
+//! ```sh
+//! kubectl get configmap -n clusters-prod hcp-stopped-RUN -o go-template='{{range .data}}{{.}}{{end}}' | kubectl create -n clusters -f -
+//! ```
 //!
 //! Then release the cluster on the side that keeps it:
 //!

@@ -35,7 +35,7 @@ use self::way_back::Way;
 use super::fitness::working;
 use super::journal::{Journal, Record, unfinished};
 use super::refill::ETCD;
-use super::workload::{API_SERVER, Workload, replicas_of};
+use super::workload::{API_SERVER, Workload, ready_of, replicas_of};
 use super::{
     ANSWER, Bundle, Progress, Runbook as _, RunbookError, locate, objects, refused, write_steps,
 };
@@ -187,6 +187,11 @@ pub(super) struct Move {
 }
 
 impl Move {
+    /// Returns `true` if the move may have stopped the source before the undo. Otherwise, the undo must not start what a person has stopped.
+    const fn has_reached_stop(&self) -> bool {
+        self.turned_at >= Step::StopSource as usize
+    }
+
     /// Returns `true` if an undo must end with an API that works. Only an early undo may leave one that was broken before the move.
     fn needs_api(&self) -> bool {
         self.way != Way::Early || self.working.iter().any(|it| it == API_SERVER)
@@ -420,6 +425,7 @@ impl MoveCluster {
                 "no operator starts the control plane of {target} while {condition}; remove this cause first"
             )));
         }
+        refuse_dead_operator(destination, "destination").await?;
         Workload::refuse_unfit(source, namespace).await?;
         Workload::refuse_rollouts(source, namespace).await?;
         self.refuse_others(source, |_| true).await?;
@@ -550,6 +556,17 @@ async fn identity(client: &Client, side: &str) -> Result<String, RunbookError> {
     let failed = RunbookError::api(format!("read namespace kube-system on the {side}"));
     let system = system.map_err(failed)?;
     Ok(system.uid().unwrap_or_default())
+}
+
+/// Refuses to stop one side if no operator would start the cluster on the other. An operator in another namespace is not checked.
+async fn refuse_dead_operator(client: &Client, side: &str) -> Result<(), RunbookError> {
+    let found = Workload::new(client, OPERATOR_NAMESPACE, "Deployment", "operator").get().await?;
+    if found.is_none_or(|it| ready_of(&it) > 0) {
+        return Ok(());
+    }
+    Err(refused(format!(
+        "Deployment {OPERATOR_NAMESPACE}/operator on the {side} has no ready pod, so the cluster could not start there; repair the operator first"
+    )))
 }
 
 /// Reads what the `HyperShift` operator of a management cluster supports.

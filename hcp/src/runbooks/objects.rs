@@ -287,18 +287,16 @@ pub(super) fn health_checks(mut graph: Graph, pause: Option<&str>) -> Graph {
     graph
 }
 
-/// Leaves out the copies of machines and health checks that a person has paused. `HyperShift` only pauses other kinds.
+/// Leaves out the copies of machines and health checks that a person has paused on either side. `HyperShift` only pauses other kinds.
 pub(super) fn without_held(mut copies: Graph, originals: &Graph, run: &str) -> Graph {
-    // An undo that was abandoned has paused the health checks under the name of its run.
-    let is_held = |it: &DynamicObject| it.annotations().get(PAUSED).is_some_and(|by| by != run);
-    for (kind, original) in originals.iter().filter(|(_, it)| is_held(it)) {
-        if matches!(&*kind.resource.kind, "Machine" | "MachineHealthCheck") {
-            copies.retain(|(its, copy)| {
-                (&its.resource.kind, &copy.metadata.name)
-                    != (&kind.resource.kind, &original.metadata.name)
-            });
-        }
-    }
+    let is_held =
+        |it: &DynamicObject, ours| it.annotations().get(PAUSED).is_some_and(|by| by != ours);
+    copies.retain(|copy @ (kind, it)| {
+        // An undo that was abandoned has paused the original health checks under the name of its run.
+        let is_held =
+            is_held(it, "true") || namesake(originals, copy).is_some_and(|it| is_held(it, run));
+        !is_held || !matches!(&*kind.resource.kind, "Machine" | "MachineHealthCheck")
+    });
     copies
 }
 
@@ -429,17 +427,19 @@ mod tests {
     async fn the_copy_of_a_health_check_that_a_person_has_paused_stays_paused() {
         let client =
             Client::try_from(kube::Config::new("http://127.0.0.1:1".parse().unwrap())).unwrap();
-        let paused = ["MachineHealthCheck", "MachineSet"].map(|kind| {
-            let kind = Objects::new(&client, "clusters-prod", "cluster.x-k8s.io/v1beta1", kind);
-            let mut object = DynamicObject::new("prod", &kind.resource);
-            object.annotations_mut().insert(PAUSED.to_owned(), String::new());
-            (kind, object)
-        });
-        let released = without_held(paused.to_vec(), &paused.to_vec(), "run");
-        assert_eq!(
-            released.iter().map(|(kind, _)| &kind.resource.kind).collect::<Vec<_>>(),
-            ["MachineSet"]
-        );
+        let paused_by = |value: &str| {
+            Vec::from(["MachineHealthCheck", "MachineSet"].map(|kind| {
+                let kind = Objects::new(&client, "clusters-prod", "cluster.x-k8s.io/v1beta1", kind);
+                let mut object = DynamicObject::new("prod", &kind.resource);
+                object.annotations_mut().insert(PAUSED.to_owned(), value.to_owned());
+                (kind, object)
+            }))
+        };
+        for (copy, original, count) in [("true", "", 1), ("", "run", 1), ("true", "run", 2)] {
+            let released = without_held(paused_by(copy), &paused_by(original), "run");
+            let last = &*released.last().unwrap().0.resource.kind;
+            assert_eq!((released.len(), last), (count, "MachineSet"));
+        }
     }
 
     #[test]

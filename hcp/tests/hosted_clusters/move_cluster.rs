@@ -10,10 +10,13 @@ use hcp::runbooks::{Bundle, MoveCluster, Progress, RunbookError};
 use hcp_testkit::{
     Harm, HostedEtcd, KubeFault, eventually, faulty_client, find_asset, killed_after_write,
 };
+use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Namespace, Pod, Secret};
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding};
-use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{
+    Api, ApiResource, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams,
+};
 use kube::{Client, ResourceExt};
 use serde_json::{Value, from_value, json};
 
@@ -104,9 +107,13 @@ impl World {
 
     /// Adds a part of the control plane that never works. The way back must not wait for it.
     async fn add_broken_deployment(side: &Side) {
+        Self::add_broken(&side.objects("apps/v1", "Deployment"), "broken").await;
+    }
+
+    async fn add_broken(deployments: &Api<DynamicObject>, name: &str) {
         let labels = json!({ "app": "broken" });
         let broken = json!({
-            "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": "broken" },
+            "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": name },
             "spec": {
                 "selector": { "matchLabels": labels },
                 "template": {
@@ -115,7 +122,6 @@ impl World {
                 },
             },
         });
-        let deployments = side.objects("apps/v1", "Deployment");
         deployments.create(&PostParams::default(), &from_value(broken).unwrap()).await.unwrap();
     }
 
@@ -151,6 +157,12 @@ impl World {
         let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("data-etcd-1 has 10 MB"));
         resize("8Gi").await;
+        let kind = ApiResource::erase::<Deployment>(&());
+        let operators = Api::namespaced_with(source.clone(), "hypershift", &kind);
+        Self::add_broken(&operators, "operator").await;
+        let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("operator on the source has no ready"));
+        operators.delete("operator", &DeleteParams::default()).await.unwrap();
         let clusters = self.destination.operator.api("HostedCluster");
         let key = json!({ "type": "aescbc", "aescbc": { "activeKey": { "name": "new" } } });
         let key = Patch::Merge(json!({ "spec": { "secretEncryption": key } }));
@@ -209,10 +221,17 @@ impl World {
         let leases = Api::<Lease>::namespaced(destination.clone(), NAMESPACE);
         let mut lease = leases.get("hcp-runbook").await.unwrap();
         leases.delete("hcp-runbook", &DeleteParams::default()).await.unwrap();
-        let mut rebuilt = stranger();
-        let original = self.source.operator.api("HostedCluster").get("prod").await.unwrap();
-        rebuilt["spec"]["infraID"] = original.data["spec"]["infraID"].clone();
-        self.destination.operator.create("HostedCluster", rebuilt).await.unwrap();
+        // A person follows "Giving a run up by hand".
+        let mut documented = include_str!("../../src/runbooks.rs").lines();
+        let command = documented.find_map(|it| it.strip_prefix("//! kubectl")).unwrap();
+        let name = format!("hcp-stopped-{}", lease.annotations()["hcp/run"]);
+        let command = format!("kubectl{}", command.replace("hcp-stopped-RUN", &name));
+        let (env, mut shell) = (&self.destination.env, Command::new("sh"));
+        shell.args(["-c", &command.replace("kubectl", "\"$KUBECTL\"")]);
+        shell.env("KUBECTL", env.kubectl().get_program()).env("KUBECONFIG", env.kubeconfig());
+        let output = tokio::task::spawn_blocking(move || shell.output().unwrap()).await.unwrap();
+        let pools = self.destination.operator.api("NodePool");
+        assert!(output.status.success() && pools.get("workers").await.is_ok(), "{output:?}");
         assert!(undo().await.unwrap_err().to_string().contains("over on the destination"));
         clusters.delete("prod", &DeleteParams::default()).await.unwrap();
         lease.metadata.resource_version = None;

@@ -141,7 +141,7 @@ impl MoveCluster {
         if needs.data.is_some() {
             self.refuse_deleted(record, step).boxed().await?;
         }
-        if step == Step::StartSource {
+        if step == Step::StartSource && record.work.has_reached_stop() {
             // The way back may have stopped etcd before a person chose its data.
             new.etcd().start(record.replicas_of(ETCD), 0).await?;
         }

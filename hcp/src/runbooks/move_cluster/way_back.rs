@@ -12,7 +12,7 @@ use super::goals::NODES_REPORT;
 use super::sides::{is_cluster, remove_namespace};
 use super::steps::lost_early;
 use super::writes::{Choice, GIVE_UP, start_of};
-use super::{LAST, Move, MoveCluster, Step};
+use super::{LAST, Move, MoveCluster, Step, refuse_dead_operator};
 use crate::causes::causes;
 use crate::runbooks::fitness::Needs;
 use crate::runbooks::journal::Record;
@@ -148,7 +148,7 @@ impl MoveCluster {
                 )));
             }
         } else if let Some(trial) = &record.work.trial
-            && done >= Step::StopSource as usize
+            && record.work.has_reached_stop()
             && let Err(lost @ RunbookError::Refused(_)) =
                 Needs::data(trial.revision, &lost_early(trial)).unmet(&source).await
         {
@@ -216,8 +216,7 @@ impl MoveCluster {
 
     /// Returns `true` if the move had stopped the API on the source before the undo, and it has not started since.
     async fn has_stopped_source(&self, record: &Record<Move>) -> Result<bool, RunbookError> {
-        Ok(record.work.turned_at >= Step::StopSource as usize
-            && !self.has_api_server(&self.source).await?)
+        Ok(record.work.has_reached_stop() && !self.has_api_server(&self.source).await?)
     }
 
     /// Works on a step that brings the cluster back.
@@ -275,6 +274,7 @@ impl MoveCluster {
                 }
             }
             Step::StartChecks => return self.start_checks(record).await,
+            Step::StartSource if !record.work.has_reached_stop() => {}
             Step::StartSource => {
                 if record.work.way != Way::Early {
                     // Until DNS leads back, healthy nodes look dead to the source.
@@ -388,6 +388,7 @@ impl MoveCluster {
             )));
         }
         self.refuse_other_settings().await?;
+        refuse_dead_operator(&self.source, "source").await?;
         let Some(mut backup) = record.work.moved.clone() else { return Ok(()) };
         if matches!(self.is_available(&self.destination, Duration::ZERO).await, Ok(None)) {
             backup = self.back_up(&self.destination).await?;
