@@ -30,9 +30,13 @@
 //! On the other side, keep the `HostedCluster` paused and scale all Deployments to zero. Otherwise, two
 //! control planes serve the same nodes. Never delete that `HostedCluster` with its finalizers: its operator would end the machines.
 //!
-//! Before step 10, the destination has no `HostedCluster` and no node pools. If the source is lost then, create them from a [`Bundle`] or
-//! from your own files; before step 9, the destination also lacks the machines. An undo deletes the cluster and its pools on the destination, and saves them in
-//! the `ConfigMap` `hcp-stopped-RUN` of the control-plane namespace. This command brings them back:
+//! If the source is lost, the destination may lack a part of the cluster:
+//!
+//! - Until step 7 has ended, **its etcd has no data, and nodes that reach an empty API end their pods.** Do not let DNS follow, and leave the
+//!   machines paused, until you have restored the newest backup there with [`RestoreInPlace`].
+//! - Before step 10, it has no `HostedCluster` and no node pools, and before the end of step 9 not all machines. Create them from a [`Bundle`].
+//!   Without the machines, its operator starts new computers.
+//! - An undo deletes the `HostedCluster` and its node pools there. The `ConfigMap` `hcp-stopped-RUN` keeps them, and this command creates them again:
 //!
 //! ```sh
 //! kubectl get configmap -n clusters-prod hcp-stopped-RUN -o go-template='{{range .data}}{{.}}{{end}}' | kubectl create -n clusters -f -

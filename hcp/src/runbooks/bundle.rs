@@ -19,10 +19,12 @@ use super::{RunbookError, refused};
 /// node pools and its machines. The program [age](https://age-encryption.org) encrypts the objects before they reach the disk.
 ///
 /// Each bundle is a directory with the name of its backup. `manifest.json` names the backup and the objects. It is written last, so a
-/// directory without it is incomplete. This prints the objects as a `List`, as the source had them:
+/// directory without it is incomplete. The objects are a `List`, without status, owners and finalizers. The cluster, its pools and its
+/// machines are paused. If the source is lost, create the missing ones in their namespaces on the destination, and
+/// [give the run up](super#giving-a-run-up-by-hand). Do not use the bundle of step 2 if there is a newer one.
 ///
 /// ```sh
-/// age --decrypt --identity key.txt objects.json.age
+/// age --decrypt --identity key.txt objects.json.age | kubectl create -f -
 /// ```
 #[derive(Clone, Debug)]
 pub struct Bundle {
@@ -55,10 +57,11 @@ impl Bundle {
         self
     }
 
-    /// Writes the bundle that belongs to a backup.
+    /// Writes the bundle that belongs to a backup. The `objects` are copies that another cluster can create.
     pub(super) async fn write(&self, backup: &Backup, objects: Graph) -> Result<(), RunbookError> {
         let (mut names, mut items) = (Vec::new(), Vec::new());
-        for (kind, object) in objects {
+        for (kind, mut object) in objects {
+            object.metadata.namespace = Some(kind.namespace);
             let (kind, mut item) = (kind.resource, json!(object));
             names.push(format!(
                 "{} {}/{}",

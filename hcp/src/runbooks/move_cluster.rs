@@ -122,6 +122,7 @@ const LAST: usize = STEPS.len() - 1;
 /// nodes that have no `Machine`, as on the platform `None`. If the cluster has machines, at least one of their nodes must become ready.
 /// The last step deletes the old control-plane namespace with all its volumes, also with the data of earlier restores.
 /// Step 11 deletes all routes and load balancers of the old control plane. Save those that you have made: no operator creates them again.
+/// Your own Deployments and `StatefulSets` in that namespace are not copied either. Step 12 waits for the Deployments, so create them on the destination.
 ///
 /// A cluster cannot move if its nodes depend on the source: virtual machines of `KubeVirt` on the source, and hosts of the platform
 /// `Agent`.
@@ -347,7 +348,8 @@ impl MoveCluster {
     }
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
-    /// the `HostedCluster`, its node pools and their Secrets and `ConfigMaps` do not come back. Secrets and `ConfigMaps`
+    /// the `HostedCluster`, its node pools and their Secrets and `ConfigMaps` do not come back. Nor do pauses of machines or of repairs.
+    /// Secrets and `ConfigMaps`
     /// stay on the destination if they were changed, or if another cluster uses them.
     ///
     /// The numbers of steps in this text are those of the move. From step 10 on, an undo stops the API again, and gives the data of the
@@ -603,7 +605,7 @@ impl fmt::Display for MoveCluster {
             Step::RemoveRestore => Some("the members serve, and their hashes are equal"),
             Step::StartCluster | Step::StartSource => Some("the API is available"),
             Step::StartPools => Some(
-                "the controllers run, the machines are the same, and their nodes have found the destination",
+                "all Deployments run, the machines are the same, and their nodes have found the destination",
             ),
             Step::Unpause => {
                 Some("the operators confirm the end of the pause, and the controllers run")

@@ -47,7 +47,7 @@ const ATTEMPTS: usize = 100;
 /// Objects of one kind in one namespace.
 #[derive(Clone)]
 pub(super) struct Objects {
-    namespace: String,
+    pub(super) namespace: String,
     pub(super) resource: ApiResource,
     pub(super) api: Api<DynamicObject>,
 }
@@ -295,7 +295,8 @@ pub(super) fn without_held(mut copies: Graph, originals: &Graph, run: &str) -> G
         // An undo that was abandoned has paused the original health checks under the name of its run.
         let is_held =
             is_held(it, "true") || namesake(originals, copy).is_some_and(|it| is_held(it, run));
-        !is_held || !matches!(&*kind.resource.kind, "Machine" | "MachineHealthCheck")
+        !is_held
+            || !["Machine", "MachineHealthCheck"].iter().any(|it| kind.resource.kind.ends_with(it))
     });
     copies
 }
@@ -308,8 +309,7 @@ pub(super) async fn copy_machines(
 ) -> Result<(), RunbookError> {
     let mut copies = BTreeMap::new();
     for (kind, object) in leaves_first(graph).into_iter().rev() {
-        let mut copy = copy(object);
-        copy.annotations_mut().insert(PAUSED.to_owned(), "true".to_owned());
+        let mut copy = paused_machine(object);
         // The garbage collector deletes an object whose owner does not exist. The operators write the owners that are missing.
         let owners = object.owner_references().iter().filter_map(|owner| {
             let uid = copies.get(&owner.uid).cloned()?;
@@ -323,6 +323,13 @@ pub(super) async fn copy_machines(
         copies.insert(object.uid().unwrap_or_default(), uid);
     }
     Ok(())
+}
+
+/// Returns the copy of an object of Cluster API, on which no controller acts yet.
+pub(super) fn paused_machine(object: &DynamicObject) -> DynamicObject {
+    let mut copy = copy(object);
+    copy.annotations_mut().insert(PAUSED.to_owned(), "true".to_owned());
+    copy
 }
 
 /// Deletes the objects without harm to what they stand for.

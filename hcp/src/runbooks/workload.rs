@@ -17,6 +17,8 @@ use super::refill::ETCD;
 
 /// The Deployment through which all writes of clients come.
 pub(super) const API_SERVER: &str = "kube-apiserver";
+/// The annotation with the number of replicas that a workload had before a runbook stopped it.
+const STOPPED: &str = "hcp/stopped-replicas";
 /// Everything that writes to etcd.
 pub(super) const SERVERS: [&str; 3] =
     [API_SERVER, "openshift-apiserver", "openshift-oauth-apiserver"];
@@ -48,12 +50,20 @@ impl Workload {
         client: &Client,
         namespace: &str,
     ) -> Result<Vec<(Self, i32)>, RunbookError> {
+        let all = Self::list(client, namespace).await?.into_iter();
+        Ok(all.map(|(workload, object)| (workload, replicas_of(&object))).collect())
+    }
+
+    async fn list(
+        client: &Client,
+        namespace: &str,
+    ) -> Result<Vec<(Self, DynamicObject)>, RunbookError> {
         let mut all = Vec::new();
         for kind in ["Deployment", "StatefulSet"] {
             for object in Objects::new(client, namespace, "apps/v1", kind).list().await? {
                 let name = object.name_any();
                 if name != ETCD {
-                    all.push((Self::new(client, namespace, kind, &name), replicas_of(&object)));
+                    all.push((Self::new(client, namespace, kind, &name), object));
                 }
             }
         }
@@ -108,6 +118,17 @@ impl Workload {
         Ok((!missing.is_empty()).then(|| missing.join("; ")))
     }
 
+    /// Starts each workload besides etcd that a runbook has stopped. No operator does this for a workload that a person has created.
+    pub(super) async fn resume_all(client: &Client, namespace: &str) -> Result<(), RunbookError> {
+        for (workload, object) in Self::list(client, namespace).await? {
+            let before = object.annotations().get(STOPPED).and_then(|it| it.parse().ok());
+            if let Some(before) = before.filter(|_| replicas_of(&object) == 0) {
+                workload.scale(&object, before).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the claims of the members of etcd.
     async fn claims(&self) -> Result<Vec<DynamicObject>, RunbookError> {
         let mut all = self.claims.list().await?;
@@ -151,7 +172,7 @@ impl Workload {
         read: &DynamicObject,
         mut change: Value,
     ) -> Result<(), RunbookError> {
-        change["metadata"] = json!({ "resourceVersion": read.resource_version() });
+        change["metadata"]["resourceVersion"] = read.resource_version().into();
         self.objects.merge(&self.name, change).await
     }
 
@@ -255,7 +276,9 @@ impl Workload {
         if replicas_of(object) == replicas {
             return Ok(());
         }
-        self.patch(object, json!({ "spec": { "replicas": replicas } })).await
+        let before = (replicas == 0).then(|| replicas_of(object).to_string());
+        let metadata = json!({ "annotations": { STOPPED: before } });
+        self.patch(object, json!({ "metadata": metadata, "spec": { "replicas": replicas } })).await
     }
 
     async fn pods(&self, object: &DynamicObject) -> Result<Vec<Pod>, RunbookError> {

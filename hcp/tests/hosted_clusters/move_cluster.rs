@@ -128,13 +128,14 @@ impl World {
     /// Checks that `run` or `undo` waits for the broken Deployment, and ends when that is gone.
     async fn waits_for_broken<F: Future<Output = Result<(), RunbookError>>>(
         side: &Side,
+        problem: &str,
         plan: MoveCluster,
         way: fn(MoveCluster, Listener<'static>) -> F,
     ) {
         let (waits, mut waiting) = tokio::sync::mpsc::unbounded_channel();
         let run = way(plan, Box::new(move |progress| drop(waits.send(progress.to_string()))));
         let repair = async {
-            while !waiting.recv().await.unwrap().contains("broken has no ready pod") {}
+            while !waiting.recv().await.unwrap().contains(problem) {}
             let deployments = side.objects("apps/v1", "Deployment");
             deployments.delete("broken", &DeleteParams::default()).await.unwrap();
         };
@@ -461,6 +462,12 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     assert!(
         manifest.contains("Machine clusters-prod/computer-0") && !objects.contains("neighbour")
     );
+    // A person may create these objects elsewhere. No computer must end then.
+    let list: Value = serde_json::from_str(&objects).unwrap();
+    let is_machine = |it: &&Value| it["kind"] == "Machine";
+    let machine = &list["items"].as_array().unwrap().iter().find(is_machine).unwrap()["metadata"];
+    assert_eq!(machine["annotations"]["cluster.x-k8s.io/paused"], "true");
+    assert!(machine["namespace"] == NAMESPACE && !objects.contains("ownerReferences"));
 }
 
 fn output_of(program: &str, arguments: &[&str]) -> String {
@@ -804,7 +811,8 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         World::add_broken_deployment(&world.source).await;
         change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;
         let undo = world.plan(&source, &destination).await.unwrap();
-        World::waits_for_broken(&world.source, undo, MoveCluster::undo).await;
+        World::waits_for_broken(&world.source, "broken has no ready pod", undo, MoveCluster::undo)
+            .await;
         // The only copy of the new value is still there.
         renew("ssh-key").await;
 
@@ -868,10 +876,18 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         lease.metadata.resource_version = None;
         leases.create(&PostParams::default(), &lease).await.unwrap();
         world.keeps_the_key_of_the_destination().await;
+        World::add_broken(&world.destination.objects("apps/v1", "Deployment"), "own").await;
+        // Step 12 may have released the health check just before the undo.
+        let checks = world.destination.objects("cluster.x-k8s.io/v1beta1", "MachineHealthCheck");
+        let release = json!({ "metadata": { "annotations": { "cluster.x-k8s.io/paused": null } } });
+        checks.patch("prod", &PatchParams::default(), &Patch::Merge(release)).await.unwrap();
         world.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
         // This undo has left etcd on the source down. That must not stop the next one.
         let abandon = |plan: MoveCluster, listener| plan.abandoning_undo().run(listener);
         world.killed_in(abandon, "start the control plane on the destination", true).await;
+        assert!(!checks_machines(&world.destination).await);
+        let own = world.destination.objects("apps/v1", "Deployment").get("own").await.unwrap();
+        assert_eq!(own.data["spec"]["replicas"], 1, "no operator starts this Deployment again");
         world.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
         // A person cleans up the source, whose controllers would end the computers.
         world.source.machines().delete("computer-0", &DeleteParams::default()).await.unwrap();
@@ -894,11 +910,11 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         assert!(refused.contains("deleted HostedCluster prod"), "{refused}");
         let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("abandoning_undo"), "{refused}");
-        // A part that worked on the source does not start on the destination.
-        World::add_broken_deployment(&world.destination).await;
+        // A part that worked on the source does not appear on the destination.
+        World::add_broken_deployment(&world.source).await;
         change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;
         let run = plan().await.abandoning_undo();
-        World::waits_for_broken(&world.destination, run, MoveCluster::run).await;
+        World::waits_for_broken(&world.source, "broken is missing", run, MoveCluster::run).await;
     };
     let ((), written) = world.with_operators(test).await;
     let keys = keys(&world.new).await;

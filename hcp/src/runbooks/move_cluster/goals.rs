@@ -86,6 +86,11 @@ impl MoveCluster {
         record: &Record<Move>,
         at_least: Duration,
     ) -> Result<Option<String>, RunbookError> {
+        if !record.undo
+            && let Some(missing) = self.lacks_deployment(record).await?
+        {
+            return Ok(Some(missing));
+        }
         let side = self.staying(record);
         let machines = objects::computers(&objects::machines(side, &self.namespace).await?).len();
         let pools = self.roots(side).await?.into_iter().filter(|it| !is_cluster(it));
@@ -114,6 +119,20 @@ impl MoveCluster {
             pool.name_any(),
             self.namespace
         )))
+    }
+
+    /// Names a Deployment that has worked on the source, and that only the source has.
+    async fn lacks_deployment(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<Option<String>, RunbookError> {
+        let old = Workload::all(&self.source, &self.namespace).await?;
+        let new = Workload::all(&self.destination, &self.namespace).await?;
+        let mut old =
+            old.iter().map(|(it, _)| &it.name).filter(|it| record.work.working.contains(it));
+        Ok(old.find(|name| new.iter().all(|(it, _)| it.name != **name)).map(|name| {
+            format!("Deployment {name} is missing on the destination; look at the log of control-plane-operator there; if no operator creates {name}, create it there yourself, or delete it on the source")
+        }))
     }
 
     /// Returns what is missing until the API of the hosted cluster has served from one side for this time.

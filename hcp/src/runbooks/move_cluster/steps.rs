@@ -416,6 +416,9 @@ impl MoveCluster {
         let found = clusters.get(name).await?.filter(|it| objects::is_of(it, &record.run));
         let stopped = self.stopped_roots().await?;
         let Some(cluster) = found else {
+            // An undo that was abandoned has removed the routes. Healthy nodes look dead until DNS follows again.
+            let machines = objects::machines(&self.destination, &self.namespace).await?;
+            objects::pause_machines(&objects::health_checks(machines, None), Some("true")).await?;
             self.copy_roots(record, stopped).await?;
             // A process that was suspended here looks at the Lease first. Another one may have undone the move.
             return Ok(Some("the cluster is still paused on the destination".to_owned()));
@@ -427,6 +430,7 @@ impl MoveCluster {
             }
         }
         self.drop_stopped().await?;
+        Workload::resume_all(&self.destination, &self.namespace).await?;
         if cluster.data["spec"]["pausedUntil"] == PAUSED {
             let this = json!({ "uid": cluster.uid() });
             let start = json!({ "metadata": this, "spec": { "pausedUntil": null } });
@@ -493,8 +497,14 @@ impl MoveCluster {
         let backup = self.back_up(&self.source).await?;
         if let Some(bundle) = &self.bundle {
             let machines = objects::machines(&self.source, &self.namespace).await?;
-            let all = [self.settings().await?, self.roots(&self.source).await?, machines];
-            bundle.write(&backup, all.concat()).await?;
+            let copies = |all: objects::Graph, copy: fn(&DynamicObject) -> DynamicObject| {
+                all.into_iter().map(move |(kind, it)| (kind, copy(&it)))
+            };
+            // The garbage collector would delete a Machine with an owner of the source, and so end its computer.
+            let all = copies(self.settings().await?, objects::copy)
+                .chain(copies(machines, objects::paused_machine))
+                .chain(copies(self.roots(&self.source).await?, paused_copy));
+            bundle.write(&backup, all.collect()).await?;
         }
         Ok(backup)
     }

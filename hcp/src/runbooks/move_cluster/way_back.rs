@@ -290,7 +290,11 @@ impl MoveCluster {
                         replicas.min((it.name == API_SERVER && record.work.needs_api()).into());
                     it.start(replicas, ready)
                 });
-                return Ok(try_join_all(started).await?.into_iter().flatten().next());
+                if let Some(missing) = try_join_all(started).await?.into_iter().flatten().next() {
+                    return Ok(Some(missing));
+                }
+                // The record lacks the workloads that were created after step 1.
+                Workload::resume_all(source, namespace).await?;
             }
             _ => {
                 // An earlier way back may have been abandoned.
