@@ -32,8 +32,9 @@
 //!
 //! If the source is lost, the destination may lack a part of the cluster:
 //!
-//! - Until step 7 has ended, **its etcd has no data, and nodes that reach an empty API end their pods.** Do not let DNS follow, and leave the
-//!   machines paused, until you have restored the newest backup there with [`RestoreInPlace`].
+//! - Until step 7 has ended, **its etcd has no data, and nodes that reach an empty API end their pods.** So first keep DNS from following, for
+//!   example by stopping external DNS. Release the cluster as below, but leave its machines paused. Then restore the newest backup with
+//!   [`RestoreInPlace`]. Only then let DNS follow, and release the machines.
 //! - Before step 10, it has no `HostedCluster` and no node pools, and before the end of step 9 not all machines. Create them from a [`Bundle`].
 //!   Without the machines, its operator starts new computers.
 //! - An undo deletes the `HostedCluster` and its node pools there. The `ConfigMap` `hcp-stopped-RUN` keeps them, and this command creates them again:

@@ -28,6 +28,7 @@ use k8s_openapi::api::storage::v1::StorageClass;
 use kube::api::{Api, ApiResource, DynamicObject, ListParams, PostParams};
 use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
 use self::sides::{infra_id, nodes_of_pools, releases, remove_namespace};
@@ -103,7 +104,7 @@ const LAST: usize = STEPS.len() - 1;
 ///
 /// The API is down from the stop of the old control plane until the new one serves. All members of the new etcd hold the last
 /// write of the old one before the API starts, and the old control plane is removed only after the new one has taken over every
-/// machine. Nothing else on the two management clusters changes.
+/// machine. The Secrets and `ConfigMaps` that the cluster names or owns move with it. Nothing else on the two management clusters changes.
 ///
 /// From its last backup on, each step asks the old etcd for newer writes, and stops the move if there are any. They can come from an API
 /// server that somebody has started again, or whose pod was deleted with `--force`. If both sides have new writes, you must choose:
@@ -185,6 +186,8 @@ pub(super) struct Move {
     infra_id: Option<String>,
     /// The releases in the spec when the move began.
     releases: Option<String>,
+    /// `spec.secretEncryption` when the move began. The paused source runs with this, whatever its spec says later.
+    encryption: Value,
 }
 
 impl Move {
@@ -352,9 +355,10 @@ impl MoveCluster {
     /// Secrets and `ConfigMaps`
     /// stay on the destination if they were changed, or if another cluster uses them.
     ///
+    /// The plan shows the steps of the undo only after its begin, because they depend on the writes that it finds.
     /// The numbers of steps in this text are those of the move. From step 10 on, an undo stops the API again, and gives the data of the
     /// destination to etcd on the source. Then all pods of etcd on the source
-    /// must be ready, and both sides must have the same release and encryption keys. The pods must also reach the store; if they
+    /// must be ready, and the release and the encryption keys must not have changed on either side. The pods must also reach the store; if they
     /// do not, [`abandoning_undo`](Self::abandoning_undo) starts the destination again.
     ///
     /// From step 10 on, an undo ends only when the source works, and waits two minutes for the nodes, while the API already serves.
@@ -513,6 +517,7 @@ impl MoveCluster {
                 hands_off: self.refill(source).hands_off().await?,
                 infra_id: infra_id(&cluster),
                 releases: Some(releases(&cluster)),
+                encryption: cluster.data["spec"]["secretEncryption"].clone(),
                 ..self.record.work.clone()
             },
         ))

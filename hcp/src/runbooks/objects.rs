@@ -258,6 +258,15 @@ pub(super) fn deleted(originals: &Graph, copies: &Graph) -> Vec<String> {
     gone.map(|(kind, it)| format!("{} {}", kind.resource.kind, it.name_any())).collect()
 }
 
+/// Returns `true` if an owner of the object has the kind and the name of one in the graph, which may be on another cluster.
+pub(super) fn is_owned(object: &DynamicObject, graph: &Graph) -> bool {
+    object.owner_references().iter().any(|owner| {
+        graph
+            .iter()
+            .any(|(kind, it)| kind.resource.kind == owner.kind && it.name_any() == owner.name)
+    })
+}
+
 /// Returns the object of a graph that has the same kind and name.
 pub(super) fn namesake<'a>(
     graph: &'a Graph,

@@ -121,8 +121,7 @@ impl Workload {
     /// Starts each workload besides etcd that a runbook has stopped. No operator does this for a workload that a person has created.
     pub(super) async fn resume_all(client: &Client, namespace: &str) -> Result<(), RunbookError> {
         for (workload, object) in Self::list(client, namespace).await? {
-            let before = object.annotations().get(STOPPED).and_then(|it| it.parse().ok());
-            if let Some(before) = before.filter(|_| replicas_of(&object) == 0) {
+            if let Some(before) = stopped_replicas(&object) {
                 workload.scale(&object, before).await?;
             }
         }
@@ -288,6 +287,11 @@ impl Workload {
         let failed = RunbookError::api(format!("list the pods of {}", self.name));
         Ok(self.pods.list(&labels).await.map_err(failed)?.items)
     }
+}
+
+/// Returns the earlier number of replicas if a runbook has stopped the workload.
+pub(super) fn stopped_replicas(object: &DynamicObject) -> Option<i32> {
+    object.annotations().get(STOPPED).filter(|_| replicas_of(object) == 0)?.parse().ok()
 }
 
 /// Refuses if Kubernetes would delete the volumes of a workload when its pods are stopped.

@@ -40,6 +40,16 @@ async fn delete_plane(side: &Side) {
     planes.delete("prod", &DeleteParams::default()).await.unwrap();
 }
 
+/// Changes the encryption key of the cluster on these sides.
+async fn use_key(sides: &[&Side], name: &str) {
+    let key = json!({ "type": "aescbc", "aescbc": { "activeKey": { "name": name } } });
+    let key = Patch::Merge(json!({ "spec": { "secretEncryption": key } }));
+    for side in sides {
+        let clusters = side.operator.api("HostedCluster");
+        clusters.patch("prod", &PatchParams::default(), &key).await.unwrap();
+    }
+}
+
 /// Returns a cluster with the name of the one that moves. Its operators do nothing.
 fn stranger() -> Value {
     let mut spec = Specs::full().hosted_cluster;
@@ -165,19 +175,17 @@ impl World {
         assert!(refused.unwrap_err().to_string().contains("operator on the source has no ready"));
         operators.delete("operator", &DeleteParams::default()).await.unwrap();
         let clusters = self.destination.operator.api("HostedCluster");
-        let key = json!({ "type": "aescbc", "aescbc": { "activeKey": { "name": "new" } } });
-        let key = Patch::Merge(json!({ "spec": { "secretEncryption": key } }));
-        clusters.patch("prod", &PatchParams::default(), &key).await.unwrap();
+        // The paused source does not learn a new key from its spec.
+        use_key(&[&self.source, &self.destination], "new").await;
         let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
-        assert!(refused.unwrap_err().to_string().contains("secretEncryption differs"));
-        let old = self.source.operator.api("HostedCluster");
-        old.patch("prod", &PatchParams::default(), &key).await.unwrap();
+        assert!(refused.unwrap_err().to_string().contains("secretEncryption has changed"));
+        use_key(&[&self.source, &self.destination], "key").await;
         let secrets = Api::<Secret>::namespaced(destination.clone(), "clusters");
-        let key = json!({ "metadata": { "name": "new" }, "stringData": { "key": "rotated" } });
+        let key = json!({ "metadata": { "name": "key" }, "stringData": { "key": "rotated" } });
         secrets.create(&PostParams::default(), &from_value(key).unwrap()).await.unwrap();
         let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
-        assert!(refused.unwrap_err().to_string().contains("Secret clusters/new differs"));
-        secrets.delete("new", &DeleteParams::default()).await.unwrap();
+        assert!(refused.unwrap_err().to_string().contains("Secret clusters/key has changed"));
+        secrets.delete("key", &DeleteParams::default()).await.unwrap();
         assert!(self.destination.serves().await);
         // A person replaces the copy with a file, and deletes its API server to get a new one.
         let replaced = json!({ "metadata": { "annotations": { "hcp/run": null } }, "spec": { "pausedUntil": "true" } });
@@ -211,10 +219,8 @@ impl World {
     async fn keeps_the_key_of_the_destination(&self) {
         let (source, destination) = (self.source.env.client(), self.destination.env.client());
         let undo = async || self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
-        let key = json!({ "type": "aescbc", "aescbc": { "activeKey": { "name": "new" } } });
-        let key = Patch::Merge(json!({ "spec": { "secretEncryption": key } }));
         let clusters = self.destination.operator.api("HostedCluster");
-        clusters.patch("prod", &PatchParams::default(), &key).await.unwrap();
+        use_key(&[&self.destination], "new").await;
         let give_up = |plan: MoveCluster, listener| plan.giving_up_destination().undo(listener);
         self.killed_in(give_up, "stop the control plane on the destination, except for etcd", true)
             .await;
@@ -239,16 +245,15 @@ impl World {
         leases.create(&PostParams::default(), &lease).await.unwrap();
 
         change_record(&self.source.env, |record| record["done"] = 0.into()).await;
-        assert!(undo().await.unwrap_err().to_string().contains("secretEncryption differs"));
+        assert!(undo().await.unwrap_err().to_string().contains("secretEncryption has changed"));
         let abandon = |plan: MoveCluster, listener| plan.abandoning_undo().run(listener);
         self.killed_in(abandon, "start the control plane on the destination", true).await;
         let spec = clusters.get("prod").await.unwrap().data["spec"].take();
         assert_eq!(spec["secretEncryption"]["aescbc"]["activeKey"]["name"], "new");
-        let old = self.source.operator.api("HostedCluster");
-        old.patch("prod", &PatchParams::default(), &key).await.unwrap();
+        use_key(&[&self.destination], "key").await;
     }
 
-    /// Changes the release on the source just before it is copied.
+    /// Changes the release and the key on the source just before the cluster is copied.
     async fn refuses_another_release(&self) {
         self.killed_at("copy the machines, paused", true).await;
         let clusters = self.source.operator.api("HostedCluster");
@@ -261,6 +266,11 @@ impl World {
         let refused = plan.unwrap().run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("changed the release"), "{refused}");
         set(Specs::full().hosted_cluster["release"].take()).await;
+        use_key(&[&self.source], "new").await;
+        let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
+        let refused = plan.unwrap().run(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("changed spec.secretEncryption"), "{refused}");
+        use_key(&[&self.source], "key").await;
     }
 
     /// Undoes a move. Checks that repairs wait for the nodes, and skips that time.
@@ -316,12 +326,17 @@ impl World {
         deployments.delete("broken", &DeleteParams::default()).await.unwrap();
     }
 
+    /// Returns an owner reference to the cluster on the source.
+    async fn owner(&self) -> Value {
+        let uid = self.source.operator.api("HostedCluster").get("prod").await.unwrap().uid();
+        json!({ "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "HostedCluster", "name": "prod", "uid": uid })
+    }
+
     /// Moves the cluster with a process that dies before it has removed the old namespace.
     async fn ends_late(&self) {
         // The cluster owns a Secret that its neighbour uses.
-        let uid = self.source.operator.api("HostedCluster").get("prod").await.unwrap().uid();
-        let owner = json!({ "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "HostedCluster", "name": "prod", "uid": uid });
-        let patch = Patch::Merge(json!({ "metadata": { "ownerReferences": [owner] } }));
+        let patch =
+            Patch::Merge(json!({ "metadata": { "ownerReferences": [self.owner().await] } }));
         let secrets = Api::<Secret>::namespaced(self.source.env.client(), "clusters");
         secrets.patch("pull-secret", &PatchParams::default(), &patch).await.unwrap();
         // Somebody deletes the cluster on the source as soon as the destination serves.
@@ -416,6 +431,11 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let mut killed = 0;
     let test = async {
         world.is_ready().await;
+        // The cluster owns a retired key, which its older backups need.
+        let key =
+            json!({ "metadata": { "name": "old-key", "ownerReferences": [world.owner().await] } });
+        let secrets = Api::<Secret>::namespaced(source.clone(), "clusters");
+        secrets.create(&PostParams::default(), &from_value(key).unwrap()).await.unwrap();
         loop {
             // Every attempt gets at least one write further, on one of the two sides. A move has many more writes than these.
             let writes = 3 + killed % 4;
@@ -450,7 +470,7 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let secrets = Api::<Secret>::namespaced(destination, "clusters");
     let secrets = secrets.list(&ListParams::default()).await.unwrap();
     let secrets: Vec<_> = secrets.iter().map(ResourceExt::name_any).collect();
-    assert_eq!(secrets, ["pull-secret", "ssh-key"]);
+    assert_eq!(secrets, ["old-key", "pull-secret", "ssh-key"]);
 
     let bundles = std::fs::read_dir(directory.path().join("clusters/prod")).unwrap();
     let newest = bundles.map(|entry| entry.unwrap().path()).max().unwrap();

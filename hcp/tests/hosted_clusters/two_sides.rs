@@ -317,7 +317,9 @@ impl World {
         let destination = Side::start(&cloud).await?;
         let old = HostedEtcd::start(&source.env, "prod", 3).await.unwrap();
         let new = old.on(&destination.env).await.unwrap();
-        let (operator, specs) = (&source.operator, Specs::full());
+        let (operator, mut specs) = (&source.operator, Specs::full());
+        specs.hosted_cluster["secretEncryption"] =
+            json!({ "type": "aescbc", "aescbc": { "activeKey": { "name": "key" } } });
         operator.create_cluster(&specs, &["workers"]).await.unwrap();
         let deployment = operator.api("MachineDeployment").get("workers").await.unwrap();
         let owner = json!({

@@ -18,8 +18,9 @@ use super::way_back::Way;
 use super::{Move, MoveCluster, Step};
 use crate::runbooks::fitness::{ESSENTIAL, NODE_MARKER, Needs};
 use crate::runbooks::journal::Record;
+use crate::runbooks::objects::Objects;
 use crate::runbooks::refill::ETCD;
-use crate::runbooks::workload::Workload;
+use crate::runbooks::workload::{Workload, stopped_replicas};
 use crate::runbooks::{RunbookError, objects, refused};
 
 /// The time after which a new control plane has marked the nodes that do not reach it, and their pools show this.
@@ -93,8 +94,9 @@ impl MoveCluster {
         }
         let side = self.staying(record);
         let machines = objects::computers(&objects::machines(side, &self.namespace).await?).len();
-        let pools = self.roots(side).await?.into_iter().filter(|it| !is_cluster(it));
-        let pools: Vec<_> = pools.map(|(_, pool)| pool).collect();
+        let (cluster, pools): (Vec<_>, Vec<_>) =
+            self.roots(side).await?.into_iter().partition(is_cluster);
+        let pools: Vec<_> = pools.into_iter().map(|(_, pool)| pool).collect();
         let at_least = if machines == 0 { Duration::ZERO } else { at_least };
         // The operator does not update the status of a paused pool.
         let is_silent = |pool: &&DynamicObject| {
@@ -108,6 +110,10 @@ impl MoveCluster {
         let Some((pool, wanted)) = lacks_nodes(&record.work.nodes, &pools, machines) else {
             return self.is_available(side, at_least).await;
         };
+        if let Some((_, paused)) = cluster.iter().find(|(_, it)| was_paused(it, SystemClock.now()))
+        {
+            return Ok(Some(why_paused(paused)));
+        }
         let (place, remedy) = if record.undo {
             ("source", "; if a computer is gone, delete its Machine")
         } else {
@@ -121,17 +127,18 @@ impl MoveCluster {
         )))
     }
 
-    /// Names a Deployment that has worked on the source, and that only the source has.
+    /// Names a Deployment that has worked on the source, and that the destination lacks.
     async fn lacks_deployment(
         &self,
         record: &Record<Move>,
     ) -> Result<Option<String>, RunbookError> {
-        let old = Workload::all(&self.source, &self.namespace).await?;
-        let new = Workload::all(&self.destination, &self.namespace).await?;
-        let mut old =
-            old.iter().map(|(it, _)| &it.name).filter(|it| record.work.working.contains(it));
-        Ok(old.find(|name| new.iter().all(|(it, _)| it.name != **name)).map(|name| {
-            format!("Deployment {name} is missing on the destination; look at the log of control-plane-operator there; if no operator creates {name}, create it there yourself, or delete it on the source")
+        let deployments = Objects::new(&self.source, &self.namespace, "apps/v1", "Deployment");
+        let mut new = deployments.at(&self.destination).list().await?;
+        new.retain(|it| stopped_replicas(it).is_none());
+        let old = deployments.list().await?.into_iter().map(|it| it.name_any());
+        let mut old = old.filter(|it| record.work.working.contains(it));
+        Ok(old.find(|name| new.iter().all(|it| it.name_any() != *name)).map(|name| {
+            format!("Deployment {name} is missing or stopped on the destination; look at the log of control-plane-operator there; if no operator creates {name}, create it there yourself, or delete it on the source")
         }))
     }
 

@@ -43,6 +43,10 @@ pub(super) fn obstacle(cluster: &DynamicObject) -> Option<String> {
             "its spec asks for {wanted}, which is not installed; wait for that, or take the change back"
         ));
     }
+    // Only the status names the old key then, and the copy has no status.
+    if cluster.data["status"]["secretEncryption"]["targetKey"].is_object() {
+        return Some("its encryption key is being rotated; wait for the end".to_owned());
+    }
     let is_private =
         matches!(platform["aws"]["endpointAccess"].as_str(), Some("Private" | "PublicAndPrivate"));
     let services = cluster.data["spec"]["services"].as_array().into_iter().flatten();
@@ -156,6 +160,14 @@ mod tests {
             };
             assert!(is_expected, "{found:?} {expected:?}");
         }
+    }
+
+    #[test]
+    fn a_cluster_cannot_move_during_the_rotation_of_its_key() {
+        let (history, keys) = (json!([{ "state": "Completed" }]), json!({ "targetKey": {} }));
+        let status = json!({ "version": { "history": history }, "secretEncryption": keys });
+        let cluster = serde_json::from_value(json!({ "metadata": {}, "status": status })).unwrap();
+        assert!(obstacle(&cluster).unwrap().contains("is being rotated"));
     }
 
     #[test]

@@ -207,6 +207,8 @@ impl MoveCluster {
             Step::StartPools => {
                 // If somebody has unpaused the source since, its operator has created them again.
                 self.remove_names(source).await?;
+                // A person may have copied a stopped Deployment from the source.
+                Workload::resume_all(destination, namespace).await?;
                 return self.start_pools(record).await;
             }
             Step::RemoveSource => {
@@ -296,7 +298,8 @@ impl MoveCluster {
         })
     }
 
-    /// Returns the Secrets and `ConfigMaps` of one side to which a cluster and its node pools refer.
+    /// Returns the Secrets and `ConfigMaps` of one side to which a cluster and its node pools refer, or which they own.
+    /// Older backups need a retired encryption key, for example. The operator writes those that the status names.
     pub(super) async fn configuration(
         &self,
         side: &Client,
@@ -304,11 +307,15 @@ impl MoveCluster {
     ) -> Result<objects::Graph, RunbookError> {
         let mut found = objects::Graph::new();
         for kind in ["Secret", "ConfigMap"] {
-            let named =
-                roots.iter().flat_map(|(_, it)| objects::references(&it.data["spec"], kind));
-            let named: BTreeSet<_> = named.collect();
+            let named_in = |part| -> BTreeSet<_> {
+                roots.iter().flat_map(|(_, it)| objects::references(&it.data[part], kind)).collect()
+            };
+            let (named, written) = (named_in("spec"), named_in("status"));
             let all = Objects::new(side, &self.target.namespace, "v1", kind).graph().await?;
-            found.extend(all.into_iter().filter(|(_, it)| named.contains(&it.name_any())));
+            found.extend(all.into_iter().filter(|(_, it)| {
+                let name = it.name_any();
+                named.contains(&name) || !written.contains(&name) && objects::is_owned(it, roots)
+            }));
         }
         Ok(found)
     }
@@ -453,6 +460,15 @@ impl MoveCluster {
         {
             return Err(refused(format!(
                 "somebody has changed the release of {} on the source; write {before} back, and upgrade after the move",
+                self.target
+            )));
+        }
+        // The copy must name the keys of the data. A paused source has not encrypted anything with a new key.
+        let has_new_key =
+            |it: &DynamicObject| it.data["spec"]["secretEncryption"] != record.work.encryption;
+        if roots.iter().any(|it| is_cluster(it) && has_new_key(&it.1)) {
+            return Err(refused(format!(
+                "somebody has changed spec.secretEncryption of {} during the move; undo the move, and begin again when the new key is in use; if the cluster was paused all the time, you can also write the old value back",
                 self.target
             )));
         }

@@ -9,7 +9,7 @@ use kube::ResourceExt as _;
 use serde::{Deserialize, Serialize};
 
 use super::goals::NODES_REPORT;
-use super::sides::{is_cluster, remove_namespace};
+use super::sides::{is_cluster, releases, remove_namespace};
 use super::steps::lost_early;
 use super::writes::{Choice, GIVE_UP, start_of};
 use super::{LAST, Move, MoveCluster, Step, refuse_dead_operator};
@@ -335,7 +335,7 @@ impl MoveCluster {
         if let Some(missing) = Workload::stop_all(destination, namespace).await? {
             return Ok(Some(missing));
         }
-        self.refuse_other_settings().await?;
+        self.refuse_other_settings(record).await?;
         let generation = self.generation(destination).await?;
         let backup = match self.back_up(destination).await {
             Err(error) if !error.is_final() => {
@@ -371,7 +371,11 @@ impl MoveCluster {
             }
         }
         // Without the cluster and its pools, no operator starts the control plane again.
-        self.forget_roots(destination, &roots, &self.used_on(destination, &[]).await?).await?;
+        let mut kept = self.used_on(destination, &[]).await?;
+        kept.extend(
+            self.configuration(destination, &roots).await?.iter().map(|(_, it)| it.name_any()),
+        );
+        self.forget_roots(destination, &roots, &kept).await?;
         if self.created_namespace(record).await?.is_none() {
             // The data of the destination are gone. A control plane of this name there is not ours.
             return Ok(None);
@@ -391,7 +395,7 @@ impl MoveCluster {
                 "etcd on the destination is gone, but its volumes have the newest writes; unpause the cluster there, so that etcd starts again; or {GIVE_UP}"
             )));
         }
-        self.refuse_other_settings().await?;
+        self.refuse_other_settings(record).await?;
         refuse_dead_operator(&self.source, "source").await?;
         let Some(mut backup) = record.work.moved.clone() else { return Ok(()) };
         if matches!(self.is_available(&self.destination, Duration::ZERO).await, Ok(None)) {
@@ -405,28 +409,30 @@ impl MoveCluster {
     }
 
     /// Refuses to give the data of the destination to a source that might not read them.
-    async fn refuse_other_settings(&self) -> Result<(), RunbookError> {
-        let Some(setting) = self.changed_setting().await? else { return Ok(()) };
+    async fn refuse_other_settings(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        let Some(setting) = self.changed_setting(&record.work).await? else { return Ok(()) };
         let option =
             if self.stopped_roots().await?.is_empty() { "" } else { " with `abandoning_undo`" };
         Err(refused(format!(
-            "{setting} differs on the destination, so the source might not read its data; continue the move{option}, and then move the cluster back"
+            "{setting} has changed during the move, so the source might not read its data; continue the move{option}, and then move the cluster back"
         )))
     }
 
-    /// Returns a setting that differs between the sides, and on which the data of etcd depend.
-    async fn changed_setting(&self) -> Result<Option<String>, RunbookError> {
+    /// Returns a setting that has changed on one of the sides, and on which the data of etcd depend.
+    async fn changed_setting(&self, work: &Move) -> Result<Option<String>, RunbookError> {
         let Self { source, destination, target, .. } = self;
         let Some(old) = self.clusters(source).get(&target.name).await? else { return Ok(None) };
         let secrets = Objects::new(source, &target.namespace, "v1", "Secret");
         let copies = [self.roots(destination).await?, self.stopped_roots().await?].concat();
         for (_, new) in copies.into_iter().filter(is_cluster) {
-            let (old, new) = (&old.data["spec"], &new.data["spec"]);
-            let mut fields = ["release", "controlPlaneRelease", "secretEncryption"].into_iter();
-            if let Some(field) = fields.find(|field| old[field] != new[field]) {
-                return Ok(Some(format!("spec.{field}")));
+            for cluster in [&old, &new] {
+                if Some(releases(cluster)) != work.releases {
+                    return Ok(Some("the release".to_owned()));
+                } else if cluster.data["spec"]["secretEncryption"] != work.encryption {
+                    return Ok(Some("spec.secretEncryption".to_owned()));
+                }
             }
-            for name in objects::references(&new["secretEncryption"], "Secret") {
+            for name in objects::references(&work.encryption, "Secret") {
                 let old = secrets.get(&name).await?.map(|it| it.data);
                 if secrets
                     .at(destination)
