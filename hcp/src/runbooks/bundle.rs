@@ -21,7 +21,8 @@ use super::{RunbookError, refused};
 /// Each bundle is a directory with the name of its backup. `manifest.json` names the backup and the objects. It is written last, so a
 /// directory without it is incomplete. The objects are a `List`, without status, owners and finalizers. The cluster, its pools and its
 /// machines are paused. If the source is lost, create the missing ones in their namespaces on the destination, and
-/// [give the run up](super#giving-a-run-up-by-hand). Use the newest bundle. `kubectl` reports `AlreadyExists` for the objects that the move has copied.
+/// [give the run up](super#giving-a-run-up-by-hand). Use the newest bundle. `kubectl` reports `AlreadyExists` for the
+/// objects that the move has copied.
 ///
 /// ```sh
 /// age --decrypt --identity key.txt objects.json.age | kubectl create -f -

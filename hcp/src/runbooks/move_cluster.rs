@@ -1,5 +1,6 @@
 //! [`MoveCluster`]: a hosted cluster gets its control plane on another management cluster.
 
+mod configuration;
 mod deletions;
 mod goals;
 mod obstacle;
@@ -104,7 +105,8 @@ const LAST: usize = STEPS.len() - 1;
 ///
 /// The API is down from the stop of the old control plane until the new one serves. All members of the new etcd hold the last
 /// write of the old one before the API starts, and the old control plane is removed only after the new one has taken over every
-/// machine. The Secrets and `ConfigMaps` that the cluster names or owns move with it. Nothing else on the two management clusters changes.
+/// machine. The Secrets and `ConfigMaps` that the cluster names or owns move with it. Nothing else on the two management
+/// clusters changes.
 ///
 /// From its last backup on, each step asks the old etcd for newer writes, and stops the move if there are any. They can come from an API
 /// server that somebody has started again, or whose pod was deleted with `--force`. If both sides have new writes, you must choose:
@@ -116,14 +118,19 @@ const LAST: usize = STEPS.len() - 1;
 /// members download the data themselves. Your program must reach the pods of etcd on both sides. The `HyperShift` operator of the
 /// destination must support the version of the cluster, and must not be older than that of the source.
 ///
-/// If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
-/// cluster there again; before an undo, do the same on the destination. From step 9 on, changes on the source are not copied. Wait for step 10, and make them on the destination.
-/// Do not let a pool grow or shrink before the end, and do not delete the cluster, its pools or its machines on either side. The move cannot take a
-/// deletion back: it stops and names the object, and you may have to [finish by hand](super#giving-a-run-up-by-hand). The move cannot check
-/// nodes that have no `Machine`, as on the platform `None`. If the cluster has machines, at least one of their nodes must become ready.
-/// The last step deletes the old control-plane namespace with all its volumes, also with the data of earlier restores.
-/// Step 11 deletes all routes and load balancers of the old control plane. Save those that you have made: no operator creates them again.
-/// Your own Deployments and `StatefulSets` in that namespace are not copied either. Step 12 waits for the Deployments, so create them on the destination.
+/// Before and during a move:
+///
+/// - If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
+///   cluster there again. Before an undo, do the same on the destination.
+/// - Do not let a pool grow or shrink, and do not delete the cluster, its pools or its machines on either side. The move cannot take that
+///   back. It stops and names the object, and you may have to [finish by hand](super#giving-a-run-up-by-hand).
+/// - From step 9 on, changes on the source are not copied. Wait for step 10, and make them on the destination.
+/// - Save the routes and load balancers that you have added to the control plane. Step 11 deletes them, and no operator creates them again.
+/// - Your own Deployments and `StatefulSets` in the control plane are not copied. Create them on the destination; step 12 waits for the Deployments.
+/// - The last step deletes the old control-plane namespace with all its volumes, also with the data of earlier restores.
+///
+/// If the cluster has machines, at least one of their nodes must become ready. The move cannot check nodes that have no `Machine`, as on the
+/// platform `None`.
 ///
 /// A cluster cannot move if its nodes depend on the source: virtual machines of `KubeVirt` on the source, and hosts of the platform
 /// `Agent`.
@@ -352,8 +359,7 @@ impl MoveCluster {
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
     /// the `HostedCluster`, its node pools and their Secrets and `ConfigMaps` do not come back. Nor do pauses of machines or of repairs.
-    /// Secrets and `ConfigMaps`
-    /// stay on the destination if they were changed, or if another cluster uses them.
+    /// Secrets and `ConfigMaps` stay on the destination if they were changed, or if another cluster uses them.
     ///
     /// The plan shows the steps of the undo only after its begin, because they depend on the writes that it finds.
     /// The numbers of steps in this text are those of the move. From step 10 on, an undo stops the API again, and gives the data of the

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::try_join_all;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::{
     Api, ApiResource, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams,
     Preconditions, PropagationPolicy,
@@ -258,13 +259,10 @@ pub(super) fn deleted(originals: &Graph, copies: &Graph) -> Vec<String> {
     gone.map(|(kind, it)| format!("{} {}", kind.resource.kind, it.name_any())).collect()
 }
 
-/// Returns `true` if an owner of the object has the kind and the name of one in the graph, which may be on another cluster.
-pub(super) fn is_owned(object: &DynamicObject, graph: &Graph) -> bool {
-    object.owner_references().iter().any(|owner| {
-        graph
-            .iter()
-            .any(|(kind, it)| kind.resource.kind == owner.kind && it.name_any() == owner.name)
-    })
+/// Returns the object of a graph that has the kind and the name of an owner. The graph may be on another cluster.
+pub(super) fn owner_in<'a>(graph: &'a Graph, owner: &OwnerReference) -> Option<&'a DynamicObject> {
+    let same = graph.iter().filter(|(kind, _)| kind.resource.kind == owner.kind);
+    same.map(|(_, it)| it).find(|it| it.name_any() == owner.name)
 }
 
 /// Returns the object of a graph that has the same kind and name.
@@ -322,10 +320,7 @@ pub(super) async fn copy_machines(
         // The garbage collector deletes an object whose owner does not exist. The operators write the owners that are missing.
         let owners = object.owner_references().iter().filter_map(|owner| {
             let uid = copies.get(&owner.uid).cloned()?;
-            Some(k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference {
-                uid,
-                ..owner.clone()
-            })
+            Some(OwnerReference { uid, ..owner.clone() })
         });
         copy.metadata.owner_references = Some(owners.collect());
         let uid = kind.at(client).create(run, copy).await?;

@@ -469,6 +469,8 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     world.is_on(&world.destination, &world.source).await;
     let secrets = Api::<Secret>::namespaced(destination, "clusters");
     let secrets = secrets.list(&ListParams::default()).await.unwrap();
+    let cluster = world.destination.operator.api("HostedCluster").get("prod").await.unwrap();
+    assert_eq!(Some(&secrets.items[0].owner_references()[0].uid), cluster.uid().as_ref());
     let secrets: Vec<_> = secrets.iter().map(ResourceExt::name_any).collect();
     assert_eq!(secrets, ["old-key", "pull-secret", "ssh-key"]);
 

@@ -1,20 +1,18 @@
 //! The work of each step of a move, and the checks that every step repeats.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use hcp_etcd::backup::Backup;
 use k8s_openapi::api::core::v1::Namespace;
+use kube::ResourceExt as _;
 use kube::api::{Api, DynamicObject, Patch, PatchParams, PostParams};
-use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use super::goals::NODES_REPORT;
 use super::obstacle::paused_before;
 use super::sides::{is_cluster, nodes_of_pools, releases};
-use super::stopped::STOPPED;
 use super::way_back::Way;
 use super::writes::start_of;
 use super::{Move, MoveCluster, STEPS, Step};
@@ -26,14 +24,6 @@ use crate::runbooks::space::refuse_small_template;
 use crate::runbooks::workload::Workload;
 use crate::runbooks::{BY_HAND, LONGEST, Runbook, RunbookError, TURN, has_lost, pause, refused};
 
-/// `ConfigMaps` that every cluster writes into its namespaces itself.
-const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
-/// The annotations of Secrets that only their own management cluster trusts: tokens of service accounts, and certificates of its service CA.
-const ISSUED: [&str; 3] = [
-    "kubernetes.io/service-account.name",
-    "service.alpha.openshift.io/originating-service-name",
-    "service.beta.openshift.io/originating-service-name",
-];
 /// The pause of the copies on the destination. No person sets such a time, so the pause of a person is recognised, and stays.
 pub(super) const PAUSED: &str = "2100-01-01T00:00:00Z";
 
@@ -123,10 +113,11 @@ impl MoveCluster {
         }
         if matches!(step, Step::StopSource | Step::BackUp) && self.has_api_server(source).await? {
             // The move may have stood still for days, while the cluster served.
-            self.settled().await.map_err(|error| match error {
+            let (cluster, _) = self.settled().await.map_err(|error| match error {
                 RunbookError::Refused(why) => refused(format!("undo the move first: {why}")),
                 other => other,
             })?;
+            self.refuse_new_key(record, &cluster)?;
         }
         // On the way back, the source may run all the time, unless it must get the data of the destination.
         let must_stop = if record.undo {
@@ -220,6 +211,7 @@ impl MoveCluster {
                 }
                 self.refuse_late_machines(record).await?;
                 new.etcd().refuse_deleted_claims().await?;
+                self.rebuild_owners(record, &roots).await?;
                 self.remove_from(source, &roots[0]).await?;
                 // From now on, other runbooks can work on the cluster.
                 let leases = self.leases(destination);
@@ -296,79 +288,6 @@ impl MoveCluster {
             Some(old) => old.metadata.deletion_timestamp.is_some() || self.has_lost_plane().await?,
             None => self.clusters(&self.destination).get(name).await?.is_some(),
         })
-    }
-
-    /// Returns the Secrets and `ConfigMaps` of one side to which a cluster and its node pools refer, or which they own.
-    /// Older backups need a retired encryption key, for example. The operator writes those that the status names.
-    pub(super) async fn configuration(
-        &self,
-        side: &Client,
-        roots: &objects::Graph,
-    ) -> Result<objects::Graph, RunbookError> {
-        let mut found = objects::Graph::new();
-        for kind in ["Secret", "ConfigMap"] {
-            let named_in = |part| -> BTreeSet<_> {
-                roots.iter().flat_map(|(_, it)| objects::references(&it.data[part], kind)).collect()
-            };
-            let (named, written) = (named_in("spec"), named_in("status"));
-            let all = Objects::new(side, &self.target.namespace, "v1", kind).graph().await?;
-            found.extend(all.into_iter().filter(|(_, it)| {
-                let name = it.name_any();
-                named.contains(&name) || !written.contains(&name) && objects::is_owned(it, roots)
-            }));
-        }
-        Ok(found)
-    }
-
-    /// Gives the side that stays the configuration that somebody has deleted there. The other side may have the last copy.
-    pub(super) async fn complete_configuration(
-        &self,
-        record: &Record<Move>,
-        roots: &objects::Graph,
-    ) -> Result<(), RunbookError> {
-        let other = if record.undo { &self.destination } else { &self.source };
-        for (kind, object) in self.configuration(other, roots).await? {
-            let kind = kind.at(self.staying(record));
-            // On the destination, an object of that name may belong to somebody else.
-            let is_ours = !record.undo || objects::is_of(&object, &record.run);
-            if is_ours && kind.get(&object.name_any()).await?.is_none() {
-                kind.create(&record.run, objects::copy(&object)).await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns the configuration, and the objects of the control-plane namespace that no operator can make again.
-    async fn settings(&self) -> Result<objects::Graph, RunbookError> {
-        let mut found = self.configuration(&self.source, &self.roots(&self.source).await?).await?;
-        for name in ["Secret", "ConfigMap", "ServiceAccount", "Service"] {
-            let all = Objects::new(&self.source, &self.namespace, "v1", name).graph().await?;
-            found.extend(all.into_iter().filter(|(_, it)| is_needed(name, it)));
-        }
-        Ok(found)
-    }
-
-    /// Copies the settings and the Lease of the run, or brings the copies up to date.
-    async fn copy_settings(&self, record: &Record<Move>) -> Result<(), RunbookError> {
-        // This keeps other runbooks away from the destination until the move has ended.
-        let leases = self.leases(&self.source);
-        if let Some(lease) = leases.get(journal::NAME).await? {
-            leases.at(&self.destination).create(&record.run, objects::copy(&lease)).await?;
-        }
-        for (kind, object) in self.settings().await? {
-            let (kind, copy) = (kind.at(&self.destination), objects::copy(&object));
-            // Other clusters share this namespace, and their owners may have used the name since the first copy.
-            if object.namespace().as_ref() == Some(&self.target.namespace)
-                && kind
-                    .get(&copy.name_any())
-                    .await?
-                    .is_some_and(|it| objects::has_foreign_data(&it))
-            {
-                kind.check(&copy).await?;
-            }
-            kind.create(&record.run, copy).await?;
-        }
-        Ok(())
     }
 
     /// Copies what the destination needs to start etcd, and to know the cluster later.
@@ -463,14 +382,8 @@ impl MoveCluster {
                 self.target
             )));
         }
-        // The copy must name the keys of the data. A paused source has not encrypted anything with a new key.
-        let has_new_key =
-            |it: &DynamicObject| it.data["spec"]["secretEncryption"] != record.work.encryption;
-        if roots.iter().any(|it| is_cluster(it) && has_new_key(&it.1)) {
-            return Err(refused(format!(
-                "somebody has changed spec.secretEncryption of {} during the move; undo the move, and begin again when the new key is in use; if the cluster was paused all the time, you can also write the old value back",
-                self.target
-            )));
+        if let Some((_, cluster)) = roots.iter().find(|it| is_cluster(it)) {
+            self.refuse_new_key(record, cluster)?;
         }
         roots.extend(stopped);
         roots.sort_by_key(is_cluster);
@@ -479,6 +392,21 @@ impl MoveCluster {
             kind.at(&self.destination).create(&record.run, paused_copy(&root)).await?;
         }
         Ok(())
+    }
+
+    /// Refuses if the copy might not name the keys of the data. A paused source has not encrypted anything with a new key.
+    fn refuse_new_key(
+        &self,
+        record: &Record<Move>,
+        cluster: &DynamicObject,
+    ) -> Result<(), RunbookError> {
+        if cluster.data["spec"]["secretEncryption"] == record.work.encryption {
+            return Ok(());
+        }
+        Err(refused(format!(
+            "somebody has changed spec.secretEncryption of {} during the move; undo the move, and begin again when the new key is in use; if the cluster was paused all the time, you can also write the old value back",
+            self.target
+        )))
     }
 
     /// Releases the machines and the node pools, and waits until the destination sees as many nodes as the source did.
@@ -566,29 +494,4 @@ fn paused_copy(object: &DynamicObject) -> DynamicObject {
     let mut copy = objects::copy(object);
     copy.data["spec"]["pausedUntil"] = PAUSED.into();
     copy
-}
-
-/// Returns `true` if etcd and the control plane need this object of the control-plane namespace, and cannot make it themselves.
-fn is_needed(kind: &str, object: &DynamicObject) -> bool {
-    let name = object.name_any();
-    match kind {
-        "Service" => name.starts_with("etcd-"),
-        "ServiceAccount" => name.starts_with("etcd"),
-        "Secret" => ISSUED.iter().all(|key| !object.annotations().contains_key(*key)),
-        _ => !LOCAL.contains(&name.as_str()) && !name.starts_with(STOPPED),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_certificate_of_the_service_ca_is_not_copied() {
-        let secret = |annotations| {
-            serde_json::from_value(json!({ "metadata": { "annotations": annotations } })).unwrap()
-        };
-        let issued = json!({ "service.beta.openshift.io/originating-service-name": "metrics" });
-        assert!(!is_needed("Secret", &secret(issued)) && is_needed("Secret", &secret(json!({}))));
-    }
 }

@@ -308,24 +308,6 @@ impl MoveCluster {
         Ok(None)
     }
 
-    /// Deletes our copies of Secrets and `ConfigMaps`, unless somebody else uses or has written them, or they differ from those on the source.
-    async fn remove_configuration(&self, record: &Record<Move>) -> Result<(), RunbookError> {
-        let used = self.used_on(&self.destination, &[]).await?;
-        for kind in ["Secret", "ConfigMap"] {
-            let kind = Objects::new(&self.destination, &self.target.namespace, "v1", kind);
-            for copy in kind.list().await?.iter().filter(|it| objects::is_of(*it, &record.run)) {
-                let original = kind.at(&self.source).get(&copy.name_any()).await?;
-                if !used.contains(&copy.name_any())
-                    && !objects::has_foreign_data(copy)
-                    && original.is_none_or(|it| it.data == copy.data)
-                {
-                    kind.delete(copy).await?;
-                }
-            }
-        }
-        Ok(())
-    }
-
     /// Backs up the stopped destination. Refuses if the backup would replace data of the source that it lacks.
     async fn back_up_destination(
         &self,

@@ -1,0 +1,173 @@
+//! The Secrets and `ConfigMaps` that move with a cluster. Other clusters share their namespace, and may share the objects.
+
+use std::collections::BTreeSet;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::api::DynamicObject;
+use kube::{Client, ResourceExt as _};
+use serde_json::json;
+
+use super::stopped::STOPPED;
+use super::{Move, MoveCluster};
+use crate::runbooks::RunbookError;
+use crate::runbooks::journal::{self, Record};
+use crate::runbooks::objects::{self, Objects};
+
+/// `ConfigMaps` that every cluster writes into its namespaces itself.
+const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
+/// The annotations of Secrets that only their own management cluster trusts: tokens of service accounts, and certificates of its service CA.
+const ISSUED: [&str; 3] = [
+    "kubernetes.io/service-account.name",
+    "service.alpha.openshift.io/originating-service-name",
+    "service.beta.openshift.io/originating-service-name",
+];
+
+impl MoveCluster {
+    /// Returns the Secrets and `ConfigMaps` of one side to which a cluster and its node pools refer, or which they own.
+    /// Older backups need a retired encryption key, for example. The operator writes those that the status names.
+    pub(super) async fn configuration(
+        &self,
+        side: &Client,
+        roots: &objects::Graph,
+    ) -> Result<objects::Graph, RunbookError> {
+        let mut found = objects::Graph::new();
+        for kind in ["Secret", "ConfigMap"] {
+            let named_in = |part| -> BTreeSet<_> {
+                roots.iter().flat_map(|(_, it)| objects::references(&it.data[part], kind)).collect()
+            };
+            let (named, written) = (named_in("spec"), named_in("status"));
+            let all = Objects::new(side, &self.target.namespace, "v1", kind).graph().await?;
+            found.extend(all.into_iter().filter(|(_, it)| {
+                let name = it.name_any();
+                let is_owned =
+                    it.owner_references().iter().any(|it| objects::owner_in(roots, it).is_some());
+                named.contains(&name) || is_owned && !written.contains(&name)
+            }));
+        }
+        Ok(found)
+    }
+
+    /// Gives the side that stays the configuration that somebody has deleted there. The other side may have the last copy.
+    pub(super) async fn complete_configuration(
+        &self,
+        record: &Record<Move>,
+        roots: &objects::Graph,
+    ) -> Result<(), RunbookError> {
+        let other = if record.undo { &self.destination } else { &self.source };
+        for (kind, object) in self.configuration(other, roots).await? {
+            let kind = kind.at(self.staying(record));
+            // On the destination, an object of that name may belong to somebody else.
+            let is_ours = !record.undo || objects::is_of(&object, &record.run);
+            if is_ours && kind.get(&object.name_any()).await?.is_none() {
+                kind.create(&record.run, objects::copy(&object)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the configuration, and the objects of the control-plane namespace that no operator can make again.
+    pub(super) async fn settings(&self) -> Result<objects::Graph, RunbookError> {
+        let mut found = self.configuration(&self.source, &self.roots(&self.source).await?).await?;
+        for name in ["Secret", "ConfigMap", "ServiceAccount", "Service"] {
+            let all = Objects::new(&self.source, &self.namespace, "v1", name).graph().await?;
+            found.extend(all.into_iter().filter(|(_, it)| is_needed(name, it)));
+        }
+        Ok(found)
+    }
+
+    /// Copies the settings and the Lease of the run, or brings the copies up to date.
+    pub(super) async fn copy_settings(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        // This keeps other runbooks away from the destination until the move has ended.
+        let leases = self.leases(&self.source);
+        if let Some(lease) = leases.get(journal::NAME).await? {
+            leases.at(&self.destination).create(&record.run, objects::copy(&lease)).await?;
+        }
+        for (kind, object) in self.settings().await? {
+            let (kind, copy) = (kind.at(&self.destination), objects::copy(&object));
+            // Other clusters share this namespace, and their owners may have used the name since the first copy.
+            if object.namespace().as_ref() == Some(&self.target.namespace)
+                && kind
+                    .get(&copy.name_any())
+                    .await?
+                    .is_some_and(|it| objects::has_foreign_data(&it))
+            {
+                kind.check(&copy).await?;
+            }
+            kind.create(&record.run, copy).await?;
+        }
+        Ok(())
+    }
+
+    /// Gives our copies the owners that their originals have, so that the next move finds them. Copies that another cluster uses get none.
+    pub(super) async fn rebuild_owners(
+        &self,
+        record: &Record<Move>,
+        [old, new]: &[objects::Graph; 2],
+    ) -> Result<(), RunbookError> {
+        let uids: Vec<_> = new.iter().filter_map(|(_, root)| root.uid()).collect();
+        let shared = self.used_on(&self.destination, &uids).await?;
+        for (kind, original) in self.configuration(&self.source, old).await? {
+            let owners = original.owner_references().iter().filter_map(|owner| {
+                let uid = objects::owner_in(new, owner)?.uid()?;
+                Some(OwnerReference { uid, ..owner.clone() })
+            });
+            let (owners, name) = (owners.collect::<Vec<_>>(), original.name_any());
+            let kind = kind.at(&self.destination);
+            if !owners.is_empty()
+                && !shared.contains(&name)
+                && let Some(copy) = kind.get(&name).await?
+                && objects::is_of(&copy, &record.run)
+                && copy.owner_references().is_empty()
+            {
+                kind.merge(&name, json!({ "metadata": { "ownerReferences": owners } })).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Deletes our copies of Secrets and `ConfigMaps`, unless somebody else uses or has written them, or the source lacks their data.
+    pub(super) async fn remove_configuration(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<(), RunbookError> {
+        let used = self.used_on(&self.destination, &[]).await?;
+        for kind in ["Secret", "ConfigMap"] {
+            let kind = Objects::new(&self.destination, &self.target.namespace, "v1", kind);
+            for copy in kind.list().await?.iter().filter(|it| objects::is_of(*it, &record.run)) {
+                let original = kind.at(&self.source).get(&copy.name_any()).await?;
+                if !used.contains(&copy.name_any())
+                    && !objects::has_foreign_data(copy)
+                    && original.is_some_and(|it| it.data == copy.data)
+                {
+                    kind.delete(copy).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns `true` if etcd and the control plane need this object of the control-plane namespace, and cannot make it themselves.
+fn is_needed(kind: &str, object: &DynamicObject) -> bool {
+    let name = object.name_any();
+    match kind {
+        "Service" => name.starts_with("etcd-"),
+        "ServiceAccount" => name.starts_with("etcd"),
+        "Secret" => ISSUED.iter().all(|key| !object.annotations().contains_key(*key)),
+        _ => !LOCAL.contains(&name.as_str()) && !name.starts_with(STOPPED),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_certificate_of_the_service_ca_is_not_copied() {
+        let secret = |annotations| {
+            serde_json::from_value(json!({ "metadata": { "annotations": annotations } })).unwrap()
+        };
+        let issued = json!({ "service.beta.openshift.io/originating-service-name": "metrics" });
+        assert!(!is_needed("Secret", &secret(issued)) && is_needed("Secret", &secret(json!({}))));
+    }
+}
