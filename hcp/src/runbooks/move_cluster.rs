@@ -573,7 +573,7 @@ async fn identity(client: &Client, side: &str) -> Result<String, RunbookError> {
 
 /// Refuses to stop one side if no operator would start the cluster on the other. An operator in another namespace is not checked.
 async fn refuse_dead_operator(client: &Client, side: &str) -> Result<(), RunbookError> {
-    let found = Workload::new(client, OPERATOR_NAMESPACE, "Deployment", "operator").get().await?;
+    let found = Workload::operator(client).get().await?;
     if found.is_none_or(|it| ready_of(&it) > 0) {
         return Ok(());
     }

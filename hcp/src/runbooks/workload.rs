@@ -45,6 +45,11 @@ impl Workload {
         Self::new(client, namespace, "Deployment", API_SERVER)
     }
 
+    /// Returns the `HyperShift` operator of a management cluster, in its usual namespace.
+    pub(super) fn operator(client: &Client) -> Self {
+        Self::new(client, hcp_core::OPERATOR_NAMESPACE, "Deployment", "operator")
+    }
+
     /// Returns everything that runs in a control plane except for etcd, and the number of its pods.
     pub(super) async fn all(
         client: &Client,

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hcp_core::OPERATOR_NAMESPACE;
+use hcp_core::conditions::names::hosted_cluster_conditions::{AVAILABLE, RECONCILIATION_ACTIVE};
 use hcp_core::jiff::Timestamp;
 use hcp_core::jiff::fmt::rfc2822::DateTimeParser;
 use hcp_etcd::{Clock as _, SystemClock};
@@ -20,7 +22,7 @@ use crate::runbooks::fitness::{ESSENTIAL, NODE_MARKER, Needs};
 use crate::runbooks::journal::Record;
 use crate::runbooks::objects::Objects;
 use crate::runbooks::refill::ETCD;
-use crate::runbooks::workload::{Workload, stopped_replicas};
+use crate::runbooks::workload::{Workload, ready_of, stopped_replicas};
 use crate::runbooks::{RunbookError, objects, refused};
 
 /// The time after which a new control plane has marked the nodes that do not reach it, and their pools show this.
@@ -94,26 +96,24 @@ impl MoveCluster {
         }
         let side = self.staying(record);
         let machines = objects::computers(&objects::machines(side, &self.namespace).await?).len();
-        let (cluster, pools): (Vec<_>, Vec<_>) =
-            self.roots(side).await?.into_iter().partition(is_cluster);
-        let pools: Vec<_> = pools.into_iter().map(|(_, pool)| pool).collect();
         let at_least = if machines == 0 { Duration::ZERO } else { at_least };
-        // The operator does not update the status of a paused pool.
-        let is_silent = |pool: &&DynamicObject| {
-            record.work.nodes.get(&pool.name_any()).is_some_and(|before| *before > 0)
-                && pool.data["spec"]["pausedUntil"] != PAUSED
-                && was_paused(pool, SystemClock.now())
+        let mut roots = self.roots(side).await?;
+        // The status of a pool without nodes does not count.
+        let had_nodes = |pool: &DynamicObject| {
+            record.work.nodes.get(&pool.name_any()) > Some(&0) || nodes(pool) > 0
         };
-        if let Some(pool) = pools.iter().find(is_silent) {
-            return Ok(Some(why_paused(pool)));
+        let counted = roots.iter().filter(|it| is_cluster(it) || had_nodes(&it.1));
+        let (operator, now) = (Workload::operator(side).get().await?, time_of(side).await?);
+        if let Some(problem) =
+            why_stale(counted.map(|(_, it)| it), operator.as_ref(), at_least, now)
+        {
+            return Ok(Some(problem));
         }
+        roots.retain(|it| !is_cluster(it));
+        let pools: Vec<_> = roots.into_iter().map(|(_, pool)| pool).collect();
         let Some((pool, wanted)) = lacks_nodes(&record.work.nodes, &pools, machines) else {
             return self.is_available(side, at_least).await;
         };
-        if let Some((_, paused)) = cluster.iter().find(|(_, it)| was_paused(it, SystemClock.now()))
-        {
-            return Ok(Some(why_paused(paused)));
-        }
         let (place, remedy) = if record.undo {
             ("source", "; if a computer is gone, delete its Machine")
         } else {
@@ -153,13 +153,13 @@ impl MoveCluster {
             cluster.filter(|it| it.metadata.deletion_timestamp.is_none()).ok_or_else(|| {
                 refused(format!("{} is gone from the side that should serve it", self.target))
             })?;
-        Ok(match available(&cluster) {
+        Ok(match condition(&cluster, AVAILABLE) {
             Some(found) if found["status"] == "True" && at_least.is_zero() => None,
             Some(found) if found["status"] == "True" => {
                 // This controller may start long after the API.
                 let marker = Workload::new(side, &self.namespace, "Deployment", NODE_MARKER);
                 let now = time_of(side).await?;
-                let has_run = |it: &DynamicObject| is_available_for(it, at_least, now);
+                let has_run = |it: &DynamicObject| has_held(it, AVAILABLE, at_least, now);
                 let is_new =
                     !has_run(&cluster) || marker.get().await?.is_some_and(|it| !has_run(&it));
                 is_new.then(|| format!("the nodes may only be ready in the restored data; waiting until {NODE_MARKER} has run for two minutes"))
@@ -207,13 +207,45 @@ fn lacks_nodes<'a>(
     short.or_else(|| Some((used.filter(|_| has_none)?, 1)))
 }
 
-/// Returns the condition `Available` of a `HostedCluster` or a Deployment.
-fn available(object: &DynamicObject) -> Option<&Value> {
-    object.data["status"]["conditions"].as_array()?.iter().find(|it| it["type"] == "Available")
+/// Returns the reason why the status of the cluster or a pool may be old. The operator must have updated them for this time.
+fn why_stale<'a>(
+    mut roots: impl Iterator<Item = &'a DynamicObject>,
+    operator: Option<&DynamicObject>,
+    at_least: Duration,
+    now: Timestamp,
+) -> Option<String> {
+    let is_new = |it: &DynamicObject, kind| {
+        !at_least.is_zero() && condition(it, kind).is_some() && !has_held(it, kind, at_least, now)
+    };
+    // One of two pods is enough for the operator, though its Deployment is not available then.
+    let is_whole =
+        |it: &DynamicObject| condition(it, AVAILABLE).is_some_and(|it| it["status"] == "True");
+    if operator.is_some_and(|it| ready_of(it) == 0 || is_whole(it) && is_new(it, AVAILABLE)) {
+        return Some(format!(
+            "Deployment {OPERATOR_NAMESPACE}/operator is down or has just started, so the status of the cluster may be old; repair it if it has no ready pod"
+        ));
+    }
+    roots.find_map(|root| {
+        if was_paused(root, now) && root.data["spec"]["pausedUntil"] != PAUSED {
+            return Some(why_paused(root));
+        }
+        is_new(root, RECONCILIATION_ACTIVE).then(|| {
+            format!(
+                "{} was paused a moment ago, or its operator has not seen the end of the pause; waiting two minutes for a new status",
+                root.name_any()
+            )
+        })
+    })
 }
 
-fn is_available_for(object: &DynamicObject, time: Duration, now: Timestamp) -> bool {
-    available(object).filter(|it| it["status"] == "True").is_some_and(|it| {
+/// Returns a condition of a `HostedCluster`, a node pool or a Deployment.
+fn condition<'a>(object: &'a DynamicObject, kind: &str) -> Option<&'a Value> {
+    object.data["status"]["conditions"].as_array()?.iter().find(|it| it["type"] == kind)
+}
+
+/// Returns `true` if a condition has been true for this time.
+fn has_held(object: &DynamicObject, kind: &str, time: Duration, now: Timestamp) -> bool {
+    condition(object, kind).filter(|it| it["status"] == "True").is_some_and(|it| {
         let since = it["lastTransitionTime"].as_str().and_then(|it| it.parse().ok());
         since.is_none_or(|since| since <= now && now.duration_since(since).unsigned_abs() >= time)
     })
@@ -281,7 +313,41 @@ mod tests {
             let condition =
                 json!({ "type": "Available", "status": "True", "lastTransitionTime": since });
             let object = json!({ "metadata": {}, "status": { "conditions": [condition] } });
-            assert_eq!(is_available_for(&from_value(object).unwrap(), NODES_REPORT, now), expected);
+            assert_eq!(
+                has_held(&from_value(object).unwrap(), AVAILABLE, NODES_REPORT, now),
+                expected
+            );
+        }
+    }
+
+    #[test]
+    fn a_status_that_nobody_has_updated_proves_nothing() {
+        let object = |kind: &str, minute: u8, paused: Option<&str>, ready: i32| -> DynamicObject {
+            let since = format!("2026-01-01T00:0{minute}:00Z");
+            let condition = json!({ "type": kind, "status": "True", "lastTransitionTime": since });
+            let status = json!({ "readyReplicas": ready, "conditions": [condition] });
+            from_value(
+                json!({ "metadata": {}, "spec": { "pausedUntil": paused }, "status": status }),
+            )
+            .unwrap()
+        };
+        // The pause of the cluster and the minute of its end, then the pods of the operator and the minute of their start.
+        for (paused, unpaused, ready, started, expected) in [
+            (None, 0, 1, 0, ""),
+            (Some("true"), 0, 1, 0, "somebody has paused"),
+            (None, 2, 1, 0, "a moment ago"),
+            (None, 0, 0, 0, "operator is down"),
+            (None, 0, 1, 2, "has just started"),
+        ] {
+            let cluster = object(RECONCILIATION_ACTIVE, unpaused, paused, 0);
+            let (operator, now) =
+                (object(AVAILABLE, started, None, ready), "2026-01-01T00:03:00Z".parse().unwrap());
+            let found = why_stale([&cluster].into_iter(), Some(&operator), NODES_REPORT, now);
+            assert!(
+                found.as_ref().map_or(expected.is_empty(), |it| !expected.is_empty()
+                    && it.contains(expected)),
+                "{found:?}"
+            );
         }
     }
 
