@@ -259,10 +259,10 @@ pub(super) fn deleted(originals: &Graph, copies: &Graph) -> Vec<String> {
     gone.map(|(kind, it)| format!("{} {}", kind.resource.kind, it.name_any())).collect()
 }
 
-/// Returns the object of a graph that has the kind and the name of an owner. The graph may be on another cluster.
-pub(super) fn owner_in<'a>(graph: &'a Graph, owner: &OwnerReference) -> Option<&'a DynamicObject> {
-    let same = graph.iter().filter(|(kind, _)| kind.resource.kind == owner.kind);
-    same.map(|(_, it)| it).find(|it| it.name_any() == owner.name)
+/// Returns the object of a graph that has this kind and name.
+pub(super) fn find<'a>(graph: &'a Graph, kind: &str, name: &str) -> Option<&'a DynamicObject> {
+    let same = graph.iter().filter(|(its, _)| its.resource.kind == kind);
+    same.map(|(_, it)| it).find(|it| it.metadata.name.as_deref() == Some(name))
 }
 
 /// Returns the object of a graph that has the same kind and name.
@@ -270,8 +270,7 @@ pub(super) fn namesake<'a>(
     graph: &'a Graph,
     (kind, object): &(Objects, DynamicObject),
 ) -> Option<&'a DynamicObject> {
-    let same = graph.iter().filter(|(its, _)| its.resource.kind == kind.resource.kind);
-    same.map(|(_, it)| it).find(|it| it.metadata.name == object.metadata.name)
+    find(graph, &kind.resource.kind, &object.name_any())
 }
 
 /// Sets the pause annotation of these objects to a value, or removes it. Machines come before their owners.

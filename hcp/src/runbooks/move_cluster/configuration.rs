@@ -39,8 +39,10 @@ impl MoveCluster {
             let all = Objects::new(side, &self.target.namespace, "v1", kind).graph().await?;
             found.extend(all.into_iter().filter(|(_, it)| {
                 let name = it.name_any();
-                let is_owned =
-                    it.owner_references().iter().any(|it| objects::owner_in(roots, it).is_some());
+                let is_owned = it
+                    .owner_references()
+                    .iter()
+                    .any(|it| objects::find(roots, &it.kind, &it.name).is_some());
                 named.contains(&name) || is_owned && !written.contains(&name)
             }));
         }
@@ -108,7 +110,7 @@ impl MoveCluster {
         let shared = self.used_on(&self.destination, &uids).await?;
         for (kind, original) in self.configuration(&self.source, old).await? {
             let owners = original.owner_references().iter().filter_map(|owner| {
-                let uid = objects::owner_in(new, owner)?.uid()?;
+                let uid = objects::find(new, &owner.kind, &owner.name)?.uid()?;
                 Some(OwnerReference { uid, ..owner.clone() })
             });
             let (owners, name) = (owners.collect::<Vec<_>>(), original.name_any());

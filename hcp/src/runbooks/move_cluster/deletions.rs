@@ -2,6 +2,7 @@
 //!
 //! A stopped control plane does not act on a deletion. Its start would then end computers, or remove the control plane itself.
 
+use kube::api::DynamicObject;
 use kube::{Client, ResourceExt as _};
 
 use super::{HYPERSHIFT, Move, MoveCluster, Step};
@@ -84,13 +85,13 @@ fn deleted(
     needed: &[(&str, &str)],
     is_vital: impl Fn(&str) -> bool,
 ) -> Option<String> {
-    let named = found.iter().map(|(kind, it)| {
-        (kind.resource.kind.as_str(), it.name_any(), it.metadata.deletion_timestamp.is_none())
-    });
-    let named: Vec<_> = named.collect();
-    let gone =
-        needed.iter().find(|(kind, name)| !named.contains(&(kind, (*name).to_owned(), true)));
-    let dying = named.iter().find(|(kind, _, is_alive)| !is_alive && is_vital(kind));
-    let (kind, name) = gone.copied().or_else(|| dying.map(|(kind, name, _)| (*kind, &**name)))?;
-    Some(format!("{kind} {name}"))
+    let is_dying = |it: &DynamicObject| it.metadata.deletion_timestamp.is_some();
+    let is_gone =
+        |(kind, name): &&(&str, &str)| objects::find(found, kind, name).is_none_or(is_dying);
+    if let Some((kind, name)) = needed.iter().find(is_gone) {
+        return Some(format!("{kind} {name}"));
+    }
+    let (kind, it) =
+        found.iter().find(|(kind, it)| is_dying(it) && is_vital(&kind.resource.kind))?;
+    Some(format!("{} {}", kind.resource.kind, it.name_any()))
 }

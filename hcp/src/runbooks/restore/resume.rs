@@ -96,8 +96,10 @@ impl RestoreInPlace {
             }
         }
         let Record { undo, done, .. } = journal.record;
-        let is_restored = self.refill().revision().await >= Some(journal.record.data().revision);
-        if is_restored && !undo && done <= Step::AllowRepairs as usize {
+        if !undo
+            && done <= Step::AllowRepairs as usize
+            && self.refill().revision().await >= Some(journal.record.data().revision)
+        {
             // Otherwise, the guard of etcd takes the restored members for another cluster.
             self.refill().accept().await?;
         }
