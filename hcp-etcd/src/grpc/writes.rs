@@ -1,5 +1,6 @@
 //! Finds the writes that a cluster has got since a revision, such as that of a backup.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use etcd_client::{Error, Event, EventType, GetOptions, WatchOptions};
@@ -43,6 +44,24 @@ impl Client {
             Deadline::after(options.idle_timeout).bound("Watch", watching).await
         })
         .await
+    }
+
+    /// Returns the revision of the last write to each key that begins with `prefix`. Reads no values.
+    ///
+    /// # Errors
+    /// [`ApiError`] if no member has a quorum.
+    pub async fn last_writes(&self, prefix: &str) -> Result<BTreeMap<String, u64>, ApiError> {
+        let found = self.ask_any("Range", |session| async move {
+            let reading = async {
+                let keys = GetOptions::new().with_prefix().with_keys_only();
+                session.quorum().await?.kv_client().get(prefix, Some(keys)).await
+            };
+            Deadline::after(self.inner.options.timeout).bound("Range", reading).await.map(Some)
+        });
+        let found = found.await?;
+        let pairs = found.iter().flat_map(etcd_client::GetResponse::kvs);
+        let key = |key| String::from_utf8_lossy(key).into_owned();
+        Ok(pairs.map(|it| (key(it.key()), it.mod_revision().unsigned_abs())).collect())
     }
 }
 

@@ -22,6 +22,8 @@ async fn writes_of_clients_are_found_and_expired_leases_are_not() {
     let backup = etcd.put("pod", "", None).await.unwrap().header().unwrap().revision();
     assert_eq!(after(backup - 1).await, Some(Write::Put("pod".to_owned())));
     assert_eq!(after(backup).await, None);
+    let last = client.last_writes("po").await.unwrap();
+    assert_eq!(last, [("pod".to_owned(), backup.unsigned_abs())].into());
 
     etcd.lease_revoke(lease).await.unwrap();
     assert_eq!(after(backup).await, None);
