@@ -13,7 +13,7 @@ use super::{RunbookError, refused};
 
 /// The Deployments without which a cluster does not work. The operator reports `Available` before it creates most of them.
 pub(super) const ESSENTIAL: [&str; 7] = [
-    NODE_MARKER,
+    "kube-controller-manager",
     "kube-scheduler",
     "openshift-apiserver",
     "openshift-oauth-apiserver",
@@ -21,8 +21,6 @@ pub(super) const ESSENTIAL: [&str; 7] = [
     "capi-provider",
     API_SERVER,
 ];
-/// The Deployment that marks the nodes that do not report.
-pub(super) const NODE_MARKER: &str = "kube-controller-manager";
 
 /// The state that a step needs. The default needs nothing.
 #[derive(Debug, Default, PartialEq)]

@@ -3,6 +3,7 @@
 mod configuration;
 mod deletions;
 mod goals;
+mod nodes;
 mod obstacle;
 mod sides;
 mod steps;
@@ -17,7 +18,7 @@ use std::sync::atomic::AtomicBool;
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, try_join_all};
 use hcp_core::jiff::Timestamp;
-use hcp_core::pause::{Target, observe};
+use hcp_core::pause::{PauseOwner, Target, observe};
 use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS, with_time_limit};
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::{Clock as _, SystemClock};
@@ -30,7 +31,9 @@ use kube::api::{Api, ApiResource, DynamicObject, ListParams, PostParams};
 use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tokio::sync::Mutex;
 
+use self::nodes::Heartbeats;
 use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
 use self::sides::{infra_id, nodes_of_pools, releases, remove_namespace};
 use self::way_back::Way;
@@ -129,8 +132,9 @@ const LAST: usize = STEPS.len() - 1;
 /// - Your own Deployments and `StatefulSets` in the control plane are not copied. Create them on the destination; step 12 waits for the Deployments.
 /// - The last step deletes the old control-plane namespace with all its volumes, also with the data of earlier restores.
 ///
-/// If the cluster has machines, at least one of their nodes must become ready. The move cannot check nodes that have no `Machine`, as on the
-/// platform `None`.
+/// Each pool must get back as many ready nodes as it had, and their kubelets must have renewed their Leases on the new side in the last
+/// 90 seconds. If the cluster has machines, at least one node must be ready. The move does not check nodes that have no `Machine`, as on
+/// the platform `None`.
 ///
 /// A cluster cannot move if its nodes depend on the source: virtual machines of `KubeVirt` on the source, and hosts of the platform
 /// `Agent`.
@@ -143,6 +147,7 @@ pub struct MoveCluster {
     store: BackupStore,
     ca: Option<String>,
     has_written_url: AtomicBool,
+    heartbeats: Mutex<Heartbeats>,
     bundle: Option<Bundle>,
     gives_up_source: bool,
     gives_up_destination: bool,
@@ -248,6 +253,7 @@ impl MoveCluster {
             store: store.clone(),
             ca: None,
             has_written_url: false.into(),
+            heartbeats: Mutex::default(),
             bundle: None,
             gives_up_source: false,
             gives_up_destination: false,
@@ -262,12 +268,12 @@ impl MoveCluster {
         this.record = match begun {
             Some(record) if record.undo || record.done > 0 => record,
             // The run may have paused the cluster under its name, but has changed nothing else.
-            Some(begun) => match this.begin().boxed().await {
+            Some(begun) => match this.begin(&begun.owner()?).boxed().await {
                 Ok(planned) => planned.continuing(begun.run),
                 // `run` fails for the same reason, but `undo` can unpause the cluster.
                 Err(_) => begun,
             },
-            None => this.begin().boxed().await?,
+            None => this.begin(&this.record.owner()?).boxed().await?,
         };
         this.target = this.target.with_uid(&this.record.uid);
         Ok(this)
@@ -450,13 +456,13 @@ impl MoveCluster {
         Ok((cluster, machines))
     }
 
-    /// Looks whether the cluster can move, and notes how it is now.
-    async fn begin(&self) -> Result<Record<Move>, RunbookError> {
+    /// Looks whether the cluster can move, and notes how it is now. The pause of `owner` is no obstacle.
+    async fn begin(&self, owner: &PauseOwner) -> Result<Record<Move>, RunbookError> {
         let Self { source, destination, namespace, target, .. } = self;
         let (cluster, machines) = self.settled().await?;
         let roots = self.roots(source).await?;
         if let Some((kind, paused)) =
-            roots.iter().find(|(_, root)| was_paused(root, SystemClock.now()))
+            roots.iter().find(|(_, root)| was_paused(root, owner, SystemClock.now()))
         {
             let (kind, name) = (&kind.resource.kind, paused.name_any());
             return Err(refused(format!(
@@ -571,15 +577,18 @@ async fn identity(client: &Client, side: &str) -> Result<String, RunbookError> {
     Ok(system.uid().unwrap_or_default())
 }
 
-/// Refuses to stop one side if no operator would start the cluster on the other. An operator in another namespace is not checked.
+/// Refuses to stop one side if no operator would start the cluster on the other.
 async fn refuse_dead_operator(client: &Client, side: &str) -> Result<(), RunbookError> {
-    let found = Workload::operator(client).get().await?;
-    if found.is_none_or(|it| ready_of(&it) > 0) {
-        return Ok(());
-    }
-    Err(refused(format!(
-        "Deployment {OPERATOR_NAMESPACE}/operator on the {side} has no ready pod, so the cluster could not start there; repair the operator first"
-    )))
+    let Some(dead) = dead_operator(client, side).await? else { return Ok(()) };
+    Err(refused(format!("{dead}, so the cluster could not start there; repair the operator first")))
+}
+
+/// Describes a `HyperShift` operator that is down. An operator in another namespace is not checked.
+async fn dead_operator(client: &Client, side: &str) -> Result<Option<String>, RunbookError> {
+    let dead = Workload::operator(client).get().await?.filter(|it| ready_of(it) == 0);
+    Ok(dead.map(|_| {
+        format!("Deployment {OPERATOR_NAMESPACE}/operator on the {side} has no ready pod")
+    }))
 }
 
 /// Reads what the `HyperShift` operator of a management cluster supports.

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::LeaseLogbook;
@@ -332,6 +333,28 @@ impl World {
         json!({ "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "HostedCluster", "name": "prod", "uid": uid })
     }
 
+    /// Checks that the source stays while the pools count nodes that do not reach the destination.
+    async fn waits_for_heartbeats(&self) {
+        self.destination.has_dns.store(false, Ordering::SeqCst);
+        // Each look at the nodes reads the Deployment of the operator first.
+        let (sender, mut looks) = tokio::sync::mpsc::unbounded_channel();
+        let (destination, _) = faulty_client(&self.destination.env.client(), move |call| {
+            if call.path.ends_with("/deployments/operator") {
+                sender.send(()).unwrap();
+            }
+            None
+        });
+        let plan = self.plan(&self.source.env.client(), &destination).await.unwrap();
+        let mut last = String::new();
+        tokio::select! {
+            ended = plan.run(|progress| last = progress.to_string()) => panic!("{ended:?}"),
+            () = async { for _ in 0..4 { looks.recv().await; } } => {}
+        }
+        assert!(last.contains("waiting for a heartbeat"), "{last}");
+        forget_the_dead(&self.source.env).await;
+        self.destination.has_dns.store(true, Ordering::SeqCst);
+    }
+
     /// Moves the cluster with a process that dies before it has removed the old namespace.
     async fn ends_late(&self) {
         // The cluster owns a Secret that its neighbour uses.
@@ -360,6 +383,7 @@ impl World {
         let refused = self.plan(&source, &destination).await.unwrap().run(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("only the source knows Machine"));
         machines.delete("late", &DeleteParams::default()).await.unwrap();
+        self.waits_for_heartbeats().await;
         // A paused pool still reports its nodes, whatever has happened to them.
         let pools = self.destination.operator.api("NodePool");
         let spec = pools.get("workers").await.unwrap().data["spec"].take();

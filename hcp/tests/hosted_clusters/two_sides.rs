@@ -1,9 +1,11 @@
 //! A hosted cluster that can move between two real kube-apiservers, with real etcd and played operators.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use etcd_client::{Txn, TxnOp};
 use futures_util::{FutureExt as _, select_biased};
 use hcp::etcd::backup::BackupStore;
 use hcp::runbooks::{MoveCluster, RunbookError};
@@ -51,6 +53,8 @@ pub(crate) struct Cloud {
 pub(crate) struct Side {
     pub(crate) env: KubeEnv,
     pub(crate) operator: PlayedOperator,
+    /// `false` if the kubelets do not reach this side. The pools do not notice this, as when their operator has stopped.
+    pub(crate) has_dns: AtomicBool,
     cloud: Arc<Mutex<Cloud>>,
 }
 
@@ -88,7 +92,7 @@ impl Side {
         maps.create(&PostParams::default(), &supported).await.unwrap();
         let now = "2026-01-01T00:00:00Z".parse::<Timestamp>().unwrap();
         let operator = PlayedOperator::new(env.client(), "clusters", "prod", now);
-        Some(Self { env, operator, cloud: cloud.clone() })
+        Some(Self { env, operator, has_dns: true.into(), cloud: cloud.clone() })
     }
 
     /// Creates another hosted cluster in the same namespace.
@@ -234,7 +238,11 @@ impl Side {
                 let name = object.name_any();
                 let id = object.data["spec"]["providerID"].as_str().unwrap_or_default();
                 let finalizers = if object.metadata.deletion_timestamp.is_none() {
-                    nodes += i32::from(!is_computer);
+                    if !is_computer {
+                        nodes += 1;
+                        let node = Patch::Merge(json!({ "status": { "nodeRef": { "name": id } } }));
+                        api.patch_status(&name, &PatchParams::default(), &node).await?;
+                    }
                     json!([FINALIZER])
                 } else {
                     if is_computer {
@@ -370,7 +378,7 @@ impl World {
         Ok(MoveCluster::plan(source, destination, PROD, &self.store).await?.with_ca(ca))
     }
 
-    /// Writes through the API of the cluster, wherever it serves. Returns the keys that were acknowledged.
+    /// Writes through the API of the cluster, wherever it serves, and plays the kubelets. Notes the keys that were acknowledged.
     async fn write(&self, written: &Mutex<Vec<String>>) {
         let mut clients = [None, None];
         for number in 0.. {
@@ -388,7 +396,12 @@ impl World {
                 *known = etcd.client("etcd-0").await.ok();
             }
             let Some(client) = known else { continue };
-            let put = client.put(key.as_str(), "value", None).await;
+            let nodes = self.cloud.lock().unwrap().running.clone();
+            let nodes = nodes.iter().filter(|_| side.has_dns.load(Ordering::SeqCst));
+            let leases = nodes.map(|it| format!("/kubernetes.io/leases/kube-node-lease/{it}"));
+            let puts: Vec<_> =
+                leases.chain([key.clone()]).map(|it| TxnOp::put(it, "value", None)).collect();
+            let put = client.txn(Txn::new().and_then(puts)).await;
             // A client gets the answer from the API server. If that is gone by now, nobody has seen the acknowledgement.
             if put.is_ok() && side.serves().await {
                 written.lock().unwrap().push(key);

@@ -25,11 +25,9 @@ impl MoveCluster {
         let Some(gone) = deleted(&found, &needed, |kind| [PLANE, "Cluster"].contains(&kind)) else {
             return Ok(());
         };
-        let (side, other_way) = if record.undo {
-            ("source", "run the move with `abandoning_undo`")
-        } else {
-            ("destination", "undo the move")
-        };
+        let side = record.staying();
+        let other_way =
+            if record.undo { "run the move with `abandoning_undo`" } else { "undo the move" };
         let again = "create the pool again there, with 0 replicas if you do not need it; or ";
         let again = if gone.starts_with("NodePool") { again } else { "" };
         Err(refused(format!(

@@ -2,7 +2,7 @@
 
 use hcp_core::Operator;
 use hcp_core::jiff::Timestamp;
-use hcp_core::pause::{MARKER_ANNOTATION, Marker};
+use hcp_core::pause::{MARKER_ANNOTATION, Marker, PauseOwner};
 use hcp_core::platform::PlatformType;
 use hcp_core::version::ReleaseVersion;
 use kube::ResourceExt as _;
@@ -103,18 +103,21 @@ pub(super) fn unsettled(machines: &Graph) -> Option<String> {
     Some(format!("{} {}", kind.resource.kind, object.name_any()))
 }
 
-/// Returns `true` if somebody had paused the object before this run.
-pub(super) fn was_paused(object: &DynamicObject, now: Timestamp) -> bool {
-    paused_before(object).is_some_and(|until| {
+/// Returns `true` if somebody other than `owner` has paused the object.
+pub(super) fn was_paused(object: &DynamicObject, owner: &PauseOwner, now: Timestamp) -> bool {
+    paused_before(object, owner).is_some_and(|until| {
         until != "false" && !until.parse().is_ok_and(|end: Timestamp| end <= now)
     })
 }
 
-/// Returns `pausedUntil` as it was before this run.
-pub(super) fn paused_before(object: &DynamicObject) -> Option<String> {
+/// Returns `pausedUntil` as it is without the pause of `owner`.
+pub(super) fn paused_before(object: &DynamicObject, owner: &PauseOwner) -> Option<String> {
     let marker = object.annotations().get(MARKER_ANNOTATION).map(|text| Marker::parse(text));
     let now = object.data["spec"]["pausedUntil"].as_str().map(str::to_owned);
-    marker.and_then(Result::ok).map_or(now, |marker| marker.original)
+    marker
+        .and_then(Result::ok)
+        .filter(|it| it.owner == *owner)
+        .map_or(now, |marker| marker.original)
 }
 
 #[cfg(test)]
@@ -199,20 +202,25 @@ mod tests {
 
     #[test]
     fn the_pause_of_this_run_is_not_the_pause_of_a_person() {
-        let marker = |original: Value| {
-            json!({ "owner": "hcp-1", "since": "2026-01-01T00:00:00Z", "set": "true", "original": original })
+        let marker = |owner: &str, original: Value| {
+            json!({ "owner": owner, "since": "2026-01-01T00:00:00Z", "set": "true", "original": original })
                 .to_string()
         };
         for (annotations, until, expected) in [
             (json!({}), Value::Null, false),
             (json!({}), "false".into(), false),
             (json!({}), "true".into(), true),
-            (json!({ MARKER_ANNOTATION: marker(Value::Null) }), "true".into(), false),
-            (json!({ MARKER_ANNOTATION: marker("true".into()) }), "true".into(), true),
+            (json!({ MARKER_ANNOTATION: marker("hcp-1", Value::Null) }), "true".into(), false),
+            (json!({ MARKER_ANNOTATION: marker("alice", Value::Null) }), "true".into(), true),
+            (json!({ MARKER_ANNOTATION: marker("hcp-1", "true".into()) }), "true".into(), true),
         ] {
             let pool = json!({ "metadata": { "annotations": annotations }, "spec": { "pausedUntil": until } });
             assert_eq!(
-                was_paused(&serde_json::from_value(pool.clone()).unwrap(), Timestamp::UNIX_EPOCH),
+                was_paused(
+                    &serde_json::from_value(pool.clone()).unwrap(),
+                    &"hcp-1".parse().unwrap(),
+                    Timestamp::UNIX_EPOCH
+                ),
                 expected,
                 "{pool}"
             );

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
+use hcp_core::pause::PauseOwner;
 use hcp_etcd::backup::Backup;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt as _;
 use kube::api::{Api, DynamicObject, Patch, PatchParams, PostParams};
 use serde_json::json;
 
-use super::goals::NODES_REPORT;
 use super::obstacle::paused_before;
 use super::sides::{is_cluster, nodes_of_pools, releases};
 use super::way_back::Way;
@@ -77,7 +77,7 @@ impl MoveCluster {
         let Self { source, namespace, target, .. } = self;
         if step == Step::Pause {
             // Much may have happened since the plan.
-            *record = Record { run: record.run.clone(), ..self.begin().await? };
+            *record = Record { run: record.run.clone(), ..self.begin(&record.owner()?).await? };
         }
         let needs_answer = step.needs_destination()
             || !record.undo && (Step::StopSource..Step::RemoveSource).contains(&step);
@@ -205,8 +205,8 @@ impl MoveCluster {
             Step::RemoveSource => {
                 let roots = [self.roots(source).await?, self.roots(destination).await?];
                 self.complete_configuration(record, &roots[1]).await?;
-                release_pools(&roots).await?;
-                if let Some(missing) = self.serves_nodes(record, Duration::ZERO).await? {
+                release_pools(&roots, &record.owner()?).await?;
+                if let Some(missing) = self.serves_nodes(record).await? {
                     return Ok(Some(missing));
                 }
                 self.refuse_late_machines(record).await?;
@@ -362,7 +362,7 @@ impl MoveCluster {
             let start = json!({ "metadata": this, "spec": { "pausedUntil": null } });
             clusters.merge(name, start).await?;
         }
-        self.is_available(&self.destination, Duration::ZERO).await
+        self.is_available(&self.destination, record).await
     }
 
     /// Creates the node pools and then the cluster on the destination, paused. Those that an undo has `stopped` come back as they were.
@@ -429,8 +429,8 @@ impl MoveCluster {
         let (checks, machines): (Vec<_>, Vec<_>) =
             objects::without_held(new, &old, &record.run).into_iter().partition(is_check);
         objects::pause_machines(&machines, None).await?;
-        release_pools(&roots).await?;
-        if let Some(missing) = self.serves_nodes(record, NODES_REPORT).await? {
+        release_pools(&roots, &record.owner()?).await?;
+        if let Some(missing) = self.serves_nodes(record).await? {
             return Ok(Some(missing));
         }
         objects::pause_machines(&checks, None).await.map(|()| None)
@@ -471,11 +471,14 @@ impl Record<Move> {
 }
 
 /// Ends our pause of the node pools on the destination.
-async fn release_pools([old, new]: &[objects::Graph; 2]) -> Result<(), RunbookError> {
+async fn release_pools(
+    [old, new]: &[objects::Graph; 2],
+    owner: &PauseOwner,
+) -> Result<(), RunbookError> {
     for pool @ (kind, copy) in new.iter().filter(|it| !is_cluster(it)) {
         if copy.data["spec"]["pausedUntil"] == PAUSED {
             // Somebody may have deleted the pool on the source.
-            let before = objects::namesake(old, pool).and_then(paused_before);
+            let before = objects::namesake(old, pool).and_then(|it| paused_before(it, owner));
             kind.merge(&copy.name_any(), json!({ "spec": { "pausedUntil": before } })).await?;
         }
     }

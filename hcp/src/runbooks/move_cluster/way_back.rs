@@ -8,7 +8,6 @@ use hcp_etcd::{Clock as _, SystemClock};
 use kube::ResourceExt as _;
 use serde::{Deserialize, Serialize};
 
-use super::goals::NODES_REPORT;
 use super::sides::{is_cluster, releases, remove_namespace};
 use super::steps::lost_early;
 use super::writes::{Choice, GIVE_UP, start_of};
@@ -21,6 +20,9 @@ use crate::runbooks::refill::{ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_volumes;
 use crate::runbooks::workload::{API_SERVER, Workload};
 use crate::runbooks::{BY_HAND, RunbookError, refused, unpause};
+
+/// The time after which the pools of the source show the state of their nodes again. A health check acts on this state, not on heartbeats.
+const NODES_REPORT: Duration = Duration::from_secs(2 * 60);
 
 const STEPS_BACK: [(Step, &str); 10] = [
     (Step::StopDestination, "stop the control plane on the destination, except for etcd"),
@@ -251,7 +253,7 @@ impl MoveCluster {
             Step::RemoveDestination => {
                 // This step may come days later, if the destination was down.
                 if record.work.way != Way::Early
-                    && let Some(missing) = self.serves_nodes(record, Duration::ZERO).await?
+                    && let Some(missing) = self.serves_nodes(record).await?
                 {
                     return Ok(Some(missing));
                 }
@@ -380,7 +382,7 @@ impl MoveCluster {
         self.refuse_other_settings(record).await?;
         refuse_dead_operator(&self.source, "source").await?;
         let Some(mut backup) = record.work.moved.clone() else { return Ok(()) };
-        if matches!(self.is_available(&self.destination, Duration::ZERO).await, Ok(None)) {
+        if matches!(self.is_available(&self.destination, record).await, Ok(None)) {
             backup = self.back_up(&self.destination).await?;
         }
         self.store.presigned_url(&backup, URL_LIFE).await?;
@@ -446,7 +448,7 @@ impl MoveCluster {
         if (has_nodes || !checks.is_empty()) && unpaused.is_some_and(is_new) {
             return Ok(Some("the nodes need two minutes to report".to_owned()));
         }
-        if let Some(missing) = self.serves_nodes(record, NODES_REPORT).await? {
+        if let Some(missing) = self.serves_nodes(record).await? {
             return Ok(Some(missing));
         }
         objects::pause_machines(&checks, None).await.map(|()| None)
