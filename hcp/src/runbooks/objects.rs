@@ -118,6 +118,11 @@ impl Objects {
                 self.merge(&name, json!({ "metadata": { "annotations": { RUN: null } } })).await?;
             }
         } else if ["data", "binaryData"].iter().any(|it| created.data[it] != object.data[it]) {
+            if created.data["immutable"] == true {
+                self.delete(&created).await?;
+                let again = self.api.create(&ours, &object).await;
+                return Ok(again.map_err(self.failed("create", &name))?.uid().unwrap_or_default());
+            }
             object.metadata = created.metadata.clone();
             let replaced = self.api.replace(&name, &ours, &object).await;
             replaced.map_err(self.failed("change", &name))?;
@@ -420,9 +425,10 @@ mod tests {
         let maps = Objects::new(&env.client(), "clusters", "v1", "ConfigMap");
         let map = |value| {
             let mut map = DynamicObject::new("ca", &maps.resource);
-            map.data = json!({ "data": { "ca.crt": value } });
+            map.data = json!({ "data": { "ca.crt": value }, "immutable": value == "fixed" });
             map
         };
+        maps.create("a", map("fixed")).await.unwrap();
         maps.create("a", map("outdated")).await.unwrap();
         maps.create("a", map("x")).await.unwrap();
         assert!(is_of(&maps.get("ca").await.unwrap().unwrap(), "a"));
