@@ -45,6 +45,19 @@ impl Heartbeats {
         let heard = node.and_then(|node| self.leases.get(&format!("{LEASES}{node}"))?.1);
         heard.is_some_and(|heard| now.duration_since(heard) <= LIFE)
     }
+
+    /// Returns a `Machine` whose heartbeat is missing, though its own status or the count of the pools says that its node is ready.
+    fn first_silent<'a>(
+        &self,
+        machines: &'a [DynamicObject],
+        ready: usize,
+        now: Timestamp,
+    ) -> Option<&'a DynamicObject> {
+        let silent: Vec<_> = machines.iter().filter(|it| !self.is_alive(it, now)).collect();
+        let is_short = machines.len() - silent.len() < ready;
+        let found = silent.iter().find(|it| seems_healthy(it));
+        found.or_else(|| silent.first().filter(|_| is_short)).copied()
+    }
 }
 
 impl MoveCluster {
@@ -55,8 +68,9 @@ impl MoveCluster {
         pools: &[DynamicObject],
     ) -> Result<Option<String>, RunbookError> {
         let (side, place, namespace) = (self.staying(record), record.staying(), &self.namespace);
-        let mut machines = objects::machines(side, namespace).await?;
-        machines.retain(|(kind, _)| kind.resource.kind == "Machine");
+        let all = objects::machines(side, namespace).await?.into_iter();
+        let machines = all.filter(|(kind, _)| kind.resource.kind == "Machine");
+        let machines: Vec<_> = machines.map(|(_, machine)| machine).collect();
         let remedy = if record.undo { "; if a computer is gone, delete its Machine" } else { "" };
         if let Some((pool, wanted)) = lacks_nodes(&record.work.nodes, pools, machines.len()) {
             return Ok(Some(format!(
@@ -69,15 +83,21 @@ impl MoveCluster {
         let revisions = etcd.last_writes(LEASES).await.map_err(RunbookError::etcd)?;
         let mut heartbeats = self.heartbeats.lock().await;
         heartbeats.update(revisions, now);
-        let not_ready = machines.len().saturating_sub(ready_nodes(pools));
-        machines.retain(|(_, machine)| !heartbeats.is_alive(machine, now));
-        Ok(machines.first().filter(|_| machines.len() > not_ready).map(|(_, machine)| {
+        Ok(heartbeats.first_silent(&machines, ready_nodes(pools), now).map(|machine| {
             format!(
-                "waiting for a heartbeat of each ready node, such as that of Machine {}; if none reaches the {place} in a minute, check DNS and the conditions of the pool",
+                "waiting for a heartbeat of the node of Machine {}; if none reaches the {place} in a minute, check DNS, the conditions of its pool, and that the Machine is not paused",
                 machine.name_any()
             )
         }))
     }
+}
+
+/// Returns `true` if a `Machine` has a node, and reports no problem of this node.
+fn seems_healthy(machine: &DynamicObject) -> bool {
+    let status = &machine.data["status"];
+    let mut conditions = status["conditions"].as_array().into_iter().flatten();
+    status["nodeRef"].is_object()
+        && !conditions.any(|it| it["type"] == "NodeHealthy" && it["status"] != "True")
 }
 
 fn ready_nodes(pools: &[DynamicObject]) -> usize {
@@ -129,6 +149,28 @@ mod tests {
             let now = Timestamp::from_second(second).unwrap();
             heartbeats.update([(format!("{LEASES}a"), revision)].into(), now);
             assert_eq!(heartbeats.is_alive(&machine, now), expected, "{second}");
+        }
+    }
+
+    #[test]
+    fn a_node_that_is_not_ready_may_be_silent_but_stands_in_for_no_other() {
+        let machine = |(name, healthy)| -> DynamicObject {
+            let conditions = json!([{ "type": "NodeHealthy", "status": healthy }]);
+            let status = json!({ "nodeRef": { "name": name }, "conditions": conditions });
+            from_value(json!({ "metadata": { "name": name }, "status": status })).unwrap()
+        };
+        let (machines, now) =
+            ([("bad", "False"), ("good", "True")].map(machine), Timestamp::UNIX_EPOCH);
+        for (alive, ready, expected) in
+            [("good", 1, None), ("bad", 1, Some("good")), ("good", 2, Some("bad"))]
+        {
+            let mut heartbeats = Heartbeats::default();
+            for revision in [1, 2] {
+                heartbeats.update([(format!("{LEASES}{alive}"), revision)].into(), now);
+            }
+            let silent =
+                heartbeats.first_silent(&machines, ready, now).map(DynamicObject::name_any);
+            assert_eq!(silent.as_deref(), expected, "{alive} {ready}");
         }
     }
 
