@@ -103,8 +103,9 @@ impl MoveCluster {
         } else {
             self.refuse_late_writes(record, step).boxed().await?;
         }
-        // Somebody may have undone what an earlier step did.
-        if (step != Step::RemoveSource || self.has_api_server(source).await?)
+        // Somebody may have undone what an earlier step did. A source that is partly removed cannot prove its pause.
+        let is_partial = step == Step::RemoveSource && self.is_being_removed(source).await?;
+        if (!is_partial || self.has_api_server(source).await?)
             && step < Step::StartSource
             && !self.has_left_source(record, step).await?
             && let Some(missing) = pause(source, target, record, step >= Step::StopSource).await?
