@@ -51,6 +51,13 @@ async fn use_key(sides: &[&Side], name: &str) {
     }
 }
 
+/// Writes a value into a Secret beside the cluster.
+async fn overwrite(side: &Side, name: &str, value: &str) {
+    let secrets = Api::<Secret>::namespaced(side.env.client(), "clusters");
+    let value = Patch::Merge(json!({ "stringData": { "key": value } }));
+    secrets.patch(name, &PatchParams::default(), &value).await.unwrap();
+}
+
 /// Returns a cluster with the name of the one that moves. Its operators do nothing.
 fn stranger() -> Value {
     let mut spec = Specs::full().hosted_cluster;
@@ -181,12 +188,10 @@ impl World {
         let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("secretEncryption has changed"));
         use_key(&[&self.source, &self.destination], "key").await;
-        let secrets = Api::<Secret>::namespaced(destination.clone(), "clusters");
-        let key = json!({ "metadata": { "name": "key" }, "stringData": { "key": "rotated" } });
-        secrets.create(&PostParams::default(), &from_value(key).unwrap()).await.unwrap();
+        overwrite(&self.destination, "key", "rotated").await;
         let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("Secret clusters/key has changed"));
-        secrets.delete("key", &DeleteParams::default()).await.unwrap();
+        overwrite(&self.destination, "key", "key").await;
         assert!(self.destination.serves().await);
         // A person replaces the copy with a file, and deletes its API server to get a new one.
         let replaced = json!({ "metadata": { "annotations": { "hcp/run": null } }, "spec": { "pausedUntil": "true" } });
@@ -254,7 +259,7 @@ impl World {
         use_key(&[&self.destination], "key").await;
     }
 
-    /// Changes the release and the key on the source just before the cluster is copied.
+    /// Changes the release, the key and copies of Secrets just before the cluster is copied.
     async fn refuses_another_release(&self) {
         self.killed_at("copy the machines, paused", true).await;
         let clusters = self.source.operator.api("HostedCluster");
@@ -272,6 +277,13 @@ impl World {
         let refused = plan.unwrap().run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("changed spec.secretEncryption"), "{refused}");
         use_key(&[&self.source], "key").await;
+        for (name, problem) in [("key", "key differs"), ("ssh-key", "another Secret")] {
+            overwrite(&self.destination, name, "of a neighbour").await;
+            let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
+            let refused = plan.unwrap().run(|_| {}).await.unwrap_err().to_string();
+            assert!(refused.contains(problem), "{refused}");
+            overwrite(&self.destination, name, name).await;
+        }
     }
 
     /// Undoes a move. Checks that repairs wait for the nodes, and skips that time.
@@ -494,9 +506,9 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let secrets = Api::<Secret>::namespaced(destination, "clusters");
     let secrets = secrets.list(&ListParams::default()).await.unwrap();
     let cluster = world.destination.operator.api("HostedCluster").get("prod").await.unwrap();
-    assert_eq!(Some(&secrets.items[0].owner_references()[0].uid), cluster.uid().as_ref());
+    assert_eq!(Some(&secrets.items[1].owner_references()[0].uid), cluster.uid().as_ref());
     let secrets: Vec<_> = secrets.iter().map(ResourceExt::name_any).collect();
-    assert_eq!(secrets, ["old-key", "pull-secret", "ssh-key"]);
+    assert_eq!(secrets, ["key", "old-key", "pull-secret", "ssh-key"]);
 
     let bundles = std::fs::read_dir(directory.path().join("clusters/prod")).unwrap();
     let newest = bundles.map(|entry| entry.unwrap().path()).max().unwrap();
@@ -844,12 +856,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         machines.patch("old", &PatchParams::default(), &free).await.unwrap();
 
         // Somebody writes other data into a copy.
-        let secrets = Api::<Secret>::namespaced(destination.clone(), "clusters");
-        let renew = async |key: &str| {
-            let key = Patch::Merge(json!({ "stringData": { "key": key } }));
-            secrets.patch("ssh-key", &PatchParams::default(), &key).await.unwrap();
-        };
-        renew("renewed").await;
+        overwrite(&world.destination, "ssh-key", "renewed").await;
         let refused =
             world.plan(&source, &destination).await.unwrap().abandoning_undo().run(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("another Secret clusters/ssh-key"));
@@ -860,7 +867,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         World::waits_for_broken(&world.source, "broken has no ready pod", undo, MoveCluster::undo)
             .await;
         // The only copy of the new value is still there.
-        renew("ssh-key").await;
+        overwrite(&world.destination, "ssh-key", "ssh-key").await;
 
         // The namespace on the destination is now that of another move.
         world.killed_at("back up etcd", true).await;

@@ -349,7 +349,7 @@ impl World {
         }
         for side in [&source, &destination] {
             let secrets = Api::<Secret>::namespaced(side.env.client(), "clusters");
-            for name in ["pull-secret", "ssh-key", "secret-of-a-neighbour"] {
+            for name in ["pull-secret", "ssh-key", "key", "secret-of-a-neighbour"] {
                 if name == "pull-secret" || side.env.dir() == source.env.dir() {
                     let secret =
                         json!({ "metadata": { "name": name }, "stringData": { "key": name } });

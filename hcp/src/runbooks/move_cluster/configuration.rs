@@ -85,19 +85,47 @@ impl MoveCluster {
             leases.at(&self.destination).create(&record.run, objects::copy(&lease)).await?;
         }
         for (kind, object) in self.settings().await? {
-            let (kind, copy) = (kind.at(&self.destination), objects::copy(&object));
-            // Other clusters share this namespace, and their owners may have used the name since the first copy.
-            if object.namespace().as_ref() == Some(&self.target.namespace)
-                && kind
-                    .get(&copy.name_any())
-                    .await?
-                    .is_some_and(|it| objects::has_foreign_data(&it))
-            {
-                kind.check(&copy).await?;
-            }
-            kind.create(&record.run, copy).await?;
+            self.refuse_foreign(&kind, &object).await?;
+            kind.at(&self.destination).create(&record.run, objects::copy(&object)).await?;
         }
         Ok(())
+    }
+
+    /// Refuses if somebody has put other data under the name of this object on the destination. Other clusters share its namespace.
+    pub(super) async fn refuse_foreign(
+        &self,
+        kind: &Objects,
+        original: &DynamicObject,
+    ) -> Result<(), RunbookError> {
+        let kind = kind.at(&self.destination);
+        if original.namespace().as_ref() == Some(&self.target.namespace)
+            && kind
+                .get(&original.name_any())
+                .await?
+                .is_some_and(|it| objects::has_foreign_data(&it))
+        {
+            kind.check(&objects::copy(original)).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns a Secret that the encryption of etcd needs, and that has other data on each side. Only an undo needs it on the source.
+    pub(super) async fn changed_key(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<Option<String>, RunbookError> {
+        let secrets = Objects::new(&self.source, &self.target.namespace, "v1", "Secret");
+        for name in objects::references(&record.work.encryption, "Secret") {
+            if let Some(new) = secrets.at(&self.destination).get(&name).await?
+                && secrets
+                    .get(&name)
+                    .await?
+                    .map_or(record.undo, |old| old.data["data"] != new.data["data"])
+            {
+                return Ok(Some(format!("Secret {}/{name}", self.target.namespace)));
+            }
+        }
+        Ok(None)
     }
 
     /// Gives our copies the owners that their originals have, so that the next move finds them. Copies that another cluster uses get none.

@@ -120,6 +120,15 @@ impl MoveCluster {
             })?;
             self.refuse_new_key(record, &cluster)?;
         }
+        if !record.undo
+            && step > Step::CopyConfiguration
+            && !is_partial
+            && let Some(key) = self.changed_key(record).await?
+        {
+            return Err(refused(format!(
+                "{key} differs between the sides, and etcd is encrypted with it; save both, find out who has changed one, and give both sides the value that the cluster has used"
+            )));
+        }
         // On the way back, the source may run all the time, unless it must get the data of the destination.
         let must_stop = if record.undo {
             record.work.way == Way::Refill && step < Step::StartSource
@@ -385,6 +394,11 @@ impl MoveCluster {
         }
         if let Some((_, cluster)) = roots.iter().find(|it| is_cluster(it)) {
             self.refuse_new_key(record, cluster)?;
+        }
+        if stopped.is_empty() {
+            for (kind, object) in self.configuration(&self.source, &roots).await? {
+                self.refuse_foreign(&kind, &object).await?;
+            }
         }
         roots.extend(stopped);
         roots.sort_by_key(is_cluster);

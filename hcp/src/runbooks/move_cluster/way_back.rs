@@ -15,7 +15,7 @@ use super::{LAST, Move, MoveCluster, Step, refuse_dead_operator};
 use crate::causes::causes;
 use crate::runbooks::fitness::Needs;
 use crate::runbooks::journal::Record;
-use crate::runbooks::objects::{self, Objects, RUN};
+use crate::runbooks::objects::{self, RUN};
 use crate::runbooks::refill::{ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_volumes;
 use crate::runbooks::workload::{API_SERVER, Workload};
@@ -394,7 +394,7 @@ impl MoveCluster {
 
     /// Refuses to give the data of the destination to a source that might not read them.
     async fn refuse_other_settings(&self, record: &Record<Move>) -> Result<(), RunbookError> {
-        let Some(setting) = self.changed_setting(&record.work).await? else { return Ok(()) };
+        let Some(setting) = self.changed_setting(record).await? else { return Ok(()) };
         let option =
             if self.stopped_roots().await?.is_empty() { "" } else { " with `abandoning_undo`" };
         Err(refused(format!(
@@ -403,10 +403,9 @@ impl MoveCluster {
     }
 
     /// Returns a setting that has changed on one of the sides, and on which the data of etcd depend.
-    async fn changed_setting(&self, work: &Move) -> Result<Option<String>, RunbookError> {
-        let Self { source, destination, target, .. } = self;
+    async fn changed_setting(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
+        let (Self { source, destination, target, .. }, work) = (self, &record.work);
         let Some(old) = self.clusters(source).get(&target.name).await? else { return Ok(None) };
-        let secrets = Objects::new(source, &target.namespace, "v1", "Secret");
         let copies = [self.roots(destination).await?, self.stopped_roots().await?].concat();
         for (_, new) in copies.into_iter().filter(is_cluster) {
             for cluster in [&old, &new] {
@@ -416,19 +415,8 @@ impl MoveCluster {
                     return Ok(Some("spec.secretEncryption".to_owned()));
                 }
             }
-            for name in objects::references(&work.encryption, "Secret") {
-                let old = secrets.get(&name).await?.map(|it| it.data);
-                if secrets
-                    .at(destination)
-                    .get(&name)
-                    .await?
-                    .is_some_and(|new| Some(new.data) != old)
-                {
-                    return Ok(Some(format!("Secret {}/{name}", target.namespace)));
-                }
-            }
         }
-        Ok(None)
+        self.changed_key(record).await
     }
 
     /// Releases the health checks that the way back has paused, when the source sees its nodes again.
