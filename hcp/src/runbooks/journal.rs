@@ -25,7 +25,7 @@ use super::{POLL, RunbookError, refused};
 pub(super) const NAME: &str = "hcp-runbook";
 const RECORD: &str = "hcp/runbook";
 /// The format of a record. Increase it when the steps of a runbook or their order change, because a record only has their number.
-const FORMAT: u32 = 7;
+const FORMAT: u32 = 8;
 /// The time after which a process that has stopped writing the Lease counts as dead.
 const DURATION: Duration = Duration::from_secs(30);
 /// The time after which a process writes the Lease again.

@@ -3,6 +3,7 @@
 mod configuration;
 mod deletions;
 mod goals;
+mod keys;
 mod nodes;
 mod obstacle;
 mod sides;
@@ -21,6 +22,7 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{PauseOwner, Target, observe};
 use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS, with_time_limit};
 use hcp_etcd::backup::{Backup, BackupStore};
+use hcp_etcd::snapshot::Sha256Digest;
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
@@ -200,6 +202,8 @@ pub(super) struct Move {
     releases: Option<String>,
     /// `spec.secretEncryption` when the move began. The paused source runs with this, whatever its spec says later.
     encryption: Value,
+    /// The hashes of the keys that `encryption` names.
+    keys: BTreeMap<String, Sha256Digest>,
 }
 
 impl Move {
@@ -438,11 +442,7 @@ impl MoveCluster {
         if let Some(obstacle) = obstacle(&cluster).or_else(|| unsupported(&cluster, old, new)) {
             return Err(refused(format!("{target} cannot move: {obstacle}")));
         }
-        if let Some(condition) = observe(source, target).await.map_err(Box::new)?.blocked_by() {
-            return Err(refused(format!(
-                "no operator starts the control plane of {target} while {condition}; remove this cause first"
-            )));
-        }
+        self.refuse_blocked().await?;
         refuse_dead_operator(destination, "destination").await?;
         Workload::refuse_unfit(source, namespace).await?;
         Workload::refuse_rollouts(source, namespace).await?;
@@ -454,6 +454,17 @@ impl MoveCluster {
             )));
         }
         Ok((cluster, machines))
+    }
+
+    /// Refuses if a condition on the source keeps its operator from starting the control plane, there or elsewhere.
+    async fn refuse_blocked(&self) -> Result<(), RunbookError> {
+        let Self { source, target, .. } = self;
+        if let Some(condition) = observe(source, target).await.map_err(Box::new)?.blocked_by() {
+            return Err(refused(format!(
+                "no operator starts the control plane of {target} while {condition}; remove this cause first"
+            )));
+        }
+        Ok(())
     }
 
     /// Looks whether the cluster can move, and notes how it is now. The pause of `owner` is no obstacle.
@@ -530,6 +541,7 @@ impl MoveCluster {
                 infra_id: infra_id(&cluster),
                 releases: Some(releases(&cluster)),
                 encryption: cluster.data["spec"]["secretEncryption"].clone(),
+                keys: self.key_hashes(&cluster).await?,
                 ..self.record.work.clone()
             },
         ))

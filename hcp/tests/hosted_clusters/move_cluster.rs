@@ -182,6 +182,24 @@ impl World {
         let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("operator on the source has no ready"));
         operators.delete("operator", &DeleteParams::default()).await.unwrap();
+        let clusters = self.source.operator.api("HostedCluster");
+        let set_release = async |status: &str| {
+            let mut cluster = clusters.get("prod").await.unwrap();
+            let conditions = cluster.data["status"]["conditions"].as_array_mut().unwrap();
+            conditions.retain(|it| it["type"] != "ValidReleaseImage");
+            conditions.push(json!({
+                "type": "ValidReleaseImage", "status": status, "reason": "Played", "message": "",
+                "lastTransitionTime": "2026-01-01T00:00:00Z",
+            }));
+            clusters
+                .patch_status("prod", &PatchParams::default(), &Patch::Merge(cluster.data))
+                .await
+                .unwrap();
+        };
+        set_release("False").await;
+        let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("no operator starts"));
+        set_release("True").await;
         let clusters = self.destination.operator.api("HostedCluster");
         // The paused source does not learn a new key from its spec.
         use_key(&[&self.source, &self.destination], "new").await;
@@ -190,7 +208,7 @@ impl World {
         use_key(&[&self.source, &self.destination], "key").await;
         overwrite(&self.destination, "key", "rotated").await;
         let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
-        assert!(refused.unwrap_err().to_string().contains("Secret clusters/key has changed"));
+        assert!(refused.unwrap_err().to_string().contains("clusters/key on the destination"));
         overwrite(&self.destination, "key", "key").await;
         assert!(self.destination.serves().await);
         // A person replaces the copy with a file, and deletes its API server to get a new one.
@@ -277,12 +295,16 @@ impl World {
         let refused = plan.unwrap().run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("changed spec.secretEncryption"), "{refused}");
         use_key(&[&self.source], "key").await;
-        for (name, problem) in [("key", "key differs"), ("ssh-key", "another Secret")] {
-            overwrite(&self.destination, name, "of a neighbour").await;
+        for (side, name, problem) in [
+            (&self.source, "key", "key on the source"),
+            (&self.destination, "key", "key on the destination"),
+            (&self.destination, "ssh-key", "another Secret"),
+        ] {
+            overwrite(side, name, "of a neighbour").await;
             let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
             let refused = plan.unwrap().run(|_| {}).await.unwrap_err().to_string();
             assert!(refused.contains(problem), "{refused}");
-            overwrite(&self.destination, name, name).await;
+            overwrite(side, name, name).await;
         }
     }
 

@@ -109,25 +109,6 @@ impl MoveCluster {
         Ok(())
     }
 
-    /// Returns a Secret that the encryption of etcd needs, and that has other data on each side. Only an undo needs it on the source.
-    pub(super) async fn changed_key(
-        &self,
-        record: &Record<Move>,
-    ) -> Result<Option<String>, RunbookError> {
-        let secrets = Objects::new(&self.source, &self.target.namespace, "v1", "Secret");
-        for name in objects::references(&record.work.encryption, "Secret") {
-            if let Some(new) = secrets.at(&self.destination).get(&name).await?
-                && secrets
-                    .get(&name)
-                    .await?
-                    .map_or(record.undo, |old| old.data["data"] != new.data["data"])
-            {
-                return Ok(Some(format!("Secret {}/{name}", self.target.namespace)));
-            }
-        }
-        Ok(None)
-    }
-
     /// Gives our copies the owners that their originals have, so that the next move finds them. Copies that another cluster uses get none.
     pub(super) async fn rebuild_owners(
         &self,

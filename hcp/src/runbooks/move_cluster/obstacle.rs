@@ -9,7 +9,7 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::Value;
 
-use crate::runbooks::objects::{Graph, Objects};
+use crate::runbooks::objects::{Graph, Objects, references};
 
 /// Returns the reason why a `HostedCluster` cannot move now.
 pub(super) fn obstacle(cluster: &DynamicObject) -> Option<String> {
@@ -44,7 +44,10 @@ pub(super) fn obstacle(cluster: &DynamicObject) -> Option<String> {
         ));
     }
     // Only the status names the old key then, and the copy has no status.
-    if cluster.data["status"]["secretEncryption"]["targetKey"].is_object() {
+    let [spec, status] = ["spec", "status"].map(|it| &cluster.data[it]["secretEncryption"]);
+    let is_named =
+        references(&status["activeKey"], "Secret").is_subset(&references(spec, "Secret"));
+    if !is_named || status["targetKey"].is_object() {
         return Some("its encryption key is being rotated; wait for the end".to_owned());
     }
     let is_private =
@@ -167,10 +170,17 @@ mod tests {
 
     #[test]
     fn a_cluster_cannot_move_during_the_rotation_of_its_key() {
-        let (history, keys) = (json!([{ "state": "Completed" }]), json!({ "targetKey": {} }));
-        let status = json!({ "version": { "history": history }, "secretEncryption": keys });
-        let cluster = serde_json::from_value(json!({ "metadata": {}, "status": status })).unwrap();
-        assert!(obstacle(&cluster).unwrap().contains("is being rotated"));
+        let key = |name| json!({ "activeKey": { "aescbc": { "secret": { "name": name } } } });
+        for (keys, expected) in
+            [(json!({ "targetKey": {} }), true), (key("old"), true), (key("new"), false)]
+        {
+            let status = json!({ "version": { "history": [{ "state": "Completed" }] }, "secretEncryption": keys });
+            let spec =
+                json!({ "secretEncryption": { "aescbc": { "activeKey": { "name": "new" } } } });
+            let cluster = json!({ "metadata": {}, "spec": spec, "status": status });
+            let found = obstacle(&serde_json::from_value(cluster).unwrap());
+            assert_eq!(found.is_some_and(|it| it.contains("is being rotated")), expected, "{keys}");
+        }
     }
 
     #[test]

@@ -120,14 +120,8 @@ impl MoveCluster {
             })?;
             self.refuse_new_key(record, &cluster)?;
         }
-        if !record.undo
-            && step > Step::CopyConfiguration
-            && !is_partial
-            && let Some(key) = self.changed_key(record).await?
-        {
-            return Err(refused(format!(
-                "{key} differs between the sides, and etcd is encrypted with it; save both, find out who has changed one, and give both sides the value that the cluster has used"
-            )));
+        if !record.undo && !is_partial {
+            self.refuse_changed_keys(record).await?;
         }
         // On the way back, the source may run all the time, unless it must get the data of the destination.
         let must_stop = if record.undo {
@@ -407,21 +401,6 @@ impl MoveCluster {
             kind.at(&self.destination).create(&record.run, paused_copy(&root)).await?;
         }
         Ok(())
-    }
-
-    /// Refuses if the copy might not name the keys of the data. A paused source has not encrypted anything with a new key.
-    fn refuse_new_key(
-        &self,
-        record: &Record<Move>,
-        cluster: &DynamicObject,
-    ) -> Result<(), RunbookError> {
-        if cluster.data["spec"]["secretEncryption"] == record.work.encryption {
-            return Ok(());
-        }
-        Err(refused(format!(
-            "somebody has changed spec.secretEncryption of {} during the move; undo the move, and begin again when the new key is in use; if the cluster was paused all the time, you can also write the old value back",
-            self.target
-        )))
     }
 
     /// Releases the machines and the node pools, and waits until the destination sees as many nodes as the source did.

@@ -381,6 +381,7 @@ impl MoveCluster {
         }
         self.refuse_other_settings(record).await?;
         refuse_dead_operator(&self.source, "source").await?;
+        self.refuse_blocked().await?;
         let Some(mut backup) = record.work.moved.clone() else { return Ok(()) };
         if matches!(self.is_available(&self.destination, record).await, Ok(None)) {
             backup = self.back_up(&self.destination).await?;
@@ -394,7 +395,9 @@ impl MoveCluster {
 
     /// Refuses to give the data of the destination to a source that might not read them.
     async fn refuse_other_settings(&self, record: &Record<Move>) -> Result<(), RunbookError> {
-        let Some(setting) = self.changed_setting(record).await? else { return Ok(()) };
+        let Some(setting) = self.changed_setting(&record.work).await? else {
+            return self.refuse_changed_keys(record).await;
+        };
         let option =
             if self.stopped_roots().await?.is_empty() { "" } else { " with `abandoning_undo`" };
         Err(refused(format!(
@@ -403,20 +406,20 @@ impl MoveCluster {
     }
 
     /// Returns a setting that has changed on one of the sides, and on which the data of etcd depend.
-    async fn changed_setting(&self, record: &Record<Move>) -> Result<Option<String>, RunbookError> {
-        let (Self { source, destination, target, .. }, work) = (self, &record.work);
+    async fn changed_setting(&self, work: &Move) -> Result<Option<&str>, RunbookError> {
+        let Self { source, destination, target, .. } = self;
         let Some(old) = self.clusters(source).get(&target.name).await? else { return Ok(None) };
         let copies = [self.roots(destination).await?, self.stopped_roots().await?].concat();
         for (_, new) in copies.into_iter().filter(is_cluster) {
             for cluster in [&old, &new] {
                 if Some(releases(cluster)) != work.releases {
-                    return Ok(Some("the release".to_owned()));
+                    return Ok(Some("the release"));
                 } else if cluster.data["spec"]["secretEncryption"] != work.encryption {
-                    return Ok(Some("spec.secretEncryption".to_owned()));
+                    return Ok(Some("spec.secretEncryption"));
                 }
             }
         }
-        self.changed_key(record).await
+        Ok(None)
     }
 
     /// Releases the health checks that the way back has paused, when the source sees its nodes again.

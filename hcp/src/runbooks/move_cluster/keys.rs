@@ -1,0 +1,81 @@
+//! The keys with which the API server has encrypted the data of etcd. With any other key, it starts, and cannot read a Secret.
+
+use std::collections::BTreeMap;
+
+use hcp_etcd::snapshot::Sha256Digest;
+use kube::Client;
+use kube::api::DynamicObject;
+use sha2::{Digest as _, Sha256};
+
+use super::{Move, MoveCluster};
+use crate::runbooks::journal::Record;
+use crate::runbooks::objects::{self, Objects};
+use crate::runbooks::{RunbookError, refused};
+
+impl MoveCluster {
+    /// Returns the hash of each Secret that holds a key of this cluster on the source.
+    pub(super) async fn key_hashes(
+        &self,
+        cluster: &DynamicObject,
+    ) -> Result<BTreeMap<String, Sha256Digest>, RunbookError> {
+        let (mut hashes, namespace) = (BTreeMap::new(), &self.target.namespace);
+        for name in
+            objects::references(&cluster.data["spec"]["secretEncryption"]["aescbc"], "Secret")
+        {
+            let hash = self.hash_of(&self.source, &name).await?.ok_or_else(|| {
+                refused(format!(
+                    "the source lacks Secret {namespace}/{name}, which spec.secretEncryption names; create it again, with the same key"
+                ))
+            })?;
+            hashes.insert(name, hash);
+        }
+        Ok(hashes)
+    }
+
+    /// Refuses if a side has another key than the cluster had in step 1, or if the key is lost. An undo needs the key on the source.
+    pub(super) async fn refuse_changed_keys(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<(), RunbookError> {
+        for (name, &hash) in &record.work.keys {
+            let old = self.hash_of(&self.source, name).await?;
+            let side = match (old, self.hash_of(&self.destination, name).await?) {
+                (Some(old), _) if old != hash => "source",
+                (_, Some(new)) if new != hash => "destination",
+                (None, new) if new.is_none() || record.undo => "source",
+                _ => continue,
+            };
+            return Err(refused(format!(
+                "somebody has changed or deleted Secret {}/{name} on the {side}, with which etcd is encrypted; find out who needs the new value, then write the old one back; the other side, a bundle or Secret kas-secret-encryption-config in {} may still have it",
+                self.target.namespace, self.namespace
+            )));
+        }
+        Ok(())
+    }
+
+    /// Refuses if the copy might not name the keys of the data. A paused source has not encrypted anything with a new key.
+    pub(super) fn refuse_new_key(
+        &self,
+        record: &Record<Move>,
+        cluster: &DynamicObject,
+    ) -> Result<(), RunbookError> {
+        if cluster.data["spec"]["secretEncryption"] == record.work.encryption {
+            return Ok(());
+        }
+        Err(refused(format!(
+            "somebody has changed spec.secretEncryption of {} during the move; undo the move, and begin again when the new key is in use; if the cluster was paused all the time, you can also write the old value back",
+            self.target
+        )))
+    }
+
+    async fn hash_of(
+        &self,
+        side: &Client,
+        name: &str,
+    ) -> Result<Option<Sha256Digest>, RunbookError> {
+        let secret = Objects::new(side, &self.target.namespace, "v1", "Secret").get(name).await?;
+        // HyperShift reads only this field.
+        let hash = |it: DynamicObject| Sha256::digest(it.data["data"]["key"].to_string());
+        Ok(secret.map(|it| <[u8; 32]>::from(hash(it)).into()))
+    }
+}
