@@ -19,7 +19,7 @@ use std::sync::atomic::AtomicBool;
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, try_join_all};
 use hcp_core::jiff::Timestamp;
-use hcp_core::pause::{PauseOwner, Target, observe};
+use hcp_core::pause::{Target, observe};
 use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS, with_time_limit};
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::snapshot::Sha256Digest;
@@ -36,7 +36,7 @@ use serde_json::Value;
 use tokio::sync::Mutex;
 
 use self::nodes::Heartbeats;
-use self::obstacle::{obstacle, unsettled, unsupported, was_paused};
+use self::obstacle::{marker_of, obstacle, unsettled, unsupported, was_paused};
 use self::sides::{infra_id, nodes_of_pools, releases, remove_namespace};
 use self::way_back::Way;
 use super::fitness::working;
@@ -126,7 +126,7 @@ const LAST: usize = STEPS.len() - 1;
 /// Before and during a move:
 ///
 /// - If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
-///   cluster there again. Before an undo, do the same on the destination.
+///   cluster there again. On the destination, let it manage them only after the move; before an undo, it must forget them there.
 /// - Do not let a pool grow or shrink, and do not delete the cluster, its pools or its machines on either side. The move cannot take that
 ///   back. It stops and names the object, and you may have to [finish by hand](super#giving-a-run-up-by-hand).
 /// - From step 9 on, changes on the source are not copied. Wait for step 10, and make them on the destination.
@@ -272,12 +272,12 @@ impl MoveCluster {
         this.record = match begun {
             Some(record) if record.undo || record.done > 0 => record,
             // The run may have paused the cluster under its name, but has changed nothing else.
-            Some(begun) => match this.begin(&begun.owner()?).boxed().await {
+            Some(begun) => match this.begin(&begun).boxed().await {
                 Ok(planned) => planned.continuing(begun.run),
                 // `run` fails for the same reason, but `undo` can unpause the cluster.
                 Err(_) => begun,
             },
-            None => this.begin(&this.record.owner()?).boxed().await?,
+            None => this.begin(&this.record).boxed().await?,
         };
         this.target = this.target.with_uid(&this.record.uid);
         Ok(this)
@@ -467,13 +467,13 @@ impl MoveCluster {
         Ok(())
     }
 
-    /// Looks whether the cluster can move, and notes how it is now. The pause of `owner` is no obstacle.
-    async fn begin(&self, owner: &PauseOwner) -> Result<Record<Move>, RunbookError> {
+    /// Checks that the cluster can move, and notes its state. The run may have paused the cluster with an `earlier` record.
+    async fn begin(&self, earlier: &Record<Move>) -> Result<Record<Move>, RunbookError> {
         let Self { source, destination, namespace, target, .. } = self;
         let (cluster, machines) = self.settled().await?;
-        let roots = self.roots(source).await?;
+        let (roots, owner) = (self.roots(source).await?, earlier.owner()?);
         if let Some((kind, paused)) =
-            roots.iter().find(|(_, root)| was_paused(root, owner, SystemClock.now()))
+            roots.iter().find(|(_, root)| was_paused(root, &owner, SystemClock.now()))
         {
             let (kind, name) = (&kind.resource.kind, paused.name_any());
             return Err(refused(format!(
@@ -507,9 +507,7 @@ impl MoveCluster {
         }
         let kinds = needed.values().map(|kind| &kind.resource);
         self.may_create(kinds).await?;
-        for (kind, object) in self.configuration(source, &roots).await? {
-            kind.at(destination).check(&objects::copy(&object)).await?;
-        }
+        self.refuse_taken_names(&roots).await?;
         let etcd = Workload::new(source, namespace, "StatefulSet", ETCD).get().await?;
         let volumes =
             etcd.as_ref().and_then(|it| it.data["spec"]["volumeClaimTemplates"].as_array());
@@ -530,21 +528,20 @@ impl MoveCluster {
         let others = Workload::all(source, namespace).await?;
         let others = others.into_iter().map(|(workload, replicas)| (workload.name, replicas));
         let replicas = others.chain([(ETCD.to_owned(), members)]).collect();
-        let uid = cluster.uid().unwrap_or_default();
-        Ok(Record::new(
-            uid,
-            replicas,
-            Move {
-                nodes: nodes_of_pools(&roots),
-                working: working(source, namespace).await?,
-                hands_off: self.refill(source).hands_off().await?,
-                infra_id: infra_id(&cluster),
-                releases: Some(releases(&cluster)),
-                encryption: cluster.data["spec"]["secretEncryption"].clone(),
-                keys: self.key_hashes(&cluster).await?,
-                ..self.record.work.clone()
-            },
-        ))
+        let mut work = Move {
+            nodes: nodes_of_pools(&roots),
+            working: working(source, namespace).await?,
+            hands_off: self.refill(source).hands_off().await?,
+            infra_id: infra_id(&cluster),
+            ..earlier.work.clone()
+        };
+        // A paused cluster does not follow its spec, so the values from before the pause stay.
+        if marker_of(&cluster, &owner).is_none() {
+            work.releases = Some(releases(&cluster));
+            work.encryption = cluster.data["spec"]["secretEncryption"].clone();
+            work.keys = self.key_hashes(&cluster).await?;
+        }
+        Ok(Record::new(cluster.uid().unwrap_or_default(), replicas, work))
     }
 
     /// Refuses if the client of the destination must not create what the move creates there.

@@ -51,6 +51,12 @@ async fn use_key(sides: &[&Side], name: &str) {
     }
 }
 
+/// Returns an owner reference to a cluster.
+async fn owner(side: &Side, name: &str) -> Value {
+    let uid = side.operator.api("HostedCluster").get(name).await.unwrap().uid();
+    json!({ "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "HostedCluster", "name": name, "uid": uid })
+}
+
 /// Writes a value into a Secret beside the cluster.
 async fn overwrite(side: &Side, name: &str, value: &str) {
     let secrets = Api::<Secret>::namespaced(side.env.client(), "clusters");
@@ -308,6 +314,40 @@ impl World {
         }
     }
 
+    /// Checks that no move begins while the destination uses the name of a Secret for other data, or for another cluster.
+    async fn refuses_secret_of_a_neighbour(&self) {
+        let (source, destination) = (self.source.env.client(), self.destination.env.client());
+        let secrets = Api::<Secret>::namespaced(destination.clone(), "clusters");
+        let other = json!({ "metadata": { "name": "ssh-key" }, "stringData": { "key": "other" } });
+        let other = from_value(other).unwrap();
+        secrets.create(&PostParams::default(), &other).await.unwrap();
+        let refused = self.plan(&source, &destination).await.unwrap_err().to_string();
+        assert!(refused.contains("another Secret clusters/ssh-key"), "{refused}");
+        let owner = owner(&self.destination, "neighbour").await;
+        let patch = json!({ "metadata": { "ownerReferences": [owner] }, "stringData": { "key": "ssh-key" } });
+        secrets.patch("ssh-key", &PatchParams::default(), &Patch::Merge(patch)).await.unwrap();
+        let refused = self.plan(&source, &destination).await.unwrap_err().to_string();
+        assert!(refused.contains("deleted with HostedCluster neighbour"), "{refused}");
+        secrets.delete("ssh-key", &DeleteParams::default()).await.unwrap();
+    }
+
+    /// Overwrites the key while a killed run stands in step 1. Neither direction may go on with the new value.
+    async fn keeps_the_planned_key(&self) {
+        let (source, destination) = (self.source.env.client(), self.destination.env.client());
+        let plan = async || self.plan(&source, &destination).await.unwrap();
+        overwrite(&self.source, "key", "older").await;
+        let stale = plan().await;
+        overwrite(&self.source, "key", "key").await;
+        assert!(stale.run(|_| {}).await.unwrap_err().to_string().contains("plan again"));
+        self.killed_at("pause the cluster", true).await;
+        change_record(&self.source.env, |record| record["done"] = 0.into()).await;
+        overwrite(&self.source, "key", "wrong").await;
+        for refused in [plan().await.run(|_| {}).await, plan().await.undo(|_| {}).await] {
+            assert!(refused.unwrap_err().to_string().contains("clusters/key on the source"));
+        }
+        overwrite(&self.source, "key", "key").await;
+    }
+
     /// Undoes a move. Checks that repairs wait for the nodes, and skips that time.
     async fn undo_without_waiting(&self) -> Result<(), RunbookError> {
         self.undo_with(|plan| plan).await
@@ -361,12 +401,6 @@ impl World {
         deployments.delete("broken", &DeleteParams::default()).await.unwrap();
     }
 
-    /// Returns an owner reference to the cluster on the source.
-    async fn owner(&self) -> Value {
-        let uid = self.source.operator.api("HostedCluster").get("prod").await.unwrap().uid();
-        json!({ "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "HostedCluster", "name": "prod", "uid": uid })
-    }
-
     /// Checks that the source stays while the pools count nodes that do not reach the destination.
     async fn waits_for_heartbeats(&self) {
         self.destination.has_dns.store(false, Ordering::SeqCst);
@@ -392,8 +426,9 @@ impl World {
     /// Moves the cluster with a process that dies before it has removed the old namespace.
     async fn ends_late(&self) {
         // The cluster owns a Secret that its neighbour uses.
-        let patch =
-            Patch::Merge(json!({ "metadata": { "ownerReferences": [self.owner().await] } }));
+        let patch = Patch::Merge(
+            json!({ "metadata": { "ownerReferences": [owner(&self.source, "prod").await] } }),
+        );
         let secrets = Api::<Secret>::namespaced(self.source.env.client(), "clusters");
         secrets.patch("pull-secret", &PatchParams::default(), &patch).await.unwrap();
         // Somebody deletes the cluster on the source as soon as the destination serves.
@@ -490,10 +525,12 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let test = async {
         world.is_ready().await;
         // The cluster owns a retired key, which its older backups need.
-        let key =
-            json!({ "metadata": { "name": "old-key", "ownerReferences": [world.owner().await] } });
+        let key = json!({ "metadata": { "name": "old-key", "ownerReferences": [owner(&world.source, "prod").await] } });
         let secrets = Api::<Secret>::namespaced(source.clone(), "clusters");
         secrets.create(&PostParams::default(), &from_value(key).unwrap()).await.unwrap();
+        let both = [owner(&world.source, "prod").await, owner(&world.source, "neighbour").await];
+        let both = Patch::Merge(json!({ "metadata": { "ownerReferences": both } }));
+        secrets.patch("key", &PatchParams::default(), &both).await.unwrap();
         loop {
             // Every attempt gets at least one write further, on one of the two sides. A move has many more writes than these.
             let writes = 3 + killed % 4;
@@ -528,6 +565,7 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let secrets = Api::<Secret>::namespaced(destination, "clusters");
     let secrets = secrets.list(&ListParams::default()).await.unwrap();
     let cluster = world.destination.operator.api("HostedCluster").get("prod").await.unwrap();
+    assert_eq!(secrets.items[0].owner_references(), [], "the neighbour may follow");
     assert_eq!(Some(&secrets.items[1].owner_references()[0].uid), cluster.uid().as_ref());
     let secrets: Vec<_> = secrets.iter().map(ResourceExt::name_any).collect();
     assert_eq!(secrets, ["key", "old-key", "pull-secret", "ssh-key"]);
@@ -577,17 +615,11 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
         assert!(refused.to_string().contains("list agentmachines"), "{refused}");
         let refused = world.plan(&source, &world.reader().await).await.unwrap_err().to_string();
         assert!(refused.contains("must not create"), "{refused}");
-        let secrets = Api::<Secret>::namespaced(destination.clone(), "clusters");
-        let other = json!({ "metadata": { "name": "ssh-key" }, "stringData": { "key": "other" } });
-        let other = from_value(other).unwrap();
-        secrets.create(&PostParams::default(), &other).await.unwrap();
-        let refused = world.plan(&source, &destination).await.unwrap_err().to_string();
-        assert!(refused.contains("another Secret clusters/ssh-key"), "{refused}");
-        secrets.delete("ssh-key", &DeleteParams::default()).await.unwrap();
+        world.refuses_secret_of_a_neighbour().await;
         let repairs = LeaseLogbook::new(source.clone(), NAMESPACE);
         hands_off(&repairs, Some("a person looks at etcd")).await.unwrap();
 
-        world.killed_at("pause the cluster", true).await;
+        world.keeps_the_planned_key().await;
         // Somebody else creates a cluster of the same name on the destination.
         world.destination.operator.create("HostedCluster", stranger()).await.unwrap();
         undo().await;

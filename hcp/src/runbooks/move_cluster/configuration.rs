@@ -8,10 +8,10 @@ use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use super::stopped::STOPPED;
-use super::{Move, MoveCluster};
-use crate::runbooks::RunbookError;
+use super::{HYPERSHIFT, Move, MoveCluster};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects};
+use crate::runbooks::{RunbookError, refused};
 
 /// `ConfigMaps` that every cluster writes into its namespaces itself.
 const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
@@ -91,6 +91,26 @@ impl MoveCluster {
         Ok(())
     }
 
+    /// Refuses if the destination has other data under a name that the cluster needs, or would delete them with another cluster.
+    pub(super) async fn refuse_taken_names(
+        &self,
+        roots: &objects::Graph,
+    ) -> Result<(), RunbookError> {
+        for (kind, object) in self.configuration(&self.source, roots).await? {
+            let (kind, name) = (kind.at(&self.destination), object.name_any());
+            kind.check(&objects::copy(&object)).await?;
+            let found = kind.get(&name).await?;
+            let mut owners = found.iter().flat_map(DynamicObject::owner_references);
+            if let Some(owner) = owners.find(|it| it.api_version == HYPERSHIFT) {
+                return Err(refused(format!(
+                    "{} {name} on the destination would be deleted with {} {}, and {} needs it, too; remove its ownerReferences",
+                    kind.resource.kind, owner.kind, owner.name, self.target
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Refuses if somebody has put other data under the name of this object on the destination. Other clusters share its namespace.
     pub(super) async fn refuse_foreign(
         &self,
@@ -109,20 +129,24 @@ impl MoveCluster {
         Ok(())
     }
 
-    /// Gives our copies the owners that their originals have, so that the next move finds them. Copies that another cluster uses get none.
+    /// Gives our copies the owners that their originals have, so that the next move finds them. Copies that others use or own get none.
     pub(super) async fn rebuild_owners(
         &self,
         record: &Record<Move>,
         [old, new]: &[objects::Graph; 2],
     ) -> Result<(), RunbookError> {
-        let uids: Vec<_> = new.iter().filter_map(|(_, root)| root.uid()).collect();
-        let shared = self.used_on(&self.destination, &uids).await?;
+        let roots = old.iter().chain(new);
+        let uids: Vec<_> = roots.filter_map(|(_, root)| root.uid()).collect();
+        let mut shared = self.used_on(&self.destination, &uids).await?;
+        // A neighbour on the source may follow.
+        shared.extend(self.used_on(&self.source, &uids).await?);
         for (kind, original) in self.configuration(&self.source, old).await? {
-            let owners = original.owner_references().iter().filter_map(|owner| {
+            let owners = original.owner_references().iter().map(|owner| {
                 let uid = objects::find(new, &owner.kind, &owner.name)?.uid()?;
                 Some(OwnerReference { uid, ..owner.clone() })
             });
-            let (owners, name) = (owners.collect::<Vec<_>>(), original.name_any());
+            let owners = owners.collect::<Option<Vec<_>>>().unwrap_or_default();
+            let name = original.name_any();
             let kind = kind.at(&self.destination);
             if !owners.is_empty()
                 && !shared.contains(&name)

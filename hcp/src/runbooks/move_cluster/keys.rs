@@ -32,7 +32,7 @@ impl MoveCluster {
         Ok(hashes)
     }
 
-    /// Refuses if a side has another key than the cluster had in step 1, or if the key is lost. An undo needs the key on the source.
+    /// Refuses if a side has another key than the cluster had in the plan, or if the key is lost. An undo needs the key on the source.
     pub(super) async fn refuse_changed_keys(
         &self,
         record: &Record<Move>,
@@ -45,12 +45,26 @@ impl MoveCluster {
                 (None, new) if new.is_none() || record.undo => "source",
                 _ => continue,
             };
-            return Err(refused(format!(
-                "somebody has changed or deleted Secret {}/{name} on the {side}, with which etcd is encrypted; find out who needs the new value, then write the old one back; the other side, a bundle or Secret kas-secret-encryption-config in {} may still have it",
-                self.target.namespace, self.namespace
-            )));
+            return Err(self.wrong_key(name, side));
         }
         Ok(())
+    }
+
+    /// Refuses to unpause the source with a key that was overwritten. A person may have begun a proper rotation.
+    pub(super) async fn refuse_overwritten_keys(&self, work: &Move) -> Result<(), RunbookError> {
+        let cluster = self.clusters(&self.source).get(&self.target.name).await?;
+        let Some(cluster) = cluster else { return Ok(()) };
+        let hashes = self.key_hashes(&cluster).await?;
+        let changed =
+            work.keys.iter().find(|(name, old)| hashes.get(*name).is_some_and(|now| now != *old));
+        changed.map_or(Ok(()), |(name, _)| Err(self.wrong_key(name, "source")))
+    }
+
+    fn wrong_key(&self, name: &str, side: &str) -> RunbookError {
+        refused(format!(
+            "somebody has changed or deleted Secret {}/{name} on the {side}, with which etcd is encrypted; find out who needs the new value, then write the old one back; the other side, a bundle or Secret kas-secret-encryption-config in {} may still have it",
+            self.target.namespace, self.namespace
+        ))
     }
 
     /// Refuses if the copy might not name the keys of the data. A paused source has not encrypted anything with a new key.

@@ -1,6 +1,6 @@
 //! Proves that the nodes reach the side that stays.
 //!
-//! The status of a pool is no proof. It may come from the restored data, and it freezes whenever an operator stops. So each node
+//! The status of a pool is no proof. This status may come from the restored data, and freezes when an operator stops. So each node
 //! that the pools count must also renew its Lease in the etcd of this side.
 
 use std::collections::BTreeMap;

@@ -115,12 +115,14 @@ pub(super) fn was_paused(object: &DynamicObject, owner: &PauseOwner, now: Timest
 
 /// Returns `pausedUntil` as it is without the pause of `owner`.
 pub(super) fn paused_before(object: &DynamicObject, owner: &PauseOwner) -> Option<String> {
-    let marker = object.annotations().get(MARKER_ANNOTATION).map(|text| Marker::parse(text));
     let now = object.data["spec"]["pausedUntil"].as_str().map(str::to_owned);
-    marker
-        .and_then(Result::ok)
-        .filter(|it| it.owner == *owner)
-        .map_or(now, |marker| marker.original)
+    marker_of(object, owner).map_or(now, |marker| marker.original)
+}
+
+/// Returns the marker of the pause, if `owner` has paused the object.
+pub(super) fn marker_of(object: &DynamicObject, owner: &PauseOwner) -> Option<Marker> {
+    let marker = Marker::parse(object.annotations().get(MARKER_ANNOTATION)?);
+    marker.ok().filter(|it| it.owner == *owner)
 }
 
 #[cfg(test)]

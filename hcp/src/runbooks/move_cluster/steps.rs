@@ -77,7 +77,7 @@ impl MoveCluster {
         let Self { source, namespace, target, .. } = self;
         if step == Step::Pause {
             // Much may have happened since the plan.
-            *record = Record { run: record.run.clone(), ..self.begin(&record.owner()?).await? };
+            self.plan_again(record).await?;
         }
         let needs_answer = step.needs_destination()
             || !record.undo && (Step::StopSource..Step::RemoveSource).contains(&step);
@@ -122,6 +122,8 @@ impl MoveCluster {
         }
         if !record.undo && !is_partial {
             self.refuse_changed_keys(record).await?;
+        } else if step >= Step::Unpause {
+            self.refuse_overwritten_keys(&record.work).await?;
         }
         // On the way back, the source may run all the time, unless it must get the data of the destination.
         let must_stop = if record.undo {
@@ -141,6 +143,21 @@ impl MoveCluster {
             new.etcd().start(record.replicas_of(ETCD), 0).await?;
         }
         needs.unmet(&new).await
+    }
+
+    /// Brings the record up to date. The release and the keys must be those of the plan, because a process may die during this step.
+    async fn plan_again(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
+        let now = self.begin(record).await?;
+        let [old, new] =
+            [&record.work, &now.work].map(|it| (&it.releases, &it.encryption, &it.keys));
+        if old != new {
+            return Err(refused(format!(
+                "the release or the encryption of {} has changed since the plan; plan again",
+                self.target
+            )));
+        }
+        *record = Record { run: record.run.clone(), ..now };
+        Ok(())
     }
 
     /// Works on a step of the move. The way back shares those that fill etcd.
