@@ -91,7 +91,13 @@ impl MoveCluster {
             None => Choice::Own,
             Some(_) if way == Way::Own && has_started => Choice::Own,
             Some(_) if record.has_undone(Step::StartEtcd) => Choice::Given,
-            Some(backup) if source.revision().await >= Some(start_of(backup)) => Choice::Given,
+            Some(backup) if source.revision().await >= Some(start_of(backup)) => {
+                // An API server has run on these data, so an earlier undo has put them in place. A stopped etcd could not show that.
+                let is_complete = way == Way::Own
+                    && self.generation(&self.source).await? != record.work.generation
+                    && !source.has_script().await?;
+                if is_complete { Choice::Own } else { Choice::Given }
+            }
             Some(_) => Choice::Saved,
         };
         let matters = on_destination.is_some() || otherwise == Choice::Saved;
