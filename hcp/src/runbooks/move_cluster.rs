@@ -129,9 +129,10 @@ const LAST: usize = STEPS.len() - 1;
 ///   cluster there again. On the destination, let it manage them only after the move; before an undo, it must forget them there.
 /// - Do not let a pool grow or shrink, and do not delete the cluster, its pools or its machines on either side. The move cannot take that
 ///   back. It stops and names the object, and you may have to [finish by hand](super#giving-a-run-up-by-hand).
-/// - From step 9 on, changes on the source are not copied. Wait for step 10, and make them on the destination.
+/// - Changes on the source are not copied from step 9 on, and deletions from step 3 on. Wait for step 10, and make them on the destination.
 /// - Save the routes and load balancers that you have added to the control plane. Step 11 deletes them, and no operator creates them again.
 /// - Your own Deployments and `StatefulSets` in the control plane are not copied. Create them on the destination; step 12 waits for the Deployments.
+/// - Step 12 ends every pause of objects of Cluster API, except for those of machines and health checks.
 /// - The last step deletes the old control-plane namespace with all its volumes, also with the data of earlier restores.
 ///
 /// Each pool must get back as many ready nodes as it had, and their kubelets must have renewed their Leases on the new side in the last
@@ -369,7 +370,8 @@ impl MoveCluster {
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
     /// the `HostedCluster`, its node pools and their Secrets and `ConfigMaps` do not come back. Nor do pauses of machines or of repairs.
-    /// Secrets and `ConfigMaps` stay on the destination if they were changed, or if another cluster uses them.
+    /// Secrets and `ConfigMaps` beside the `HostedCluster` stay on the destination if they were changed, or if another cluster uses them. Its
+    /// control-plane namespace there is deleted.
     ///
     /// The plan shows the steps of the undo only after its begin, because they depend on the writes that it finds.
     /// The numbers of steps in this text are those of the move. From step 10 on, an undo stops the API again, and gives the data of the

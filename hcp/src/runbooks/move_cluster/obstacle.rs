@@ -1,5 +1,7 @@
 //! Decides whether a hosted cluster can move at all.
 
+use std::collections::BTreeSet;
+
 use hcp_core::Operator;
 use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{MARKER_ANNOTATION, Marker, PauseOwner};
@@ -44,10 +46,7 @@ pub(super) fn obstacle(cluster: &DynamicObject) -> Option<String> {
         ));
     }
     // Only the status names the old key then, and the copy has no status.
-    let [spec, status] = ["spec", "status"].map(|it| &cluster.data[it]["secretEncryption"]);
-    let is_named =
-        references(&status["activeKey"], "Secret").is_subset(&references(spec, "Secret"));
-    if !is_named || status["targetKey"].is_object() {
+    if is_rotating(cluster) {
         return Some("its encryption key is being rotated; wait for the end".to_owned());
     }
     let is_private =
@@ -69,6 +68,23 @@ pub(super) fn obstacle(cluster: &DynamicObject) -> Option<String> {
     Some(format!(
         "{name} in spec.services has no host name of its own; after the move, nodes and users would still look for {name} on the source"
     ))
+}
+
+/// Returns `true` if etcd may hold data under a key that the spec of this `HostedCluster` does not name.
+pub(super) fn is_rotating(cluster: &DynamicObject) -> bool {
+    let [spec, status] = ["spec", "status"].map(|it| &cluster.data[it]["secretEncryption"]);
+    status["targetKey"].is_object()
+        || !references(&status["activeKey"], "Secret").is_subset(&references(spec, "Secret"))
+}
+
+/// Returns `true` if the `new` cluster has begun to install a version that the `old` one has never had.
+pub(super) fn has_upgraded(old: &DynamicObject, new: &DynamicObject) -> bool {
+    let [old, new] = [old, new].map(|cluster| {
+        let history = cluster.data["status"]["version"]["history"].as_array().into_iter().flatten();
+        let versions = history.filter_map(|it| it["version"].as_str());
+        versions.filter(|it| !it.is_empty()).collect::<BTreeSet<_>>()
+    });
+    !new.is_subset(&old)
 }
 
 /// Returns the reason why the operator of the destination cannot look after the cluster.
@@ -183,6 +199,20 @@ mod tests {
             let found = obstacle(&serde_json::from_value(cluster).unwrap());
             assert_eq!(found.is_some_and(|it| it.contains("is being rotated")), expected, "{keys}");
         }
+    }
+
+    #[test]
+    fn an_upgrade_counts_also_if_it_was_taken_back() {
+        let cluster = |versions: &[&str]| {
+            let history: Vec<_> = versions.iter().map(|it| json!({ "version": it })).collect();
+            let cluster =
+                json!({ "metadata": {}, "status": { "version": { "history": history } } });
+            serde_json::from_value(cluster).unwrap()
+        };
+        let old = cluster(&["4.18.1", "4.17.9"]);
+        assert!(has_upgraded(&old, &cluster(&["4.18.1", "4.18.2", "4.18.1"])));
+        // A new copy does not know its version yet.
+        assert!(!has_upgraded(&old, &cluster(&[""])) && !has_upgraded(&old, &old));
     }
 
     #[test]

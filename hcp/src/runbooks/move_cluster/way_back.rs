@@ -8,6 +8,7 @@ use hcp_etcd::{Clock as _, SystemClock};
 use kube::ResourceExt as _;
 use serde::{Deserialize, Serialize};
 
+use super::obstacle::{has_upgraded, is_rotating};
 use super::sides::{is_cluster, releases, remove_namespace};
 use super::steps::lost_early;
 use super::writes::{Choice, GIVE_UP, start_of};
@@ -411,12 +412,15 @@ impl MoveCluster {
         let Some(old) = self.clusters(source).get(&target.name).await? else { return Ok(None) };
         let copies = [self.roots(destination).await?, self.stopped_roots().await?].concat();
         for (_, new) in copies.into_iter().filter(is_cluster) {
-            for cluster in [&old, &new] {
-                if Some(releases(cluster)) != work.releases {
-                    return Ok(Some("the release"));
-                } else if cluster.data["spec"]["secretEncryption"] != work.encryption {
-                    return Ok(Some("spec.secretEncryption"));
-                }
+            // A change that was taken back in the spec may have reached the data.
+            let both = [&old, &new];
+            if both.iter().any(|it| Some(releases(it)) != work.releases) || has_upgraded(&old, &new)
+            {
+                return Ok(Some("the release"));
+            } else if both.iter().any(|it| it.data["spec"]["secretEncryption"] != work.encryption)
+                || is_rotating(&new)
+            {
+                return Ok(Some("spec.secretEncryption"));
             }
         }
         Ok(None)
