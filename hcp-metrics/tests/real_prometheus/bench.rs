@@ -127,25 +127,39 @@ impl Bench {
         targets.map(row).collect()
     }
 
-    /// Waits until neither job has a series of this name.
+    /// Waits until a successful scrape of each job lacks the series of this name.
     pub(crate) async fn wait_stale(&self, page: &str, name: &str) {
         for way in Way::BOTH {
-            let expression = format!("{name}{{job=\"{}\"}}", way.job(page));
-            self.prometheus.wait_for(&expression, PATIENCE, <[_]>::is_empty).await.expect("stale");
+            let job = format!("{{job=\"{}\"}}", way.job(page));
+            let expression = format!("up{job} == 1 unless on (job) {name}{job}");
+            let is_stale = |answer: &[PrometheusSeries]| !answer.is_empty();
+            self.prometheus.wait_for(&expression, PATIENCE, is_stale).await.expect("stale");
         }
     }
 
-    /// Returns the value of a series that Prometheus adds to every scrape.
+    /// Returns a modifier that evaluates a selector at the last successful scrape, or no text if no scrape has succeeded.
+    ///
+    /// On a busy machine, any scrape can exceed its timeout. Prometheus then marks all series of the job as stale.
+    async fn at_last_success(&self, page: &str, way: Way) -> String {
+        let expression = format!("up{{job=\"{}\"}}[1h]", way.job(page));
+        let answer = self.prometheus.query(&expression).await.expect("an answer");
+        let last = answer.iter().flat_map(|up| &up.samples).rfind(|(_, value)| value == "1");
+        last.map(|(time, _)| format!(" @ {time}")).unwrap_or_default()
+    }
+
+    /// Returns the value of a series that Prometheus has added to the last successful scrape.
     pub(crate) async fn of_scrape(&self, page: &str, way: Way, name: &str) -> String {
-        let expression = format!("{name}{{job=\"{}\"}}", way.job(page));
+        let at = self.at_last_success(page, way).await;
+        let expression = format!("{name}{{job=\"{}\"}}{at}", way.job(page));
         let answer = self.prometheus.query(&expression).await.expect("an answer");
         assert_eq!(answer.len(), 1, "{expression}: {answer:?}");
         answer[0].samples[0].1.clone()
     }
 
-    /// Returns all current series with their values. Their times are those of the query, and therefore set to 0.
+    /// Returns all series of the last successful scrape. Their times are those of the query, and therefore set to 0.
     pub(crate) async fn now(&self, page: &str, way: Way) -> Series {
-        let mut series = self.select(page, way, "").await;
+        let at = self.at_last_success(page, way).await;
+        let mut series = self.select(page, way, &format!("}}{at}")).await;
         for samples in series.values_mut() {
             for (time, _) in samples {
                 *time = 0.0;
@@ -160,7 +174,6 @@ impl Bench {
     }
 
     async fn select(&self, page: &str, way: Way, rest: &str) -> Series {
-        let rest = if rest.is_empty() { "}" } else { rest };
         let job = way.job(page);
         let expression = format!("{{job=\"{job}\",__name__!~\"{OF_THE_SCRAPE}\"{rest}");
         let answer = self.prometheus.query(&expression).await.expect("an answer");
