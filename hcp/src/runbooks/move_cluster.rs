@@ -36,7 +36,7 @@ use serde_json::Value;
 use tokio::sync::Mutex;
 
 use self::nodes::Heartbeats;
-use self::obstacle::{marker_of, obstacle, unsettled, unsupported, was_paused};
+use self::obstacle::{marker_of, obstacle, rolling_pool, unsettled, unsupported, was_paused};
 use self::sides::{infra_id, nodes_of_pools, releases, remove_namespace};
 use self::way_back::Way;
 use super::fitness::working;
@@ -127,11 +127,12 @@ const LAST: usize = STEPS.len() - 1;
 ///
 /// - If another tool creates the objects of the cluster, such as Argo CD, let it forget them on the source first. Otherwise, it creates the
 ///   cluster there again. On the destination, let it manage them only after the move; before an undo, it must forget them there.
-/// - Do not let a pool grow or shrink, and do not delete the cluster, its pools or its machines on either side. The move cannot take that
+/// - Do not let a pool grow, shrink or roll out a change, and do not delete the cluster, its pools or its machines on either side. The move cannot take that
 ///   back. It stops and names the object, and you may have to [finish by hand](super#giving-a-run-up-by-hand).
 /// - Changes on the source are not copied from step 9 on, and deletions from step 3 on. Wait for step 10, and make them on the destination.
 /// - Save the routes and load balancers that you have added to the control plane. Step 11 deletes them, and no operator creates them again.
 /// - Your own Deployments and `StatefulSets` in the control plane are not copied. Create them on the destination; step 12 waits for the Deployments.
+/// - If a tool of the destination writes a Secret or `ConfigMap` into the new control-plane namespace, as Istio does, its version stays.
 /// - Step 12 ends every pause of objects of Cluster API, except for those of machines and health checks.
 /// - The last step deletes the old control-plane namespace with all its volumes, also with the data of earlier restores.
 ///
@@ -450,7 +451,13 @@ impl MoveCluster {
         Workload::refuse_rollouts(source, namespace).await?;
         self.refuse_others(source, |_| true).await?;
         let machines = objects::machines(source, namespace).await?;
-        if let Some(machine) = unsettled(&machines).or(unsettled(&self.roots(source).await?)) {
+        let roots = self.roots(source).await?;
+        if let Some(pool) = rolling_pool(&roots, &machines) {
+            return Err(refused(format!(
+                "NodePool {pool} is rolling out a change; wait for the end; if the rollout is stuck, repair or delete the Machine that is not ready"
+            )));
+        }
+        if let Some(machine) = unsettled(&machines).or(unsettled(&roots)) {
             return Err(refused(format!(
                 "{machine} is being created or deleted; wait for the end, or repair it"
             )));

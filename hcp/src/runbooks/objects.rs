@@ -173,6 +173,13 @@ impl Objects {
             let free = json!({ "metadata": { "finalizers": null, "resourceVersion": object.resource_version() } });
             let free = self.api.patch(name, &PatchParams::default(), &Patch::Merge(free)).await;
             let deleted = match free {
+                Ok(held) if !held.finalizers().is_empty() => {
+                    let (kind, namespace) = (&self.resource.kind, &self.namespace);
+                    return Err(RunbookError::Refused(format!(
+                        "a webhook keeps the finalizers {:?} on {kind} {namespace}/{name}, so its controller would end what the cluster still needs; exempt this object from the webhook, and try again",
+                        held.finalizers()
+                    )));
+                }
                 Ok(free) => {
                     let this = Preconditions {
                         resource_version: free.resource_version(),
@@ -414,9 +421,10 @@ fn leaves_first(graph: &Graph) -> Vec<&(Objects, DynamicObject)> {
 
 #[cfg(test)]
 mod tests {
-    use hcp_testkit::KubeEnv;
+    use hcp_testkit::{KubeEnv, eventually};
 
     use super::*;
+    use crate::runbooks::PATIENCE;
 
     #[tokio::test]
     async fn an_object_that_two_moves_need_belongs_to_none_of_them() {
@@ -437,6 +445,43 @@ mod tests {
         maps.create("a", map("x")).await.unwrap();
         let refused = maps.check(&map("y")).await.unwrap_err().to_string();
         assert!(refused.contains("another ConfigMap clusters/ca"), "{refused}");
+    }
+
+    #[tokio::test]
+    async fn an_object_is_not_deleted_if_admission_gives_it_a_finalizer_back() {
+        let group = "admissionregistration.k8s.io/v1beta1";
+        let env = KubeEnv::builder()
+            .apiserver_arg("--feature-gates=MutatingAdmissionPolicy=true")
+            .apiserver_arg(format!("--runtime-config={group}=true"));
+        let Some(env) = env.start_or_skip().await.unwrap() else { return };
+        let add = "Object{ metadata: Object.metadata{ finalizers: ['example.com/keep'] } }";
+        let rule = json!({ "apiGroups": [""], "apiVersions": ["v1"], "resources": ["configmaps"], "operations": ["UPDATE"] });
+        let policy = json!({
+            "matchConstraints": { "resourceRules": [rule] }, "reinvocationPolicy": "Never",
+            "mutations": [{ "patchType": "ApplyConfiguration", "applyConfiguration": { "expression": add } }],
+        });
+        for (kind, spec) in [
+            ("MutatingAdmissionPolicy", policy),
+            ("MutatingAdmissionPolicyBinding", json!({ "policyName": "keep" })),
+        ] {
+            let kind = Objects::new(&env.client(), "", group, kind).resource;
+            let object = DynamicObject::new("keep", &kind).data(json!({ "spec": spec }));
+            Api::all_with(env.client(), &kind)
+                .create(&PostParams::default(), &object)
+                .await
+                .unwrap();
+        }
+        env.create_namespace("clusters").await.unwrap();
+        let maps = Objects::new(&env.client(), "clusters", "v1", "ConfigMap");
+        let uid = maps.create("a", DynamicObject::new("held", &maps.resource)).await.unwrap();
+        let is_held = async || {
+            maps.merge("held", json!({})).await.ok()?;
+            maps.get("held").await.ok()??.metadata.finalizers
+        };
+        eventually("the policy", PATIENCE, is_held).await.unwrap();
+        let refused = maps.forget("held", &uid).await.unwrap_err().to_string();
+        assert!(refused.contains("example.com/keep"), "{refused}");
+        assert_eq!(maps.get("held").await.unwrap().unwrap().metadata.deletion_timestamp, None);
     }
 
     #[tokio::test]

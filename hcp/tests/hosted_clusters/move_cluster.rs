@@ -401,6 +401,44 @@ impl World {
         deployments.delete("broken", &DeleteParams::default()).await.unwrap();
     }
 
+    /// Checks that no move begins while a pool has two sets of machines.
+    async fn refuses_rolling_pool(&self) {
+        let (source, destination) = (self.source.env.client(), self.destination.env.client());
+        let (sets, one) = (self.source.operator.api("MachineSet"), json!({ "replicas": 1 }));
+        let scaled = Patch::Merge(json!({ "spec": one }));
+        let old = sets.patch("workers-1", &PatchParams::default(), &scaled).await.unwrap();
+        let metadata = json!({ "name": "workers-2", "ownerReferences": old.owner_references() });
+        let new = json!({ "metadata": metadata, "spec": one });
+        self.source.operator.create("MachineSet", new).await.unwrap();
+        let refused = self.plan(&source, &destination).await.unwrap_err().to_string();
+        assert!(refused.contains("NodePool workers is rolling out"), "{refused}");
+        // Cluster API keeps the empty sets of earlier rollouts.
+        let empty = Patch::Merge(json!({ "spec": { "replicas": 0 } }));
+        sets.patch("workers-2", &PatchParams::default(), &empty).await.unwrap();
+    }
+
+    /// Moves until step 9, while each side writes its own CA into the namespace. A CA of the control plane must be the same on both.
+    async fn keeps_injected_objects(&self) {
+        self.killed_at("start etcd again, without the backup", true).await;
+        let [old, new] = [&self.source, &self.destination].map(|it| it.objects("v1", "ConfigMap"));
+        let owners = json!([{
+            "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "HostedControlPlane", "name": "prod",
+            "uid": self.source.operator.api("HostedControlPlane").get("prod").await.unwrap().uid(),
+        }]);
+        for (maps, ca, owners) in [(&old, "old", owners), (&new, "new", Value::Null)] {
+            let metadata = json!({ "name": "ca", "ownerReferences": owners });
+            let map = from_value(json!({ "metadata": metadata, "data": { "ca": ca } })).unwrap();
+            maps.create(&PostParams::default(), &map).await.unwrap();
+        }
+        let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
+        let refused = plan.unwrap().run(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("another ConfigMap clusters-prod/ca"), "{refused}");
+        let injected = Patch::Merge(json!({ "metadata": { "ownerReferences": null } }));
+        old.patch("ca", &PatchParams::default(), &injected).await.unwrap();
+        self.killed_at("copy the machines, paused", true).await;
+        assert_eq!(new.get("ca").await.unwrap().data["data"]["ca"], "new");
+    }
+
     /// Checks that the source stays while the pools count nodes that do not reach the destination.
     async fn waits_for_heartbeats(&self) {
         self.destination.has_dns.store(false, Ordering::SeqCst);
@@ -884,7 +922,8 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
     let test = async {
         world.is_ready().await;
         world.refuses_stuck_rollout().await;
-        world.killed_at("copy the machines, paused", true).await;
+        world.refuses_rolling_pool().await;
+        world.keeps_injected_objects().await;
         world.old.fail_starts("etcd-2", true).await.unwrap();
         Api::<Pod>::namespaced(source.clone(), NAMESPACE)
             .delete("etcd-2", &DeleteParams::default())

@@ -86,9 +86,29 @@ impl MoveCluster {
         }
         for (kind, object) in self.settings().await? {
             self.refuse_foreign(&kind, &object).await?;
-            kind.at(&self.destination).create(&record.run, objects::copy(&object)).await?;
+            if !self.is_injected(record, &kind, &object).await? {
+                kind.at(&self.destination).create(&record.run, objects::copy(&object)).await?;
+            }
         }
         Ok(())
+    }
+
+    /// Returns `true` if a tool of the destination has put its own version of this Secret or `ConfigMap` into the new namespace, as Istio
+    /// does with its CA. The keys and certificates of the control plane have an owner, and never count.
+    async fn is_injected(
+        &self,
+        record: &Record<Move>,
+        kind: &Objects,
+        original: &DynamicObject,
+    ) -> Result<bool, RunbookError> {
+        if kind.namespace != self.namespace
+            || !["Secret", "ConfigMap"].contains(&kind.resource.kind.as_str())
+            || original.owner_references().iter().any(|it| it.api_version == HYPERSHIFT)
+        {
+            return Ok(false);
+        }
+        let found = kind.at(&self.destination).get(&original.name_any()).await?;
+        Ok(found.is_some_and(|it| !objects::is_of(&it, &record.run)))
     }
 
     /// Refuses if the destination has other data under a name that the cluster needs, or would delete them with another cluster.

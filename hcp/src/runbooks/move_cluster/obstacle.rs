@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 
 use hcp_core::Operator;
+use hcp_core::conditions::names::node_pool_conditions::{
+    UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE, UPDATING_VERSION,
+};
 use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{MARKER_ANNOTATION, Marker, PauseOwner};
 use hcp_core::platform::PlatformType;
@@ -122,6 +125,25 @@ pub(super) fn unsettled(machines: &Graph) -> Option<String> {
     Some(format!("{} {}", kind.resource.kind, object.name_any()))
 }
 
+/// Returns a node pool that is replacing or updating its machines. The destination would continue this before the move has checked them.
+pub(super) fn rolling_pool(roots: &Graph, machines: &Graph) -> Option<String> {
+    let updating = [UPDATING_VERSION, UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE];
+    let reported = roots.iter().find(|(_, root)| {
+        let mut conditions = root.data["status"]["conditions"].as_array().into_iter().flatten();
+        conditions
+            .any(|it| it["status"] == "True" && updating.iter().any(|kind| it["type"] == *kind))
+    });
+    // No condition reports a rollout for a new proxy or registry. The `MachineDeployment` has the name of its pool.
+    let used = machines.iter().filter(|(kind, it)| {
+        kind.resource.kind == "MachineSet" && it.data["spec"]["replicas"].as_i64() > Some(0)
+    });
+    let owners = used.flat_map(|(_, set)| set.owner_references());
+    let mut seen = BTreeSet::new();
+    let mut deployments = owners.filter(|it| it.kind == "MachineDeployment");
+    let with_two_sets = deployments.find(|it| !seen.insert(&it.name)).map(|it| it.name.clone());
+    reported.map(|(_, pool)| pool.name_any()).or(with_two_sets)
+}
+
 /// Returns `true` if somebody other than `owner` has paused the object.
 pub(super) fn was_paused(object: &DynamicObject, owner: &PauseOwner, now: Timestamp) -> bool {
     paused_before(object, owner).is_some_and(|until| {
@@ -198,6 +220,22 @@ mod tests {
             let cluster = json!({ "metadata": {}, "spec": spec, "status": status });
             let found = obstacle(&serde_json::from_value(cluster).unwrap());
             assert_eq!(found.is_some_and(|it| it.contains("is being rotated")), expected, "{keys}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_pool_is_rolling_if_it_reports_an_update() {
+        let client = kube::Config::new("http://127.0.0.1:1".parse().unwrap()).try_into().unwrap();
+        let pools = Objects::new(&client, "clusters", super::super::HYPERSHIFT, "NodePool");
+        for (kind, status, expected) in [
+            (UPDATING_VERSION, "True", Some("workers")),
+            (UPDATING_CONFIG, "False", None),
+            ("Ready", "True", None),
+        ] {
+            let status =
+                json!({ "status": { "conditions": [{ "type": kind, "status": status }] } });
+            let pool = DynamicObject::new("workers", &pools.resource).data(status);
+            assert_eq!(rolling_pool(&vec![(pools.clone(), pool)], &vec![]).as_deref(), expected);
         }
     }
 
