@@ -137,8 +137,8 @@ const LAST: usize = STEPS.len() - 1;
 /// - The last step deletes the old control-plane namespace with all its volumes, also with the data of earlier restores.
 ///
 /// Each pool must get back as many ready nodes as it had, and their kubelets must have renewed their Leases on the new side in the last
-/// 90 seconds. If the cluster has machines, at least one node must be ready. The move does not check nodes that have no `Machine`, as on
-/// the platform `None`.
+/// 90 seconds. If a node dies meanwhile, use [`expecting_nodes`](Self::expecting_nodes). If the cluster has machines, at least one node must be ready.
+/// The move does not check nodes that have no `Machine`, as on the platform `None`.
 ///
 /// A cluster cannot move if its nodes depend on the source: virtual machines of `KubeVirt` on the source, and hosts of the platform
 /// `Agent`.
@@ -156,6 +156,8 @@ pub struct MoveCluster {
     gives_up_source: bool,
     gives_up_destination: bool,
     abandons_undo: bool,
+    /// The number of ready nodes that a person has set for a pool.
+    expected_nodes: BTreeMap<String, i64>,
     record: Record<Move>,
 }
 
@@ -264,6 +266,7 @@ impl MoveCluster {
             gives_up_source: false,
             gives_up_destination: false,
             abandons_undo: false,
+            expected_nodes: BTreeMap::new(),
             record: Record::new(String::new(), BTreeMap::new(), work),
         };
         if let Some(begun) = begun.as_ref().filter(|begun| begun.done < LAST)
@@ -337,6 +340,17 @@ impl MoveCluster {
     #[must_use]
     pub const fn abandoning_undo(mut self) -> Self {
         self.abandons_undo = true;
+        self
+    }
+
+    /// Lets [`run`](Self::run) or [`undo`](Self::undo) go on when this node pool has so many ready nodes. Use this if a node has died during the
+    /// move, and do not delete its `Machine` before the move has ended. The choice holds only for this call.
+    ///
+    /// The health check of the pool then replaces all machines whose nodes are not ready. So first make sure that these nodes are dead, and
+    /// not only unable to reach the API.
+    #[must_use]
+    pub fn expecting_nodes(mut self, pool: impl Into<String>, ready: u32) -> Self {
+        self.expected_nodes.insert(pool.into(), ready.into());
         self
     }
 
@@ -661,6 +675,9 @@ impl fmt::Display for MoveCluster {
                 "Steps 2 and 5 write bundles to {}; keep the newest.",
                 bundle.directory.display()
             )?;
+        }
+        for (pool, nodes) in self.wanted_nodes(&self.record.work).iter().filter(|it| *it.1 > 0) {
+            writeln!(f, "Ready nodes that NodePool {pool} must get back: {nodes}.")?;
         }
         if self.gives_up_source {
             writeln!(f, "All writes on the source since step 5 are lost.")?;

@@ -439,6 +439,29 @@ impl World {
         assert_eq!(new.get("ca").await.unwrap().data["data"]["ca"], "new");
     }
 
+    /// Checks that step 12 waits for a node that its pool no longer counts, until a person expects fewer.
+    async fn goes_on_without_a_node(&self) {
+        let pause = async |by: Value| {
+            let patch = json!({ "metadata": { "annotations": { "cluster.x-k8s.io/paused": by } } });
+            let machines = self.destination.machines();
+            machines
+                .patch("computer-1", &PatchParams::default(), &Patch::Merge(patch))
+                .await
+                .unwrap();
+        };
+        pause("alice".into()).await;
+        let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
+        let (waits, mut waiting) = tokio::sync::mpsc::unbounded_channel();
+        tokio::select! {
+            ended = plan.unwrap().run(|it| waits.send(it.to_string()).unwrap()) => panic!("{ended:?}"),
+            () = async { while !waiting.recv().await.unwrap().contains("1 of 2 nodes") {} } => {}
+        }
+        forget_the_dead(&self.source.env).await;
+        let fewer = |plan: MoveCluster, listener| plan.expecting_nodes("workers", 1).run(listener);
+        self.killed_in(fewer, "let the destination look after the machines", true).await;
+        pause(Value::Null).await;
+    }
+
     /// Checks that the source stays while the pools count nodes that do not reach the destination.
     async fn waits_for_heartbeats(&self) {
         self.destination.has_dns.store(false, Ordering::SeqCst);
@@ -483,7 +506,7 @@ impl World {
         let clusters = self.source.operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &held).await.unwrap();
         clusters.delete("prod", &DeleteParams::default()).await.unwrap();
-        self.killed_at("let the destination look after the machines", true).await;
+        self.goes_on_without_a_node().await;
         let machine = json!({ "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "Machine", "metadata": { "name": "late" } });
         let machines = self.source.machines();
         machines.create(&PostParams::default(), &from_value(machine).unwrap()).await.unwrap();

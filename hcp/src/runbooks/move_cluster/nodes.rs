@@ -61,6 +61,14 @@ impl Heartbeats {
 }
 
 impl MoveCluster {
+    /// Returns the number of ready nodes that each pool must get back.
+    pub(super) fn wanted_nodes(&self, work: &Move) -> BTreeMap<String, i64> {
+        let wanted = |(pool, before)| {
+            (String::clone(pool), *self.expected_nodes.get(pool).unwrap_or(before))
+        };
+        work.nodes.iter().map(wanted).collect()
+    }
+
     /// Returns the nodes that these pools have lost, or that do not reach the side that stays.
     pub(super) async fn missing_nodes(
         &self,
@@ -71,10 +79,10 @@ impl MoveCluster {
         let all = objects::machines(side, namespace).await?.into_iter();
         let machines = all.filter(|(kind, _)| kind.resource.kind == "Machine");
         let machines: Vec<_> = machines.map(|(_, machine)| machine).collect();
-        let remedy = if record.undo { "; if a computer is gone, delete its Machine" } else { "" };
-        if let Some((pool, wanted)) = lacks_nodes(&record.work.nodes, pools, machines.len()) {
+        let wanted = self.wanted_nodes(&record.work);
+        if let Some((pool, wanted)) = lacks_nodes(&wanted, pools, machines.len()) {
             return Ok(Some(format!(
-                "{} of {wanted} nodes of {} have found the {place}; check DNS, the conditions of the pool, and the Machines in {namespace}: a paused one does not report its node{remedy}",
+                "{} of {wanted} nodes of {} have found the {place}; if no more come, check DNS, the conditions of the pool, and the Machines in {namespace}: a paused one does not report its node; if a computer has died, go on with `expecting_nodes`",
                 nodes(pool),
                 pool.name_any(),
             )));
