@@ -149,7 +149,7 @@ impl Objects {
         }
         let (kind, namespace, name) = (&self.resource.kind, &self.namespace, object.name_any());
         Err(RunbookError::Refused(format!(
-            "the destination has another {kind} {namespace}/{name}; look whose it is, and rename or remove it; one with the annotation {RUN} may be left from an earlier move"
+            "the destination has another {kind} {namespace}/{name}; look whose it is, then give both the same data, or rename or remove it; one with the annotation {RUN} may be left from an earlier move"
         )))
     }
 

@@ -185,8 +185,13 @@ impl World {
         let kind = ApiResource::erase::<Deployment>(&());
         let operators = Api::namespaced_with(source.clone(), "hypershift", &kind);
         Self::add_broken(&operators, "operator").await;
-        let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
-        assert!(refused.unwrap_err().to_string().contains("operator on the source has no ready"));
+        for choose in [std::convert::identity, MoveCluster::giving_up_destination] {
+            let refused =
+                choose(self.plan(&source, &destination).await.unwrap()).undo(|_| {}).await;
+            assert!(
+                refused.unwrap_err().to_string().contains("operator on the source has no ready")
+            );
+        }
         operators.delete("operator", &DeleteParams::default()).await.unwrap();
         let clusters = self.source.operator.api("HostedCluster");
         let set_release = async |status: &str| {
@@ -465,6 +470,13 @@ impl World {
     /// Checks that the source stays while the pools count nodes that do not reach the destination.
     async fn waits_for_heartbeats(&self) {
         self.destination.has_dns.store(false, Ordering::SeqCst);
+        // The operator of the source has created its load balancer again.
+        let (services, spec) = (
+            self.source.objects("v1", "Service"),
+            json!({ "type": "LoadBalancer", "ports": [{ "port": 6443 }] }),
+        );
+        let service = from_value(json!({ "metadata": { "name": "again" }, "spec": spec })).unwrap();
+        services.create(&PostParams::default(), &service).await.unwrap();
         // Each look at the nodes reads the Deployment of the operator first.
         let (sender, mut looks) = tokio::sync::mpsc::unbounded_channel();
         let (destination, _) = faulty_client(&self.destination.env.client(), move |call| {
@@ -480,6 +492,7 @@ impl World {
             () = async { for _ in 0..4 { looks.recv().await; } } => {}
         }
         assert!(last.contains("waiting for a heartbeat"), "{last}");
+        assert!(services.get_opt("again").await.unwrap().is_none(), "DNS cannot follow");
         forget_the_dead(&self.source.env).await;
         self.destination.has_dns.store(true, Ordering::SeqCst);
     }

@@ -134,6 +134,10 @@ impl MoveCluster {
         if must_stop && let Some(missing) = Workload::stop_all(source, namespace).await? {
             return Ok(Some(missing));
         }
+        if matches!(step, Step::StartPools | Step::RemoveSource) {
+            // If somebody has unpaused the source since, its operator has created them again.
+            self.remove_names(source).await?;
+        }
         let (new, needs) = (self.refill(self.staying(record)), record.needs(step));
         if needs.data.is_some() {
             self.refuse_deleted(record, step).boxed().await?;
@@ -217,8 +221,6 @@ impl MoveCluster {
             Step::StartCluster => return self.start_cluster(record).await,
             Step::RemoveNames => self.remove_names(source).await?,
             Step::StartPools => {
-                // If somebody has unpaused the source since, its operator has created them again.
-                self.remove_names(source).await?;
                 // A person may have copied a stopped Deployment from the source.
                 Workload::resume_all(destination, namespace).await?;
                 return self.start_pools(record).await;

@@ -118,7 +118,7 @@ impl MoveCluster {
         let done = record.done;
         if done >= LAST {
             return Err(refused(
-                "the cluster is being removed from the source; run the move to its end, then move the cluster back",
+                "the last step has begun, and may have removed parts of the source; run the move to its end, then move the cluster back",
             ));
         }
         record.work.turned_at = done;
@@ -130,6 +130,7 @@ impl MoveCluster {
         }
         (record.undo, record.done) = (true, 0);
         record.follow(self.choose(record).await?);
+        self.refuse_source_without_operator(record).await?;
         let source = self.refill(&self.source);
         let is_left_down = self.is_left_down(record).await?;
         if record.work.way == Way::Refill {
@@ -168,6 +169,7 @@ impl MoveCluster {
     ) -> Result<(), RunbookError> {
         let choice = self.choose(record).await?;
         record.follow(choice);
+        self.refuse_source_without_operator(record).await?;
         if record.work.way != Way::Refill || record.has_undone(Step::RemoveRestore) {
             return Ok(());
         }
@@ -192,6 +194,21 @@ impl MoveCluster {
         }
         if record.done == 0 && self.has_copy(record).await? {
             self.try_way_back(record).await?;
+        }
+        Ok(())
+    }
+
+    /// Refuses to stop the destination if the source needs its operator, for example for its routes, and this operator does not work.
+    async fn refuse_source_without_operator(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<(), RunbookError> {
+        if record.done == 0
+            && (record.work.way == Way::Refill || self.names(&self.source).await?.is_empty())
+            && self.has_copy(record).await.unwrap_or(false)
+        {
+            refuse_dead_operator(&self.source, "source").await?;
+            self.refuse_blocked().await?;
         }
         Ok(())
     }
@@ -381,8 +398,6 @@ impl MoveCluster {
             )));
         }
         self.refuse_other_settings(record).await?;
-        refuse_dead_operator(&self.source, "source").await?;
-        self.refuse_blocked().await?;
         let Some(mut backup) = record.work.moved.clone() else { return Ok(()) };
         if matches!(self.is_available(&self.destination, record).await, Ok(None)) {
             backup = self.back_up(&self.destination).await?;

@@ -152,7 +152,7 @@ impl MoveCluster {
 
     fn conflict(&self, write: &str, remedy: &str) -> RunbookError {
         refused(format!(
-            "{} has served on the destination, and since its backup also on the source ({write}), so both sides may have new writes; {remedy}",
+            "{} has served on the destination, and since its backup also on the source ({write}), so both sides may have new writes; two control planes may be running now, so choose at once, which stops one of them: {remedy}",
             self.target
         ))
     }
