@@ -332,6 +332,14 @@ impl RunbookError {
         }
     }
 
+    /// Adds the side of a move to a failed request.
+    fn on(mut self, side: &str) -> Self {
+        if let Self::Api { what, .. } = &mut self {
+            *what = format!("{what} on the {side}");
+        }
+        self
+    }
+
     fn etcd(error: impl std::error::Error + Send + Sync + 'static) -> Self {
         Self::Etcd(Box::new(error))
     }

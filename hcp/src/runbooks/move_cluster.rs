@@ -460,6 +460,9 @@ impl MoveCluster {
             return Err(refused(format!("{target} cannot move: {obstacle}")));
         }
         self.refuse_blocked().await?;
+        // Step 11 needs the routes of the source, and the new control plane needs its own.
+        self.names(source).await.map_err(|error| error.on("source"))?;
+        self.names(destination).await.map_err(|error| error.on("destination"))?;
         refuse_dead_operator(destination, "destination").await?;
         Workload::refuse_unfit(source, namespace).await?;
         Workload::refuse_rollouts(source, namespace).await?;

@@ -77,7 +77,9 @@ impl Objects {
     pub(super) async fn list(&self) -> Result<Vec<DynamicObject>, RunbookError> {
         match self.api.list(&ListParams::default()).await {
             Err(kube::Error::Api(status)) if status.code == 404 => Ok(Vec::new()),
-            listed => Ok(listed.map_err(self.failed("list", "objects"))?.items),
+            listed => {
+                Ok(listed.map_err(self.failed("list", &format!("in {}", self.namespace)))?.items)
+            }
         }
     }
 

@@ -15,6 +15,7 @@ use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Namespace, Pod, Secret};
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding};
+use k8s_openapi::kube_aggregator::pkg::apis::apiregistration::v1::APIService;
 use kube::api::{
     Api, ApiResource, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams,
 };
@@ -39,6 +40,23 @@ async fn delete_plane(side: &Side) {
     let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } });
     planes.patch("prod", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();
     planes.delete("prod", &DeleteParams::default()).await.unwrap();
+}
+
+/// Lets requests for routes fail, as they do while `openshift-apiserver` is down.
+async fn break_routes(side: &Side) {
+    let spec = json!({
+        "group": "route.openshift.io", "version": "v1", "groupPriorityMinimum": 1, "versionPriority": 1,
+        "service": { "namespace": "default", "name": "down" }, "insecureSkipTLSVerify": true,
+    });
+    let service = json!({ "metadata": { "name": "v1.route.openshift.io" }, "spec": spec });
+    let services = Api::<APIService>::all(side.env.client());
+    services.create(&PostParams::default(), &from_value(service).unwrap()).await.unwrap();
+    let routes = side.objects("route.openshift.io/v1", "Route");
+    let is_down = async || match routes.list(&ListParams::default()).await {
+        Err(kube::Error::Api(status)) if status.code == 503 => Some(()),
+        _ => None,
+    };
+    eventually("the fault", PATIENCE, is_down).await.unwrap();
 }
 
 /// Changes the encryption key of the cluster on these sides.
@@ -921,7 +939,14 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
             .await
             .unwrap();
 
+        let (without_routes, _) = faulty_client(&destination, |call| {
+            call.path.ends_with("/routes").then_some(KubeFault::Before(Harm::Status(403)))
+        });
+        let refused = world.plan(&source, &without_routes).await.unwrap_err().to_string();
+        assert!(refused.contains("list routes in clusters-prod on the destination"), "{refused}");
+
         world.killed_at("start the control plane on the destination", true).await;
+        break_routes(&world.destination).await;
         wipe(&world.new, &destination).await;
         let plan = async || world.plan(&source, &destination).await.unwrap();
         let undo = async || plan().await.undo(|step| println!("{step}")).await;

@@ -59,6 +59,8 @@ pub(super) fn obstacle(cluster: &DynamicObject) -> Option<String> {
         let strategy = &service["servicePublishingStrategy"];
         let is_for_users = matches!(service["service"].as_str(), Some("APIServer" | "OAuthServer"));
         match strategy["type"].as_str() {
+            // HyperShift ignores these services, and spec.services cannot be changed.
+            _ if matches!(service["service"].as_str(), Some("OVNSbDb" | "OIDC")) => false,
             // Nodes find these routes under `NAME.hypershift.local`, on any management cluster.
             Some("Route") if is_private && !is_for_users => false,
             Some("Route") => !strategy["route"]["hostname"].is_string(),
@@ -183,7 +185,10 @@ mod tests {
         let private = json!({ "type": "AWS", "aws": { "endpointAccess": "Private" } });
         let ignition =
             json!([{ "service": "Ignition", "servicePublishingStrategy": { "type": "Route" } }]);
+        let unused =
+            json!([{ "service": "OVNSbDb", "servicePublishingStrategy": { "type": "Route" } }]);
         for (services, platform, state, expected) in [
+            (unused, of("AWS"), "Completed", None),
             (ignition.clone(), private.clone(), "Completed", None),
             (ignition, of("AWS"), "Completed", Some("Ignition in spec.services")),
             (route(Value::Null), private, "Completed", Some("APIServer in spec.services")),

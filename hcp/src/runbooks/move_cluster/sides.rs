@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures_util::future::try_join_all;
 use hcp_etcd::backup::Backup;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, Preconditions};
@@ -23,6 +24,8 @@ const STOPPED: [&str; 2] = [
     "hypershift.openshift.io/control-plane-operator-finalizer",
     "hypershift.openshift.io/component-finalizer",
 ];
+/// The kinds that give a control plane its host names. Routes come last, because another server serves them, which may be down.
+const NAMES: [(&str, &str); 2] = [("v1", "Service"), ("route.openshift.io/v1", "Route")];
 /// The annotation of a namespace whose removal has begun. From then on, the garbage collector may stop its etcd.
 const REMOVED: &str = "hcp/removed-by";
 
@@ -174,21 +177,27 @@ impl MoveCluster {
         )))
     }
 
-    /// Returns the routes and load balancers of one side.
+    /// Returns the load balancers and routes of one side.
     pub(super) async fn names(&self, side: &Client) -> Result<objects::Graph, RunbookError> {
-        let mut names = objects::Graph::new();
-        for (api_version, name) in [("route.openshift.io/v1", "Route"), ("v1", "Service")] {
-            let mut all = Objects::new(side, &self.namespace, api_version, name).graph().await?;
-            all.retain(|(_, it)| name == "Route" || it.data["spec"]["type"] == "LoadBalancer");
-            names.extend(all);
-        }
-        Ok(names)
+        Ok(try_join_all(NAMES.map(|kind| self.names_of(side, kind))).await?.concat())
     }
 
-    /// Deletes the routes and load balancers of one side, so that DNS can follow the other one.
+    async fn names_of(
+        &self,
+        side: &Client,
+        (api_version, kind): (&str, &str),
+    ) -> Result<objects::Graph, RunbookError> {
+        let mut all = Objects::new(side, &self.namespace, api_version, kind).graph().await?;
+        all.retain(|(_, it)| kind == "Route" || it.data["spec"]["type"] == "LoadBalancer");
+        Ok(all)
+    }
+
+    /// Deletes the load balancers and routes of one side, so that DNS can follow the other one.
     pub(super) async fn remove_names(&self, side: &Client) -> Result<(), RunbookError> {
-        for (kind, object) in self.names(side).await? {
-            kind.delete(&object).await?;
+        for kind in NAMES {
+            for (kind, object) in self.names_of(side, kind).await? {
+                kind.delete(&object).await?;
+            }
         }
         Ok(())
     }

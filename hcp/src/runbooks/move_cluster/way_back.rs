@@ -203,10 +203,16 @@ impl MoveCluster {
         &self,
         record: &Record<Move>,
     ) -> Result<(), RunbookError> {
-        if record.done == 0
-            && (record.work.way == Way::Refill || self.names(&self.source).await?.is_empty())
-            && self.has_copy(record).await.unwrap_or(false)
-        {
+        let Move { way, turned_at, .. } = record.work;
+        if record.done > 0 || way == Way::Early || !self.has_copy(record).await.unwrap_or(false) {
+            return Ok(());
+        }
+        let has_names = match self.names(&self.source).await {
+            // Step 11 has deleted the routes, and nobody can create them now.
+            Err(error) if turned_at > Step::RemoveNames as usize => return Err(error.on("source")),
+            names => names.is_ok_and(|it| !it.is_empty()),
+        };
+        if way == Way::Refill || !has_names {
             refuse_dead_operator(&self.source, "source").await?;
             self.refuse_blocked().await?;
         }
@@ -385,7 +391,9 @@ impl MoveCluster {
         if let Some(missing) = Workload::stop_all(destination, namespace).await? {
             return Ok(Some(missing));
         }
-        self.remove_names(destination).await.map(|()| None)
+        // The source must not wait for a broken Route API. Each later step tries again, and the last two wait for the nodes.
+        drop(self.remove_names(destination).await);
+        Ok(None)
     }
 
     /// Backs up a destination that serves. The way back must not stop it and then find that the store fails, or that the data do not fit.
