@@ -343,7 +343,7 @@ impl MoveCluster {
         self
     }
 
-    /// Lets [`run`](Self::run) or [`undo`](Self::undo) go on when this node pool has so many ready nodes. Use this if a node has died during the
+    /// Lets [`run`](Self::run) or [`undo`](Self::undo) go on as soon as `pool` has `ready` ready nodes. Use this if a node has died during the
     /// move, and do not delete its `Machine` before the move has ended. The choice holds only for this call.
     ///
     /// The health check of the pool then replaces all machines whose nodes are not ready. So first make sure that these nodes are dead, and
@@ -438,6 +438,14 @@ impl MoveCluster {
     }
 
     async fn journal(&self) -> Result<Journal<Move>, RunbookError> {
+        let pools = &self.record.work.nodes;
+        if let Some(pool) = self.expected_nodes.keys().find(|it| !pools.contains_key(*it)) {
+            return Err(refused(format!(
+                "{} has no NodePool {pool}; give `expecting_nodes` one of {:?}",
+                self.target,
+                pools.keys()
+            )));
+        }
         Journal::take(&self.source, &self.namespace, self.record.clone()).await
     }
 

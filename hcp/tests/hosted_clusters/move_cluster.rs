@@ -480,6 +480,9 @@ impl World {
             () = async { while !waiting.recv().await.unwrap().contains("1 of 2 nodes") {} } => {}
         }
         forget_the_dead(&self.source.env).await;
+        let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
+        let refused = plan.unwrap().expecting_nodes("worker", 1).run(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("has no NodePool worker;"));
         let fewer = |plan: MoveCluster, listener| plan.expecting_nodes("workers", 1).run(listener);
         self.killed_in(fewer, "let the destination look after the machines", true).await;
         pause(Value::Null).await;
@@ -945,7 +948,14 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         let refused = world.plan(&source, &without_routes).await.unwrap_err().to_string();
         assert!(refused.contains("list routes in clusters-prod on the destination"), "{refused}");
 
+        // The destination loses a key of the control plane before its operator starts.
+        let [old, new] = [&world.source, &world.destination].map(|it| it.objects("v1", "Secret"));
+        let key = from_value(json!({ "metadata": { "name": "sa-signing-key" } })).unwrap();
+        old.create(&PostParams::default(), &key).await.unwrap();
+        world.killed_at("copy the machines, paused", true).await;
+        new.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();
         world.killed_at("start the control plane on the destination", true).await;
+        new.get("sa-signing-key").await.unwrap();
         break_routes(&world.destination).await;
         wipe(&world.new, &destination).await;
         let plan = async || world.plan(&source, &destination).await.unwrap();

@@ -69,12 +69,28 @@ impl MoveCluster {
 
     /// Returns the configuration, and the objects of the control-plane namespace that no operator can make again.
     pub(super) async fn settings(&self) -> Result<objects::Graph, RunbookError> {
-        let mut found = self.configuration(&self.source, &self.roots(&self.source).await?).await?;
+        let found = self.configuration(&self.source, &self.roots(&self.source).await?).await?;
+        Ok([found, self.plane_settings(&self.source).await?].concat())
+    }
+
+    async fn plane_settings(&self, side: &Client) -> Result<objects::Graph, RunbookError> {
+        let mut found = objects::Graph::new();
         for name in ["Secret", "ConfigMap", "ServiceAccount", "Service"] {
-            let all = Objects::new(&self.source, &self.namespace, "v1", name).graph().await?;
+            let all = Objects::new(side, &self.namespace, "v1", name).graph().await?;
             found.extend(all.into_iter().filter(|(_, it)| is_needed(name, it)));
         }
         Ok(found)
+    }
+
+    /// Copies the objects that the new control-plane namespace has lost. Its operator would make a new CA or signing key instead.
+    pub(super) async fn complete_plane(&self, record: &Record<Move>) -> Result<(), RunbookError> {
+        let copies = self.plane_settings(&self.destination).await?;
+        for original @ (kind, object) in &self.plane_settings(&self.source).await? {
+            if objects::namesake(&copies, original).is_none() {
+                kind.at(&self.destination).create(&record.run, objects::copy(object)).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Copies the settings and the Lease of the run, or brings the copies up to date.

@@ -130,11 +130,12 @@ pub(super) fn unsettled(machines: &Graph) -> Option<String> {
 /// Returns a node pool that is replacing or updating its machines. The destination would continue this before the move has checked them.
 pub(super) fn rolling_pool(roots: &Graph, machines: &Graph) -> Option<String> {
     let updating = [UPDATING_VERSION, UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE];
-    let reported = roots.iter().find(|(_, root)| {
-        let mut conditions = root.data["status"]["conditions"].as_array().into_iter().flatten();
-        conditions
-            .any(|it| it["status"] == "True" && updating.iter().any(|kind| it["type"] == *kind))
-    });
+    let reported =
+        roots.iter().filter(|(_, it)| it.data["spec"]["replicas"] != 0).find(|(_, root)| {
+            let mut conditions = root.data["status"]["conditions"].as_array().into_iter().flatten();
+            conditions
+                .any(|it| it["status"] == "True" && updating.iter().any(|kind| it["type"] == *kind))
+        });
     // No condition reports a rollout for a new proxy or registry. The `MachineDeployment` has the name of its pool.
     let used = machines.iter().filter(|(kind, it)| {
         kind.resource.kind == "MachineSet" && it.data["spec"]["replicas"].as_i64() > Some(0)

@@ -412,6 +412,7 @@ impl MoveCluster {
             for (kind, object) in self.configuration(&self.source, &roots).await? {
                 self.refuse_foreign(&kind, &object).await?;
             }
+            self.complete_plane(record).await?;
         }
         roots.extend(stopped);
         roots.sort_by_key(is_cluster);
