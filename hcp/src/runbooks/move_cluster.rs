@@ -133,7 +133,8 @@ const LAST: usize = STEPS.len() - 1;
 /// - Save the routes and load balancers that you have added to the control plane. Step 11 deletes them, and no operator creates them again.
 /// - Your own Deployments and `StatefulSets` in the control plane are not copied. Create them on the destination; step 12 waits for the Deployments.
 /// - If a tool of the destination writes a Secret or `ConfigMap` into the new control-plane namespace, as Istio does, its version stays.
-/// - Step 12 ends every pause of objects of Cluster API, except for those of machines and health checks.
+/// - Step 12 ends every pause of objects of Cluster API, except for those of machines and health checks. To keep such a pause on the
+///   destination, give the annotation another value than `true`.
 /// - The last step deletes the old control-plane namespace with all its volumes, also with the data of earlier restores.
 ///
 /// Each pool must get back as many ready nodes as it had, and their kubelets must have renewed their Leases on the new side in the last

@@ -151,7 +151,7 @@ impl Objects {
         }
         let (kind, namespace, name) = (&self.resource.kind, &self.namespace, object.name_any());
         Err(RunbookError::Refused(format!(
-            "the destination has another {kind} {namespace}/{name}; look whose it is, then give both the same data, or rename or remove it; one with the annotation {RUN} may be left from an earlier move"
+            "the destination has another {kind} {namespace}/{name}; look whose it is, then give both the same data, or rename or remove it; if a tool writes its data, stop that first; one with the annotation {RUN} may be left from an earlier move"
         )))
     }
 

@@ -948,6 +948,18 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         let refused = world.plan(&source, &without_routes).await.unwrap_err().to_string();
         assert!(refused.contains("list routes in clusters-prod on the destination"), "{refused}");
 
+        // A tool of the destination overwrites a copy. The move must notice this while the API serves.
+        world
+            .killed_at(
+                "copy Secrets, ConfigMaps and the definition of etcd to the destination",
+                true,
+            )
+            .await;
+        overwrite(&world.destination, "ssh-key", "injected").await;
+        let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("another Secret clusters/ssh-key"));
+        assert!(world.source.serves().await);
+        overwrite(&world.destination, "ssh-key", "ssh-key").await;
         // The destination loses a key of the control plane before its operator starts.
         let [old, new] = [&world.source, &world.destination].map(|it| it.objects("v1", "Secret"));
         let key = from_value(json!({ "metadata": { "name": "sa-signing-key" } })).unwrap();

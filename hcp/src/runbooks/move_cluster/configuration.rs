@@ -147,8 +147,19 @@ impl MoveCluster {
         Ok(())
     }
 
+    /// Refuses if somebody has overwritten a copy of the configuration of these roots.
+    pub(super) async fn refuse_foreign_configuration(
+        &self,
+        roots: &objects::Graph,
+    ) -> Result<(), RunbookError> {
+        for (kind, object) in self.configuration(&self.source, roots).await? {
+            self.refuse_foreign(&kind, &object).await?;
+        }
+        Ok(())
+    }
+
     /// Refuses if somebody has put other data under the name of this object on the destination. Other clusters share its namespace.
-    pub(super) async fn refuse_foreign(
+    async fn refuse_foreign(
         &self,
         kind: &Objects,
         original: &DynamicObject,

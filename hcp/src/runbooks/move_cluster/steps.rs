@@ -119,6 +119,8 @@ impl MoveCluster {
                 other => other,
             })?;
             self.refuse_new_key(record, &cluster)?;
+            // Step 9 would find this only when the API is down.
+            self.refuse_foreign_configuration(&self.roots(source).await?).await?;
         }
         if !record.undo && !is_partial {
             self.refuse_changed_keys(record).await?;
@@ -409,9 +411,7 @@ impl MoveCluster {
             self.refuse_new_key(record, cluster)?;
         }
         if stopped.is_empty() {
-            for (kind, object) in self.configuration(&self.source, &roots).await? {
-                self.refuse_foreign(&kind, &object).await?;
-            }
+            self.refuse_foreign_configuration(&roots).await?;
             self.complete_plane(record).await?;
         }
         roots.extend(stopped);

@@ -406,6 +406,7 @@ impl MoveCluster {
             )));
         }
         self.refuse_other_settings(record).await?;
+        self.refill(&self.source).etcd().refuse_deleted_claims().await?;
         let Some(mut backup) = record.work.moved.clone() else { return Ok(()) };
         if matches!(self.is_available(&self.destination, record).await, Ok(None)) {
             backup = self.back_up(&self.destination).await?;
