@@ -483,7 +483,7 @@ impl MoveCluster {
                 "NodePool {pool} is rolling out a change; wait for the end; if the rollout is stuck, repair or delete the Machine that is not ready"
             )));
         }
-        if let Some(machine) = unsettled(&machines).or(unsettled(&roots)) {
+        if let Some(machine) = unsettled(&machines).or_else(|| unsettled(&roots)) {
             return Err(refused(format!(
                 "{machine} is being created or deleted; wait for the end, or repair it"
             )));
