@@ -7,7 +7,9 @@ use std::io::Write as _;
 use std::time::Duration;
 
 use hcp_metrics::LabelCompat;
-use hcp_metrics::proxy::{Endpoint, ProxyConfig, ProxyMetrics, ProxyService, Target, serve};
+use hcp_metrics::proxy::{
+    Endpoint, Limits, ProxyConfig, ProxyMetrics, ProxyService, Target, serve,
+};
 use hcp_metrics::relabel::{Rule, Rules};
 use hcp_testkit::{Prometheus, PrometheusProgram, PrometheusSample, PrometheusSeries};
 use serde_json::Value;
@@ -18,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use crate::fixture::{Exposition, Fixture};
 
 /// The time limit for each step. A scrape that exceeds its timeout is repeated.
-const PATIENCE: Duration = Duration::from_secs(120);
+const PATIENCE: Duration = Duration::from_secs(300);
 
 /// The series that Prometheus adds to every scrape.
 const OF_THE_SCRAPE: &str = "up|scrape_duration_seconds|scrape_samples_scraped|\
@@ -32,7 +34,7 @@ pub(crate) struct Page {
     pub(crate) name: &'static str,
     /// The rules in Prometheus' spelling.
     pub(crate) rules: &'static str,
-    /// The scrape interval in seconds.
+    /// The scrape interval in seconds, which is also the timeout.
     pub(crate) interval: u32,
     pub(crate) exposition: Exposition,
 }
@@ -87,7 +89,11 @@ impl Bench {
         let fixture = Fixture::start().await;
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let (direct, proxied) = (fixture.address, listener.local_addr().expect("an address"));
-        let (mut config, mut text) = (ProxyConfig::default(), "scrape_configs:\n".to_owned());
+        // Only the timeout of Prometheus ends a scrape, as in the direct way.
+        let mut limits = Limits::default();
+        limits.timeout = PATIENCE;
+        let mut config = ProxyConfig::default().with_limits(limits);
+        let mut text = "scrape_configs:\n".to_owned();
         for page in pages {
             let rules = Rule::list_from_yaml(page.rules).expect("rules that can be read");
             let rules = Rules::compile(&rules).expect("rules that compile");

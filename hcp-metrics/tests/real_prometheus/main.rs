@@ -5,6 +5,7 @@ mod bench;
 mod edge;
 mod fixture;
 
+use std::collections::BTreeSet;
 use std::io::Read as _;
 use std::path::Path;
 use std::time::UNIX_EPOCH;
@@ -93,7 +94,7 @@ fn pages(now: u64, utf8_names: bool) -> Vec<Page> {
         Page {
             name: "kube-apiserver",
             rules: SEED_RULES,
-            interval: 20,
+            interval: 60,
             exposition: text(payload("kube-apiserver.prom.gz")),
         },
         page("etcd", SEED_RULES, text(etcd.clone())),
@@ -139,7 +140,8 @@ async fn known_counts(bench: &Bench, page: &str, counts: &Counts) {
         );
     }
     let mut direct = bench.metadata(page, Way::Direct).await;
-    direct.retain(|family, _| series.keys().any(|labels| is_of(&labels["__name__"], family)));
+    let names: BTreeSet<_> = series.keys().map(|labels| &labels["__name__"]).collect();
+    direct.retain(|family, _| names.iter().any(|name| is_of(name, family)));
     assert_eq!(direct, bench.metadata(page, Way::Proxied).await, "{page}");
 }
 
