@@ -450,8 +450,10 @@ impl MoveCluster {
         Journal::take(&self.source, &self.namespace, self.record.clone()).await
     }
 
-    /// Returns the `HostedCluster` and its machines. Refuses if the control plane might not start again on the destination.
-    async fn settled(&self) -> Result<(DynamicObject, objects::Graph), RunbookError> {
+    /// Returns the `HostedCluster`, the roots and the machines. Refuses if the control plane might not start again on the destination.
+    async fn settled(
+        &self,
+    ) -> Result<(DynamicObject, objects::Graph, objects::Graph), RunbookError> {
         let Self { source, destination, namespace, target, .. } = self;
         let cluster = self.clusters(source).get(&target.name).await?;
         let Some(cluster) = cluster else {
@@ -488,7 +490,7 @@ impl MoveCluster {
                 "{machine} is being created or deleted; wait for the end, or repair it"
             )));
         }
-        Ok((cluster, machines))
+        Ok((cluster, roots, machines))
     }
 
     /// Refuses if a condition on the source keeps its operator from starting the control plane, there or elsewhere.
@@ -505,8 +507,8 @@ impl MoveCluster {
     /// Checks that the cluster can move, and notes its state. The run may have paused the cluster with an `earlier` record.
     async fn begin(&self, earlier: &Record<Move>) -> Result<Record<Move>, RunbookError> {
         let Self { source, destination, namespace, target, .. } = self;
-        let (cluster, machines) = self.settled().await?;
-        let (roots, owner) = (self.roots(source).await?, earlier.owner()?);
+        let (cluster, roots, machines) = self.settled().await?;
+        let owner = earlier.owner()?;
         if let Some((kind, paused)) =
             roots.iter().find(|(_, root)| was_paused(root, &owner, SystemClock.now()))
         {

@@ -227,6 +227,11 @@ pub(super) fn has_foreign_data(object: &DynamicObject) -> bool {
     })
 }
 
+/// Returns the condition of this type in the status of an object.
+pub(super) fn condition<'a>(object: &'a DynamicObject, kind: &str) -> Option<&'a Value> {
+    object.data["status"]["conditions"].as_array()?.iter().find(|it| it["type"] == kind)
+}
+
 /// Objects of a hosted cluster, each with its kind.
 pub(super) type Graph = Vec<(Objects, DynamicObject)>;
 

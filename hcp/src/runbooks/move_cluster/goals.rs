@@ -12,7 +12,7 @@ use super::way_back::Way;
 use super::{Move, MoveCluster, Step, dead_operator};
 use crate::runbooks::fitness::{ESSENTIAL, Needs};
 use crate::runbooks::journal::Record;
-use crate::runbooks::objects::Objects;
+use crate::runbooks::objects::{self, Objects};
 use crate::runbooks::refill::ETCD;
 use crate::runbooks::workload::stopped_replicas;
 use crate::runbooks::{RunbookError, refused};
@@ -137,8 +137,7 @@ impl MoveCluster {
             cluster.filter(|it| it.metadata.deletion_timestamp.is_none()).ok_or_else(|| {
                 refused(format!("{} is gone from the side that should serve it", self.target))
             })?;
-        let mut conditions = cluster.data["status"]["conditions"].as_array().into_iter().flatten();
-        Ok(match conditions.find(|it| it["type"] == AVAILABLE) {
+        Ok(match objects::condition(&cluster, AVAILABLE) {
             Some(found) if found["status"] == "True" => None,
             _ if was_paused(&cluster, &record.owner()?, SystemClock.now()) => {
                 Some(why_paused(&cluster))

@@ -1,7 +1,7 @@
 //! Proves that the nodes reach the side that stays.
 //!
-//! The status of a pool is no proof. This status may come from the restored data, and freezes when an operator stops. So each node
-//! that the pools count must also renew its Lease in the etcd of this side.
+//! A pool can report ready nodes that do not reach the API: its status may come from the restored data, or its operator may have stopped.
+//! So each ready node must also renew its Lease in the etcd of this side.
 
 use std::collections::BTreeMap;
 
@@ -102,10 +102,8 @@ impl MoveCluster {
 
 /// Returns `true` if a `Machine` has a node, and reports no problem of this node.
 fn seems_healthy(machine: &DynamicObject) -> bool {
-    let status = &machine.data["status"];
-    let mut conditions = status["conditions"].as_array().into_iter().flatten();
-    status["nodeRef"].is_object()
-        && !conditions.any(|it| it["type"] == "NodeHealthy" && it["status"] != "True")
+    machine.data["status"]["nodeRef"].is_object()
+        && objects::condition(machine, "NodeHealthy").is_none_or(|it| it["status"] == "True")
 }
 
 fn ready_nodes(pools: &[DynamicObject]) -> usize {

@@ -14,7 +14,7 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::Value;
 
-use crate::runbooks::objects::{Graph, Objects, references};
+use crate::runbooks::objects::{Graph, Objects, condition, references};
 
 /// Returns the reason why a `HostedCluster` cannot move now.
 pub(super) fn obstacle(cluster: &DynamicObject) -> Option<String> {
@@ -130,12 +130,10 @@ pub(super) fn unsettled(machines: &Graph) -> Option<String> {
 /// Returns a node pool that is replacing or updating its machines. The destination would continue this before the move has checked them.
 pub(super) fn rolling_pool(roots: &Graph, machines: &Graph) -> Option<String> {
     let updating = [UPDATING_VERSION, UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE];
-    let reported =
-        roots.iter().filter(|(_, it)| it.data["spec"]["replicas"] != 0).find(|(_, root)| {
-            let mut conditions = root.data["status"]["conditions"].as_array().into_iter().flatten();
-            conditions
-                .any(|it| it["status"] == "True" && updating.iter().any(|kind| it["type"] == *kind))
-        });
+    let is_updating = |pool| {
+        updating.iter().filter_map(|kind| condition(pool, kind)).any(|it| it["status"] == "True")
+    };
+    let reported = roots.iter().find(|(_, it)| it.data["spec"]["replicas"] != 0 && is_updating(it));
     // No condition reports a rollout for a new proxy or registry. The `MachineDeployment` has the name of its pool.
     let used = machines.iter().filter(|(kind, it)| {
         kind.resource.kind == "MachineSet" && it.data["spec"]["replicas"].as_i64() > Some(0)

@@ -114,13 +114,13 @@ impl MoveCluster {
         }
         if matches!(step, Step::StopSource | Step::BackUp) && self.has_api_server(source).await? {
             // The move may have stood still for days, while the cluster served.
-            let (cluster, _) = self.settled().await.map_err(|error| match error {
+            let (cluster, roots, _) = self.settled().await.map_err(|error| match error {
                 RunbookError::Refused(why) => refused(format!("undo the move first: {why}")),
                 other => other,
             })?;
             self.refuse_new_key(record, &cluster)?;
             // Step 9 would find this only when the API is down.
-            self.refuse_foreign_configuration(&self.roots(source).await?).await?;
+            self.refuse_foreign_configuration(&roots).await?;
         }
         if !record.undo && !is_partial {
             self.refuse_changed_keys(record).await?;
