@@ -387,7 +387,7 @@ impl MoveCluster {
     /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
     /// the `HostedCluster`, its node pools and their Secrets and `ConfigMaps` do not come back. Nor do pauses of machines or of repairs.
     /// Secrets and `ConfigMaps` beside the `HostedCluster` stay on the destination if they were changed, or if another cluster uses them. Its
-    /// control-plane namespace there is deleted.
+    /// control-plane namespace there is deleted. If the stopped source has lost a Secret or `ConfigMap` of the control plane, it gets the copy back.
     ///
     /// The plan shows the steps of the undo only after its begin, because they depend on the writes that it finds.
     /// The numbers of steps in this text are those of the move. From step 10 on, an undo stops the API again, and gives the data of the

@@ -1006,13 +1006,20 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         world.is_ready().await;
         world.refuses_stuck_rollout().await;
         world.refuses_rolling_pool().await;
+        let keys = world.source.objects("v1", "Secret");
+        let key = json!({ "metadata": { "name": "sa-signing-key" }, "data": { "key": "b2xk" } });
+        keys.create(&PostParams::default(), &from_value(key).unwrap()).await.unwrap();
+        let lose_key = async || keys.delete("sa-signing-key", &DeleteParams::default()).await;
+        let key = async || keys.get("sa-signing-key").await.unwrap().data["data"]["key"].clone();
         world.keeps_injected_objects().await;
+        lose_key().await.unwrap();
         world.old.fail_starts("etcd-2", true).await.unwrap();
         Api::<Pod>::namespaced(source.clone(), NAMESPACE)
             .delete("etcd-2", &DeleteParams::default())
             .await
             .unwrap();
         world.undo_without_waiting().await.unwrap();
+        assert_eq!(key().await, "b2xk");
         world.old.fail_starts("etcd-2", false).await.unwrap();
 
         // An undo has just begun, and somebody deletes an object of Cluster API. The move can still go on.
@@ -1036,12 +1043,14 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         let refused =
             world.plan(&source, &destination).await.unwrap().abandoning_undo().run(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("another Secret clusters/ssh-key"));
+        lose_key().await.unwrap();
         // A part that worked before the move does not start again.
         World::add_broken_deployment(&world.source).await;
         change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;
         let undo = world.plan(&source, &destination).await.unwrap();
         World::waits_for_broken(&world.source, "broken has no ready pod", undo, MoveCluster::undo)
             .await;
+        assert_eq!(key().await, "b2xk");
         // The only copy of the new value is still there.
         overwrite(&world.destination, "ssh-key", "ssh-key").await;
 

@@ -55,16 +55,7 @@ impl MoveCluster {
         record: &Record<Move>,
         roots: &objects::Graph,
     ) -> Result<(), RunbookError> {
-        let other = if record.undo { &self.destination } else { &self.source };
-        for (kind, object) in self.configuration(other, roots).await? {
-            let kind = kind.at(self.staying(record));
-            // On the destination, an object of that name may belong to somebody else.
-            let is_ours = !record.undo || objects::is_of(&object, &record.run);
-            if is_ours && kind.get(&object.name_any()).await?.is_none() {
-                kind.create(&record.run, objects::copy(&object)).await?;
-            }
-        }
-        Ok(())
+        self.create_missing(record, self.configuration(self.leaving(record), roots).await?).await
     }
 
     /// Returns the configuration, and the objects of the control-plane namespace that no operator can make again.
@@ -82,12 +73,26 @@ impl MoveCluster {
         Ok(found)
     }
 
-    /// Copies the objects that the new control-plane namespace has lost. Its operator would make a new CA or signing key instead.
+    /// Gives the side that stays the objects that its control-plane namespace has lost. Its operator would make a new CA or signing key instead.
     pub(super) async fn complete_plane(&self, record: &Record<Move>) -> Result<(), RunbookError> {
-        let copies = self.plane_settings(&self.destination).await?;
-        for original @ (kind, object) in &self.plane_settings(&self.source).await? {
-            if objects::namesake(&copies, original).is_none() {
-                kind.at(&self.destination).create(&record.run, objects::copy(object)).await?;
+        let present = self.plane_settings(self.staying(record)).await?;
+        let mut lost = self.plane_settings(self.leaving(record)).await?;
+        lost.retain(|it| objects::namesake(&present, it).is_none());
+        self.create_missing(record, lost).await
+    }
+
+    /// Copies these objects to the side that stays, unless they exist there. An undo brings back only the copies of this run.
+    async fn create_missing(
+        &self,
+        record: &Record<Move>,
+        others: objects::Graph,
+    ) -> Result<(), RunbookError> {
+        for (kind, object) in others {
+            let kind = kind.at(self.staying(record));
+            // On the destination, an object of that name may belong to somebody else.
+            let is_ours = !record.undo || objects::is_of(&object, &record.run);
+            if is_ours && kind.get(&object.name_any()).await?.is_none() {
+                kind.create(&record.run, objects::copy(&object)).await?;
             }
         }
         Ok(())

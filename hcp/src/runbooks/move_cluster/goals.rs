@@ -78,6 +78,11 @@ impl MoveCluster {
         if record.undo { &self.source } else { &self.destination }
     }
 
+    /// Returns the side that the cluster leaves.
+    pub(super) const fn leaving(&self, record: &Record<Move>) -> &Client {
+        if record.undo { &self.destination } else { &self.source }
+    }
+
     /// Returns what is missing until the side that stays serves the cluster and its nodes.
     pub(super) async fn serves_nodes(
         &self,

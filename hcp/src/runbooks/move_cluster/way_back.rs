@@ -109,26 +109,21 @@ impl MoveCluster {
         let was_given_up = record.work.is_given_up && record.done > 0;
         record.work.is_given_up = was_given_up || self.gives_up_destination;
         // The way back must not depend on a destination that does not answer. Its last step looks again.
-        if let Err(taken @ RunbookError::Refused(_)) = self.refuse_takeover(record).await {
-            return Err(taken);
+        let has_answered = match self.refuse_takeover(record).await {
+            Err(taken @ RunbookError::Refused(_)) => return Err(taken),
+            answer => answer.is_ok(),
+        };
+        let is_continued = record.undo;
+        if !is_continued {
+            self.begin_undo(record).await?;
         }
-        if record.undo {
+        if has_answered && self.is_frozen(record).await? {
+            // The checks below need the certificates of etcd. An early undo must work even if the destination fails now.
+            drop(self.complete_plane(record).await);
+        }
+        if is_continued {
             return self.turn_again(record, was_given_up).await;
         }
-        let done = record.done;
-        if done >= LAST {
-            return Err(refused(
-                "the last step has begun, and may have removed parts of the source; run the move to its end, then move the cluster back",
-            ));
-        }
-        record.work.turned_at = done;
-        if done > Step::StopSource as usize || self.has_stopped_source(record).await? {
-            self.refuse_deleted_on_source(record).await?;
-        }
-        if record.work.has_machines || self.has_copy(record).await.unwrap_or(false) {
-            record.work.way = Way::Own;
-        }
-        (record.undo, record.done) = (true, 0);
         record.follow(self.choose(record).await?);
         self.refuse_source_without_operator(record).await?;
         let source = self.refill(&self.source);
@@ -158,6 +153,25 @@ impl MoveCluster {
         {
             return Err(lost);
         }
+        Ok(())
+    }
+
+    /// Switches the record to the steps of an undo. Refuses if somebody has deleted vital objects on the source.
+    async fn begin_undo(&self, record: &mut Record<Move>) -> Result<(), RunbookError> {
+        let done = record.done;
+        if done >= LAST {
+            return Err(refused(
+                "the last step has begun, and may have removed parts of the source; run the move to its end, then move the cluster back",
+            ));
+        }
+        record.work.turned_at = done;
+        if done > Step::StopSource as usize || self.has_stopped_source(record).await? {
+            self.refuse_deleted_on_source(record).await?;
+        }
+        if record.work.has_machines || self.has_copy(record).await.unwrap_or(false) {
+            record.work.way = Way::Own;
+        }
+        (record.undo, record.done) = (true, 0);
         Ok(())
     }
 
@@ -225,8 +239,7 @@ impl MoveCluster {
         record: &mut Record<Move>,
         step: Step,
     ) -> Result<(), RunbookError> {
-        // Once the source runs again, its operators do what people ask for.
-        if !record.has_undone(Step::StartSource) && self.has_stopped_source(record).await? {
+        if self.is_frozen(record).await? {
             self.refuse_deleted_on_source(record).await?;
         }
         let before = (record.work.way, record.done);
@@ -238,6 +251,11 @@ impl MoveCluster {
             "the data of {} have changed during the undo; if an API server runs without a pod, end it; then undo again",
             self.target
         )))
+    }
+
+    /// Returns `true` if the source is stopped and the undo has not started it. Later, its operators may delete objects for good reasons.
+    async fn is_frozen(&self, record: &Record<Move>) -> Result<bool, RunbookError> {
+        Ok(!record.has_undone(Step::StartSource) && self.has_stopped_source(record).await?)
     }
 
     /// Returns `true` if the move had stopped the API on the source before the undo, and it has not started since.
@@ -256,6 +274,7 @@ impl MoveCluster {
             Step::StopDestination => {
                 // Without its configuration, the operator of the source would not start the cluster.
                 self.complete_configuration(record, &self.roots(source).await?).await?;
+                self.complete_plane(record).await?;
                 if let Some(missing) = self.stop_destination(record).await? {
                     return Ok(Some(missing));
                 }
