@@ -92,7 +92,7 @@ const POLL: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_secs(15 * 60);
 /// The longest time for a step that reports something new again and again, such as the crashes of a pod.
 const LONGEST: Duration = Duration::from_secs(60 * 60);
-/// The longest time for one look and its change.
+/// The time for one look and its change. It doubles whenever it is not enough, because the next look begins from the start.
 const TURN: Duration = Duration::from_secs(60);
 /// The time in which the Kubernetes API must answer.
 const ANSWER: Duration = Duration::from_secs(20);
@@ -181,7 +181,7 @@ trait Runbook {
         step: Self::Step,
     ) -> BoxFuture<'a, Result<Option<String>, RunbookError>>;
 
-    /// Returns the longest time for one look and its change.
+    /// Returns the time for one look and its change.
     fn turn(&self, _: Self::Step) -> Duration {
         TURN
     }
@@ -207,6 +207,7 @@ async fn work<R: Runbook>(
 ) -> Result<(), RunbookError> {
     // Success is reported only after a new look, also if an earlier process has finished the last step.
     journal.record.done = journal.record.done.min(R::steps(&journal.record).len() - 1);
+    let mut needed = Duration::ZERO;
     while let steps = R::steps(&journal.record)
         && let Some(&(this, step)) = steps.get(journal.record.done)
     {
@@ -216,7 +217,8 @@ async fn work<R: Runbook>(
         let (mut since, mut last) = (begun, String::new());
         loop {
             let mut record = journal.record.clone();
-            let turn = timeout(runbook.turn(this), runbook.advance(&mut record, this));
+            let limit = runbook.turn(this).max(needed);
+            let turn = timeout(limit, runbook.advance(&mut record, this));
             let missing = match journal.hold(turn).await? {
                 Ok(Ok(None)) => {
                     journal.record = record;
@@ -225,7 +227,10 @@ async fn work<R: Runbook>(
                 Ok(Ok(Some(missing))) => missing,
                 Ok(Err(error)) if error.is_final() => return Err(error),
                 Ok(Err(error)) => causes(&error),
-                Err(_) => "the Kubernetes API does not answer".to_owned(),
+                Err(_) => {
+                    needed = (2 * limit).min(PATIENCE);
+                    "a Kubernetes API or etcd answers slowly, or not at all".to_owned()
+                }
             };
             if begun.elapsed() > LONGEST || (missing == last && since.elapsed() > PATIENCE) {
                 return Err(RunbookError::Stuck { step, missing });
@@ -347,5 +352,48 @@ impl RunbookError {
     fn api(what: impl Into<String>) -> impl FnOnce(kube::Error) -> Self {
         let what = what.into();
         move |source| Self::Api { what, source: Box::new(source) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use futures_util::FutureExt as _;
+    use hcp_testkit::{KubeEnv, frozen_clock_client};
+
+    use super::*;
+
+    /// Two steps, each of which needs three turns of time.
+    struct Slow;
+
+    impl Runbook for Slow {
+        type Step = ();
+        type Work = ();
+
+        fn steps(_: &Record<()>) -> Vec<((), &'static str)> {
+            vec![((), "first"), ((), "second")]
+        }
+
+        fn advance<'a>(
+            &'a self,
+            _: &'a mut Record<()>,
+            (): (),
+        ) -> BoxFuture<'a, Result<Option<String>, RunbookError>> {
+            sleep(3 * TURN).map(|()| Ok(None)).boxed()
+        }
+    }
+
+    #[tokio::test]
+    async fn a_slow_step_gets_more_time_and_so_do_the_later_ones() {
+        let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+        env.create_namespace("clusters-prod").await.unwrap();
+        tokio::time::pause();
+        let record = Record::new("uid".to_owned(), BTreeMap::new(), ());
+        let client = frozen_clock_client(&env.client());
+        let journal = Journal::take(&client, "clusters-prod", record).await.unwrap();
+        let mut seen = Vec::new();
+        run(&Slow, journal, |it| seen.push((it.step, it.missing.is_some()))).await.unwrap();
+        assert_eq!(seen, [("first", true), ("first", false), ("second", false)]);
     }
 }
