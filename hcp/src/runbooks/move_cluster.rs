@@ -183,7 +183,7 @@ pub(super) struct Move {
     returned: Option<Backup>,
     /// The revision at which the source starts with each backup of the destination.
     refills: Vec<u64>,
-    /// The generation of the source's `kube-apiserver` at the time of the backup. It changes when somebody starts the API server.
+    /// The generation of the source's `kube-apiserver` when its etcd had no new writes. It changes when somebody starts the API server.
     generation: Option<i64>,
     /// The same for the destination, once the way back has stopped it and saved its writes. 0 if it had no API server.
     generation_back: Option<i64>,

@@ -211,6 +211,11 @@ impl World {
             );
         }
         operators.delete("operator", &DeleteParams::default()).await.unwrap();
+        // An annotation raises the generation of the stopped API server, as a start does.
+        let note =
+            Patch::Merge(json!({ "metadata": { "annotations": { "note": "do not start" } } }));
+        let servers = self.source.objects("apps/v1", "Deployment");
+        servers.patch("kube-apiserver", &PatchParams::default(), &note).await.unwrap();
         let clusters = self.source.operator.api("HostedCluster");
         let set_release = async |status: &str| {
             let mut cluster = clusters.get("prod").await.unwrap();

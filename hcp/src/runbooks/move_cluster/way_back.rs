@@ -375,6 +375,7 @@ impl MoveCluster {
                 "etcd on the destination lacks data that the source has; to go back to the data of the source, {GIVE_UP}"
             )));
         }
+        self.note_generation(&mut record.work).await?;
         record.work.refills.push(start_of(&backup));
         record.work.returned = Some(backup);
         record.work.generation_back = Some(generation.unwrap_or(0));

@@ -163,14 +163,11 @@ impl MoveCluster {
         record: &Record<Move>,
         is_final: bool,
     ) -> Result<Option<String>, RunbookError> {
-        let Move { moved: Some(moved), refills, generation, .. } = &record.work else {
-            return Ok(None);
-        };
-        if self.gives_up_source && !record.has_undone(Step::StartSource) {
+        let Move { moved, refills, generation, .. } = &record.work;
+        if moved.is_none() || self.gives_up_source && !record.has_undone(Step::StartSource) {
             return Ok(None);
         }
-        let known: Vec<_> = refills.iter().copied().chain([moved.revision]).collect();
-        match self.history(&self.source, &known, is_final).await? {
+        match self.history(&self.source, &record.work.source_revisions(), is_final).await? {
             History::Read(write) => return Ok(write),
             History::Hidden => return Err(hidden("source", GIVE_UP_SOURCE)),
             History::Unavailable => {}
@@ -181,6 +178,18 @@ impl MoveCluster {
             && now != *generation
             && (refills.is_empty() || !self.refill(&self.source).has_script().await?);
         Ok(has_served.then(|| STARTED.to_owned()))
+    }
+
+    /// Notes the generation of the source's API server if etcd shows no new writes. Call this before etcd stops: from then on, a new
+    /// generation counts as a start, although an annotation also changes it.
+    pub(super) async fn note_generation(&self, work: &mut Move) -> Result<(), RunbookError> {
+        let now = self.generation(&self.source).await?;
+        if let History::Read(None) =
+            self.history(&self.source, &work.source_revisions(), false).await?
+        {
+            work.generation = now;
+        }
+        Ok(())
     }
 
     /// Returns a sign of writes on the destination that no backup has.
@@ -255,6 +264,11 @@ enum History {
 }
 
 impl Move {
+    /// Returns the revisions of the source whose data the destination also has.
+    fn source_revisions(&self) -> Vec<u64> {
+        self.refills.iter().copied().chain(self.moved.as_ref().map(|it| it.revision)).collect()
+    }
+
     /// Returns the revision of the destination up to which a backup has its writes.
     pub(super) fn saved_revision(&self) -> Option<u64> {
         self.returned.as_ref().map(|it| it.revision).or_else(|| self.moved.as_ref().map(start_of))
