@@ -972,7 +972,17 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         world.killed_at("copy the machines, paused", true).await;
         new.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();
         world.killed_at("start the control plane on the destination", true).await;
-        new.get("sa-signing-key").await.unwrap();
+        // Later, the operator would replace a lost key.
+        let set_key = async |key: Value| {
+            let patch = Patch::Merge(json!({ "data": { "key": key } }));
+            new.patch("sa-signing-key", &PatchParams::default(), &patch).await.unwrap();
+        };
+        set_key("bmV3".into()).await;
+        let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
+        assert!(
+            refused.unwrap_err().to_string().contains("sa-signing-key is missing or has another")
+        );
+        set_key(Value::Null).await;
         break_routes(&world.destination).await;
         wipe(&world.new, &destination).await;
         let plan = async || world.plan(&source, &destination).await.unwrap();

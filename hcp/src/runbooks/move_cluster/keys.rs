@@ -1,4 +1,5 @@
-//! The keys with which the API server has encrypted the data of etcd. With any other key, it starts, and cannot read a Secret.
+//! The keys that nobody can make again. With another encryption key, the API server starts, and cannot read a Secret. With another CA or
+//! signing key, it rejects the certificates and tokens of its clients.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,33 @@ use crate::runbooks::journal::Record;
 use crate::runbooks::objects::{self, Objects};
 use crate::runbooks::{RunbookError, refused};
 
+/// The Secrets of the control plane that `HyperShift` creates once, and on which etcd, nodes and tokens depend.
+const SIGNERS: [&str; 6] = [
+    "root-ca",
+    "etcd-signer",
+    "sa-signing-key",
+    "cluster-signer-ca",
+    "kube-apiserver-to-kubelet-signer",
+    "konnectivity-signer",
+];
+
 impl MoveCluster {
+    /// Refuses if the running destination has lost a CA or signing key of the source. Its operator makes a new one without a warning.
+    pub(super) async fn refuse_lost_signers(&self) -> Result<(), RunbookError> {
+        let namespace = &self.namespace;
+        let originals = Objects::new(&self.source, namespace, "v1", "Secret");
+        for name in SIGNERS {
+            let Some(original) = originals.get(name).await? else { continue };
+            let copy = originals.at(&self.destination).get(name).await?;
+            if copy.is_none_or(|it| it.data["data"] != original.data["data"]) {
+                return Err(refused(format!(
+                    "Secret {namespace}/{name} is missing or has another key on the destination, so certificates or tokens of the cluster may be invalid there; copy its data from the source, and restart the pods that use it; if you have replaced the key on purpose, write the new one to the source"
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the hash of each Secret that holds a key of this cluster on the source.
     pub(super) async fn key_hashes(
         &self,

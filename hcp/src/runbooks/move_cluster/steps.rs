@@ -124,6 +124,9 @@ impl MoveCluster {
         }
         if !record.undo && !is_partial {
             self.refuse_changed_keys(record).await?;
+            if step > Step::StartCluster {
+                self.refuse_lost_signers().await?;
+            }
         } else if step >= Step::Unpause {
             self.refuse_overwritten_keys(&record.work).await?;
         }
