@@ -136,6 +136,8 @@ const LAST: usize = STEPS.len() - 1;
 /// - Step 12 ends every pause of objects of Cluster API, except for those of machines and health checks. To keep such a pause on the
 ///   destination, give the annotation another value than `true`.
 /// - The last step deletes the old control-plane namespace with all its volumes, also with the data of earlier restores.
+/// - The Secrets and `ConfigMaps` that the cluster only names stay on the source, because others may use them. They include its encryption
+///   key, so delete them when nothing needs them.
 ///
 /// Each pool must get back as many ready nodes as it had, and their kubelets must have renewed their Leases on the new side in the last
 /// 90 seconds. If a node dies meanwhile, use [`expecting_nodes`](Self::expecting_nodes). If the cluster has machines, at least one node must be ready.
@@ -384,10 +386,12 @@ impl MoveCluster {
         remove_namespace(&self.source, &old).await
     }
 
-    /// Brings the cluster back to the source, with everything that was written to its API. Possible until the last step begins. Changes of
+    /// Brings the cluster back to the source, with everything that was written to its API. Possible until step 12 has ended. Changes of
     /// the `HostedCluster`, its node pools and their Secrets and `ConfigMaps` do not come back. Nor do pauses of machines or of repairs.
     /// Secrets and `ConfigMaps` beside the `HostedCluster` stay on the destination if they were changed, or if another cluster uses them. Its
     /// control-plane namespace there is deleted. If the stopped source has lost a Secret or `ConfigMap` of the control plane, it gets the copy back.
+    ///
+    /// The last step waits until that namespace is gone, and reports no progress meanwhile.
     ///
     /// The plan shows the steps of the undo only after its begin, because they depend on the writes that it finds.
     /// The numbers of steps in this text are those of the move. From step 10 on, an undo stops the API again, and gives the data of the
@@ -700,8 +704,10 @@ impl fmt::Display for MoveCluster {
             "`undo` loses all writes on the destination. Afterwards, restart the kubelets and all other clients that have used it."
         } else if undo {
             "This move is being undone."
+        } else if done >= LAST {
+            "The cluster runs on the destination, and `undo` is no longer possible."
         } else {
-            "The API is down from step 4 to step 11. Until step 13 begins, `undo` brings the cluster back."
+            "The API is down from step 4 to step 11. Until step 12 has ended, `undo` brings the cluster back."
         })
     }
 }
