@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::try_join_all;
+use http::Request;
+use http::header::CONTENT_TYPE;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::{
     Api, ApiResource, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams,
@@ -132,11 +134,26 @@ impl Objects {
         Ok(created.uid().unwrap_or_default())
     }
 
-    /// Asks the API server if it would create the object. Changes nothing.
+    /// Asks the API server if it would create the object with all its fields. Changes nothing.
     pub(super) async fn try_create(&self, object: &DynamicObject) -> Result<(), RunbookError> {
-        let dry = PostParams { dry_run: true, ..PostParams::default() };
-        let created = self.api.create(&dry, object).await;
-        created.map(drop).map_err(self.failed("create", &object.name_any()))
+        let (kind, name) = (&self.resource.kind, object.name_any());
+        // Without strict validation, the server drops the fields that it does not know. `PostParams` lacks this option.
+        let url = format!("{}?dryRun=All&fieldValidation=Strict", self.api.resource_url());
+        let created = async {
+            let body = serde_json::to_vec(object).map_err(kube::Error::SerdeError)?;
+            let request = Request::post(url).header(CONTENT_TYPE, "application/json").body(body);
+            let client = self.api.clone().into_client();
+            client.request_text(request.map_err(kube::Error::HttpError)?).await
+        };
+        match created.await {
+            Err(kube::Error::Api(status)) if status.message.contains("unknown field") => {
+                Err(RunbookError::Refused(format!(
+                    "the destination would drop fields of {kind} {name} ({}); undo the move, and give the destination the same CRDs and feature gates as the source",
+                    status.message
+                )))
+            }
+            created => created.map(drop).map_err(self.failed("create", &name)),
+        }
     }
 
     /// Refuses if another object has the name of this one.
@@ -452,6 +469,23 @@ mod tests {
         maps.create("a", map("x")).await.unwrap();
         let refused = maps.check(&map("y")).await.unwrap_err().to_string();
         assert!(refused.contains("another ConfigMap clusters/ca"), "{refused}");
+    }
+
+    #[tokio::test]
+    async fn a_trial_finds_the_fields_that_a_crd_would_drop() {
+        let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+        let schema = json!({ "type": "object", "properties": { "old": { "type": "string" } } });
+        let crd = json!({ "metadata": { "name": "pools.example.com" }, "spec": {
+            "group": "example.com", "scope": "Namespaced", "names": { "kind": "Pool", "plural": "pools" },
+            "versions": [{ "name": "v1", "served": true, "storage": true, "schema": { "openAPIV3Schema": schema } }],
+        } });
+        env.install_crds(&[serde_json::from_value(crd).unwrap()]).await.unwrap();
+        let pools = Objects::new(&env.client(), "default", "example.com/v1", "Pool");
+        let pool = |fields| DynamicObject::new("workers", &pools.resource).data(fields);
+        pools.try_create(&pool(json!({ "old": "a" }))).await.unwrap();
+        let refused = pools.try_create(&pool(json!({ "new": "a" }))).await.unwrap_err();
+        assert!(refused.is_final() && refused.to_string().contains("\"new\""), "{refused}");
+        assert!(pools.list().await.unwrap().is_empty());
     }
 
     #[tokio::test]

@@ -188,9 +188,12 @@ impl MoveCluster {
                 self.copy_configuration(record).await?;
                 record.work.namespace =
                     self.namespace_on(destination).await?.and_then(|it| it.uid());
-                // A webhook or a quota must refuse these now, and not when the API is down.
+                // A webhook, a quota or an older CRD must refuse these now, and not when the API is down.
                 for (kind, object) in self.roots(source).await? {
                     kind.at(destination).try_create(&paused_copy(&object)).await?;
+                }
+                for (kind, object) in objects::machines(source, namespace).await? {
+                    kind.at(destination).try_create(&objects::paused_machine(&object)).await?;
                 }
                 new.forbid_repairs(Some(&format!("{OURS} moves the cluster here"))).await?;
                 if let Some(trial) = &record.work.trial {
