@@ -211,6 +211,9 @@ pub(super) struct Move {
     encryption: Value,
     /// The hashes of the keys that `encryption` names.
     keys: BTreeMap<String, Sha256Digest>,
+    /// The hashes of the CAs and signing keys at the time of the last backup.
+    #[serde(default)]
+    signers: BTreeMap<String, Sha256Digest>,
 }
 
 impl Move {

@@ -980,7 +980,10 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         set_key("bmV3".into()).await;
         let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
         assert!(
-            refused.unwrap_err().to_string().contains("sa-signing-key is missing or has another")
+            refused
+                .unwrap_err()
+                .to_string()
+                .contains("sa-signing-key is missing or has a new key on the destination")
         );
         set_key(Value::Null).await;
         break_routes(&world.destination).await;
@@ -1027,6 +1030,10 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         let lose_key = async || keys.delete("sa-signing-key", &DeleteParams::default()).await;
         let key = async || keys.get("sa-signing-key").await.unwrap().data["data"]["key"].clone();
         world.keeps_injected_objects().await;
+        let replaced = Patch::Merge(json!({ "data": { "key": "bmV3" } }));
+        keys.patch("sa-signing-key", &PatchParams::default(), &replaced).await.unwrap();
+        let refused = world.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        assert!(refused.unwrap_err().to_string().contains("has a new key on the source"));
         lose_key().await.unwrap();
         world.old.fail_starts("etcd-2", true).await.unwrap();
         Api::<Pod>::namespaced(source.clone(), NAMESPACE)

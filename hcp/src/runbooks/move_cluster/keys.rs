@@ -3,9 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use futures_util::future::try_join_all;
 use hcp_etcd::snapshot::Sha256Digest;
-use kube::Client;
 use kube::api::DynamicObject;
+use kube::{Client, ResourceExt as _};
+use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::{Move, MoveCluster};
@@ -24,20 +26,32 @@ const SIGNERS: [&str; 6] = [
 ];
 
 impl MoveCluster {
-    /// Refuses if the running destination has lost a CA or signing key of the source. Its operator makes a new one without a warning.
-    pub(super) async fn refuse_lost_signers(&self) -> Result<(), RunbookError> {
-        let namespace = &self.namespace;
-        let originals = Objects::new(&self.source, namespace, "v1", "Secret");
-        for name in SIGNERS {
-            let Some(original) = originals.get(name).await? else { continue };
-            let copy = originals.at(&self.destination).get(name).await?;
-            if copy.is_none_or(|it| it.data["data"] != original.data["data"]) {
-                return Err(refused(format!(
-                    "Secret {namespace}/{name} is missing or has another key on the destination, so certificates or tokens of the cluster may be invalid there; copy its data from the source, and restart the pods that use it; if you have replaced the key on purpose, write the new one to the source"
-                )));
-            }
-        }
-        Ok(())
+    /// Returns the hashes of the CAs and signing keys in the control plane of one side.
+    pub(super) async fn signers(
+        &self,
+        side: &Client,
+    ) -> Result<BTreeMap<String, Sha256Digest>, RunbookError> {
+        let secrets = Objects::new(side, &self.namespace, "v1", "Secret");
+        let found = try_join_all(SIGNERS.map(|name| secrets.get(name))).await?;
+        Ok(found.iter().flatten().map(|it| (it.name_any(), hash(&it.data["data"]))).collect())
+    }
+
+    /// Refuses if only the side that the cluster leaves has one of its CAs or signing keys. An operator replaces a lost key without a warning.
+    pub(super) async fn refuse_lost_signers(
+        &self,
+        record: &Record<Move>,
+    ) -> Result<(), RunbookError> {
+        let kept = self.signers(self.staying(record)).await?;
+        let left = self.signers(self.leaving(record)).await?;
+        let mut signers = record.work.signers.iter();
+        let lost = signers
+            .find(|&(name, hash)| left.get(name) == Some(hash) && kept.get(name) != Some(hash));
+        let Some((name, _)) = lost else { return Ok(()) };
+        Err(refused(format!(
+            "Secret {}/{name} is missing or has a new key on the {}, so certificates or tokens of the cluster may be invalid there; copy its data from the other side, and restart the pods that use it; if you have replaced the key on purpose, delete the Secret on the other side",
+            self.namespace,
+            record.staying()
+        )))
     }
 
     /// Returns the hash of each Secret that holds a key of this cluster on the source.
@@ -116,7 +130,10 @@ impl MoveCluster {
     ) -> Result<Option<Sha256Digest>, RunbookError> {
         let secret = Objects::new(side, &self.target.namespace, "v1", "Secret").get(name).await?;
         // HyperShift reads only this field.
-        let hash = |it: DynamicObject| Sha256::digest(it.data["data"]["key"].to_string());
-        Ok(secret.map(|it| <[u8; 32]>::from(hash(it)).into()))
+        Ok(secret.map(|it| hash(&it.data["data"]["key"])))
     }
+}
+
+fn hash(data: &Value) -> Sha256Digest {
+    <[u8; 32]>::from(Sha256::digest(data.to_string())).into()
 }

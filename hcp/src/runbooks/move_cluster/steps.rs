@@ -125,7 +125,7 @@ impl MoveCluster {
         if !record.undo && !is_partial {
             self.refuse_changed_keys(record).await?;
             if step > Step::StartCluster {
-                self.refuse_lost_signers().await?;
+                self.refuse_lost_signers(record).await?;
             }
         } else if step >= Step::Unpause {
             self.refuse_overwritten_keys(&record.work).await?;
@@ -282,6 +282,7 @@ impl MoveCluster {
         }
         record.work.generation = self.generation(&self.source).await?;
         record.work.hands_off = self.refill(&self.source).hands_off().await?;
+        record.work.signers = self.signers(&self.source).await?;
         let backup = self.back_up_source().await?;
         if let Some(trial) = record.work.trial.as_ref().filter(|it| has_lost(it, &backup)) {
             return Err(refused(format!(

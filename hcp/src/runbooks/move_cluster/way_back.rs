@@ -275,6 +275,7 @@ impl MoveCluster {
                 // Without its configuration, the operator of the source would not start the cluster.
                 self.complete_configuration(record, &self.roots(source).await?).await?;
                 self.complete_plane(record).await?;
+                self.refuse_lost_signers(record).await?;
                 if let Some(missing) = self.stop_destination(record).await? {
                     return Ok(Some(missing));
                 }
@@ -310,6 +311,7 @@ impl MoveCluster {
                         !objects::is_of(&it.1, &record.run) && objects::namesake(&old, it).is_none()
                     });
                     self.refuse_machines(&new, "destination")?;
+                    self.refuse_lost_signers(record).await?;
                     self.refill(source).etcd().refuse_deleted_claims().await?;
                     self.remove_from(destination, &self.copied_roots(record).await?).await?;
                 }
