@@ -22,7 +22,12 @@ impl MoveCluster {
         let is_trusted = step.needs_everything() && record.work.has_machines;
         let needed = if is_trusted { self.needed(record) } else { Vec::new() };
         let found = self.objects_on(self.staying(record)).await?;
-        let Some(gone) = deleted(&found, &needed, |kind| [PLANE, "Cluster"].contains(&kind)) else {
+        let namespace = self.namespace_on(self.staying(record)).await?;
+        // Kubernetes begins to delete the contents of a namespace only after some seconds.
+        let dying = namespace.filter(|it| it.metadata.deletion_timestamp.is_some());
+        let gone = deleted(&found, &needed, |kind| [PLANE, "Cluster"].contains(&kind));
+        let Some(gone) = gone.or_else(|| dying.map(|it| format!("namespace {}", it.name_any())))
+        else {
             return Ok(());
         };
         let side = record.staying();
