@@ -364,7 +364,7 @@ mod tests {
 
     use super::*;
 
-    /// Two steps, each of which needs three turns of time.
+    /// A runbook whose steps take three times as long as `TURN` allows.
     struct Slow;
 
     impl Runbook for Slow {

@@ -211,7 +211,7 @@ pub(super) struct Move {
     encryption: Value,
     /// The hashes of the keys that `encryption` names.
     keys: BTreeMap<String, Sha256Digest>,
-    /// The hashes of the CAs and signing keys at the time of the last backup.
+    /// The hashes of the CAs and signing keys that step 3 has copied.
     #[serde(default)]
     signers: BTreeMap<String, Sha256Digest>,
 }

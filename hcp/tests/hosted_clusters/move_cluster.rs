@@ -953,6 +953,20 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         let refused = world.plan(&source, &without_routes).await.unwrap_err().to_string();
         assert!(refused.contains("list routes in clusters-prod on the destination"), "{refused}");
 
+        let [old, new] = [&world.source, &world.destination].map(|it| it.objects("v1", "Secret"));
+        let key = from_value(json!({ "metadata": { "name": "sa-signing-key" } })).unwrap();
+        old.create(&PostParams::default(), &key).await.unwrap();
+        let refuses_new_key = async |keys: &Api<DynamicObject>, side: &str| {
+            let set_key = async |key: Value| {
+                let patch = Patch::Merge(json!({ "data": { "key": key } }));
+                keys.patch("sa-signing-key", &PatchParams::default(), &patch).await.unwrap();
+            };
+            set_key("bmV3".into()).await;
+            let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
+            let refused = refused.unwrap_err().to_string();
+            assert!(refused.contains(&format!("has a new key on the {side}")), "{refused}");
+            set_key(Value::Null).await;
+        };
         // A tool of the destination overwrites a copy. The move must notice this while the API serves.
         world
             .killed_at(
@@ -965,27 +979,14 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         assert!(refused.unwrap_err().to_string().contains("another Secret clusters/ssh-key"));
         assert!(world.source.serves().await);
         overwrite(&world.destination, "ssh-key", "ssh-key").await;
+        world.killed_at("start etcd again, without the backup", true).await;
+        refuses_new_key(&old, "source").await;
         // The destination loses a key of the control plane before its operator starts.
-        let [old, new] = [&world.source, &world.destination].map(|it| it.objects("v1", "Secret"));
-        let key = from_value(json!({ "metadata": { "name": "sa-signing-key" } })).unwrap();
-        old.create(&PostParams::default(), &key).await.unwrap();
         world.killed_at("copy the machines, paused", true).await;
         new.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();
         world.killed_at("start the control plane on the destination", true).await;
         // Later, the operator would replace a lost key.
-        let set_key = async |key: Value| {
-            let patch = Patch::Merge(json!({ "data": { "key": key } }));
-            new.patch("sa-signing-key", &PatchParams::default(), &patch).await.unwrap();
-        };
-        set_key("bmV3".into()).await;
-        let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
-        assert!(
-            refused
-                .unwrap_err()
-                .to_string()
-                .contains("sa-signing-key is missing or has a new key on the destination")
-        );
-        set_key(Value::Null).await;
+        refuses_new_key(&new, "destination").await;
         break_routes(&world.destination).await;
         wipe(&world.new, &destination).await;
         let plan = async || world.plan(&source, &destination).await.unwrap();

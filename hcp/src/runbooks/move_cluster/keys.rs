@@ -25,6 +25,15 @@ const SIGNERS: [&str; 6] = [
     "konnectivity-signer",
 ];
 
+/// The side whose keys are about to become the only ones.
+#[derive(Clone, Copy)]
+pub(super) enum Keeper {
+    Source,
+    Destination,
+    /// The destination, after the Secrets of the source have replaced its copies.
+    Copy,
+}
+
 impl MoveCluster {
     /// Returns the hashes of the CAs and signing keys in the control plane of one side.
     pub(super) async fn signers(
@@ -36,21 +45,27 @@ impl MoveCluster {
         Ok(found.iter().flatten().map(|it| (it.name_any(), hash(&it.data["data"]))).collect())
     }
 
-    /// Refuses if only the side that the cluster leaves has one of its CAs or signing keys. An operator replaces a lost key without a warning.
+    /// Refuses if the `keeper` has lost a CA or signing key of the cluster, and the other side has the last copy. An operator replaces a lost
+    /// key without a warning.
     pub(super) async fn refuse_lost_signers(
         &self,
-        record: &Record<Move>,
+        work: &Move,
+        keeper: Keeper,
     ) -> Result<(), RunbookError> {
-        let kept = self.signers(self.staying(record)).await?;
-        let left = self.signers(self.leaving(record)).await?;
-        let mut signers = record.work.signers.iter();
+        let (old, new) =
+            (self.signers(&self.source).await?, self.signers(&self.destination).await?);
+        let (side, kept, left) = match keeper {
+            Keeper::Source => ("source", old, new),
+            Keeper::Destination => ("destination", new, old),
+            Keeper::Copy => ("source", new.clone().into_iter().chain(old).collect(), new),
+        };
+        let mut signers = work.signers.iter();
         let lost = signers
             .find(|&(name, hash)| left.get(name) == Some(hash) && kept.get(name) != Some(hash));
         let Some((name, _)) = lost else { return Ok(()) };
         Err(refused(format!(
-            "Secret {}/{name} is missing or has a new key on the {}, so certificates or tokens of the cluster may be invalid there; copy its data from the other side, and restart the pods that use it; if you have replaced the key on purpose, delete the Secret on the other side",
-            self.namespace,
-            record.staying()
+            "Secret {}/{name} is missing or has a new key on the {side}, so certificates or tokens of the cluster may be invalid there; copy its data from the other side, and restart the pods that use it; if you have replaced the key on purpose, delete the Secret on the other side",
+            self.namespace
         )))
     }
 

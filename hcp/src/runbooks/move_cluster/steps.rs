@@ -11,6 +11,7 @@ use kube::ResourceExt as _;
 use kube::api::{Api, DynamicObject, Patch, PatchParams, PostParams};
 use serde_json::json;
 
+use super::keys::Keeper;
 use super::obstacle::paused_before;
 use super::sides::{is_cluster, nodes_of_pools, releases};
 use super::way_back::Way;
@@ -119,13 +120,14 @@ impl MoveCluster {
                 other => other,
             })?;
             self.refuse_new_key(record, &cluster)?;
-            // Step 9 would find this only when the API is down.
+            // Step 9 would find these only when the API is down.
+            self.refuse_lost_signers(&record.work, Keeper::Copy).await?;
             self.refuse_foreign_configuration(&roots).await?;
         }
         if !record.undo && !is_partial {
             self.refuse_changed_keys(record).await?;
             if step > Step::StartCluster {
-                self.refuse_lost_signers(record).await?;
+                self.refuse_lost_signers(&record.work, Keeper::Destination).await?;
             }
         } else if step >= Step::Unpause {
             self.refuse_overwritten_keys(&record.work).await?;
@@ -186,6 +188,7 @@ impl MoveCluster {
             }
             Step::CopyConfiguration => {
                 self.copy_configuration(record).await?;
+                record.work.signers = self.signers(destination).await?;
                 record.work.namespace =
                     self.namespace_on(destination).await?.and_then(|it| it.uid());
                 // A webhook, a quota or an older CRD must refuse these now, and not when the API is down.
@@ -219,7 +222,8 @@ impl MoveCluster {
                 new.forbid_repairs(record.work.hands_off.as_deref()).await?;
             }
             Step::CopyMachines => {
-                // A certificate may have been renewed since the first copy.
+                // A certificate may have been renewed since the first copy, but no CA.
+                self.refuse_lost_signers(&record.work, Keeper::Copy).await?;
                 self.copy_settings(record).await?;
                 let machines = objects::machines(source, namespace).await?;
                 objects::copy_machines(&machines, destination, &record.run).await?;
@@ -282,7 +286,6 @@ impl MoveCluster {
         }
         record.work.generation = self.generation(&self.source).await?;
         record.work.hands_off = self.refill(&self.source).hands_off().await?;
-        record.work.signers = self.signers(&self.source).await?;
         let backup = self.back_up_source().await?;
         if let Some(trial) = record.work.trial.as_ref().filter(|it| has_lost(it, &backup)) {
             return Err(refused(format!(

@@ -8,6 +8,7 @@ use hcp_etcd::{Clock as _, SystemClock};
 use kube::ResourceExt as _;
 use serde::{Deserialize, Serialize};
 
+use super::keys::Keeper;
 use super::obstacle::{has_upgraded, is_rotating};
 use super::sides::{is_cluster, releases, remove_namespace};
 use super::steps::lost_early;
@@ -275,7 +276,7 @@ impl MoveCluster {
                 // Without its configuration, the operator of the source would not start the cluster.
                 self.complete_configuration(record, &self.roots(source).await?).await?;
                 self.complete_plane(record).await?;
-                self.refuse_lost_signers(record).await?;
+                self.refuse_lost_signers(&record.work, Keeper::Source).await?;
                 if let Some(missing) = self.stop_destination(record).await? {
                     return Ok(Some(missing));
                 }
@@ -311,7 +312,7 @@ impl MoveCluster {
                         !objects::is_of(&it.1, &record.run) && objects::namesake(&old, it).is_none()
                     });
                     self.refuse_machines(&new, "destination")?;
-                    self.refuse_lost_signers(record).await?;
+                    self.refuse_lost_signers(&record.work, Keeper::Source).await?;
                     self.refill(source).etcd().refuse_deleted_claims().await?;
                     self.remove_from(destination, &self.copied_roots(record).await?).await?;
                 }
