@@ -140,7 +140,7 @@ const LAST: usize = STEPS.len() - 1;
 ///   key, so delete them when nothing needs them.
 ///
 /// Each pool must get back as many ready nodes as it had, and their kubelets must have renewed their Leases on the new side in the last
-/// 90 seconds. If a node dies meanwhile, use [`expecting_nodes`](Self::expecting_nodes). If the cluster has machines, at least one node must be ready.
+/// 90 seconds. If a node dies meanwhile, use [`expecting_nodes`](Self::expecting_nodes). Otherwise, a cluster with machines needs at least one ready node.
 /// The move does not check nodes that have no `Machine`, as on the platform `None`.
 ///
 /// A cluster cannot move if its nodes depend on the source: virtual machines of `KubeVirt` on the source, and hosts of the platform

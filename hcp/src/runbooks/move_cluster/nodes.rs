@@ -80,7 +80,9 @@ impl MoveCluster {
         let machines = all.filter(|(kind, _)| kind.resource.kind == "Machine");
         let machines: Vec<_> = machines.map(|(_, machine)| machine).collect();
         let wanted = self.wanted_nodes(&record.work);
-        if let Some((pool, wanted)) = lacks_nodes(&wanted, pools, machines.len()) {
+        // Only a person can know that all nodes are dead.
+        let expects_none = !self.expected_nodes.is_empty() && wanted.values().all(|it| *it == 0);
+        if !expects_none && let Some((pool, wanted)) = lacks_nodes(&wanted, pools, machines.len()) {
             return Ok(Some(format!(
                 "{} of {wanted} nodes of {} have found the {place}; if no more come, check DNS, the conditions of the pool, and the Machines in {namespace}: a paused one does not report its node; if a computer has died, go on with `expecting_nodes`",
                 nodes(pool),
