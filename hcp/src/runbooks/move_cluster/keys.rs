@@ -26,7 +26,7 @@ const SIGNERS: [&str; 6] = [
 ];
 
 /// The side whose keys are about to become the only ones.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub(super) enum Keeper {
     Source,
     Destination,
@@ -52,17 +52,18 @@ impl MoveCluster {
         work: &Move,
         keeper: Keeper,
     ) -> Result<(), RunbookError> {
-        let (old, new) =
-            (self.signers(&self.source).await?, self.signers(&self.destination).await?);
-        let (side, kept, left) = match keeper {
-            Keeper::Source => ("source", old, new),
-            Keeper::Destination => ("destination", new, old),
-            Keeper::Copy => ("source", new.clone().into_iter().chain(old).collect(), new),
+        let (side, keeps, leaves) = match keeper {
+            Keeper::Source | Keeper::Copy => ("source", &self.source, &self.destination),
+            Keeper::Destination => ("destination", &self.destination, &self.source),
         };
-        let mut signers = work.signers.iter();
-        let lost = signers
-            .find(|&(name, hash)| left.get(name) == Some(hash) && kept.get(name) != Some(hash));
-        let Some((name, _)) = lost else { return Ok(()) };
+        let (kept, mut lost) = (self.signers(keeps).await?, work.signers.clone());
+        // A Secret that the source lacks cannot replace its copy.
+        lost.retain(|name, hash| kept.get(name).map_or(keeper != Keeper::Copy, |it| it != hash));
+        if !lost.is_empty() {
+            let left = self.signers(leaves).await?;
+            lost.retain(|name, hash| left.get(name) == Some(hash));
+        }
+        let Some(name) = lost.keys().next() else { return Ok(()) };
         Err(refused(format!(
             "Secret {}/{name} is missing or has a new key on the {side}, so certificates or tokens of the cluster may be invalid there; copy its data from the other side, and restart the pods that use it; if you have replaced the key on purpose, delete the Secret on the other side",
             self.namespace

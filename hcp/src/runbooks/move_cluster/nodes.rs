@@ -80,9 +80,8 @@ impl MoveCluster {
         let machines = all.filter(|(kind, _)| kind.resource.kind == "Machine");
         let machines: Vec<_> = machines.map(|(_, machine)| machine).collect();
         let wanted = self.wanted_nodes(&record.work);
-        // Only a person can know that all nodes are dead.
-        let expects_none = !self.expected_nodes.is_empty() && wanted.values().all(|it| *it == 0);
-        if !expects_none && let Some((pool, wanted)) = lacks_nodes(&wanted, pools, machines.len()) {
+        let is_chosen = !self.expected_nodes.is_empty();
+        if let Some((pool, wanted)) = lacks_nodes(&wanted, is_chosen, pools, machines.len()) {
             return Ok(Some(format!(
                 "{} of {wanted} nodes of {} have found the {place}; if no more come, check DNS, the conditions of the pool, and the Machines in {namespace}: a paused one does not report its node; if a computer has died, go on with `expecting_nodes`",
                 nodes(pool),
@@ -115,13 +114,16 @@ fn ready_nodes(pools: &[DynamicObject]) -> usize {
 /// Returns a pool that has lost ready nodes since the move began, and the number that it must have.
 ///
 /// If no node was ready before the move, one must be ready now. Nothing else shows that the machines can reach this side.
+/// Only a person can know that all nodes are dead, so this rule ends if a number `is_chosen` and all numbers are 0.
 fn lacks_nodes<'a>(
     before: &BTreeMap<String, i64>,
+    is_chosen: bool,
     pools: &'a [DynamicObject],
     machines: usize,
 ) -> Option<(&'a DynamicObject, i64)> {
     let ready = ready_nodes(pools);
-    let (has_all, has_none) = (ready >= machines, ready == 0 && machines > 0);
+    let needs_one = machines > 0 && !(is_chosen && before.values().all(|it| *it == 0));
+    let (has_all, has_none) = (ready >= machines, ready == 0 && needs_one);
     let short = pools.iter().find_map(|pool| {
         let (spec, before) = (&pool.data["spec"], *before.get(&pool.name_any())?);
         // The autoscaler has made a pool smaller only if the machines are gone, too.
@@ -199,10 +201,12 @@ mod tests {
         ] {
             let pool = json!({ "metadata": { "name": "a" }, "spec": spec, "status": { "replicas": nodes } });
             let (pools, before) = ([from_value(pool).unwrap()], [("a".to_owned(), 3)].into());
-            let wanted = lacks_nodes(&before, &pools, machines).map(|(_, wanted)| wanted);
+            let wanted = lacks_nodes(&before, false, &pools, machines).map(|(_, wanted)| wanted);
             assert_eq!(wanted, expected, "{spec} {nodes} {machines}");
             // No node was ready before the move.
-            let needs_one = lacks_nodes(&[("a".to_owned(), 0)].into(), &pools, machines).is_some();
+            let none = [("a".to_owned(), 0)].into();
+            assert!(lacks_nodes(&none, true, &pools, machines).is_none());
+            let needs_one = lacks_nodes(&none, false, &pools, machines).is_some();
             assert_eq!(needs_one, nodes == 0 && machines > 0, "{spec} {nodes} {machines}");
         }
     }
