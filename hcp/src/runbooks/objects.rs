@@ -309,11 +309,11 @@ pub(super) fn namesake<'a>(
     find(graph, &kind.resource.kind, &object.name_any())
 }
 
-/// Sets the pause annotation of these objects to a value, or removes it. Machines come before their owners.
+/// Adds the pause annotation with this value to the objects that lack it, or removes it. Machines come before their owners.
 pub(super) async fn pause_machines(graph: &Graph, value: Option<&str>) -> Result<(), RunbookError> {
     let patch = json!({ "metadata": { "annotations": { PAUSED: value } } });
     for (kind, object) in leaves_first(graph) {
-        if object.annotations().get(PAUSED).map(String::as_str) != value {
+        if object.annotations().contains_key(PAUSED) != value.is_some() {
             kind.merge(&object.name_any(), patch.clone()).await?;
         }
     }

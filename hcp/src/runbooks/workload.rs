@@ -95,6 +95,14 @@ impl Workload {
         )))
     }
 
+    /// Refuses if [`stop_all`](Self::stop_all) would delete volumes.
+    pub(super) async fn refuse_volatile_sets(
+        client: &Client,
+        namespace: &str,
+    ) -> Result<(), RunbookError> {
+        Self::list(client, namespace).await?.iter().try_for_each(|(_, it)| refuse_volatile(it))
+    }
+
     /// Refuses if a Deployment that works has pods of an earlier template.
     pub(super) async fn refuse_rollouts(
         client: &Client,

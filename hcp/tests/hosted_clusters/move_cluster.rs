@@ -34,6 +34,12 @@ async fn checks_machines(side: &Side) -> bool {
     !checks.get("prod").await.unwrap().annotations().contains_key("cluster.x-k8s.io/paused")
 }
 
+/// Sets or removes the pause annotation of an object of Cluster API.
+async fn set_pause(api: &Api<DynamicObject>, name: &str, by: Value) {
+    let patch = json!({ "metadata": { "annotations": { "cluster.x-k8s.io/paused": by } } });
+    api.patch(name, &PatchParams::default(), &Patch::Merge(patch)).await.unwrap();
+}
+
 /// Deletes the `HostedControlPlane`. Its finalizer keeps it, as it does until the real operator has removed everything.
 async fn delete_plane(side: &Side) {
     let planes = side.operator.api("HostedControlPlane");
@@ -311,6 +317,22 @@ impl World {
         use_key(&[&self.destination], "key").await;
     }
 
+    /// Checks that an undo leaves the destination as it is, if a stop would delete volumes there.
+    async fn keeps_volumes_of_the_destination(&self) {
+        let labels = json!({ "app": "cache" });
+        let set = json!({ "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": { "name": "cache" }, "spec": {
+            "replicas": 0, "selector": { "matchLabels": labels }, "persistentVolumeClaimRetentionPolicy": { "whenScaled": "Delete" },
+            "template": { "metadata": { "labels": labels }, "spec": { "containers": [{ "name": "a", "image": "a" }] } },
+        } });
+        let sets = self.destination.objects("apps/v1", "StatefulSet");
+        sets.create(&PostParams::default(), &from_value(set).unwrap()).await.unwrap();
+        let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
+        let refused = plan.unwrap().undo(|_| {}).await.unwrap_err().to_string();
+        assert!(refused.contains("cache deletes its volumes"), "{refused}");
+        self.destination.operator.api("HostedCluster").get("prod").await.unwrap();
+        sets.delete("cache", &DeleteParams::default()).await.unwrap();
+    }
+
     /// Changes the release, the key and copies of Secrets just before the cluster is copied.
     async fn refuses_another_release(&self) {
         self.killed_at("copy the machines, paused", true).await;
@@ -469,15 +491,7 @@ impl World {
 
     /// Checks that step 12 waits for a node that its pool no longer counts, until a person expects fewer.
     async fn goes_on_without_a_node(&self) {
-        let pause = async |by: Value| {
-            let patch = json!({ "metadata": { "annotations": { "cluster.x-k8s.io/paused": by } } });
-            let machines = self.destination.machines();
-            machines
-                .patch("computer-1", &PatchParams::default(), &Patch::Merge(patch))
-                .await
-                .unwrap();
-        };
-        pause("alice".into()).await;
+        set_pause(&self.destination.machines(), "computer-1", "alice".into()).await;
         let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
         let (waits, mut waiting) = tokio::sync::mpsc::unbounded_channel();
         tokio::select! {
@@ -490,7 +504,7 @@ impl World {
         assert!(refused.unwrap_err().to_string().contains("has no NodePool worker;"));
         let fewer = |plan: MoveCluster, listener| plan.expecting_nodes("workers", 1).run(listener);
         self.killed_in(fewer, "let the destination look after the machines", true).await;
-        pause(Value::Null).await;
+        set_pause(&self.destination.machines(), "computer-1", Value::Null).await;
     }
 
     /// Checks that the source stays while the pools count nodes that do not reach the destination.
@@ -1137,11 +1151,11 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         lease.metadata.resource_version = None;
         leases.create(&PostParams::default(), &lease).await.unwrap();
         world.keeps_the_key_of_the_destination().await;
+        world.keeps_volumes_of_the_destination().await;
         World::add_broken(&world.destination.objects("apps/v1", "Deployment"), "own").await;
         // Step 12 may have released the health check just before the undo.
         let checks = world.destination.objects("cluster.x-k8s.io/v1beta1", "MachineHealthCheck");
-        let release = json!({ "metadata": { "annotations": { "cluster.x-k8s.io/paused": null } } });
-        checks.patch("prod", &PatchParams::default(), &Patch::Merge(release)).await.unwrap();
+        set_pause(&checks, "prod", Value::Null).await;
         world.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
         // This undo has left etcd on the source down. That must not stop the next one.
         let abandon = |plan: MoveCluster, listener| plan.abandoning_undo().run(listener);
@@ -1240,7 +1254,17 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
         copies.delete("computer-0", &DeleteParams::default()).await.unwrap();
         let computers = world.destination.infrastructure();
         computers.delete("computer-1", &DeleteParams::default()).await.unwrap();
+        // The refusal pauses each copy that has no pause, also if a person has paused its original.
+        set_pause(&copies, "computer-1", "alice".into()).await;
+        set_pause(&computers, "computer-0", Value::Null).await;
+        set_pause(&world.source.infrastructure(), "computer-0", "bob".into()).await;
         let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
+        for (api, name, by) in
+            [(&copies, "computer-1", "alice"), (&computers, "computer-0", "true")]
+        {
+            assert_eq!(api.get(name).await.unwrap().annotations()["cluster.x-k8s.io/paused"], by);
+        }
+        set_pause(&world.source.infrastructure(), "computer-0", Value::Null).await;
         let names = ["Machine computer-0", "AgentMachine computer-1"];
         assert!(names.iter().all(|it| refused.contains(it)), "{refused}");
 

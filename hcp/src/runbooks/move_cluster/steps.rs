@@ -442,8 +442,7 @@ impl MoveCluster {
         let mut changed = objects::changed_computers(&old, &new, &record.run);
         changed.extend(objects::deleted(&old, &new));
         if !changed.is_empty() {
-            objects::pause_machines(&objects::without_held(new, &old, &record.run), Some("true"))
-                .await?;
+            objects::pause_machines(&new, Some("true")).await?;
             return Err(refused(format!(
                 "the destination has created, changed or deleted machines or their owners ({}); the machines are paused now; find out why, then undo the move; if that is refused, {BY_HAND}",
                 changed.join(", ")

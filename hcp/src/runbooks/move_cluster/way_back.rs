@@ -395,6 +395,8 @@ impl MoveCluster {
         if roots.iter().any(is_cluster)
             && let Some(found) = self.namespace_on(destination).await?
         {
+            // A later refusal would leave the destination without its `HostedCluster`.
+            Workload::refuse_volatile_sets(destination, namespace).await?;
             // If somebody has deleted the namespace, the operator has created it again for our copy.
             self.mark_namespace(destination, RUN).await?;
             if found.metadata.deletion_timestamp.is_none() {
