@@ -20,12 +20,13 @@
 //! values that no later process can read, such as the number of replicas before a shutdown. Only the process that holds this
 //! Lease works on the cluster. After a process was killed, the next one waits 30 seconds for the Lease, and reports no progress meanwhile.
 //! The Lease does not keep the store, `with_ca` or other options, so give them to each process.
+//! **Do not delete the Lease after a crash.** Without it, no process can continue or undo the run.
 //!
 //! Use the client of a cluster administrator. A runbook reads Secrets and changes the pods of etcd, and a move creates and deletes namespaces.
 //!
 //! # Giving a run up by hand
 //!
-//! Do this only if neither `run` nor `undo` can end, or if a side is lost. First choose the side of a move that keeps the cluster.
+//! Do this only if neither `run` nor `undo` can end, or if a side or the Lease is lost. First choose the side of a move that keeps the cluster.
 //! **From step 10 on, only the destination has the newest writes, until an undo starts the control plane on the source.**
 //! On the other side, keep the `HostedCluster` paused and scale all Deployments to zero. Otherwise, two
 //! control planes serve the same nodes. Never delete that `HostedCluster` with its finalizers: its operator would end the machines.

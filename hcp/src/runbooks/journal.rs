@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::{POLL, RunbookError, refused};
+use super::{BY_HAND, POLL, RunbookError, refused};
 
 /// The name of the Lease.
 pub(super) const NAME: &str = "hcp-runbook";
@@ -86,6 +86,14 @@ impl<W> Record<W> {
     pub(super) fn replicas_of(&self, workload: &str) -> i32 {
         self.replicas.get(workload).copied().unwrap_or_default()
     }
+}
+
+/// Returns `true` if [`Record::owner`] has made this name.
+pub(super) fn is_run(owner: &PauseOwner) -> bool {
+    owner
+        .as_str()
+        .strip_prefix("hcp-")
+        .is_some_and(|run| run.len() == 8 && u32::from_str_radix(run, 16).is_ok())
 }
 
 /// The Lease of a run that this process holds.
@@ -226,6 +234,12 @@ impl<W: Serialize + DeserializeOwned> Journal<W> {
                     Some(holder) if holder == self.holder => {
                         (self.version, self.uid) =
                             (version(lease.as_ref()), lease.and_then(|it| it.uid()));
+                    }
+                    None if lease.is_none() => {
+                        return Err(refused(format!(
+                            "Lease {}/{NAME} with the record of this run is gone; unless another process has ended the run, {BY_HAND}",
+                            self.namespace
+                        )));
                     }
                     holder => {
                         let holder = holder.unwrap_or_else(|| "another process".to_owned());

@@ -514,8 +514,9 @@ impl MoveCluster {
     /// Checks that the cluster can move, and notes its state. The run may have paused the cluster with an `earlier` record.
     async fn begin(&self, earlier: &Record<Move>) -> Result<Record<Move>, RunbookError> {
         let Self { source, destination, namespace, target, .. } = self;
-        let (cluster, roots, machines) = self.settled().await?;
         let owner = earlier.owner()?;
+        self.refuse_lost_run(&owner).await?;
+        let (cluster, roots, machines) = self.settled().await?;
         if let Some((kind, paused)) =
             roots.iter().find(|(_, root)| was_paused(root, &owner, SystemClock.now()))
         {

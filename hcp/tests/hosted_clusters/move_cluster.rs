@@ -317,6 +317,35 @@ impl World {
         use_key(&[&self.destination], "key").await;
     }
 
+    /// Checks that no plan advises to unpause the source after somebody has deleted the Lease there.
+    async fn warns_without_the_record(&self, sign: &str) {
+        let leases = Api::<Lease>::namespaced(self.source.env.client(), NAMESPACE);
+        let mut lease = leases.get("hcp-runbook").await.unwrap();
+        leases.delete("hcp-runbook", &DeleteParams::default()).await.unwrap();
+        let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
+        let refused = plan.unwrap_err().to_string();
+        assert!(refused.contains(sign) && refused.contains("do not unpause"), "{refused}");
+        lease.metadata.resource_version = None;
+        leases.create(&PostParams::default(), &lease).await.unwrap();
+    }
+
+    /// Checks that an undo does not unpause a running source whose operator would make a new signing key.
+    async fn stays_paused_without_its_key(&self) {
+        let step = "copy Secrets, ConfigMaps and the definition of etcd to the destination";
+        self.killed_at(step, true).await;
+        let (source, destination) = (self.source.env.client(), self.destination.env.client());
+        let undo = async || self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        let keys = self.source.objects("v1", "Secret");
+        let mut key = keys.get("sa-signing-key").await.unwrap();
+        keys.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();
+        assert!(undo().await.unwrap_err().to_string().contains("sa-signing-key is missing"));
+        let cluster = self.source.operator.api("HostedCluster").get("prod").await.unwrap();
+        assert!(paused_until(&cluster).is_some());
+        key.metadata.resource_version = None;
+        keys.create(&PostParams::default(), &key).await.unwrap();
+        undo().await.unwrap();
+    }
+
     /// Checks that an undo leaves the destination as it is, if a stop would delete volumes there.
     async fn keeps_volumes_of_the_destination(&self) {
         let labels = json!({ "app": "cache" });
@@ -994,11 +1023,13 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         assert!(world.source.serves().await);
         overwrite(&world.destination, "ssh-key", "ssh-key").await;
         world.killed_at("start etcd again, without the backup", true).await;
+        world.warns_without_the_record("a move or a restore has paused").await;
         refuses_new_key(&old, "source").await;
         // The destination loses a key of the control plane before its operator starts.
         world.killed_at("copy the machines, paused", true).await;
         new.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();
         world.killed_at("start the control plane on the destination", true).await;
+        world.warns_without_the_record("both sides have").await;
         // Later, the operator would replace a lost key.
         refuses_new_key(&new, "destination").await;
         break_routes(&world.destination).await;
@@ -1090,6 +1121,8 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         assert_eq!(key().await, "b2xk");
         // The only copy of the new value is still there.
         overwrite(&world.destination, "ssh-key", "ssh-key").await;
+
+        world.stays_paused_without_its_key().await;
 
         // The namespace on the destination is now that of another move.
         world.killed_at("back up etcd", true).await;

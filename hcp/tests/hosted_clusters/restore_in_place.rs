@@ -608,7 +608,7 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
         tokio::join!(run, meddle).0.unwrap();
         world.put("later").await;
         let error = (&mut stalled).await.unwrap_err();
-        assert!(matches!(error, RunbookError::Taken { .. }), "{error}");
+        assert!(error.to_string().contains("record of this run is gone"), "{error}");
         let error = stale.run(|_| ()).await.unwrap_err().to_string();
         assert!(error.contains("was changed since this plan"), "{error}");
     };

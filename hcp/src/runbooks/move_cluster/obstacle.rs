@@ -14,6 +14,7 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::Value;
 
+use crate::runbooks::journal;
 use crate::runbooks::objects::{Graph, Objects, condition, references};
 
 /// Returns the reason why a `HostedCluster` cannot move now.
@@ -152,6 +153,16 @@ pub(super) fn was_paused(object: &DynamicObject, owner: &PauseOwner, now: Timest
     })
 }
 
+/// Returns `true` if a runbook has paused the object, but not the run of `owner`.
+pub(super) fn is_held_by_another_run(
+    object: &DynamicObject,
+    owner: &PauseOwner,
+    now: Timestamp,
+) -> bool {
+    marker(object).is_some_and(|it| it.owner != *owner && journal::is_run(&it.owner))
+        && was_paused(object, owner, now)
+}
+
 /// Returns `pausedUntil` as it is without the pause of `owner`.
 pub(super) fn paused_before(object: &DynamicObject, owner: &PauseOwner) -> Option<String> {
     let now = object.data["spec"]["pausedUntil"].as_str().map(str::to_owned);
@@ -160,8 +171,11 @@ pub(super) fn paused_before(object: &DynamicObject, owner: &PauseOwner) -> Optio
 
 /// Returns the marker of the pause, if `owner` has paused the object.
 pub(super) fn marker_of(object: &DynamicObject, owner: &PauseOwner) -> Option<Marker> {
-    let marker = Marker::parse(object.annotations().get(MARKER_ANNOTATION)?);
-    marker.ok().filter(|it| it.owner == *owner)
+    marker(object).filter(|it| it.owner == *owner)
+}
+
+fn marker(object: &DynamicObject) -> Option<Marker> {
+    Marker::parse(object.annotations().get(MARKER_ANNOTATION)?).ok()
 }
 
 #[cfg(test)]

@@ -3,13 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::try_join_all;
+use hcp_core::pause::PauseOwner;
 use hcp_etcd::backup::Backup;
+use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, Preconditions};
 use kube::{Client, ResourceExt as _};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use super::obstacle::is_held_by_another_run;
 use super::way_back::Way;
 use super::writes::GIVE_UP;
 use super::{HYPERSHIFT, Move, MoveCluster, Step, identity};
@@ -117,6 +120,26 @@ impl MoveCluster {
         Err(refused(format!(
             "somebody has taken {} over on the destination, so this move must touch neither side; {BY_HAND}",
             self.target
+        )))
+    }
+
+    /// Refuses to begin if the cluster shows signs of a run without a record. The remedies of other refusals could start a second control plane.
+    pub(super) async fn refuse_lost_run(&self, ours: &PauseOwner) -> Result<(), RunbookError> {
+        let Self { source, destination, target, namespace, .. } = self;
+        let Some(old) = self.clusters(source).get(&target.name).await? else { return Ok(()) };
+        let new = self.clusters(destination).get(&target.name).await?;
+        let sign = if new
+            .is_some_and(|it| infra_id(&it).is_some_and(|id| Some(id) == infra_id(&old)))
+        {
+            format!("both sides have {target} with the same spec.infraID, and no move is on record")
+        } else if is_held_by_another_run(&old, ours, SystemClock.now()) {
+            format!("a move or a restore has paused {target}, and its record is gone")
+        } else {
+            return Ok(());
+        };
+        Err(refused(format!(
+            "{sign} (Lease {namespace}/{} on the source); do not unpause, start or delete anything yet, because another management cluster may serve the same nodes; {BY_HAND}",
+            journal::NAME
         )))
     }
 

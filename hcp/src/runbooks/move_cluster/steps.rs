@@ -131,6 +131,13 @@ impl MoveCluster {
             }
         } else if step >= Step::Unpause {
             self.refuse_overwritten_keys(&record.work).await?;
+            // The operator would replace a lost key at once. The source does not wait for a dead destination.
+            if step == Step::Unpause
+                && let Err(lost @ RunbookError::Refused(_)) =
+                    self.refuse_lost_signers(&record.work, Keeper::Source).await
+            {
+                return Err(lost);
+            }
         }
         // On the way back, the source may run all the time, unless it must get the data of the destination.
         let must_stop = if record.undo {
