@@ -130,6 +130,7 @@ const LAST: usize = STEPS.len() - 1;
 /// - Do not let a pool grow, shrink or roll out a change, and do not delete the cluster, its pools or its machines on either side. The move cannot take that
 ///   back. It stops and names the object, and you may have to [finish by hand](super#giving-a-run-up-by-hand).
 /// - Changes on the source are not copied from step 9 on, and deletions from step 3 on. Wait for step 10, and make them on the destination.
+/// - Until the move has ended, delete a Secret or `ConfigMap` of the cluster on both sides. Otherwise, the move may copy it again.
 /// - Save the routes and load balancers that you have added to the control plane. Step 11 deletes them, and no operator creates them again.
 /// - Your own Deployments and `StatefulSets` in the control plane are not copied. Create them on the destination; step 12 waits for the Deployments.
 /// - If a tool of the destination writes a Secret or `ConfigMap` into the new control-plane namespace, as Istio does, its version stays.
@@ -211,7 +212,7 @@ pub(super) struct Move {
     encryption: Value,
     /// The hashes of the keys that `encryption` names.
     keys: BTreeMap<String, Sha256Digest>,
-    /// The hashes of the CAs and signing keys that step 3 has copied.
+    /// The hashes of the CAs and signing keys that step 3 or 9 has copied.
     #[serde(default)]
     signers: BTreeMap<String, Sha256Digest>,
 }

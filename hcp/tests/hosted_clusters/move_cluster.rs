@@ -128,6 +128,17 @@ impl World {
         forget_the_dead(&self.source.env).await;
     }
 
+    /// Runs a move until its progress shows this problem, and kills it then.
+    async fn waits_with(&self, problem: &str) {
+        let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
+        let (waits, mut waiting) = tokio::sync::mpsc::unbounded_channel();
+        tokio::select! {
+            ended = plan.unwrap().run(|it| waits.send(it.to_string()).unwrap()) => panic!("{ended:?}"),
+            () = async { while !waiting.recv().await.unwrap().contains(problem) {} } => {}
+        }
+        forget_the_dead(&self.source.env).await;
+    }
+
     /// Returns a client of the destination that may read everything, and change nothing.
     async fn reader(&self) -> Client {
         let client = self.destination.env.client();
@@ -521,13 +532,7 @@ impl World {
     /// Checks that step 12 waits for a node that its pool no longer counts, until a person expects fewer.
     async fn goes_on_without_a_node(&self) {
         set_pause(&self.destination.machines(), "computer-1", "alice".into()).await;
-        let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
-        let (waits, mut waiting) = tokio::sync::mpsc::unbounded_channel();
-        tokio::select! {
-            ended = plan.unwrap().run(|it| waits.send(it.to_string()).unwrap()) => panic!("{ended:?}"),
-            () = async { while !waiting.recv().await.unwrap().contains("1 of 2 nodes") {} } => {}
-        }
-        forget_the_dead(&self.source.env).await;
+        self.waits_with("1 of 2 nodes").await;
         let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
         let refused = plan.unwrap().expecting_nodes("worker", 1).run(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("has no NodePool worker;"));
@@ -609,6 +614,13 @@ impl World {
         assert!(refused.unwrap_err().to_string().contains("NodePool workers is missing"));
         let pool = json!({ "metadata": { "name": "workers" }, "spec": spec });
         self.destination.operator.create("NodePool", pool).await.unwrap();
+        // Somebody applies the paused copy of the cluster from a bundle.
+        let copy = self.destination.operator.api("HostedCluster");
+        let until = |until: Value| Patch::Merge(json!({ "spec": { "pausedUntil": until } }));
+        let paused = until("2100-01-01T00:00:00Z".into());
+        copy.patch("prod", &PatchParams::default(), &paused).await.unwrap();
+        self.waits_with("somebody has paused prod").await;
+        copy.patch("prod", &PatchParams::default(), &until(Value::Null)).await.unwrap();
         // The source has the last copy of a Secret.
         let copies = Api::<Secret>::namespaced(destination.clone(), "clusters");
         copies.delete("ssh-key", &DeleteParams::default()).await.unwrap();
@@ -934,13 +946,7 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
         .await
         .unwrap();
         deployments.delete("openshift-apiserver", &DeleteParams::default()).await.unwrap();
-        let (sender, mut missing) = tokio::sync::mpsc::unbounded_channel();
-        let run = plan().await.run(move |it| sender.send(it.missing.map(str::to_owned)).unwrap());
-        tokio::select! {
-            ended = run => panic!("{ended:?}"),
-            () = async { while !missing.recv().await.flatten().is_some_and(|it| it.starts_with("openshift-apiserver has no")) {} } => {}
-        }
-        forget_the_dead(&world.source.env).await;
+        world.waits_with("openshift-apiserver has no").await;
         let sets = world.destination.objects("apps/v1", "StatefulSet");
         sets.delete("etcd", &DeleteParams::default()).await.unwrap();
         let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
@@ -1025,6 +1031,10 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         world.killed_at("start etcd again, without the backup", true).await;
         world.warns_without_the_record("a move or a restore has paused").await;
         refuses_new_key(&old, "source").await;
+        // A person replaces the key on purpose. The move must protect the new one.
+        let key = Patch::Merge(json!({ "data": { "second": "bmV3" } }));
+        old.patch("sa-signing-key", &PatchParams::default(), &key).await.unwrap();
+        new.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();
         // The destination loses a key of the control plane before its operator starts.
         world.killed_at("copy the machines, paused", true).await;
         new.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();
@@ -1221,6 +1231,9 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         // A part that worked on the source does not appear on the destination.
         World::add_broken_deployment(&world.source).await;
         change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;
+        let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/component-finalizer"] } });
+        let deployments = world.source.objects("apps/v1", "Deployment");
+        deployments.patch("broken", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();
         let run = plan().await.abandoning_undo();
         World::waits_for_broken(&world.source, "broken is missing", run, MoveCluster::run).await;
     };
@@ -1254,13 +1267,7 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
             sets.patch("etcd", &PatchParams::default(), &patch).await.unwrap();
         };
         scale(0).await;
-        let (sender, mut steps) = tokio::sync::mpsc::unbounded_channel();
-        let run = plan().await.run(move |it| _ = sender.send(it.to_string()));
-        tokio::select! {
-            ended = run => panic!("{ended:?}"),
-            () = async { while !steps.recv().await.unwrap().contains("does not tell this program") {} } => {}
-        }
-        forget_the_dead(&world.source.env).await;
+        world.waits_with("does not tell this program").await;
         scale(3).await;
         let has_started = async || {
             (sets.get("etcd").await.ok()?.data["status"]["readyReplicas"] == 3).then_some(())

@@ -7,7 +7,6 @@ use kube::{Client, ResourceExt as _};
 
 use super::obstacle::was_paused;
 use super::sides::{is_cluster, nodes};
-use super::steps::PAUSED;
 use super::way_back::Way;
 use super::{Move, MoveCluster, Step, dead_operator};
 use crate::runbooks::fitness::{ESSENTIAL, Needs};
@@ -103,8 +102,7 @@ impl MoveCluster {
         let has_nodes = |pool: &DynamicObject| {
             record.work.nodes.get(&pool.name_any()) > Some(&0) || nodes(pool) > 0
         };
-        let counted = roots.iter().filter(|it| is_cluster(it) || has_nodes(&it.1));
-        let mut counted = counted.filter(|(_, it)| it.data["spec"]["pausedUntil"] != PAUSED);
+        let mut counted = roots.iter().filter(|it| is_cluster(it) || has_nodes(&it.1));
         if let Some((_, root)) = counted.find(|(_, it)| was_paused(it, &owner, SystemClock.now())) {
             return Ok(Some(why_paused(root)));
         }
@@ -124,7 +122,9 @@ impl MoveCluster {
         let deployments = Objects::new(&self.source, &self.namespace, "apps/v1", "Deployment");
         let mut new = deployments.at(&self.destination).list().await?;
         new.retain(|it| stopped_replicas(it).is_none());
-        let old = deployments.list().await?.into_iter().map(|it| it.name_any());
+        // The operator that would remove a finalizer on the source is stopped.
+        let old = deployments.list().await?.into_iter();
+        let old = old.filter(|it| it.metadata.deletion_timestamp.is_none()).map(|it| it.name_any());
         let mut old = old.filter(|it| record.work.working.contains(it));
         Ok(old.find(|name| new.iter().all(|it| it.name_any() != *name)).map(|name| {
             format!("Deployment {name} is missing or stopped on the destination; look at the log of control-plane-operator there; if no operator creates {name}, create it there yourself, or delete it on the source")

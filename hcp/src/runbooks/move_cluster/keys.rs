@@ -61,7 +61,10 @@ impl MoveCluster {
         lost.retain(|name, hash| kept.get(name).map_or(keeper != Keeper::Copy, |it| it != hash));
         if !lost.is_empty() {
             let left = self.signers(leaves).await?;
-            lost.retain(|name, hash| left.get(name) == Some(hash));
+            // A key that a person has replaced on purpose may have no other copy.
+            lost.retain(|name, hash| {
+                left.get(name).is_some_and(|it| it == hash || !kept.contains_key(name))
+            });
         }
         let Some(name) = lost.keys().next() else { return Ok(()) };
         Err(refused(format!(

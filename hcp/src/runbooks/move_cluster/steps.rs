@@ -26,7 +26,7 @@ use crate::runbooks::workload::Workload;
 use crate::runbooks::{BY_HAND, LONGEST, Runbook, RunbookError, TURN, has_lost, pause, refused};
 
 /// The pause of the copies on the destination. No person sets such a time, so the pause of a person is recognised, and stays.
-pub(super) const PAUSED: &str = "2100-01-01T00:00:00Z";
+const PAUSED: &str = "2100-01-01T00:00:00Z";
 
 impl Runbook for MoveCluster {
     type Step = Step;
@@ -232,6 +232,7 @@ impl MoveCluster {
                 // A certificate may have been renewed since the first copy, but no CA.
                 self.refuse_lost_signers(&record.work, Keeper::Copy).await?;
                 self.copy_settings(record).await?;
+                record.work.signers = self.signers(destination).await?;
                 let machines = objects::machines(source, namespace).await?;
                 objects::copy_machines(&machines, destination, &record.run).await?;
                 record.work.has_machines = true;
