@@ -406,7 +406,7 @@ impl MoveCluster {
     /// From step 10 on, an undo ends only when the source works, and waits two minutes for the nodes, while the API already serves.
     /// An earlier undo does not wait for the nodes, nor for parts of the control plane that were broken before the move.
     ///
-    /// If the destination does not answer, this depends on how far the move has come. Before step 10, the cluster works on the source
+    /// If the destination does not answer, this depends on how far the move has come. Until step 9 has ended, the cluster works on the source
     /// again at once, and only the last step waits for the destination. Later, the destination may own the machines, so the source must
     /// not start before the destination has stopped. If the destination is gone for good, [give the run
     /// up](super#giving-a-run-up-by-hand): the cluster then has the data of step 4. It also gets these data back if somebody has deleted the control-plane namespace on the destination.

@@ -1035,6 +1035,13 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         let key = Patch::Merge(json!({ "data": { "second": "bmV3" } }));
         old.patch("sa-signing-key", &PatchParams::default(), &key).await.unwrap();
         new.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();
+        // A tool of the destination creates its own key, which must not become the only one.
+        let own = json!({ "metadata": { "name": "sa-signing-key" }, "data": { "key": "b3du" } });
+        new.create(&PostParams::default(), &from_value(own).unwrap()).await.unwrap();
+        let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
+        let refused = refused.unwrap_err().to_string();
+        assert!(refused.contains("Secret clusters-prod/sa-signing-key"), "{refused}");
+        new.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();
         // The destination loses a key of the control plane before its operator starts.
         world.killed_at("copy the machines, paused", true).await;
         new.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();

@@ -7,6 +7,7 @@ use kube::api::DynamicObject;
 use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
+use super::keys::SIGNERS;
 use super::stopped::STOPPED;
 use super::{HYPERSHIFT, Move, MoveCluster};
 use crate::runbooks::journal::{self, Record};
@@ -115,7 +116,7 @@ impl MoveCluster {
     }
 
     /// Returns `true` if a tool of the destination has put its own version of this Secret or `ConfigMap` into the new namespace, as Istio
-    /// does with its CA. The keys and certificates of the control plane have an owner, and never count.
+    /// does with its CA. Signing keys never count, nor do the objects that the control plane owns.
     async fn is_injected(
         &self,
         record: &Record<Move>,
@@ -124,6 +125,7 @@ impl MoveCluster {
     ) -> Result<bool, RunbookError> {
         if kind.namespace != self.namespace
             || !["Secret", "ConfigMap"].contains(&kind.resource.kind.as_str())
+            || SIGNERS.contains(&original.name_any().as_str())
             || original.owner_references().iter().any(|it| it.api_version == HYPERSHIFT)
         {
             return Ok(false);

@@ -16,7 +16,7 @@ use crate::runbooks::objects::{self, Objects};
 use crate::runbooks::{RunbookError, refused};
 
 /// The Secrets of the control plane that `HyperShift` creates once, and on which etcd, nodes and tokens depend.
-const SIGNERS: [&str; 6] = [
+pub(super) const SIGNERS: [&str; 6] = [
     "root-ca",
     "etcd-signer",
     "sa-signing-key",

@@ -372,7 +372,8 @@ impl MoveCluster {
         &self,
         record: &Record<Move>,
     ) -> Result<Option<Namespace>, RunbookError> {
-        let found = self.namespace_on(&self.destination).await?;
+        let found = self.namespace_on(&self.destination).await;
+        let found = found.map_err(|error| error.on("destination"))?;
         Ok(found.filter(|it| objects::is_of(it, &record.run) || it.uid() == record.work.namespace))
     }
 
