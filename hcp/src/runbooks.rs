@@ -127,7 +127,7 @@ pub enum RunbookError {
         missing: String,
     },
     /// The Kubernetes API refused a request, or did not answer.
-    #[error("cannot {what}; check the connection and the permissions")]
+    #[error("cannot {what}; if this lasts, check the connection and the permissions")]
     Api {
         /// The request.
         what: String,

@@ -708,7 +708,7 @@ impl fmt::Display for MoveCluster {
         f.write_str(if self.gives_up_destination || self.record.work.is_given_up && done > 0 {
             "`undo` loses all writes on the destination. Afterwards, restart the kubelets and all other clients that have used it."
         } else if undo {
-            "This move is being undone."
+            "This move is being undone. After a stop of the control plane, the API is down until its start on the source has ended."
         } else if done >= LAST {
             "The cluster runs on the destination, and `undo` is no longer possible."
         } else {

@@ -17,7 +17,9 @@ use crate::runbooks::workload::stopped_replicas;
 use crate::runbooks::{RunbookError, refused};
 
 /// The remedy if the destination has lost its data.
-const LOST: &str = "undo the move; in its last step, delete the Lease hcp-runbook on the destination and restore the newest backup there instead";
+const LOST: &str = "undo the move";
+/// The remedy for lost data in the last step, which has no undo.
+const LOST_LATE: &str = "delete the Lease hcp-runbook on the destination, restore the newest backup there, and continue the move";
 /// The remedy if the source has lost its data on the way back.
 const LOST_BACK: &str = "delete the Lease hcp-runbook on the source, scale kube-apiserver up there, restore the newest backup, and release the cluster as in \"Giving a run up by hand\" in the documentation of hcp::runbooks";
 
@@ -55,7 +57,12 @@ impl Record<Move> {
         };
         // Before its first backup, the move has stopped nothing.
         let Some(revision) = revision else { return Needs::default() };
-        let needs = Needs::data(revision, if self.undo { LOST_BACK } else { LOST });
+        let remedy = match step {
+            _ if self.undo => LOST_BACK,
+            Step::RemoveSource => LOST_LATE,
+            _ => LOST,
+        };
+        let needs = Needs::data(revision, remedy);
         if starts_api {
             return needs;
         }

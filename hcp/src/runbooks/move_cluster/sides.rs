@@ -424,34 +424,34 @@ pub(super) fn releases(cluster: &DynamicObject) -> String {
 pub(super) async fn remove_namespace(client: &Client, old: &Namespace) -> Result<(), RunbookError> {
     let namespaces = Api::<Namespace>::all(client.clone());
     let name = &old.name_any();
-    let failed = || RunbookError::api(format!("delete namespace {name}"));
-    let begun = Instant::now();
-    while let Some(namespace) = namespaces.get_opt(name).await.map_err(failed())? {
-        if namespace.uid() != old.uid() {
-            break;
-        }
-        if namespace.metadata.deletion_timestamp.is_none() {
+    let delete = async || {
+        let found = namespaces.get_opt(name).await?.filter(|it| it.uid() == old.uid());
+        if found.as_ref().is_some_and(|it| it.metadata.deletion_timestamp.is_none()) {
             let this = Preconditions { uid: old.uid(), resource_version: None };
-            let this = DeleteParams::default().preconditions(this);
-            namespaces.delete(name, &this).await.map_err(failed())?;
+            namespaces.delete(name, &DeleteParams::default().preconditions(this)).await?;
         }
-        if begun.elapsed() > PATIENCE {
-            let conditions = namespace.status.and_then(|status| status.conditions);
-            let waits = conditions.into_iter().flatten().filter(|it| it.status == "True");
-            let missing = waits.filter_map(|it| it.message).collect::<Vec<_>>().join("; ");
-            return Err(RunbookError::Stuck {
-                step: "delete the old control-plane namespace",
-                missing,
-            });
+        Ok(found)
+    };
+    let begun = Instant::now();
+    loop {
+        let found = delete().await.map_err(RunbookError::api(format!("delete namespace {name}")));
+        match found {
+            Ok(None) => return Ok(()),
+            _ if begun.elapsed() <= PATIENCE => sleep(POLL).await,
+            found => {
+                let conditions = found?.and_then(|it| it.status?.conditions);
+                let waits = conditions.into_iter().flatten().filter(|it| it.status == "True");
+                let missing = waits.filter_map(|it| it.message).collect::<Vec<_>>().join("; ");
+                let step = "delete the old control-plane namespace";
+                return Err(RunbookError::Stuck { step, missing });
+            }
         }
-        sleep(POLL).await;
     }
-    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
-    use hcp_testkit::KubeEnv;
+    use hcp_testkit::{Harm, KubeEnv, KubeFault, faulty_client};
 
     use super::*;
 
@@ -462,7 +462,10 @@ mod tests {
         let namespaces = Api::<Namespace>::all(env.client());
         let mut old = namespaces.get("clusters-prod").await.unwrap();
         old.metadata.uid = Some("0b33c66f-37da-462e-b9f8-fc3b1bc86cca".to_owned());
-        remove_namespace(&env.client(), &old).await.unwrap();
+        // A lost answer must not turn a finished move into an error.
+        let mut faults = Some(KubeFault::After(Harm::Lost));
+        let (client, _) = faulty_client(&env.client(), move |_| faults.take());
+        remove_namespace(&client, &old).await.unwrap();
         let new = namespaces.get("clusters-prod").await.unwrap();
         assert_eq!(new.metadata.deletion_timestamp, None);
     }
