@@ -615,3 +615,6 @@ fn hash(text: &str) -> String {
     let digest = Sha256::digest(text);
     format!("{:08x}", u32::from_be_bytes([digest[0], digest[1], digest[2], digest[3]]))
 }
+
+#[cfg(test)]
+mod released;

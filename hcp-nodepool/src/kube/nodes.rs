@@ -515,4 +515,35 @@ mod tests {
         node.annotations_mut().insert(DRAIN_ASKED.to_owned(), "true".to_owned());
         assert!(!has_unasked_pods(&node, &drain, &pods, at(60)));
     }
+
+    #[test]
+    fn a_drain_of_the_release_is_recognised_as_ours() {
+        let node: KubeNode =
+            serde_json::from_str(include_str!("../../tests/data/released/drained-node.json"))
+                .unwrap();
+        assert!(is_cordoned(&node) && !is_cordoned_by_others(&node));
+        let times = [DRAIN_STARTED, DRAIN_CONTINUED, DRAIN_ENDED]
+            .map(|name| time(&node, name).unwrap().to_string());
+        assert_eq!(
+            times,
+            [
+                "2026-12-28T07:33:00.213822061Z",
+                "2026-12-28T07:33:00.213822061Z",
+                "2026-12-28T07:33:00.552081948Z"
+            ]
+        );
+        assert_eq!(
+            [DRAIN_ASKED, MACHINE_DELETED].map(|name| &node.annotations()[name]),
+            ["true", ""]
+        );
+        // An undisturbed drain does not write these.
+        assert_eq!(
+            [DRAIN_FIRST_ENDED, DRAIN_HELD, CORDONED_BEFORE],
+            [
+                "hcp-nodepool/drain-first-ended",
+                "hcp-nodepool/drain-held",
+                "hcp-nodepool/cordoned-before"
+            ]
+        );
+    }
 }
