@@ -244,6 +244,12 @@ impl ObservedCluster {
 }
 
 impl ObservedNodePool {
+    /// Returns the condition at which the operator stops working on the pool. It then neither pauses its machines nor counts its nodes.
+    #[must_use]
+    pub fn blocked_by(&self) -> Option<&Condition> {
+        Round::of(&self.observed.conditions).stopped_by()
+    }
+
     /// Reads a `NodePool`.
     ///
     /// # Errors
