@@ -69,6 +69,7 @@ pub mod recovery;
 pub mod snapshot;
 mod time;
 mod topology;
+mod version;
 
 pub use jiff;
 #[cfg(feature = "metrics")]
@@ -76,8 +77,8 @@ pub use prometheus_client;
 
 pub use clock::{Clock, SystemClock};
 pub use diagnosis::{
-    ClusterState, Diagnosis, DiagnosisPolicy, Evidence, History, MemberDiagnosis, MemberState,
-    diagnose,
+    ClusterState, Diagnosis, DiagnosisPolicy, Evidence, History, KnownBug, MemberDiagnosis,
+    MemberState, diagnose,
 };
 #[cfg(feature = "grpc")]
 pub use grpc::{Client, ClientError, ClientOptions, SavedSnapshot, Secret, Tls, TlsError, Write};

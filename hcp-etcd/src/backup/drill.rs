@@ -21,6 +21,8 @@ use super::{Backup, BackupError, BackupStore};
 
 /// The member's peer URL. No process listens there, not even a real etcd of this machine.
 const PEER: &str = "http://localhost:1";
+/// The file of the socket for clients. etcd 3.5.12 demands the form `host:port` even here.
+const SOCKET: &str = "client:0";
 /// The time limit for etcd's start, because etcd reads all keys first.
 const PATIENCE: Duration = Duration::from_secs(10 * 60);
 const POLL: Duration = Duration::from_millis(100);
@@ -53,7 +55,7 @@ impl BackupStore {
     pub async fn drill(&self, backup: &Backup) -> Result<Drill, BackupError> {
         let began = Instant::now();
         let scratch = self.scratch()?;
-        if SocketAddr::from_pathname(scratch.path().join("client")).is_err() {
+        if SocketAddr::from_pathname(scratch.path().join(SOCKET)).is_err() {
             let problem =
                 "the path of the scratch directory is too long for a socket; choose a shorter one";
             return Err(BackupError::Config(problem.to_owned()));
@@ -92,7 +94,8 @@ impl Server {
         let child = command
             .current_dir(directory)
             .args(["--name=drill", "--data-dir=data", "--log-level=warn"])
-            .args(["--listen-client-urls=unix://client", "--listen-peer-urls=unix://peer"])
+            .arg(format!("--listen-client-urls=unix://{SOCKET}"))
+            .arg("--listen-peer-urls=unix://peer:0")
             .arg("--advertise-client-urls=http://localhost:2379")
             .arg(format!("--initial-advertise-peer-urls={PEER}"))
             .arg(format!("--initial-cluster=drill={PEER}"))
@@ -105,7 +108,7 @@ impl Server {
 
     /// Returns the number of keys and the revision, once etcd answers.
     async fn count(&mut self, directory: &Path) -> Result<(u64, u64), String> {
-        let socket = format!("unix://{}", directory.join("client").display());
+        let socket = format!("unix://{}", directory.join(SOCKET).display());
         let endpoint = Endpoint::from_shared(socket).map_err(|error| error.to_string())?;
         let channel = Channel::Tonic(endpoint.connect_lazy());
         let mut client = Client::from_channel(channel, None).await.map_err(|e| e.to_string())?;
@@ -125,9 +128,7 @@ impl Server {
             };
             if let Ok(Some(status)) = self.0.try_wait() {
                 let log = std::fs::read_to_string(directory.join("log")).unwrap_or_default();
-                let panic = log.lines().find(|line| line.starts_with("panic: "));
-                let cause = panic.or_else(|| log.lines().last()).unwrap_or_default();
-                return Err(format!("etcd ended with {status}: {cause}"));
+                return Err(format!("etcd ended with {status}: {}", cause(&log)));
             }
             if Instant::now() > deadline {
                 return Err(format!("etcd does not answer: {problem}"));
@@ -151,6 +152,15 @@ impl Server {
     }
 }
 
+/// Returns the line of a log that says why etcd has ended. A stack follows a panic, and the usage follows a refused flag.
+fn cause(log: &str) -> &str {
+    let is_cause = |line: &&str| {
+        ["panic: ", "invalid value ", "flag provided "].iter().any(|start| line.starts_with(start))
+    };
+    let mut lines = log.lines().filter(|line| !line.trim().is_empty());
+    lines.clone().find(is_cause).or_else(|| lines.next_back()).unwrap_or("it printed nothing")
+}
+
 impl Drop for Server {
     fn drop(&mut self) {
         self.stop();
@@ -165,5 +175,23 @@ impl fmt::Display for Drill {
             "{backup}\n  restored in {:.1} s: etcd has {keys} keys at revision {revision}",
             took.as_secs_f64()
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_cause_of_an_exit_is_never_empty() {
+        for (log, expected) in [
+            (
+                "invalid value \"x\" for flag -y\nUsage:\n\n  etcd [flags]\n\n",
+                "invalid value \"x\" for flag -y",
+            ),
+            ("started\npanic: page 3\n\ngoroutine 1\n", "panic: page 3"),
+            ("started\nfatal\n\n", "fatal"),
+            ("", "it printed nothing"),
+        ] {
+            assert_eq!(super::cause(log), expected);
+        }
     }
 }

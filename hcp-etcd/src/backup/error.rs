@@ -77,4 +77,12 @@ pub enum BackupError {
         /// The reason of the operating system.
         source: io::Error,
     },
+    /// A newer version of this crate has written a manifest.
+    #[error("{object} has format {format}, which this version cannot read; update this program")]
+    NewerFormat {
+        /// The manifest.
+        object: String,
+        /// Its format.
+        format: u32,
+    },
 }

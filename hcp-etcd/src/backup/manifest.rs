@@ -11,6 +11,8 @@ use crate::snapshot::{EncryptionKey, Sha256Digest};
 use crate::time::{after, whole_seconds};
 use crate::topology::{ClusterId, MemberName};
 
+use super::BackupError;
+
 /// The format that this version writes. Raise it if an older version would misread a manifest.
 pub(super) const FORMAT: u32 = 1;
 /// The greatest difference between two clocks that count as right, as for S3.
@@ -76,16 +78,19 @@ impl Backup {
         directory(&self.cluster).join(format!("{slot}.json"))
     }
 
-    /// Parses a manifest.
-    pub(super) fn parse(json: &[u8]) -> Result<Self, String> {
+    /// Parses the manifest that is stored as `object`.
+    pub(super) fn parse(json: &[u8], object: &Path) -> Result<Self, BackupError> {
         #[derive(Deserialize)]
         struct Header {
             format: u32,
         }
-        let broken = |error: serde_json::Error| format!("is no manifest ({error})");
+        let broken = |error| BackupError::Manifest {
+            object: object.to_string(),
+            problem: format!("is no manifest ({error})"),
+        };
         let Header { format } = serde_json::from_slice(json).map_err(broken)?;
         if format > FORMAT {
-            return Err(format!("has format {format}, which this version cannot read"));
+            return Err(BackupError::NewerFormat { object: object.to_string(), format });
         }
         serde_json::from_slice(json).map_err(broken)
     }

@@ -150,8 +150,7 @@ impl BackupStore {
     /// Reads a manifest, or returns `None` if it was deleted meanwhile.
     pub(super) async fn manifest(&self, path: Path) -> Result<Option<Backup>, BackupError> {
         let Some((json, _)) = self.small(&path).await? else { return Ok(None) };
-        let mut backup = Backup::parse(&json)
-            .map_err(|problem| BackupError::Manifest { object: path.to_string(), problem })?;
+        let mut backup = Backup::parse(&json, &path)?;
         if backup.manifest_path() != path {
             let problem = format!("is a copy of {}", backup.manifest_path());
             return Err(BackupError::Manifest { object: path.to_string(), problem });

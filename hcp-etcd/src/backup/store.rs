@@ -78,6 +78,8 @@ pub(super) struct Found {
     unusable: Vec<Path>,
     /// The reason why a manifest cannot be used.
     error: Option<BackupError>,
+    /// The manifests of a newer format. They are unusable, too.
+    newer: Vec<String>,
 }
 
 impl Found {
@@ -245,7 +247,8 @@ impl BackupStore {
     }
 
     /// Returns the backups of a cluster, newest first. A backup with a missing or incomplete snapshot does not count. A
-    /// backup from the future comes last, because a clock was wrong.
+    /// backup from the future comes last, because a clock was wrong. Backups of a newer format are left out: see
+    /// [`list_newer_formats`](Self::list_newer_formats).
     ///
     /// # Errors
     /// [`BackupError::Manifest`] if a manifest is damaged, or belongs to another cluster. It may be that of the newest
@@ -253,6 +256,17 @@ impl BackupStore {
     pub async fn list(&self, cluster: &str) -> Result<Vec<Backup>, BackupError> {
         let found = self.find(cluster).await?;
         found.error.map_or(Ok(found.backups), Err)
+    }
+
+    /// Returns the names of the manifests that only a newer version of this crate can read, newest first. If there are any, the
+    /// first backup of [`list`](Self::list) may not be the newest one. [`prune`](Self::prune) leaves their files alone.
+    ///
+    /// # Errors
+    /// [`BackupError`] if the store fails.
+    pub async fn list_newer_formats(&self, cluster: &str) -> Result<Vec<String>, BackupError> {
+        let mut newer = self.find(cluster).await?.newer;
+        newer.sort_by(|a, b| b.cmp(a));
+        Ok(newer)
     }
 
     /// Finds the backups of a cluster, even if some are damaged.
@@ -269,6 +283,7 @@ impl BackupStore {
         let read: Vec<_> = stream::iter(reading).buffer_unordered(8).collect().await;
 
         let (mut backups, mut unusable, mut problem) = (Vec::new(), Vec::new(), None);
+        let mut newer = Vec::new();
         for (manifest, path) in read {
             match manifest {
                 Ok(Some(backup)) if is_complete(&backup, &files) => backups.push(backup),
@@ -277,13 +292,16 @@ impl BackupStore {
                 Err(error) => {
                     warn!(%error, "this backup does not count");
                     unusable.push(path);
-                    problem = Some(error);
+                    match error {
+                        BackupError::NewerFormat { object, .. } => newer.push(object),
+                        error => problem = Some(error),
+                    }
                 }
             }
         }
         let now = SystemClock.now();
         backups.sort_by_key(|backup: &Backup| Reverse((!backup.is_from_future(now), backup.time)));
-        Ok(Found { files, backups, unusable, error: problem })
+        Ok(Found { files, backups, unusable, error: problem, newer })
     }
 
     /// Reads a backup to its end, and proves that it is unaltered.

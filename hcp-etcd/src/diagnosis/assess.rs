@@ -138,6 +138,7 @@ pub fn diagnose(
     Diagnosis {
         at: observation.at,
         made_at: now,
+        known_bugs: super::KnownBug::among(observation),
         cluster,
         cluster_id: identity.cluster_id,
         quorum,

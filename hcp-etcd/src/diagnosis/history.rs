@@ -23,7 +23,7 @@ const REPLACEMENT_MEMORY: Duration = Duration::from_secs(6 * 60 * 60);
 /// recoveries refuse more actions.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(default)]
+#[serde(from = "StoredHistory")]
 pub struct History {
     /// The time of the last diagnosis.
     pub seen_at: Option<Timestamp>,
@@ -40,6 +40,20 @@ pub struct History {
     pub contained: BTreeSet<String>,
     /// The history of each member.
     pub members: BTreeMap<MemberName, MemberHistory>,
+}
+
+/// A [`History`] as any version has stored it.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct StoredHistory {
+    seen_at: Option<Timestamp>,
+    high_water: Option<HighWater>,
+    quorum_lost_since: Option<Timestamp>,
+    compacted_at: Option<Timestamp>,
+    contained: BTreeSet<String>,
+    members: BTreeMap<MemberName, MemberHistory>,
+    /// The earliest form has this in place of `high_water`.
+    cluster_id: Option<ClusterId>,
 }
 
 /// The furthest position of a cluster. A cluster that is behind this position has lost a part of its history.
@@ -168,6 +182,36 @@ pub struct Joining {
     pub received: u64,
     /// The time of the last progress.
     pub advanced_at: Timestamp,
+}
+
+impl From<StoredHistory> for History {
+    fn from(stored: StoredHistory) -> Self {
+        let StoredHistory {
+            seen_at,
+            high_water,
+            quorum_lost_since,
+            compacted_at,
+            contained,
+            members,
+            cluster_id,
+        } = stored;
+        let earliest = cluster_id.map(|cluster_id| HighWater {
+            cluster_id,
+            position: Position::default(),
+            listed: members.len(),
+            fell_to: None,
+            overwritten: false,
+            accepted_at: None,
+        });
+        Self {
+            seen_at,
+            high_water: high_water.or(earliest),
+            quorum_lost_since,
+            compacted_at,
+            contained,
+            members,
+        }
+    }
 }
 
 impl History {

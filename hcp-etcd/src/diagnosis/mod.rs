@@ -4,6 +4,7 @@
 //! also finds members that answer, but hold different data, or form clusters of their own.
 
 mod assess;
+mod bugs;
 mod evidence;
 mod history;
 mod identity;
@@ -23,6 +24,7 @@ use crate::time::whole_seconds;
 use crate::topology::{ClusterId, MemberId, MemberName};
 
 pub use assess::diagnose;
+pub use bugs::KnownBug;
 pub use evidence::Evidence;
 pub use history::{Heard, HighWater, History, Joining, MemberHistory};
 pub use lineage::LostHistory;
@@ -70,6 +72,9 @@ pub struct Diagnosis {
     pub leader: Option<MemberName>,
     /// The alarms that are raised, whichever member they accuse.
     pub alarms: Vec<Alarm>,
+    /// The known bugs of the versions that the members run.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub known_bugs: BTreeSet<KnownBug>,
     /// The result of comparing the members' stores.
     pub stores: Stores,
     /// The evidence that another cluster answers than before, or that the cluster lacks a part of its data.
@@ -475,6 +480,6 @@ impl fmt::Display for Diagnosis {
             }
             writeln!(f)?;
         }
-        Ok(())
+        self.known_bugs.iter().try_for_each(|bug| writeln!(f, "  known bug of this etcd: {bug}"))
     }
 }

@@ -9,7 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use kube::api::{Api, ObjectMeta, PostParams};
 use kube::{Client, ResourceExt};
 
-use crate::diagnosis::History;
+use crate::recovery::stored::{decode, encode};
 use crate::recovery::{Holder, Logbook, LogbookError, LogbookStore};
 
 const NAME: &str = "hcp-etcd";
@@ -40,11 +40,9 @@ impl LeaseLogbook {
         let annotations = lease.annotations();
         let mut logbook = Logbook::default();
         if let Some(history) = annotations.get(HISTORY) {
-            logbook.history = serde_json::from_str::<History>(history).map_err(|error| {
-                LogbookError::Failed(format!(
-                    "annotation {HISTORY} of Lease {NAME} is damaged ({error}); remove it, then patience begins anew"
-                ))
-            })?;
+            logbook.history =
+                decode(history.as_bytes(), &format!("annotation {HISTORY} of Lease {NAME}"))
+                    .map_err(LogbookError::Failed)?;
         }
         logbook.hands_off = annotations.get(HANDS_OFF).cloned();
         let spec = lease.spec.unwrap_or_default();
@@ -56,18 +54,21 @@ impl LeaseLogbook {
     }
 
     async fn write(&self, logbook: &Logbook) -> Result<String, LogbookError> {
-        let history = serde_json::to_string(&logbook.history)
-            .map_err(|error| LogbookError::Failed(error.to_string()))?;
-        let mut annotations = vec![(HISTORY.to_owned(), history)];
+        // The Lease may have annotations and fields of a newer version.
+        let stored = self.leases.get_opt(NAME).await.map_err(|error| failed(&error))?;
+        let mut stored = stored.unwrap_or_default();
+        if stored.resource_version().unwrap_or_default() != logbook.version {
+            return Err(LogbookError::Conflict);
+        }
+        let annotations = stored.annotations_mut();
+        let history =
+            encode(&logbook.history, annotations.get(HISTORY).map_or(b"{}", String::as_bytes))
+                .map_err(|error| LogbookError::Failed(error.to_string()))?;
+        annotations.insert(HISTORY.to_owned(), history.to_string());
+        annotations.remove(HANDS_OFF);
         annotations.extend(logbook.hands_off.clone().map(|why| (HANDS_OFF.to_owned(), why)));
         let lease = Lease {
-            metadata: ObjectMeta {
-                name: Some(NAME.to_owned()),
-                annotations: Some(annotations.into_iter().collect()),
-                resource_version: Some(logbook.version.clone())
-                    .filter(|version| !version.is_empty()),
-                ..ObjectMeta::default()
-            },
+            metadata: ObjectMeta { name: Some(NAME.to_owned()), ..stored.metadata },
             spec: Some(LeaseSpec {
                 holder_identity: logbook.holder.as_ref().map(|holder| holder.replica.clone()),
                 renew_time: logbook.holder.as_ref().map(|holder| MicroTime(holder.until)),

@@ -16,6 +16,8 @@ use tokio::sync::Mutex;
 
 use crate::diagnosis::History;
 
+use super::stored::{decode, encode};
+
 /// The records about one cluster.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -145,18 +147,16 @@ impl LogbookFile {
         self.directory.join("logbook.json")
     }
 
-    fn read(&self) -> Result<Logbook, LogbookError> {
+    /// Returns the logbook, and its JSON.
+    fn read(&self) -> Result<(Logbook, Vec<u8>), LogbookError> {
         let path = self.path();
-        match std::fs::read(&path) {
-            Ok(text) => serde_json::from_slice(&text).map_err(|error| {
-                LogbookError::Failed(format!(
-                    "{} is damaged ({error}); move it away, then patience begins anew",
-                    path.display()
-                ))
-            }),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Logbook::default()),
-            Err(error) => Err(failed(&path, &error)),
-        }
+        let json = match std::fs::read(&path) {
+            Ok(json) => json,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => b"{}".to_vec(),
+            Err(error) => return Err(failed(&path, &error)),
+        };
+        let logbook = decode(&json, &path.display().to_string()).map_err(LogbookError::Failed)?;
+        Ok((logbook, json))
     }
 
     fn write(&self, mut logbook: Logbook) -> Result<String, LogbookError> {
@@ -168,7 +168,8 @@ impl LogbookFile {
             .and_then(|()| private.clone().truncate(false).open(self.directory.join("lock")))
             .and_then(|file| file.lock().map(|()| file));
         let _lock = locked.map_err(|error| failed(&path, &error))?;
-        if self.read()?.version != logbook.version {
+        let (stored, json) = self.read()?;
+        if stored.version != logbook.version {
             return Err(LogbookError::Conflict);
         }
         let number = logbook.version.parse::<u64>().unwrap_or(0);
@@ -176,7 +177,7 @@ impl LogbookFile {
         let mut replace = || {
             let new = path.with_extension("new");
             let mut file = private.truncate(true).open(&new)?;
-            file.write_all(&serde_json::to_vec_pretty(&logbook)?)?;
+            file.write_all(&serde_json::to_vec_pretty(&encode(&logbook, &json)?)?)?;
             file.sync_all()?;
             std::fs::rename(&new, &path)?;
             File::open(&self.directory)?.sync_all()
@@ -200,7 +201,7 @@ impl LogbookFile {
 
 impl LogbookStore for LogbookFile {
     fn load(&self) -> BoxFuture<'_, Result<Logbook, LogbookError>> {
-        Box::pin(self.off_thread(Self::read))
+        Box::pin(self.off_thread(|file| Ok(file.read()?.0)))
     }
 
     fn save<'a>(&'a self, logbook: &'a Logbook) -> BoxFuture<'a, Result<String, LogbookError>> {

@@ -21,6 +21,8 @@ mod reason;
 #[cfg(feature = "grpc")]
 mod shelf;
 mod steps;
+#[cfg(feature = "grpc")]
+pub(crate) mod stored;
 
 pub use control::{
     ApiError, ApiErrorKind, ClusterApi, ControlAction, ControlError, Depth, MemberControl, SetAside,

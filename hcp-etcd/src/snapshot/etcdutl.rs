@@ -4,6 +4,8 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
+use crate::version::parse;
+
 use super::VerifiedSnapshot;
 use super::restore::{RestoreError, RestoreMember};
 
@@ -96,14 +98,6 @@ impl Etcdutl {
     fn error(&self, problem: String) -> RestoreError {
         RestoreError::Etcdutl { path: self.path.clone(), problem }
     }
-}
-
-/// Parses the numbers of a version such as `3.5.30` or `3.6.0-rc.1`.
-fn parse(version: &str) -> Option<[u32; 3]> {
-    let numbers = version.trim().split(['-', '+']).next()?;
-    let mut numbers = numbers.split('.').map(|number| number.parse().ok());
-    let version = [numbers.next()??, numbers.next()??, numbers.next()??];
-    numbers.next().is_none().then_some(version)
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ pub struct SnapshotMember {
     pub peer_urls: Vec<String>,
     /// The URLs for clients. There are none until the member has started for the first time.
     pub client_urls: Vec<String>,
-    /// `true` if the member does not vote.
+    /// `true` if the member does not vote. Before 3.5.24, etcd may leave this set after a promotion.
     pub is_learner: bool,
 }
 

@@ -312,7 +312,8 @@ fn left_out(old: &[SnapshotMember], members: &[RestoreMember]) -> Vec<String> {
         let mut same = members.iter().filter(|member| old.name == member.name.as_str());
         same.any(|member| old.peer_urls.iter().any(|url| member.peer_url.is_same_as(url)))
     };
-    let voters: Vec<_> = old.iter().filter(|old| !old.is_learner).collect();
+    // Before 3.5.24, etcd may not store a promotion. So each learner that has ever started may be a voter.
+    let voters: Vec<_> = old.iter().filter(|old| !old.is_learner || !old.name.is_empty()).collect();
     let mut others: Vec<_> = voters.iter().filter(|old| !is_restored(old)).collect();
     others.sort_by_key(|other| &other.name);
     if others.len() == voters.len() || members.len() >= quorum_size(voters.len()) {

@@ -112,6 +112,11 @@ fn a_minority_is_not_restored_while_the_others_could_go_on() {
     });
     let old: Vec<_> = old.collect();
     assert_eq!(left_out(&old, &members[..1]), ["etcd-1", "etcd-2"]);
+    for promoted in [0..1, 1..3, 0..3] {
+        let mut stale = old.clone();
+        stale[promoted].iter_mut().for_each(|member| member.is_learner = true);
+        assert_eq!(left_out(&stale, &members[..1]), ["etcd-1", "etcd-2"]);
+    }
     let copy = RestoreMember::new("etcd-0", "http://localhost:1", "/copy").unwrap();
     for members in [&members[..], &members[1..], &[copy]] {
         assert_eq!(left_out(&old, members), Vec::<String>::new(), "{members:?}");
