@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use crate::TestkitError;
 
 /// The oldest etcd that the tests support.
-const OLDEST_ETCD: [u64; 3] = [3, 5, 26];
+const OLDEST_ETCD: [u64; 3] = [3, 5, 12];
 
 /// The paths of etcd's programs.
 #[non_exhaustive]
@@ -22,22 +22,31 @@ pub struct EtcdAssets {
 }
 
 impl EtcdAssets {
-    /// Finds all three programs. Each must be version 3.5.26 or newer.
+    /// Finds all three programs. They must have the same version, 3.5.12 or newer.
     ///
     /// # Errors
-    /// [`TestkitError::AssetMissing`] if a program is missing or too old.
+    /// [`TestkitError::AssetMissing`] if a program is missing, or has the wrong version.
     pub fn find() -> Result<Self, TestkitError> {
+        let etcd = find_asset("etcd", |path| supported_version(path, "--version").map(drop))?;
+        let server = supported_version(&etcd, "--version").map_err(TestkitError::Unexpected)?;
+        let fits = |tool: &Path| {
+            let is_same = supported_version(tool, "version")? == server;
+            is_same
+                .then_some(())
+                .ok_or_else(|| format!("has another version than {}", etcd.display()))
+        };
         Ok(Self {
-            etcd: find_asset("etcd", |path| is_new_enough(path, "--version"))?,
-            etcdctl: find_asset("etcdctl", |path| is_new_enough(path, "version"))?,
-            etcdutl: find_asset("etcdutl", |path| is_new_enough(path, "version"))?,
+            etcdctl: find_asset("etcdctl", fits)?,
+            etcdutl: find_asset("etcdutl", fits)?,
+            etcd,
         })
     }
 }
 
 /// Returns the first program with this name that `check` accepts.
 ///
-/// The search covers `$KUBEBUILDER_ASSETS`, then the directories of `PATH`, then `target/assets` of this workspace.
+/// The search covers `$KUBEBUILDER_ASSETS`, then the directories of `PATH`, then `target/assets` of this workspace. No other
+/// program ever stands in for one in `$KUBEBUILDER_ASSETS`.
 ///
 /// # Errors
 /// [`TestkitError::AssetMissing`] with every rejected file and its problem.
@@ -45,7 +54,22 @@ pub fn find_asset(
     name: &str,
     check: impl Fn(&Path) -> Result<(), String>,
 ) -> Result<PathBuf, TestkitError> {
-    find_first(&[name.to_owned()], check)
+    find_given(env::var_os("KUBEBUILDER_ASSETS").map(PathBuf::from), name, check)
+}
+
+fn find_given(
+    folder: Option<PathBuf>,
+    name: &str,
+    check: impl Fn(&Path) -> Result<(), String>,
+) -> Result<PathBuf, TestkitError> {
+    let Some(given) = folder.map(|folder| folder.join(name)).filter(|path| path.is_file()) else {
+        return find_first(&[name.to_owned()], check);
+    };
+    check(&given).map_err(|problem| TestkitError::AssetMissing {
+        name: name.to_owned(),
+        looked: format!("{} {problem}", given.display()),
+    })?;
+    Ok(given)
 }
 
 /// Like [`find_asset`], for a program with several names. All places are searched for the first name before the second.
@@ -79,7 +103,7 @@ fn asset_dirs() -> Vec<PathBuf> {
     dirs
 }
 
-fn is_new_enough(program: &Path, flag: &str) -> Result<(), String> {
+fn supported_version(program: &Path, flag: &str) -> Result<[u64; 3], String> {
     let output = Command::new(program)
         .arg(flag)
         .env("ETCDCTL_API", "3")
@@ -90,9 +114,9 @@ fn is_new_enough(program: &Path, flag: &str) -> Result<(), String> {
     let version = parse_version(&text).ok_or("prints no version")?;
     if version < OLDEST_ETCD {
         let [major, minor, patch] = version;
-        return Err(format!("is {major}.{minor}.{patch}, older than 3.5.26"));
+        return Err(format!("is {major}.{minor}.{patch}, older than 3.5.12"));
     }
-    Ok(())
+    Ok(version)
 }
 
 /// Returns the version in output such as `etcd Version: 3.5.30`.
@@ -129,5 +153,17 @@ mod tests {
         assert!(error.to_string().contains("cargo xtask assets"), "{error}");
         let error = find_asset("sh", |_| Err("is the wrong one".to_owned())).unwrap_err();
         assert!(error.to_string().contains("is the wrong one"), "{error}");
+    }
+
+    #[test]
+    fn a_given_program_is_never_replaced_by_one_from_the_path() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("sh"), "").unwrap();
+        let check = |path: &Path| {
+            if path.starts_with(&folder) { Err("is too old".to_owned()) } else { Ok(()) }
+        };
+        find_given(None, "sh", check).unwrap();
+        let error = find_given(Some(folder.path().to_owned()), "sh", check).unwrap_err();
+        assert!(error.to_string().contains("is too old"), "{error}");
     }
 }

@@ -1,14 +1,17 @@
 //! [`HostedEtcd`]: the etcd of a hosted cluster in its control-plane namespace.
 
 mod container;
+pub(crate) mod images;
 mod kubelet;
-mod objects;
-mod pod;
+pub(crate) mod objects;
+pub(crate) mod pod;
+mod server;
 mod storage;
 
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::path::Path;
+use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -22,7 +25,10 @@ use tokio::sync::{mpsc, oneshot};
 use crate::attach::ClientTls;
 use crate::ports::Ports;
 use crate::{EtcdAssets, KubeEnv, Pki, TestkitError, eventually};
+use images::{Images, PlayedImages};
 use kubelet::{Kubelet, Node, Order};
+
+pub use server::KubeletServer;
 
 /// The label that all etcd pods have.
 const SELECTOR: &str = "app=etcd";
@@ -105,7 +111,7 @@ impl HostedEtcd {
         let dir = temporary_directory()?;
         let pki = Pki::new(&dir.path().join("pki"), "etcd-signer")?;
         let tls = objects::write(env, &namespace, name, members, &pki).await?;
-        let etcd = Self::play(env, namespace, members, tls, dir)?;
+        let etcd = Self::play(env, namespace, members, tls, dir, Arc::new(PlayedImages))?;
         etcd.wait_ready().await?;
         Ok(etcd)
     }
@@ -117,15 +123,24 @@ impl HostedEtcd {
     pub async fn on(&self, env: &KubeEnv) -> Result<Self, TestkitError> {
         objects::write_node(&env.client()).await?;
         let dir = temporary_directory()?;
-        Self::play(env, self.namespace.clone(), self.members, self.tls.clone(), dir)
+        Self::play(
+            env,
+            self.namespace.clone(),
+            self.members,
+            self.tls.clone(),
+            dir,
+            Arc::new(PlayedImages),
+        )
     }
 
-    fn play(
+    /// Runs the pods that are bound to the node in one namespace.
+    pub(crate) fn play(
         env: &KubeEnv,
         namespace: String,
         members: usize,
         tls: ClientTls,
         dir: TempDir,
+        images: Arc<dyn Images>,
     ) -> Result<Self, TestkitError> {
         env.controller_manager_log()?;
         let mut ports = Ports::default();
@@ -133,6 +148,7 @@ impl HostedEtcd {
         let node = Node {
             namespace: namespace.clone(),
             assets: EtcdAssets::find()?,
+            images,
             network,
             tls: tls.clone(),
             dir: dir.path().to_owned(),
@@ -156,6 +172,12 @@ impl HostedEtcd {
     #[must_use]
     pub fn namespace(&self) -> &str {
         &self.namespace
+    }
+
+    /// Returns the files that a client of the members needs.
+    #[must_use]
+    pub const fn client_tls(&self) -> &ClientTls {
+        &self.tls
     }
 
     /// Returns a client that talks only to the member in this pod.
@@ -213,6 +235,30 @@ impl HostedEtcd {
         self.order(move |kubelet| kubelet.destroy_volume(&pod)).await
     }
 
+    /// Kills the etcd process of a pod, and overwrites the beginning of its database. etcd then fails at each start.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the pod does not run.
+    pub async fn corrupt_database(&self, pod: &str) -> Result<(), TestkitError> {
+        let pod = pod.to_owned();
+        self.order(move |kubelet| kubelet.corrupt_database(&pod)).await
+    }
+
+    /// Gives the pods addresses at which nothing listens, as a laptop or another cluster sees them. The members stay
+    /// reachable through the API server's port-forward, as long as the returned server lives.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the program `hcp-kubelet` is missing.
+    pub async fn hide_pods(&self) -> Result<KubeletServer, TestkitError> {
+        let server = KubeletServer::start(&self.kube, self.dir.path()).await?;
+        self.order(|kubelet| {
+            kubelet.hide_addresses();
+            Ok(())
+        })
+        .await?;
+        Ok(server)
+    }
+
     /// Holds back the volume of a pod, or releases it. A new pod of this name waits until its volume is released.
     ///
     /// # Errors
@@ -254,7 +300,7 @@ impl HostedEtcd {
     }
 }
 
-fn temporary_directory() -> Result<TempDir, TestkitError> {
+pub(crate) fn temporary_directory() -> Result<TempDir, TestkitError> {
     let dir = tempfile::Builder::new().prefix("hcp-hosted-etcd-").tempdir();
     dir.map_err(TestkitError::io("make a directory", Path::new("temporary")))
 }
@@ -302,6 +348,11 @@ impl Network {
         Ok(self.host(10 + ordinal.ok_or_else(no_pod)?))
     }
 
+    /// Returns an address at which nothing listens, for the status of a hidden pod.
+    fn decoy(self, pod: Ipv4Addr) -> Ipv4Addr {
+        self.host(pod.octets()[3] + 50)
+    }
+
     /// The largest number of pods in a network.
     const PODS: u8 = 10;
 
@@ -318,7 +369,9 @@ impl Network {
             let address = self.host(10 + ordinal);
             format!("{address} etcd-{ordinal}.etcd-discovery.{namespace}.svc\n")
         });
-        let service = ready.iter().map(|address| format!("{address} etcd-client\n"));
+        let service = ready.iter().map(|address| {
+            format!("{address} etcd-client.{namespace}.svc\n{address} etcd-client\n")
+        });
         format!("{localhost} localhost\n") + &pods.chain(service).collect::<String>()
     }
 }

@@ -235,7 +235,8 @@ impl<F: FnMut(&KubeCall) -> Option<KubeFault>> Script<F> {
     pub(crate) fn next<B>(&mut self, request: &Request<B>) -> Option<KubeFault> {
         self.calls += 1;
         let is_dry = request.uri().query().is_some_and(|query| query.contains("dryRun="));
-        let is_write = request.method() != Method::GET && !is_dry;
+        let is_question = request.uri().path().ends_with("/selfsubjectaccessreviews");
+        let is_write = request.method() != Method::GET && !is_dry && !is_question;
         self.writes += usize::from(is_write);
         (self.decide)(&KubeCall {
             number: self.calls,

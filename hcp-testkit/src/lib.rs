@@ -15,6 +15,8 @@
 //! [`KubeEnv`] is a real `kube-apiserver` with its own etcd. [`faulty_client`] loses, delays and refuses requests to
 //! it, and [`HostedEtcd`] runs the etcd of a hosted cluster in its pods.
 //!
+//! The module `hypershift` (a feature) runs whole management clusters with the real operators.
+//!
 //! Large functions return a boxed future. Their code is then compiled once in this crate, and not again in every test.
 //!
 //! [`Prometheus`] starts a server with the configuration of a test, and sends it queries. [`Registry`] is an image
@@ -30,6 +32,8 @@ mod damage;
 mod error;
 mod eventually;
 mod hosted_etcd;
+#[cfg(feature = "hypershift")]
+pub mod hypershift;
 mod kube_env;
 mod kube_faults;
 mod membership;
@@ -54,7 +58,7 @@ pub use cluster::EtcdCluster;
 pub use damage::FlipTarget;
 pub use error::TestkitError;
 pub use eventually::eventually;
-pub use hosted_etcd::HostedEtcd;
+pub use hosted_etcd::{HostedEtcd, KubeletServer};
 pub use kube_env::{KubeAssets, KubeEnv, KubeEnvBuilder};
 pub use kube_faults::{
     Harm, KubeCall, KubeFault, KubeFaults, fast_clock_client, faulty_client, frozen_clock_client,

@@ -75,7 +75,12 @@ impl S3Server {
         service.set_auth(SimpleAuth::from_single(Self::KEY_ID, Self::SECRET));
         let faults = Arc::new(Faults::default());
         let mut task = JoinSet::new();
-        task.spawn(accept(listener, acceptor(&pki)?, service.build(), Arc::clone(&faults)));
+        task.spawn(accept(
+            listener,
+            acceptor(&pki.server_cert("s3", "s3")?)?,
+            service.build(),
+            Arc::clone(&faults),
+        ));
 
         let mut config = S3Config::new(BUCKET, "us-east-1");
         config.endpoint = Some(format!("https://localhost:{port}"));
@@ -126,9 +131,8 @@ impl S3Server {
     }
 }
 
-fn acceptor(pki: &Pki) -> Result<TlsAcceptor, TestkitError> {
+pub(crate) fn acceptor(files: &crate::Certificate) -> Result<TlsAcceptor, TestkitError> {
     let unexpected = |error: &dyn std::fmt::Display| TestkitError::Unexpected(error.to_string());
-    let files = pki.server_cert("s3", "s3")?;
     let chain = CertificateDer::from_pem_file(&files.cert).map_err(|error| unexpected(&error))?;
     let key = PrivateKeyDer::from_pem_file(&files.key).map_err(|error| unexpected(&error))?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());

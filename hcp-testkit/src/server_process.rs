@@ -87,9 +87,14 @@ impl ServerProcess {
 
     /// Sends `SIGTERM`.
     pub(crate) fn terminate(&self) -> Result<(), TestkitError> {
+        self.signal(Signal::TERM)
+    }
+
+    /// Sends a signal. Succeeds if the process is gone.
+    pub(crate) fn signal(&self, signal: Signal) -> Result<(), TestkitError> {
         let failed =
             |error: Errno| TestkitError::io("stop the server that writes", &self.log)(error.into());
-        match kill_process(Pid::from_child(&self.child), Signal::TERM) {
+        match kill_process(Pid::from_child(&self.child), signal) {
             Ok(()) | Err(Errno::SRCH) => Ok(()),
             Err(error) => Err(failed(error)),
         }

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::kubelet::Node;
+use super::server::Logs;
 use crate::TestkitError;
 use crate::server_process::ServerProcess;
 
@@ -44,6 +45,7 @@ exec "$@"
 pub(super) struct Container {
     process: Option<ServerProcess>,
     started: Option<(Timestamp, Instant)>,
+    logs: Option<Logs>,
     starts: u32,
     failures: u32,
     /// The time before which it must not be started again.
@@ -100,6 +102,9 @@ impl Container {
         self.process = Some(ServerProcess::start("etcd", command, &dir)?);
         self.started = Some((super::pod::now(), Instant::now()));
         self.starts += 1;
+        let Surroundings { node, pod, address, .. } = around;
+        self.logs =
+            Some(Logs::publish(&node.dir, pod, *address, &spec.name, &dir.join("etcd.log"))?);
         Ok(())
     }
 
@@ -110,6 +115,7 @@ impl Container {
         };
         let Some(status) = process.exit_status()? else { return Ok(()) };
         let log = process.log()?;
+        self.logs.iter().try_for_each(|logs| logs.keep_previous(&log))?;
         self.process = None;
         self.last_exit = Some(json!({
             "exitCode": exit_code(status),
@@ -135,11 +141,13 @@ impl Container {
     }
 
     /// Returns the container's status as the API shows it.
-    pub(super) fn status(&self, spec: &Spec, pod: &str, ready: bool) -> Value {
+    pub(super) fn status(&self, spec: &Spec, pod: &Pod, ready: bool) -> Value {
         let waiting = |reason: &str, message: String| json!({ "waiting": { "reason": reason, "message": message } });
+        let has_ended = self.has_succeeded() || runs_once(pod);
+        let pod = pod.name_any();
         let state = match (&self.process, self.started, &self.last_exit) {
             (Some(_), Some((started, _)), _) => json!({ "running": { "startedAt": started } }),
-            (_, _, Some(exit)) if self.has_succeeded() => json!({ "terminated": exit }),
+            (_, _, Some(exit)) if has_ended => json!({ "terminated": exit }),
             (_, _, Some(_)) => {
                 let backoff = backoff(self.failures).as_secs();
                 let name = &spec.name;
@@ -149,7 +157,7 @@ impl Container {
             }
             _ => waiting("PodInitializing", String::new()),
         };
-        let last = self.last_exit.as_ref().filter(|_| !self.has_succeeded());
+        let last = self.last_exit.as_ref().filter(|_| !has_ended);
         let process = self.process.as_ref().map(|process| format!("process://{}", process.id()));
         json!({
             "name": spec.name,
@@ -208,6 +216,11 @@ fn expand(text: &str, variables: &[(String, String)]) -> String {
     let replace =
         |text: String, (name, value): &(String, String)| text.replace(&format!("$({name})"), value);
     variables.iter().fold(text.to_owned(), replace)
+}
+
+/// Returns `true` if the containers of the pod are not started again.
+pub(super) fn runs_once(pod: &Pod) -> bool {
+    pod.spec.as_ref().is_some_and(|spec| spec.restart_policy.as_deref() == Some("Never"))
 }
 
 fn backoff(failures: u32) -> Duration {

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::sync::Arc;
 
 use futures_util::future::join_all;
 use k8s_openapi::api::core::v1::Pod;
@@ -12,19 +13,19 @@ use kube::{Client, ResourceExt};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
+use super::images::Images;
+use super::objects::NODE;
 use super::pod::PodRun;
-use super::{Network, SELECTOR, storage};
+use super::{Network, storage};
 use crate::attach::ClientTls;
 use crate::{EtcdAssets, TestkitError};
-
-/// The pause between two rounds.
-const ROUND: Duration = Duration::from_millis(300);
 
 /// The machine on which the pods of one namespace run.
 #[derive(Debug)]
 pub(super) struct Node {
     pub(super) namespace: String,
     pub(super) assets: EtcdAssets,
+    pub(super) images: Arc<dyn Images>,
     pub(super) network: Network,
     pub(super) tls: ClientTls,
     pub(super) dir: PathBuf,
@@ -43,9 +44,11 @@ pub(super) struct Order {
 pub(super) struct Faults {
     pub(super) held_volumes: BTreeSet<String>,
     pub(super) failing_starts: BTreeSet<String>,
+    /// `true` if all pods report an address at which nothing listens.
+    pub(super) hides_addresses: bool,
 }
 
-/// Runs the etcd pods of one namespace.
+/// Runs the pods of one namespace.
 pub(super) struct Kubelet {
     client: Client,
     node: Node,
@@ -76,7 +79,7 @@ impl Kubelet {
     pub(super) async fn run(mut self, mut orders: mpsc::Receiver<Order>) {
         loop {
             self.problem = self.sync().await.err();
-            match timeout(ROUND, orders.recv()).await {
+            match timeout(self.node.images.round(), orders.recv()).await {
                 Ok(Some(Order { act, done })) => {
                     let mut result = act(&mut self);
                     if result.is_ok() {
@@ -95,19 +98,21 @@ impl Kubelet {
         let Self { client, node, faults, runs, claims, .. } = self;
         *claims = storage::sync(client, &node.namespace, &node.dir).await?;
         let api = Api::<Pod>::namespaced(client.clone(), &node.namespace);
-        let pods = api.list(&ListParams::default().labels(SELECTOR)).await;
+        let pods = api.list(&ListParams::default().fields(&format!("spec.nodeName={NODE}"))).await;
         let pods = pods.map_err(TestkitError::kube("list pods"))?;
-        let pods: BTreeMap<_, _> =
-            pods.into_iter().map(|pod| (pod.uid().unwrap_or_default(), pod)).collect();
+        let pods: BTreeMap<_, _> = pods
+            .into_iter()
+            .map(|pod| (pod.uid().unwrap_or_default(), node.images.adapt(pod)))
+            .collect();
         // A pod that was deleted without grace leaves its processes behind. Dropping a run kills them.
         runs.retain(|uid, _| pods.contains_key(uid));
         for (uid, pod) in &pods {
             if !runs.contains_key(uid) {
-                runs.insert(uid.clone(), PodRun::new(node, pod)?);
+                runs.insert(uid.clone(), PodRun::new(node, pod));
             }
         }
         let ready: Vec<_> =
-            runs.values().filter(|run| run.is_ready()).map(PodRun::address).collect();
+            runs.values().filter(|run| run.is_ready_member()).map(PodRun::address).collect();
         let round = Round { client, api: &api, node, faults, claims, ready: &ready };
         let synced =
             runs.iter_mut().zip(pods.values()).map(|((_, run), pod)| run.sync(&round, pod));
@@ -126,11 +131,28 @@ impl Kubelet {
 
     pub(super) fn destroy_volume(&mut self, pod: &str) -> Result<(), TestkitError> {
         self.kill(pod)?;
-        let no_volume = || TestkitError::Unexpected(format!("{pod} has no volume"));
-        let directory = self.claims.get(&format!("data-{pod}")).ok_or_else(no_volume)?;
+        let directory = self.volume(pod)?;
         std::fs::remove_dir_all(directory)
             .and_then(|()| std::fs::create_dir(directory))
             .map_err(TestkitError::io("empty the volume", directory))
+    }
+
+    pub(super) fn corrupt_database(&mut self, pod: &str) -> Result<(), TestkitError> {
+        self.kill(pod)?;
+        let database = self.volume(pod)?.join("data/member/snap/db");
+        let file = std::fs::OpenOptions::new().write(true).open(&database);
+        // These are the two meta pages.
+        file.and_then(|file| file.write_all_at(&[0xa5; 8192], 0))
+            .map_err(TestkitError::io("overwrite", &database))
+    }
+
+    fn volume(&self, pod: &str) -> Result<&PathBuf, TestkitError> {
+        let no_volume = || TestkitError::Unexpected(format!("{pod} has no volume"));
+        self.claims.get(&format!("data-{pod}")).ok_or_else(no_volume)
+    }
+
+    pub(super) const fn hide_addresses(&mut self) {
+        self.faults.hides_addresses = true;
     }
 
     pub(super) fn hold_volume(&mut self, pod: String, held: bool) {

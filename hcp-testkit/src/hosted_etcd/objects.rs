@@ -16,7 +16,7 @@ use crate::attach::ClientTls;
 use crate::{Certificate, KubeEnv, Pki, TestkitError};
 
 /// The name of the node on which all pods run.
-const NODE: &str = "etcd-node";
+pub(crate) const NODE: &str = "etcd-node";
 const CONTROL_PLANES: &str = "hostedcontrolplanes.hypershift.openshift.io";
 
 /// Prepares an empty member for joining a running cluster, like `HyperShift`'s init container: it removes the member
@@ -86,7 +86,7 @@ pub(super) async fn write(
 }
 
 /// Writes the node on which all pods run.
-pub(super) async fn write_node(client: &Client) -> Result<(), TestkitError> {
+pub(crate) async fn write_node(client: &Client) -> Result<(), TestkitError> {
     let node = json!({ "metadata": { "name": NODE } });
     exists_is_fine(create(client, "v1", "Node", None, node).await).map(drop)
 }

@@ -13,7 +13,7 @@ use kube::api::{Api, DeleteParams, Patch, PatchParams, Preconditions};
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
-use super::container::{Container, Surroundings};
+use super::container::{Container, Surroundings, runs_once};
 use super::kubelet::{Node, Round};
 use super::objects::absent_is_fine;
 use crate::TestkitError;
@@ -26,6 +26,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct PodRun {
     name: String,
     address: Ipv4Addr,
+    /// `true` if the pod runs etcd.
+    is_member: bool,
     /// Init containers first.
     containers: Vec<Container>,
     member: Option<Client>,
@@ -36,10 +38,12 @@ pub(super) struct PodRun {
 }
 
 impl PodRun {
-    pub(super) fn new(node: &Node, pod: &Pod) -> Result<Self, TestkitError> {
+    pub(super) fn new(node: &Node, pod: &Pod) -> Self {
         let name = pod.name_any();
-        Ok(Self {
-            address: node.network.address(&name)?,
+        let member = node.network.address(&name).ok();
+        Self {
+            address: member.unwrap_or_else(|| node.network.host(1)),
+            is_member: member.is_some(),
             name,
             containers: specs(pod).map(|_| Container::default()).collect(),
             member: None,
@@ -47,7 +51,7 @@ impl PodRun {
             kill_at: None,
             conditions: BTreeMap::new(),
             reported: Value::Null,
-        })
+        }
     }
 
     pub(super) fn name(&self) -> &str {
@@ -58,8 +62,8 @@ impl PodRun {
         self.address
     }
 
-    pub(super) const fn is_ready(&self) -> bool {
-        self.ready
+    pub(super) const fn is_ready_member(&self) -> bool {
+        self.is_member && self.ready
     }
 
     pub(super) fn kill(&mut self) -> Result<(), TestkitError> {
@@ -75,7 +79,7 @@ impl PodRun {
             return self.end(round, pod).await;
         }
         let started = self.start_due(round, pod).await;
-        self.ready = self.answers(round).await;
+        self.ready = self.answers(round, pod).await;
         self.report(round, pod).await?;
         started
     }
@@ -89,7 +93,7 @@ impl PodRun {
             if is_init && container.has_succeeded() {
                 continue;
             }
-            if container.is_due() {
+            if container.is_due() && !(runs_once(pod) && container.has_started()) {
                 let Some(volumes) = mount(round, pod).await? else { break };
                 let around = Surroundings {
                     node: round.node,
@@ -100,7 +104,7 @@ impl PodRun {
                         &round.node.namespace,
                         self.address,
                         round.ready,
-                    ),
+                    ) + &round.node.images.hosts(),
                 };
                 let fail = round.faults.failing_starts.contains(&self.name);
                 container.start(spec, &around, fail && !is_init)?;
@@ -114,11 +118,14 @@ impl PodRun {
     }
 
     /// Asks the member for a serializable read, as `HyperShift`'s readiness probe does.
-    async fn answers(&mut self, round: &Round<'_>) -> bool {
+    async fn answers(&mut self, round: &Round<'_>, pod: &Pod) -> bool {
         if !self.containers.last().is_some_and(Container::is_running) {
             return false;
         }
         let node = round.node;
+        if !self.is_member {
+            return self.ready || node.images.is_ready(pod);
+        }
         if self.member.is_none() {
             let client = super::connect(&node.tls, node.network, &node.namespace, &self.name);
             self.member = client.await.ok();
@@ -132,19 +139,18 @@ impl PodRun {
     async fn report(&mut self, round: &Round<'_>, pod: &Pod) -> Result<(), TestkitError> {
         let inits = inits(pod);
         let initialized = self.containers.iter().take(inits).all(Container::has_succeeded);
-        let runs = self.containers.iter().skip(inits).any(Container::has_started);
         let has_address = self.containers.iter().any(Container::has_started);
         let statuses: Vec<_> = specs(pod)
             .zip(&self.containers)
             .enumerate()
             .map(|(index, (spec, container))| {
                 let ready = if index < inits { container.has_succeeded() } else { self.ready };
-                container.status(spec, &self.name, ready)
+                container.status(spec, pod, ready)
             })
             .collect();
         let (init_statuses, main_statuses) = statuses.split_at(inits.min(statuses.len()));
         let mut status = json!({
-            "phase": if runs { "Running" } else { "Pending" },
+            "phase": self.phase(pod),
             "hostIP": "127.0.0.1",
             "initContainerStatuses": init_statuses,
             "containerStatuses": main_statuses,
@@ -156,8 +162,11 @@ impl PodRun {
             ]),
         });
         if has_address {
-            status["podIP"] = json!(self.address);
-            status["podIPs"] = json!([{ "ip": self.address }]);
+            let is_hidden = round.faults.hides_addresses;
+            let address =
+                if is_hidden { round.node.network.decoy(self.address) } else { self.address };
+            status["podIP"] = json!(address);
+            status["podIPs"] = json!([{ "ip": address }]);
         }
         if status == self.reported {
             return Ok(());
@@ -168,6 +177,15 @@ impl PodRun {
         absent_is_fine(patched).map_err(TestkitError::kube("write the status of a pod"))?;
         self.reported = status;
         Ok(())
+    }
+
+    fn phase(&self, pod: &Pod) -> &'static str {
+        match self.containers.get(inits(pod)).filter(|main| main.has_started()) {
+            None => "Pending",
+            Some(main) if main.is_running() || !runs_once(pod) => "Running",
+            Some(main) if main.has_succeeded() => "Succeeded",
+            Some(_) => "Failed",
+        }
     }
 
     fn conditions(&mut self, all: [(&'static str, bool); 4]) -> Vec<Value> {
@@ -268,6 +286,6 @@ async fn write_files(
 
 /// Returns the time that a status shows.
 #[expect(clippy::disallowed_methods, reason = "a kubelet writes the time of its machine")]
-pub(super) fn now() -> Timestamp {
+pub(crate) fn now() -> Timestamp {
     Timestamp::now()
 }

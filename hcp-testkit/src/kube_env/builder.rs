@@ -26,6 +26,7 @@ use crate::{Certificate, EtcdCluster, KubeAssets, Pki, TestkitError};
 pub struct KubeEnvBuilder {
     controller_manager: bool,
     apiserver_args: Vec<String>,
+    controller_manager_args: Vec<String>,
 }
 
 /// The files in the directory of an environment.
@@ -51,6 +52,13 @@ impl KubeEnvBuilder {
     #[must_use]
     pub fn apiserver_arg(mut self, arg: impl Into<String>) -> Self {
         self.apiserver_args.push(arg.into());
+        self
+    }
+
+    /// Adds an argument for `kube-controller-manager`.
+    #[must_use]
+    pub fn controller_manager_arg(mut self, arg: impl Into<String>) -> Self {
+        self.controller_manager_args.push(arg.into());
         self
     }
 
@@ -83,7 +91,8 @@ impl KubeEnvBuilder {
         wait_healthy(&mut apiserver, &client, "/readyz", deadline).await?;
         let mut controller_manager = None;
         if self.controller_manager {
-            let command = layout.controller_manager(controllers_port);
+            let mut command = layout.controller_manager(controllers_port);
+            command.args(&self.controller_manager_args);
             let process = ServerProcess::start("kube-controller-manager", command, layout.dir)?;
             let process = controller_manager.insert(process);
             let client = files.access.client(self::uri(controllers_port)?)?;

@@ -1,0 +1,234 @@
+//! [`RealImages`]: the pods of a management cluster that run real programs, and their commands on this machine.
+
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use k8s_openapi::api::core::v1::{
+    ConfigMapVolumeSource, Container, EnvVar, Pod, SecretVolumeSource, Volume, VolumeMount,
+};
+use kube::api::ObjectMeta;
+
+use super::assets::Assets;
+use super::cloud::HOSTS;
+use super::objects::CONTROL_PLANE;
+use crate::hosted_etcd::images::Images;
+
+/// The longest time in which a pod may end, in seconds. No load balancer has to drain here.
+const LONGEST_GRACE: i64 = 15;
+/// The arguments of the hosted kube-apiserver. OpenShift's own one needs a configuration that the plain one cannot read.
+const API_SERVER_ARGUMENTS: &str = "
+    --etcd-prefix=kubernetes.io --etcd-cafile=/etc/etcd-ca/ca.crt
+    --etcd-certfile=/etc/etcd-client-tls/etcd-client.crt --etcd-keyfile=/etc/etcd-client-tls/etcd-client.key
+    --tls-cert-file=/etc/kas-server-private-crt/tls.crt --tls-private-key-file=/etc/kas-server-private-crt/tls.key
+    --client-ca-file=/etc/client-ca/ca.crt --authorization-mode=RBAC
+    --service-account-issuer=https://oidc.lab.test/prod
+    --service-account-key-file=/etc/sa-signing-key/service-account.pub
+    --service-account-signing-key-file=/etc/sa-signing-key/service-account.key
+    --encryption-provider-config=/etc/kas-secret-encryption-config/config.yaml
+    --service-cluster-ip-range=172.31.0.0/16 --advertise-address=127.0.0.1 --endpoint-reconciler-type=none
+    --disable-admission-plugins=TaintNodesByCondition --enable-priority-and-fairness=false
+    --permit-port-sharing --permit-address-sharing --shutdown-send-retry-after";
+
+/// A program that a pod really runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Program {
+    /// etcd, or a script in its image.
+    Etcd,
+    EtcdRecovery,
+    HyperShiftOperator,
+    ControlPlaneOperator,
+    ClusterApi,
+    ApiServer,
+}
+
+#[derive(Debug)]
+pub(super) struct RealImages {
+    pub(super) assets: Assets,
+    /// The number of the management cluster. The operator of the first one converts objects of Cluster API for all.
+    pub(super) number: u8,
+    pub(super) kubeconfig: PathBuf,
+    /// The directory with the files of the cloud.
+    pub(super) files: PathBuf,
+}
+
+impl Program {
+    /// Returns the program of a pod and the name of its container, or `None` if the pod only has to look ready.
+    pub(super) fn of(pod: &Pod) -> Option<(Self, &'static str)> {
+        let labels = pod.metadata.labels.as_ref()?;
+        Some(match labels.get("app").or_else(|| labels.get("job-name"))?.as_str() {
+            "etcd" | "hcp-trial" => (Self::Etcd, "etcd"),
+            "etcd-recovery" => (Self::EtcdRecovery, "etcd-recovery"),
+            "operator" => (Self::HyperShiftOperator, "operator"),
+            "control-plane-operator" => (Self::ControlPlaneOperator, "control-plane-operator"),
+            "cluster-api" => (Self::ClusterApi, "manager"),
+            "kube-apiserver" => (Self::ApiServer, "kube-apiserver"),
+            _ => return None,
+        })
+    }
+}
+
+impl RealImages {
+    /// Returns the address whose port 6443 all hosted kube-apiservers share.
+    pub(super) const fn api_address(&self) -> Ipv4Addr {
+        Ipv4Addr::new(127, 0, 1, self.number + 1)
+    }
+
+    /// Returns the file of a program, and the arguments that it needs besides those of its pod.
+    fn command(&self, program: Program, pod: &ObjectMeta) -> Option<(&Path, Vec<String>)> {
+        let words = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+        let files = self.files.display();
+        Some(match program {
+            Program::Etcd => return None,
+            Program::EtcdRecovery => (&self.assets.hypershift_operator, Vec::new()),
+            Program::HyperShiftOperator => {
+                let mut arguments =
+                    vec![format!("--oidc-storage-provider-s3-credentials={files}/credentials")];
+                arguments.extend((self.number == 0).then(|| format!("--cert-dir={files}")));
+                (&self.assets.hypershift_operator, arguments)
+            }
+            Program::ControlPlaneOperator => (
+                &self.assets.control_plane_operator,
+                words("--metrics-addr=0 --health-probe-addr=0"),
+            ),
+            Program::ClusterApi => {
+                let mut arguments =
+                    words("--leader-elect=false --diagnostics-address=0 --health-addr=0 --v=1");
+                // Nothing calls this server, but it listens on all addresses, and two pods overlap in a rollout.
+                let offset = u16::from_str_radix(pod.uid.as_ref()?.get(..3)?, 16).ok()?;
+                arguments.push(format!("--webhook-port={}", 10_000 + offset));
+                arguments.push(format!("--webhook-cert-dir={files}"));
+                (&self.assets.cluster_api, arguments)
+            }
+            Program::ApiServer => {
+                let member = |ordinal| {
+                    format!("https://etcd-{ordinal}.etcd-discovery.{CONTROL_PLANE}.svc:2379")
+                };
+                let mut arguments = words(API_SERVER_ARGUMENTS);
+                arguments.push(format!("--etcd-servers={}", [0, 1, 2].map(member).join(",")));
+                arguments.push(format!("--bind-address={}", self.api_address()));
+                (&self.assets.kube_apiserver, arguments)
+            }
+        })
+    }
+
+    /// Returns the variables that lead a program to this machine's servers. They replace those of the pod.
+    fn variables(&self) -> impl Iterator<Item = EnvVar> {
+        let files = self.files.display();
+        let variables = [
+            ("PATH", format!("{files}:$(PATH)")),
+            ("HOME", files.to_string()),
+            ("KUBECONFIG", self.kubeconfig.display().to_string()),
+            ("SSL_CERT_FILE", format!("{files}/ca.crt")),
+            ("AWS_SHARED_CREDENTIALS_FILE", format!("{files}/credentials")),
+            ("AWS_ENDPOINT_URL", "https://127.0.0.1".to_owned()),
+            ("AWS_REGION", "us-east-1".to_owned()),
+            ("AWS_EC2_METADATA_DISABLED", "true".to_owned()),
+            ("ETCD_LISTEN_METRICS_URLS", String::new()),
+            // On loopback, connections between members do not come from their own addresses.
+            ("ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION", "true".to_owned()),
+        ];
+        variables.into_iter().map(|(name, value)| EnvVar {
+            name: name.to_owned(),
+            value: Some(value),
+            value_from: None,
+        })
+    }
+
+    fn adapt_container(&self, container: &mut Container, program: Program, pod: &ObjectMeta) {
+        container.env.get_or_insert_default().extend(self.variables());
+        let command = container.command.get_or_insert_default();
+        if let Some((file, arguments)) = self.command(program, pod) {
+            command.splice(..command.len().min(1), [file.display().to_string()]);
+            container.args.get_or_insert_default().extend(arguments);
+        } else {
+            for word in command {
+                // A container runtime would also end the children of the shell.
+                *word = word.replace(" /usr/bin/etcd", " exec etcd");
+            }
+        }
+        let mounts = container.volume_mounts.get_or_insert_default();
+        match program {
+            // The files of all pods are below /tmp.
+            Program::Etcd | Program::EtcdRecovery | Program::ApiServer => {
+                mounts.retain(|mount| mount.mount_path != "/tmp");
+            }
+            _ => mounts.clear(),
+        }
+    }
+}
+
+impl Images for RealImages {
+    fn adapt(&self, mut pod: Pod) -> Pod {
+        let (Some((program, name)), Some(spec)) = (Program::of(&pod), &mut pod.spec) else {
+            return pod;
+        };
+        spec.containers.retain(|container| container.name == name);
+        if let (Program::ApiServer, [server]) = (program, &mut *spec.containers) {
+            spec.volumes = Some(plain_api_server(server));
+        }
+        let inits = spec.init_containers.get_or_insert_default();
+        inits.retain(|container| program == Program::Etcd && container.name != "ensure-dns");
+        let mut mounted = Vec::new();
+        for container in inits.iter_mut().chain(&mut spec.containers) {
+            self.adapt_container(container, program, &pod.metadata);
+            mounted
+                .extend(container.volume_mounts.iter().flatten().map(|mount| mount.name.clone()));
+        }
+        spec.volumes.get_or_insert_default().retain(|volume| mounted.contains(&volume.name));
+        let grace = &mut pod.metadata.deletion_grace_period_seconds;
+        *grace = (*grace).min(Some(LONGEST_GRACE));
+        pod
+    }
+
+    fn hosts(&self) -> String {
+        format!("127.0.0.1 {}\n{} kube-apiserver\n", HOSTS.join(" "), self.api_address())
+    }
+
+    fn is_ready(&self, pod: &Pod) -> bool {
+        let Some((Program::ApiServer, _)) = Program::of(pod) else { return true };
+        // A kubelet does not check the certificate either.
+        let mut probe = Command::new("curl");
+        probe.args(["--insecure", "--fail", "--noproxy", "*", "--max-time", "0.5"]);
+        probe.arg(format!("https://{}:6443/readyz", self.api_address()));
+        probe.output().is_ok_and(|output| output.status.success())
+    }
+
+    fn round(&self) -> Duration {
+        Duration::from_secs(1)
+    }
+}
+
+/// Removes OpenShift's settings from the container. Returns the volumes with the operator's certificates and keys.
+fn plain_api_server(server: &mut Container) -> Vec<Volume> {
+    let named = |name: &str| Volume { name: name.to_owned(), ..Volume::default() };
+    let secrets = [
+        "etcd-client-tls",
+        "kas-server-private-crt",
+        "sa-signing-key",
+        "kas-secret-encryption-config",
+    ];
+    let secrets = secrets.map(|name| {
+        let source =
+            SecretVolumeSource { secret_name: Some(name.to_owned()), ..Default::default() };
+        Volume { secret: Some(source), ..named(name) }
+    });
+    let maps = ["etcd-ca", "client-ca"].map(|name| {
+        let source = ConfigMapVolumeSource { name: name.to_owned(), ..Default::default() };
+        Volume { config_map: Some(source), ..named(name) }
+    });
+    let volumes: Vec<_> = secrets.into_iter().chain(maps).collect();
+    let mounts = volumes.iter().map(|Volume { name, .. }| VolumeMount {
+        name: name.clone(),
+        mount_path: format!("/etc/{name}"),
+        ..VolumeMount::default()
+    });
+    *server = Container {
+        name: server.name.clone(),
+        image: server.image.clone(),
+        volume_mounts: Some(mounts.collect()),
+        ..Container::default()
+    };
+    volumes
+}

@@ -1,0 +1,81 @@
+//! Stand-ins for the AWS provider of Cluster API, and for the kubelets of its instances.
+
+use kube::api::ListParams;
+use kube::{Client, ResourceExt as _};
+use serde_json::json;
+
+use super::cloud::SharedInstances;
+use super::objects::{CONTROL_PLANE, api, apply, merge, set_status};
+use crate::hosted_etcd::pod::now;
+
+const FINALIZER: &str = "awsmachine.infrastructure.cluster.x-k8s.io";
+
+/// Starts an instance for each new `AWSMachine`, and terminates those of deleted ones. Works only while the provider has a pod.
+pub(super) async fn provide(client: &Client, instances: &SharedInstances) -> kube::Result<()> {
+    let provider =
+        api(client, CONTROL_PLANE, "apps/v1", "Deployment").get_opt("capi-provider").await?;
+    if provider.is_none_or(|provider| provider.data["status"]["readyReplicas"].is_null()) {
+        return Ok(());
+    }
+    let machines =
+        api(client, CONTROL_PLANE, "infrastructure.cluster.x-k8s.io/v1beta2", "AWSMachine");
+    for machine in machines.list(&ListParams::default()).await? {
+        let has_machine = machine.owner_references().iter().any(|owner| owner.kind == "Machine");
+        if !has_machine || machine.annotations().contains_key("cluster.x-k8s.io/paused") {
+            continue;
+        }
+        let name = machine.name_any();
+        let known = machine.data["spec"]["instanceID"].as_str();
+        let id = known
+            .map_or_else(|| format!("i-{:.8}", machine.uid().unwrap_or_default()), str::to_owned);
+        if machine.metadata.deletion_timestamp.is_some() {
+            instances.lock().terminate(&id);
+            merge(&machines, &name, json!({ "metadata": { "finalizers": null } })).await?;
+        } else if machine.data["status"]["ready"] != true {
+            instances.lock().start(&id);
+            let spec = json!({ "instanceID": id, "providerID": provider_id(&id) });
+            merge(
+                &machines,
+                &name,
+                json!({ "metadata": { "finalizers": [FINALIZER] }, "spec": spec }),
+            )
+            .await?;
+            set_status(&machines, &name, json!({ "ready": true, "instanceState": "running" }))
+                .await?;
+        }
+    }
+    Ok(())
+}
+
+/// Registers the node of each instance in the hosted cluster, and renews its Lease.
+pub(super) async fn heartbeat(hosted: &Client, instances: &SharedInstances) -> kube::Result<()> {
+    let nodes = api(hosted, "", "v1", "Node").list_metadata(&ListParams::default()).await?;
+    let running = instances.lock().running.clone();
+    for id in running {
+        if nodes.iter().all(|node| node.name_any() != id) {
+            let conditions = [
+                ("Ready", "True"),
+                ("MemoryPressure", "False"),
+                ("DiskPressure", "False"),
+                ("PIDPressure", "False"),
+            ];
+            let conditions = conditions.map(|(kind, status)| json!({ "type": kind, "status": status, "lastTransitionTime": now() }));
+            let node = json!({
+                "apiVersion": "v1", "kind": "Node", "metadata": { "name": id }, "spec": { "providerID": provider_id(&id) },
+                "status": { "conditions": conditions, "nodeInfo": { "kubeletVersion": "v1.34.0" } },
+            });
+            apply(hosted, &node).await?;
+        }
+        let lease = json!({
+            "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
+            "metadata": { "name": id, "namespace": "kube-node-lease" },
+            "spec": { "holderIdentity": id, "renewTime": format!("{:.6}", now()) },
+        });
+        apply(hosted, &lease).await?;
+    }
+    Ok(())
+}
+
+fn provider_id(instance: &str) -> String {
+    format!("aws:///us-east-1a/{instance}")
+}

@@ -1,0 +1,301 @@
+//! [`ManagementCluster`]: a Kubernetes API with the real operators and their stand-ins.
+
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
+use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use kube::api::{Api, DynamicObject, ListParams, Patch, PatchParams};
+use kube::config::{KubeConfigOptions, Kubeconfig};
+use kube::{Client, Config};
+use serde_json::json;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+use tower::BoxError;
+
+use super::cloud::{Cloud, SharedInstances};
+use super::images::RealImages;
+use super::install::{apply_own, install};
+use super::objects::{CONTROL_PLANE, HYPERSHIFT, api, apply, condition, open_crd};
+use super::{machines, statuses};
+use crate::hosted_etcd::objects::write_node;
+use crate::hosted_etcd::temporary_directory;
+use crate::{ClientTls, HostedEtcd, KubeEnv, KubeletServer, TestkitError, eventually};
+
+/// The time in which the operators must finish a change on a busy machine.
+const OPERATOR_TIMEOUT: Duration = Duration::from_secs(20 * 60);
+const ROUND_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// A management cluster with a default installation of HyperShift. Dropping it stops all its processes.
+#[derive(Debug)]
+pub struct ManagementCluster {
+    // Fields are dropped in this order, so that the API server stops last.
+    _stand_ins: JoinSet<()>,
+    _kubelet_server: KubeletServer,
+    pods: HostedEtcd,
+    _operator: HostedEtcd,
+    api_address: Ipv4Addr,
+    env: KubeEnv,
+}
+
+impl ManagementCluster {
+    /// Starts a cluster, and waits for its operator. The first cluster of a cloud must outlive the others, which use its webhook.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if a server does not start.
+    pub async fn start(cloud: &Cloud) -> Result<Self, TestkitError> {
+        let env = KubeEnv::builder()
+            .with_controller_manager()
+            // The first two would retry for ever, because an endpoint must not be on loopback.
+            .controller_manager_arg(
+                "--controllers=-endpoint,-endpointslice,-resourcequota,-cronjob",
+            )
+            .controller_manager_arg("--kube-api-qps=100")
+            .start()
+            .await?;
+        write_node(&env.client()).await?;
+        install(&env, cloud).await?;
+        let images = Arc::new(RealImages {
+            assets: cloud.assets.clone(),
+            number: cloud.next_cluster(),
+            kubeconfig: env.kubeconfig().to_owned(),
+            files: cloud.files(),
+        });
+        let [ca, cert, key] =
+            ["ca.crt", "etcd-client.crt", "etcd-client.key"].map(|name| env.dir().join(name));
+        let tls = ClientTls { ca, cert, key };
+        let kubelet = |namespace: &str| {
+            HostedEtcd::play(
+                &env,
+                namespace.to_owned(),
+                3,
+                tls.clone(),
+                temporary_directory()?,
+                images.clone(),
+            )
+        };
+        let pods = kubelet(CONTROL_PLANE)?;
+        let api_address = images.api_address();
+        let cluster = Self {
+            _kubelet_server: pods.hide_pods().await?,
+            _operator: kubelet("hypershift")?,
+            _stand_ins: stand_ins(&env.client(), &cloud.instances, api_address, tls),
+            pods,
+            api_address,
+            env,
+        };
+        let maps = cluster.objects("hypershift", "v1", "ConfigMap");
+        let has_started = async || maps.get("supported-versions").await.ok();
+        eventually("the HyperShift operator", OPERATOR_TIMEOUT, has_started).await?;
+        Ok(cluster)
+    }
+
+    /// Creates `clusters/prod` with the pools `workers` (Replace, two nodes) and `inplace` (one node), and waits until all is ready.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the operators do not finish.
+    pub async fn create_cluster(&self) -> Result<(), TestkitError> {
+        apply_own(&self.env, "cluster.yaml")?;
+        let cluster = self.wait_settled().await?;
+        let hosted = self.hosted_client().await?;
+        let version = json!({
+            "apiVersion": "config.openshift.io/v1", "kind": "ClusterVersion", "metadata": { "name": "version" },
+            "spec": { "clusterID": cluster.data["spec"]["clusterID"] },
+        });
+        for object in [open_crd("config.openshift.io", "ClusterVersion", "Cluster"), version] {
+            eventually("the ClusterVersion", OPERATOR_TIMEOUT, async || {
+                apply(&hosted, &object).await.ok()
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    /// Waits until the cluster is available and its pools have all their nodes. Returns the `HostedCluster`.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the operators do not finish.
+    pub async fn wait_settled(&self) -> Result<DynamicObject, TestkitError> {
+        let is_complete = |pool: &DynamicObject| {
+            pool.data["status"]["replicas"] == pool.data["spec"]["replicas"]
+                && ["UpdatingConfig", "UpdatingVersion", "UpdatingPlatformMachineTemplate"]
+                    .iter()
+                    .all(|kind| condition(pool, kind)["status"] != "True")
+        };
+        eventually("clusters/prod and its pools", OPERATOR_TIMEOUT, async || {
+            sleep(Duration::from_secs(2)).await;
+            let cluster =
+                self.objects("clusters", HYPERSHIFT, "HostedCluster").get("prod").await.ok()?;
+            let pools = self
+                .objects("clusters", HYPERSHIFT, "NodePool")
+                .list(&ListParams::default())
+                .await
+                .ok()?;
+            (condition(&cluster, "Available")["status"] == "True" && pools.iter().all(is_complete))
+                .then_some(cluster)
+        })
+        .await
+    }
+
+    /// Restarts the operator as after `hypershift install --enable-etcd-recovery=…`.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the new operator does not start.
+    pub async fn set_etcd_recovery(&self, enabled: bool) -> Result<(), TestkitError> {
+        let leases = self.objects("hypershift", "coordination.k8s.io/v1", "Lease");
+        let leader = async || {
+            let lease = leases.get("hypershift-operator-leader-elect").await.ok()?;
+            lease.data["spec"]["holderIdentity"]
+                .as_str()
+                .filter(|name| !name.is_empty())
+                .map(str::to_owned)
+        };
+        let old = leader().await;
+        let (key, value) = if enabled { ("value", "1") } else { ("$patch", "delete") };
+        let container =
+            json!({ "name": "operator", "env": [{ "name": "ENABLE_ETCD_RECOVERY", key: value }] });
+        let patch = Patch::Strategic(
+            json!({ "spec": { "template": { "spec": { "containers": [container] } } } }),
+        );
+        let deployments = self.objects("hypershift", "apps/v1", "Deployment");
+        let patched = deployments.patch("operator", &PatchParams::default(), &patch).await;
+        patched.map_err(TestkitError::kube("change the operator"))?;
+        let has_new_leader =
+            async || leader().await.filter(|new| Some(new) != old.as_ref()).map(drop);
+        eventually("the new operator", OPERATOR_TIMEOUT, has_new_leader).await
+    }
+
+    /// Returns the Kubernetes API of the management cluster.
+    #[must_use]
+    pub const fn env(&self) -> &KubeEnv {
+        &self.env
+    }
+
+    /// Returns the members of the hosted cluster's etcd, for faults.
+    #[must_use]
+    pub const fn etcd(&self) -> &HostedEtcd {
+        &self.pods
+    }
+
+    /// Returns the objects of one kind in a namespace. An empty name stands for the whole cluster.
+    #[must_use]
+    pub fn objects(&self, namespace: &str, api_version: &str, kind: &str) -> Api<DynamicObject> {
+        api(&self.env.client(), namespace, api_version, kind)
+    }
+
+    /// Returns a client of the hosted cluster's API.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the operator has not written a kubeconfig yet.
+    pub async fn hosted_client(&self) -> Result<Client, TestkitError> {
+        self.hosted_client_at(self).await
+    }
+
+    /// Returns a client with the credentials from this management cluster, for the hosted API on another one.
+    ///
+    /// # Errors
+    /// As [`Self::hosted_client`].
+    pub async fn hosted_client_at(&self, other: &Self) -> Result<Client, TestkitError> {
+        let client = hosted_client(&self.env.client(), other.api_address).await;
+        client.map_err(|error| {
+            TestkitError::Unexpected(format!("the kubeconfig of clusters/prod: {error}"))
+        })
+    }
+}
+
+async fn hosted_client(management: &Client, address: Ipv4Addr) -> Result<Client, BoxError> {
+    let secret = Api::<Secret>::namespaced(management.clone(), CONTROL_PLANE)
+        .get("prod-x1-kubeconfig")
+        .await?;
+    let text = secret.data.unwrap_or_default().remove("value").unwrap_or_default();
+    let kubeconfig = Kubeconfig::from_yaml(str::from_utf8(&text.0)?)?;
+    let mut config =
+        Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
+    config.cluster_url = format!("https://{address}:6443").parse()?;
+    config.tls_server_name = Some("kube-apiserver".to_owned());
+    config.proxy_url = None;
+    Ok(Client::try_from(config)?)
+}
+
+/// Saves the operator's certificates for etcd, with which the kubelet probes the members.
+async fn save_etcd_certificates(client: &Client, files: &ClientTls) -> Result<(), BoxError> {
+    if files.key.exists() {
+        return Ok(());
+    }
+    let ca = Api::<ConfigMap>::namespaced(client.clone(), CONTROL_PLANE).get("etcd-ca").await?;
+    let secret =
+        Api::<Secret>::namespaced(client.clone(), CONTROL_PLANE).get("etcd-client-tls").await?;
+    let mut secret = secret.data.unwrap_or_default();
+    std::fs::write(&files.ca, ca.data.unwrap_or_default().remove("ca.crt").ok_or("no CA")?)?;
+    for (file, key) in [(&files.cert, "etcd-client.crt"), (&files.key, "etcd-client.key")] {
+        crate::pki::write(file, &secret.remove(key).ok_or(key)?.0, 0o600)?;
+    }
+    Ok(())
+}
+
+/// Everything that a stand-in needs.
+struct Surroundings {
+    client: Client,
+    instances: SharedInstances,
+    api_address: Ipv4Addr,
+    etcd_tls: ClientTls,
+}
+
+type Round = fn(&Surroundings) -> BoxFuture<'_, Result<(), BoxError>>;
+
+/// Starts the stand-ins. Each repeats its round after some seconds, because objects come and go meanwhile.
+fn stand_ins(
+    client: &Client,
+    instances: &SharedInstances,
+    api_address: Ipv4Addr,
+    etcd_tls: ClientTls,
+) -> JoinSet<()> {
+    let rounds: [(&str, u64, Round); 7] = [
+        ("scheduler", 1, |around| async { Ok(statuses::schedule(&around.client).await?) }.boxed()),
+        ("certificates", 1, |around| {
+            save_etcd_certificates(&around.client, &around.etcd_tls).boxed()
+        }),
+        ("load balancers", 2, |around| {
+            async { Ok(statuses::load_balancers(&around.client).await?) }.boxed()
+        }),
+        ("ignition", 5, |around| async { Ok(statuses::ignition(&around.client).await?) }.boxed()),
+        ("installation", 3, |around| {
+            async { Ok(statuses::installation(&around.client).await?) }.boxed()
+        }),
+        ("provider", 2, |around| {
+            async { Ok(machines::provide(&around.client, &around.instances).await?) }.boxed()
+        }),
+        ("nodes", 5, |around| {
+            async {
+                let hosted = hosted_client(&around.client, around.api_address).await?;
+                Ok(machines::heartbeat(&hosted, &around.instances).await?)
+            }
+            .boxed()
+        }),
+    ];
+    let around = Arc::new(Surroundings {
+        client: client.clone(),
+        instances: instances.clone(),
+        api_address,
+        etcd_tls,
+    });
+    let mut tasks = JoinSet::new();
+    for (name, pause, round) in rounds {
+        let around = Arc::clone(&around);
+        tasks.spawn(async move {
+            loop {
+                // A missing object or a stopped API is normal. A request that the API finds invalid is a fault of the stand-in.
+                if let Ok(Err(error)) = timeout(ROUND_TIMEOUT, round(&around)).await
+                    && let Some(kube::Error::Api(status)) = error.downcast_ref()
+                    && matches!(status.code, 400 | 422)
+                {
+                    eprintln!("stand-in for the {name}: {}", status.message);
+                }
+                sleep(Duration::from_secs(pause)).await;
+            }
+        });
+    }
+    tasks
+}

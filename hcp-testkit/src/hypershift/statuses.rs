@@ -1,0 +1,187 @@
+//! Stand-ins for the scheduler, and for the pods that do not run. Each writes what the real operators wait for.
+
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::{Api, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams};
+use kube::{Client, ResourceExt as _};
+use serde_json::{Value, json};
+
+use super::images::Program;
+use super::objects::{CONTROL_PLANE, HYPERSHIFT, api, apply, condition, merge, set_status};
+use crate::hosted_etcd::objects::NODE;
+use crate::hosted_etcd::pod::now;
+
+/// The Deployments that the operators for network and storage would create.
+const OPERANDS: [&str; 7] = [
+    "ovnkube-control-plane",
+    "network-node-identity",
+    "cloud-network-config-controller",
+    "multus-admission-controller",
+    "aws-ebs-csi-driver-operator",
+    "aws-ebs-csi-driver-controller",
+    "csi-snapshot-controller",
+];
+const IGNITION_REACHED: &str = "hypershift.openshift.io/ignition-reached";
+
+/// Binds the pods with real programs to the node. All others only get a status.
+pub(super) async fn schedule(client: &Client) -> kube::Result<()> {
+    let new = ListParams::default().fields("spec.nodeName=,status.phase=Pending");
+    for pod in Api::<Pod>::all(client.clone()).list(&new).await? {
+        let pods = api(client, &pod.namespace().unwrap_or_default(), "v1", "Pod");
+        let name = pod.name_any();
+        if Program::of(&pod).is_some() {
+            let binding = json!({
+                "apiVersion": "v1", "kind": "Binding", "metadata": { "name": name }, "target": { "name": NODE },
+            });
+            let _: Value =
+                pods.create_subresource("binding", &name, &PostParams::default(), &binding).await?;
+        } else if let Some(job) = pod.labels().get("job-name") {
+            if job == "featuregate-generator" {
+                apply(client, &feature_gates()).await?;
+            }
+            set_status(&pods, &name, json!({ "phase": "Succeeded" })).await?;
+        } else {
+            set_status(&pods, &name, running(&pod)).await?;
+        }
+    }
+    Ok(())
+}
+
+fn running(pod: &Pod) -> Value {
+    let containers = pod.spec.iter().flat_map(|spec| &spec.containers).map(|container| {
+        json!({
+            "name": container.name, "image": container.image, "imageID": "", "ready": true, "restartCount": 0,
+            "state": { "running": { "startedAt": now() } },
+        })
+    });
+    json!({
+        "phase": "Running",
+        "conditions": [{ "type": "Ready", "status": "True", "lastTransitionTime": now() }],
+        "containerStatuses": containers.collect::<Vec<_>>(),
+    })
+}
+
+fn feature_gates() -> Value {
+    let gates = json!({
+        "apiVersion": "config.openshift.io/v1", "kind": "FeatureGate", "metadata": { "name": "cluster" },
+        "status": { "featureGates": [{ "version": "4.21.5", "enabled": [], "disabled": [] }] },
+    });
+    json!({
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "feature-gate", "namespace": CONTROL_PLANE },
+        "data": { "feature-gate.yaml": gates.to_string() },
+    })
+}
+
+/// Gives each load balancer its host name.
+pub(super) async fn load_balancers(client: &Client) -> kube::Result<()> {
+    let services = api(client, CONTROL_PLANE, "v1", "Service");
+    let status = json!({ "loadBalancer": { "ingress": [{ "hostname": "router.lab.test" }] } });
+    for service in services.list(&ListParams::default().fields("spec.type=LoadBalancer")).await? {
+        if service.data["status"] != status {
+            set_status(&services, &service.name_any(), status.clone()).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Plays the ignition server, which reports in the token of each pool.
+pub(super) async fn ignition(client: &Client) -> kube::Result<()> {
+    let secrets = api(client, CONTROL_PLANE, "v1", "Secret");
+    for secret in secrets.list_metadata(&ListParams::default()).await? {
+        let name = secret.name_any();
+        if name.starts_with("token-") && !secret.annotations().contains_key(IGNITION_REACHED) {
+            let report = json!({
+                "metadata": { "annotations": { IGNITION_REACHED: "True" } },
+                "stringData": { "reason": "AsExpected", "message": "the payload is played" },
+            });
+            merge(&secrets, &name, report).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Plays the operators that finish an installation once the API is available.
+pub(super) async fn installation(client: &Client) -> kube::Result<()> {
+    let planes = api(client, CONTROL_PLANE, HYPERSHIFT, "HostedControlPlane");
+    let Some(plane) = planes.get_opt("prod").await? else { return Ok(()) };
+    if condition(&plane, "Available")["status"] != "True"
+        || plane.data["spec"]["pausedUntil"].is_string()
+    {
+        return Ok(());
+    }
+    if plane.data["status"]["platform"].is_null() {
+        hasten_identity_check(client, &plane).await?;
+    }
+    if plane.data["status"]["versionStatus"]["history"][0]["image"]
+        == plane.data["spec"]["releaseImage"]
+    {
+        return Ok(());
+    }
+    for name in OPERANDS {
+        apply(client, &operand(name)).await?;
+    }
+    let patch = json!({ "metadata": { "resourceVersion": plane.resource_version() }, "status": installed(&plane) });
+    planes.patch_status("prod", &PatchParams::default(), &Patch::Merge(patch)).await.map(drop)
+}
+
+/// Restarts a control-plane-operator that is older than the API. It creates the security group after a check that it makes 30 seconds
+/// after its start, and then only every five minutes.
+async fn hasten_identity_check(client: &Client, plane: &DynamicObject) -> kube::Result<()> {
+    let available = condition(plane, "KubeAPIServerAvailable")["lastTransitionTime"].as_str();
+    let available = available.and_then(|time| time.parse().ok());
+    let pods = Api::<Pod>::namespaced(client.clone(), CONTROL_PLANE);
+    for pod in
+        pods.list_metadata(&ListParams::default().labels("app=control-plane-operator")).await?
+    {
+        if pod.creation_timestamp().map(|created| created.0) < available {
+            pods.delete(&pod.name_any(), &DeleteParams::default()).await?;
+        }
+    }
+    Ok(())
+}
+
+fn operand(name: &str) -> Value {
+    let version = json!({ "release.openshift.io/version": "4.21.5" });
+    json!({
+        "apiVersion": "apps/v1", "kind": "Deployment",
+        "metadata": { "name": name, "namespace": CONTROL_PLANE, "annotations": version },
+        "spec": {
+            "selector": { "matchLabels": { "app": name } },
+            "template": {
+                "metadata": { "labels": { "app": name } },
+                "spec": { "containers": [{ "name": "played", "image": "played" }] },
+            },
+        },
+    })
+}
+
+/// Returns the status that the config operator copies from the `ClusterVersion`.
+fn installed(plane: &DynamicObject) -> Value {
+    let image = plane.data["spec"]["releaseImage"].as_str().unwrap_or_default();
+    let version = image.rsplit(':').next().unwrap_or_default().trim_end_matches("-x86_64");
+    let mut conditions = plane.data["status"]["conditions"].as_array().cloned().unwrap_or_default();
+    for (kind, status) in [
+        ("ClusterVersionAvailable", "True"),
+        ("ClusterVersionFailing", "False"),
+        ("ClusterVersionProgressing", "False"),
+        ("ClusterVersionReleaseAccepted", "True"),
+        ("ClusterVersionRetrievedUpdates", "True"),
+        ("ClusterVersionUpgradeable", "True"),
+    ] {
+        conditions.retain(|condition| condition["type"] != kind);
+        conditions.push(json!({
+            "type": kind, "status": status, "reason": "FromClusterVersion", "message": "",
+            "lastTransitionTime": now(), "observedGeneration": plane.metadata.generation,
+        }));
+    }
+    let update = json!({
+        "state": "Completed", "image": image, "version": version, "verified": false,
+        "startedTime": now(), "completionTime": now(),
+    });
+    json!({
+        "conditions": conditions,
+        "versionStatus": {
+            "desired": { "image": image, "version": version },
+            "history": [update], "availableUpdates": [], "observedGeneration": 1,
+        },
+    })
+}
