@@ -14,7 +14,7 @@ use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hcp_etcd::kube::HostedEtcd;
+use hcp_etcd::kube::{HostedEtcd, Repairer};
 use hcp_etcd::recovery::RecoveryPolicy;
 use hcp_etcd::{EtcdMetrics, Monitor};
 use hcp_testkit::KubeEnv;
@@ -74,6 +74,7 @@ async fn guard(
                 for error in failed { println!("not guarded: {error}") }
                 for etcd in found {
                     if known.contains_key(etcd.namespace()) { continue }
+                    println!("{}: {}", etcd.namespace(), etcd.repairer().await.unwrap_or(Repairer::Unknown));
                     let mut executor = etcd.executor("/var/tmp/etcd-guard")?;
                     if let Some(policy) = &policy { executor = executor.with_policy(policy.clone()) }
                     let monitor = Monitor::recovering(executor).with_metrics(&metrics);

@@ -192,6 +192,7 @@ pub(super) fn api_kind(error: &ProbeError) -> ApiErrorKind {
         | Kind::ConnectionLost
         | Kind::Unreachable
         | Kind::UnknownHost
+        | Kind::Tunnel
         | Kind::NoLeader
         | Kind::Overloaded => ApiErrorKind::Retry,
         _ if says(RETRY) => ApiErrorKind::Retry,

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::future::Future;
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
@@ -15,7 +15,6 @@ use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{Instant, timeout_at};
-use tokio_rustls::TlsConnector;
 use tonic::transport::Uri;
 use tower_service::Service;
 
@@ -23,6 +22,7 @@ use crate::health::{ProbeError, ProbeErrorKind as Kind};
 use crate::topology::EtcdUrl;
 
 use super::classify;
+use super::route::{Dial, Route, Verified, Witness};
 use super::tls::Tls;
 use super::wire::{Ended, Hangup, Stream, Wire};
 
@@ -31,22 +31,11 @@ use super::wire::{Ended, Hangup, Stream, Wire};
 pub(super) struct Connector {
     pub(super) url: EtcdUrl,
     pub(super) tls: Option<(Arc<ClientConfig>, ServerName<'static>)>,
-    pub(super) resolver: Option<Resolver>,
+    pub(super) route: Option<Arc<dyn Route>>,
+    pub(super) witness: Arc<Witness>,
     pub(super) timeout: Duration,
     pub(super) hangup: Arc<Hangup>,
     pub(super) failed: Arc<Mutex<Option<(Instant, ProbeError)>>>,
-}
-
-/// Finds the address of a host without DNS, for example that of a pod through the Kubernetes API.
-#[derive(Clone)]
-pub(crate) struct Resolver(pub(crate) Arc<ResolveFn>);
-
-type ResolveFn = dyn Fn(String) -> BoxFuture<'static, io::Result<IpAddr>> + Send + Sync;
-
-impl fmt::Debug for Resolver {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Resolver")
-    }
 }
 
 /// Returns new certificates, if there are any.
@@ -92,63 +81,64 @@ impl Connector {
     }
 
     async fn open(&self, deadline: Instant) -> Result<Stream, ProbeError> {
-        let tcp = tcp(&self.url, self.resolver.as_ref(), deadline).await?;
-        let Some((config, name)) = &self.tls else {
-            return Ok(Stream::Plain(tcp));
+        let Some((config, name)) = self.tls.clone() else {
+            return Ok(Stream::Plain(tcp(&self.url, deadline).await?));
         };
-        let handshake = TlsConnector::from(Arc::clone(config)).connect(name.clone(), tcp);
-        let tls = timeout_at(deadline, handshake)
-            .await
-            .map_err(|_| late("the TLS handshake", &self.url))?
-            .map_err(|error| classify::from_io(&error))?;
+        self.witness.note(None);
+        let dial = Dial { url: &self.url, deadline, witness: &self.witness, config, name };
+        let tls = tls(&dial, self.route.as_deref()).await?;
         if tls.get_ref().1.alpn_protocol() != Some(b"h2") {
             let message = format!("{} does not speak HTTP/2, which gRPC needs", self.url);
             return Err(ProbeError::new(Kind::BadAnswer, message));
         }
-        Ok(Stream::Tls(Box::new(tls)))
+        Ok(Stream::Tls(tls))
+    }
+}
+
+/// Opens a TLS connection by this route, or else by DNS and TCP.
+pub(super) async fn tls(
+    dial: &Dial<'_>,
+    route: Option<&dyn Route>,
+) -> Result<Verified, ProbeError> {
+    match route {
+        Some(route) => route.open(dial).await,
+        None => dial.verify(Box::new(tcp(dial.url, dial.deadline).await?)).await,
     }
 }
 
 /// Resolves the host, and connects to the first address that accepts.
-pub(super) async fn tcp(
-    url: &EtcdUrl,
-    resolver: Option<&Resolver>,
-    deadline: Instant,
-) -> Result<TcpStream, ProbeError> {
-    let resolving = async {
-        let found: Vec<_> = match resolver {
-            Some(resolver) => {
-                let address = (resolver.0)(url.host().to_owned()).await?;
-                vec![SocketAddr::new(address, url.port())]
-            }
-            None => lookup_host((url.host(), url.port())).await?.collect(),
-        };
-        Ok::<_, io::Error>(found)
-    };
-    let addresses =
-        timeout_at(deadline, resolving).await.map_err(|_| late("the resolver", url))?.map_err(
-            |error| ProbeError::new(Kind::UnknownHost, format!("{}: {error}", url.host())),
-        )?;
+pub(super) async fn tcp(url: &EtcdUrl, deadline: Instant) -> Result<TcpStream, ProbeError> {
+    let addresses = timeout_at(deadline, lookup_host((url.host(), url.port())))
+        .await
+        .map_err(|_| late("the resolver", url))?
+        .map_err(|error| ProbeError::new(Kind::UnknownHost, format!("{}: {error}", url.host())))?;
     let mut failed = ProbeError::new(Kind::UnknownHost, format!("{} has no address", url.host()));
     for address in addresses {
-        match timeout_at(deadline, TcpStream::connect(address)).await {
-            Err(_) => return Err(late("TCP", url)),
-            Ok(Err(error)) => {
-                failed = classify::from_io(&error);
-                failed.message = format!("{address}: {}", failed.message);
-            }
-            Ok(Ok(tcp)) => {
-                // Without this, each small request would wait for a delayed ACK.
-                tcp.set_nodelay(true).map_err(|error| classify::from_io(&error))?;
-                return Ok(tcp);
-            }
+        match tcp_to(address, deadline).await {
+            Err(error) if Instant::now() < deadline => failed = error,
+            ended => return ended,
         }
     }
     Err(failed)
 }
 
-fn late(what: &str, url: &EtcdUrl) -> ProbeError {
-    ProbeError::new(Kind::Timeout, format!("{what} of {url} did not answer"))
+/// Connects to one address.
+pub(crate) async fn tcp_to(
+    address: SocketAddr,
+    deadline: Instant,
+) -> Result<TcpStream, ProbeError> {
+    let failed = |error: io::Error| {
+        ProbeError::new(classify::from_io(&error).kind, format!("{address}: {error}"))
+    };
+    let connected = timeout_at(deadline, TcpStream::connect(address)).await;
+    let tcp = connected.map_err(|_| late("TCP", &address))?.map_err(failed)?;
+    // Without this, each small request would wait for a delayed ACK.
+    tcp.set_nodelay(true).map_err(failed)?;
+    Ok(tcp)
+}
+
+fn late(what: &str, place: &dyn fmt::Display) -> ProbeError {
+    ProbeError::new(Kind::Timeout, format!("{what} of {place} did not answer"))
 }
 
 impl Service<Uri> for Connector {

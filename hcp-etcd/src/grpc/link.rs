@@ -15,6 +15,7 @@ use crate::topology::{EtcdUrl, TopologyMember};
 
 use super::classify;
 use super::connect::Connector;
+use super::route::Witness;
 use super::scheme;
 use super::tls::Tls;
 use super::wire::Hangup;
@@ -36,6 +37,7 @@ pub(super) struct Session {
     url: EtcdUrl,
     channel: etcd_client::Channel,
     hangup: Arc<Hangup>,
+    pub(super) witness: Arc<Witness>,
     /// The client for calls that need neither a quorum nor a user.
     local: etcd_client::Client,
     /// The client for calls that need a user, but no quorum.
@@ -105,11 +107,13 @@ impl Link {
             return Ok(Arc::clone(session));
         }
         let hangup = Arc::new(Hangup::default());
+        let witness = Arc::new(Witness::default());
         let connector = Connector {
             url: self.member.client_url.clone(),
             tls: tls.map(|tls| (tls.config(), self.name.clone())),
-            resolver: options.resolver.clone(),
-            timeout: options.timeout,
+            route: options.route.clone(),
+            witness: Arc::clone(&witness),
+            timeout: options.call_timeout(),
             hangup: Arc::clone(&hangup),
             failed: Arc::default(),
         };
@@ -121,6 +125,7 @@ impl Link {
             url: self.member.client_url.clone(),
             channel,
             hangup,
+            witness,
             local,
             authorized: OnceCell::new(),
             quorum: OnceCell::new(),

@@ -7,6 +7,7 @@ mod connect;
 mod link;
 mod peers;
 mod probe;
+mod route;
 mod scheme;
 mod secret;
 mod snapshot;
@@ -30,11 +31,20 @@ use crate::topology::{EtcdUrl, MemberName, Topology};
 
 use link::{Link, Session};
 
-pub(crate) use connect::{Renewal, Resolver};
+pub(crate) use connect::Renewal;
+pub(crate) use route::Route;
 pub use secret::Secret;
 pub use snapshot::SavedSnapshot;
 pub use tls::{Tls, TlsError};
 pub use writes::Write;
+#[cfg(feature = "kube")]
+pub(crate) use {
+    connect::tcp_to,
+    route::{Dial, Suspect, Verified},
+};
+
+/// The additional time for a call that may have to open a tunnel. That takes about eight round trips to the API server.
+const TUNNEL_SETUP: Duration = Duration::from_secs(4);
 
 /// Probes and changes the members of one cluster; cheap to clone.
 ///
@@ -82,7 +92,7 @@ struct Inner {
 #[derive(Debug, Clone)]
 pub struct ClientOptions {
     tls: Option<Tls>,
-    resolver: Option<Resolver>,
+    route: Option<Arc<dyn Route>>,
     renewal: Option<Renewal>,
     user: Option<(String, Secret)>,
     timeout: Duration,
@@ -133,7 +143,7 @@ impl Default for ClientOptions {
     fn default() -> Self {
         Self {
             tls: None,
-            resolver: None,
+            route: None,
             renewal: None,
             user: None,
             timeout: Duration::from_secs(2),
@@ -160,10 +170,10 @@ impl ClientOptions {
         self
     }
 
-    /// Finds the addresses of members with `resolver` instead of DNS.
+    /// Reaches the members by `route` instead of DNS and TCP. Needs TLS.
     #[cfg(feature = "kube")]
-    pub(crate) fn with_resolver(mut self, resolver: Resolver) -> Self {
-        self.resolver = Some(resolver);
+    pub(crate) fn with_route(mut self, route: Arc<dyn Route>) -> Self {
+        self.route = Some(route);
         self
     }
 
@@ -172,6 +182,14 @@ impl ClientOptions {
     pub(crate) fn with_renewal(mut self, renewal: Renewal) -> Self {
         self.renewal = Some(renewal);
         self
+    }
+
+    /// Returns the time limit of a short call.
+    fn call_timeout(&self) -> Duration {
+        match &self.route {
+            Some(route) if !route.is_direct() => self.timeout + TUNNEL_SETUP,
+            _ => self.timeout,
+        }
     }
 
     /// Sets the time limit for all answers of one member to a probe.

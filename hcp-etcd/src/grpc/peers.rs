@@ -11,12 +11,12 @@ use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
-use tokio_rustls::TlsConnector;
 
 use crate::health::Peers;
 use crate::topology::{EtcdUrl, MemberId};
 
-use super::connect::{Resolver, tcp};
+use super::connect::{self, tcp};
+use super::route::{Dial, Route, Witness};
 
 /// The limit for an answer in bytes. Those of etcd have about 200 KiB.
 const MAX_SIZE: usize = 16 << 20;
@@ -24,16 +24,19 @@ const MAX_SIZE: usize = 16 << 20;
 /// Returns the traffic of the member at `url`, and its quota in bytes. `None` if it does not answer before `deadline`.
 pub(super) async fn peers(
     url: &EtcdUrl,
-    resolver: Option<&Resolver>,
+    route: Option<&dyn Route>,
     tls: Option<(Arc<ClientConfig>, ServerName<'static>)>,
     deadline: Instant,
 ) -> Option<(Peers, Option<u64>)> {
     let asking = async {
-        let tcp = tcp(url, resolver, deadline).await.ok()?;
-        let Some((config, name)) = tls else { return get(url, tcp).await };
+        let Some((config, name)) = tls else {
+            return get(url, tcp(url, deadline).await.ok()?).await;
+        };
         let mut config = Arc::unwrap_or_clone(config);
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
-        get(url, TlsConnector::from(Arc::new(config)).connect(name, tcp).await.ok()?).await
+        let dial =
+            Dial { url, deadline, witness: &Witness::default(), config: Arc::new(config), name };
+        get(url, connect::tls(&dial, route).await.ok()?).await
     };
     let text = tokio::time::timeout_at(deadline, asking).await.ok()??;
     Some(parse(&text))

@@ -23,6 +23,7 @@ use crate::topology::{ClusterId, MemberId};
 
 use super::link::{Deadline, Link, Session};
 use super::peers::peers;
+use super::route::Suspect;
 use super::{Inner, alarms, classify};
 
 /// The key that a probe reads. Kubernetes' API server keeps its last compaction here. Any key would prove a quorum, but
@@ -145,10 +146,10 @@ async fn add_peers(inner: &Inner, members: &mut [MemberObservation], depth: Dept
     {
         return;
     }
-    let deadline = Instant::now() + inner.options.timeout;
-    let resolver = inner.options.resolver.as_ref();
+    let deadline = Instant::now() + inner.options.call_timeout();
+    let route = inner.options.route.as_deref();
     let asked = inner.links.iter().zip(&*members).map(async |(link, seen)| match seen.read {
-        Ok(_) => peers(&link.member.client_url, resolver, inner.tls_for(link), deadline).await,
+        Ok(_) => peers(&link.member.client_url, route, inner.tls_for(link), deadline).await,
         Err(_) => None,
     });
     let told = join_all(asked).await;
@@ -167,7 +168,7 @@ async fn add_peers(inner: &Inner, members: &mut [MemberObservation], depth: Dept
 
 async fn member(inner: &Inner, link: &Link) -> MemberObservation {
     let name = link.member.name.clone();
-    let deadline = Deadline::after(inner.options.timeout);
+    let deadline = Deadline::after(inner.options.call_timeout());
     let session = match inner.session(link).await {
         Ok(session) => session,
         Err(error) => return MemberObservation::unanswered(name, &error),
@@ -181,7 +182,23 @@ async fn member(inner: &Inner, link: &Link) -> MemberObservation {
     observed.alarms = alarms;
     explain(&mut observed, &session, deadline).await;
     reset_if_useless(&observed, link).await;
+    if session.witness.suspect(inner.options.route.as_deref()) == Suspect::Tunnel {
+        blame_tunnel(&mut observed);
+    }
     observed
+}
+
+/// Marks silence and lost connections as faults of the tunnel. If only the read fails, the tunnel works, and the quorum is missing.
+fn blame_tunnel(observed: &mut MemberObservation) {
+    let is_silence =
+        |error: &ProbeError| matches!(error.kind, Kind::Timeout | Kind::ConnectionLost);
+    let local_calls = [observed.status.as_ref().err(), observed.member_list.as_ref().err()];
+    let silence = local_calls.into_iter().flatten().find(|error| is_silence(error));
+    if let Some(silence) = silence {
+        // Half an answer would look like a member that runs and cannot read.
+        let error = ProbeError::new(Kind::Tunnel, &*silence.message);
+        *observed = MemberObservation::unanswered(observed.name.clone(), &error);
+    }
 }
 
 /// Replaces "connection lost" by the exact reason, if that is known.

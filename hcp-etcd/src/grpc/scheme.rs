@@ -38,7 +38,7 @@ pub(super) async fn other_scheme(url: &EtcdUrl, deadline: Instant) -> Option<Pro
 
 /// Sends `opening`, and returns the first bytes of the answer.
 async fn ask(url: &EtcdUrl, opening: &[u8], deadline: Instant) -> Option<Vec<u8>> {
-    let mut tcp = tcp(url, None, deadline).await.ok()?;
+    let mut tcp = tcp(url, deadline).await.ok()?;
     let mut answer = vec![0; 9];
     let conversation = async {
         tcp.write_all(opening).await.ok()?;

@@ -73,7 +73,8 @@ impl Client {
     pub(crate) async fn value(&self, key: &str) -> Result<Option<Vec<u8>>, ApiError> {
         self.ask_any("Range", |session| async move {
             let reading = async { session.quorum().await?.kv_client().get(key, None).await };
-            let found = Deadline::after(self.inner.options.timeout).bound("Range", reading).await?;
+            let found =
+                Deadline::after(self.inner.options.call_timeout()).bound("Range", reading).await?;
             Ok(found.kvs().first().map(|found| found.value().to_vec()))
         })
         .await

@@ -10,11 +10,11 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
-use tokio_rustls::client::TlsStream;
 
 use crate::health::{ProbeError, ProbeErrorKind};
 
 use super::classify;
+use super::route::Verified;
 
 /// The end of the latest connection to a member, or `None` while the connection works.
 #[derive(Debug, Default)]
@@ -29,10 +29,10 @@ pub(super) struct Ended {
     pub(super) silent: bool,
 }
 
-/// TCP, or TLS over it.
+/// TCP, or TLS over any transport.
 pub(super) enum Stream {
     Plain(TcpStream),
-    Tls(Box<TlsStream<TcpStream>>),
+    Tls(Verified),
 }
 
 /// A [`Stream`] that notes its end in a [`Hangup`].

@@ -38,7 +38,7 @@ impl Client {
                 let count = GetOptions::new().with_count_only();
                 session.quorum().await?.kv_client().get("\0", Some(count)).await
             };
-            let read = Deadline::after(options.timeout).bound("Range", reading).await?;
+            let read = Deadline::after(options.call_timeout()).bound("Range", reading).await?;
             let newest = read.header().map_or(i64::MAX, etcd_client::ResponseHeader::revision);
             let watching = first_write(&session, revision, newest);
             Deadline::after(options.idle_timeout).bound("Watch", watching).await
@@ -56,7 +56,10 @@ impl Client {
                 let keys = GetOptions::new().with_prefix().with_keys_only();
                 session.quorum().await?.kv_client().get(prefix, Some(keys)).await
             };
-            Deadline::after(self.inner.options.timeout).bound("Range", reading).await.map(Some)
+            Deadline::after(self.inner.options.call_timeout())
+                .bound("Range", reading)
+                .await
+                .map(Some)
         });
         let found = found.await?;
         let pairs = found.iter().flat_map(etcd_client::GetResponse::kvs);

@@ -59,6 +59,8 @@ pub enum ProbeErrorKind {
     BadAnswer,
     /// The server refused the call for another reason.
     Refused,
+    /// The port-forward of the Kubernetes API cannot be opened, has broken, or is silent.
+    Tunnel,
 }
 
 impl ProbeError {
@@ -92,6 +94,7 @@ impl ProbeErrorKind {
                 | Self::ServerIsTls
                 | Self::Tls
                 | Self::Unauthorized
+                | Self::Tunnel
         )
     }
 
@@ -119,6 +122,7 @@ impl ProbeErrorKind {
             Self::CorruptCluster => "cluster is marked corrupt",
             Self::BadAnswer => "unintelligible answer",
             Self::Refused => "refused by the server",
+            Self::Tunnel => "the port-forward does not work",
         }
     }
 
@@ -162,6 +166,9 @@ impl ProbeErrorKind {
                 "check that the URL is an etcd client endpoint, of a version this crate knows"
             }
             Self::Refused => "read the server's message",
+            Self::Tunnel => {
+                "check the permission for pods/portforward, the API server, and the kubelet of the pod's node"
+            }
         }
     }
 }

@@ -1,13 +1,12 @@
 //! [`HostedEtcd`]: the members of one hosted cluster's etcd, found from the objects in its control-plane namespace.
 
-use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use k8s_openapi::ByteString;
-use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{ConfigMap, Container, EnvVar, Pod, Secret};
 use kube::api::{Api, ListParams};
 use kube::{Client as KubeClient, ResourceExt};
@@ -15,11 +14,12 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 use tracing::warn;
 
-use crate::grpc::{Client, ClientError, ClientOptions, Renewal, Resolver, Tls, TlsError};
+use crate::grpc::{Client, ClientError, ClientOptions, Renewal, Tls, TlsError};
 use crate::recovery::{Executor, RecoveryPolicy};
 use crate::topology::{Topology, TopologyError, TopologyMember};
 
-use super::{LeaseLogbook, PodMembers};
+use super::access::{Access, PodRoute};
+use super::{LeaseLogbook, PodMembers, Repairer};
 
 /// The time between two checks for new certificates.
 const RENEW_EVERY: Duration = Duration::from_secs(5 * 60);
@@ -36,6 +36,7 @@ pub struct HostedEtcd {
     kube: KubeClient,
     namespace: String,
     topology: Topology,
+    access: Access,
     tls: Tls,
     /// The resource versions of the objects that `tls` was read from.
     version: String,
@@ -118,7 +119,7 @@ impl HostedEtcd {
         let namespace = set.namespace().unwrap_or_default();
         let topology = topology(set, &namespace)?;
         let (version, tls) = read_tls(client, &namespace).await?;
-        Ok(Self { kube: client.clone(), namespace, topology, tls, version })
+        Ok(Self { kube: client.clone(), namespace, topology, access: Access::Auto, tls, version })
     }
 
     /// Returns the control-plane namespace.
@@ -133,15 +134,42 @@ impl HostedEtcd {
         &self.topology
     }
 
-    /// Returns a client of the members. It connects to the addresses of the pods, and does not need the cluster's DNS.
+    /// Chooses the way to the members. The default is [`Access::Auto`].
+    #[must_use]
+    pub const fn with_access(mut self, access: Access) -> Self {
+        self.access = access;
+        self
+    }
+
+    /// Returns a client of the members. It finds their pods through the Kubernetes API, and does not need the cluster's DNS.
     ///
     /// # Errors
     /// [`ClientError`] if URLs and certificates do not fit.
     pub fn client(&self) -> Result<Client, ClientError> {
+        self.client_of(self.topology.clone())
+    }
+
+    /// Returns a client of other pods in this namespace that have the certificates of the members. The host in each client URL
+    /// begins with the name of the pod.
+    ///
+    /// # Errors
+    /// [`ClientError`] if URLs and certificates do not fit.
+    pub fn client_of(&self, topology: Topology) -> Result<Client, ClientError> {
         let pods: Api<Pod> = Api::namespaced(self.kube.clone(), &self.namespace);
-        let resolver = Resolver(Arc::new(move |host| address(pods.clone(), host).boxed()));
-        let options = ClientOptions::default().with_tls(self.tls.clone()).with_resolver(resolver);
-        Client::new(self.topology.clone(), options.with_renewal(self.renewal()))
+        let route = Arc::new(PodRoute::new(pods, self.access));
+        let options = ClientOptions::default().with_tls(self.tls.clone()).with_route(route);
+        Client::new(topology, options.with_renewal(self.renewal()))
+    }
+
+    /// Finds out who replaces a damaged member first.
+    ///
+    /// # Errors
+    /// [`KubeError::Api`] if the Deployments of the management cluster cannot be listed.
+    pub async fn repairer(&self) -> Result<Repairer, KubeError> {
+        let deployments: Api<Deployment> = Api::all(self.kube.clone());
+        let named = ListParams::default().fields("metadata.name=operator");
+        let found = answer("list Deployments", deployments.list(&named)).await?;
+        Ok(Repairer::of(&found.items, self.topology.members().len()))
     }
 
     fn renewal(&self) -> Renewal {
@@ -177,7 +205,8 @@ impl HostedEtcd {
     /// share. Snapshots go to a directory below `directory`.
     ///
     /// A member is replaced only after it has failed for half an hour ([`RecoveryPolicy::replace_after`]), because its
-    /// node may be restarting. So one [`Executor::run`] may take an hour.
+    /// node may be restarting. So one [`Executor::run`] may take an hour. A default installation of HyperShift is
+    /// faster: see [`repairer`](Self::repairer).
     ///
     /// # Errors
     /// [`ClientError`] if URLs and certificates do not fit.
@@ -224,15 +253,6 @@ async fn read_tls(client: &KubeClient, namespace: &str) -> Result<(String, Tls),
     Ok((version, tls))
 }
 
-/// Returns the address of the pod behind a host name such as `etcd-0.etcd-discovery.clusters-prod.svc`.
-async fn address(pods: Api<Pod>, host: String) -> io::Result<std::net::IpAddr> {
-    let pod = host.split('.').next().unwrap_or_default();
-    let found = pods.get_opt(pod).await.map_err(io::Error::other)?;
-    let ip = found.and_then(|pod| pod.status?.pod_ip);
-    let ip = ip.ok_or_else(|| io::Error::other(format!("pod {pod} has no address")))?;
-    ip.parse().map_err(io::Error::other)
-}
-
 /// Returns `true` if the `StatefulSet` belongs to a hosted control plane. Other software names its `StatefulSet`
 /// "etcd", too.
 fn is_hosted(set: &StatefulSet) -> bool {
@@ -274,7 +294,7 @@ fn variable<'a>(container: &'a Container, name: &str) -> Option<&'a str> {
 }
 
 /// Waits for the Kubernetes API, with a time limit. A `kube::Client` has none by default.
-async fn answer<T>(
+pub(super) async fn answer<T>(
     what: impl Into<String>,
     call: impl Future<Output = Result<T, kube::Error>>,
 ) -> Result<T, KubeError> {

@@ -31,8 +31,8 @@ const RESTORES_SNAPSHOT: &str = "etcd-init";
 /// The time that a node may need to end a pod, after the pod's own grace period.
 const END_TAKES: Duration = Duration::from_secs(60);
 /// The label of a volume that was set aside. Its value is the namespace that used the volume.
-const SET_ASIDE_LABEL: &str = "etcd.hcp/set-aside-from";
-const MEMBER: &str = "etcd.hcp/member";
+pub(super) const SET_ASIDE_LABEL: &str = "etcd.hcp/set-aside-from";
+pub(super) const MEMBER: &str = "etcd.hcp/member";
 
 /// The supervisor of the members of one hosted cluster: its pods, claims and volumes.
 ///
@@ -66,10 +66,13 @@ impl PodMembers {
         let job = self.api::<Job>().get_opt(RECOVERY_JOB).await.map_err(failed)?;
         let has_ended = |job: &Job| {
             let mut conditions = job.status.iter().flat_map(|s| s.conditions.iter().flatten());
-            conditions.any(|it| matches!(&*it.type_, "Complete" | "Failed") && it.status == "True")
+            conditions.any(|it| {
+                matches!(&*it.type_, "Complete" | "Failed" | "Suspended") && it.status == "True"
+            })
         };
         if job.is_some_and(|job| !has_ended(&job)) {
-            let problem = "HyperShift's own job etcd-recovery works on this cluster; wait for its end, or delete it";
+            let problem = "HyperShift's own job etcd-recovery works on this cluster; wait for its end, or delete it; \
+                           to leave repairs to hcp, install HyperShift with --enable-etcd-recovery=false";
             return Err(ControlError::new(ControlAction::Inspect, member.clone(), problem));
         }
         let set = self.api::<StatefulSet>().get(ETCD).await.map_err(failed)?;
@@ -250,14 +253,14 @@ fn claim_name(member: &MemberName) -> String {
     format!("data-{member}")
 }
 
-fn etcd_status(pod: &Pod) -> Option<&ContainerStatus> {
+pub(super) fn etcd_status(pod: &Pod) -> Option<&ContainerStatus> {
     let statuses = pod.status.as_ref()?.container_statuses.as_ref()?;
     statuses.iter().find(|status| status.name == ETCD)
 }
 
 /// Returns `true` if the kubelet gets answers from the member. After its node has died, a pod counts as ready for another
 /// minute.
-fn is_ready(pod: &Pod) -> bool {
+pub(super) fn is_ready(pod: &Pod) -> bool {
     let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
     conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
 }

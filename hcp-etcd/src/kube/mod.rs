@@ -21,14 +21,23 @@
 //!
 //! # Network
 //!
-//! `HyperShift` has network policies that hide the members from most namespaces. So your program needs its own
-//! `NetworkPolicy` in each control-plane namespace, for port 2379 of the pods `app=etcd`. Or give the namespace of your
-//! program the label `network.openshift.io/policy-group=monitoring`.
+//! HyperShift's network policies hide the members from most namespaces, and a laptop has no route to pods. A client then uses the
+//! port-forward of the API server, which needs `get` and `create` for `pods/portforward`. See [`Access`].
+//!
+//! To reach the pods directly, create a `NetworkPolicy` in each control-plane namespace, for port 2379 of the pods `app=etcd`. Or
+//! give the namespace of your program the label `network.openshift.io/policy-group=monitoring`.
 
+mod access;
 mod discovery;
 mod lease;
 mod members;
+mod repairer;
+mod tunnel;
+mod volumes;
 
+pub use access::Access;
 pub use discovery::{HostedEtcd, KubeError};
 pub use lease::LeaseLogbook;
 pub use members::PodMembers;
+pub use repairer::Repairer;
+pub use volumes::VolumeKeeper;

@@ -1,0 +1,86 @@
+//! [`Route`]: a way to the members other than DNS and TCP, for example through the Kubernetes API.
+
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use futures_util::future::BoxFuture;
+use rustls::ClientConfig;
+use rustls::pki_types::ServerName;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::time::{Instant, timeout_at};
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
+
+use crate::health::{ProbeError, ProbeErrorKind};
+use crate::topology::EtcdUrl;
+
+use super::classify;
+
+/// A stream of bytes: a socket, or a tunnel.
+pub(crate) trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
+
+/// A connection to a server that has proved to be the member.
+pub(crate) type Verified = Box<TlsStream<Box<dyn Transport>>>;
+
+/// Opens connections to members.
+pub(crate) trait Route: fmt::Debug + Send + Sync {
+    /// Connects, and notes in `dial.witness` what the silence of this connection would prove.
+    fn open<'a>(&'a self, dial: &'a Dial<'a>) -> BoxFuture<'a, Result<Verified, ProbeError>>;
+
+    /// Returns `true` if the members are known to be reachable without a tunnel.
+    fn is_direct(&self) -> bool;
+}
+
+/// One attempt to connect to a member.
+pub(crate) struct Dial<'a> {
+    pub(crate) url: &'a EtcdUrl,
+    pub(crate) deadline: Instant,
+    #[cfg_attr(not(feature = "kube"), expect(dead_code, reason = "only a route writes to it"))]
+    pub(crate) witness: &'a Witness,
+    pub(super) config: Arc<ClientConfig>,
+    pub(super) name: ServerName<'static>,
+}
+
+/// The one to blame if a connection is silent or breaks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Suspect {
+    Member,
+    Tunnel,
+}
+
+/// The [`Suspect`] of the latest connection to a member, or `None` before the route has chosen its way.
+#[derive(Debug, Default)]
+pub(crate) struct Witness(Mutex<Option<Suspect>>);
+
+impl Dial<'_> {
+    /// Makes the TLS handshake. It checks the member's name, wherever the transport leads.
+    pub(crate) async fn verify(
+        &self,
+        transport: Box<dyn Transport>,
+    ) -> Result<Verified, ProbeError> {
+        let handshake =
+            TlsConnector::from(Arc::clone(&self.config)).connect(self.name.clone(), transport);
+        match timeout_at(self.deadline, handshake).await {
+            Ok(Ok(verified)) => Ok(Box::new(verified)),
+            Ok(Err(error)) => Err(classify::from_io(&error)),
+            Err(_) => {
+                let message = format!("the TLS handshake of {} did not answer", self.url);
+                Err(ProbeError::new(ProbeErrorKind::Timeout, message))
+            }
+        }
+    }
+}
+
+impl Witness {
+    pub(crate) fn note(&self, suspect: Option<Suspect>) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = suspect;
+    }
+
+    pub(super) fn suspect(&self, route: Option<&dyn Route>) -> Suspect {
+        let usual =
+            if route.is_none_or(Route::is_direct) { Suspect::Member } else { Suspect::Tunnel };
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).unwrap_or(usual)
+    }
+}
