@@ -54,3 +54,7 @@ pub mod runtime;
 mod causes;
 #[cfg(any(feature = "dump", feature = "runtime"))]
 mod html;
+
+#[cfg(all(test, any(feature = "dump", feature = "runbooks")))]
+#[path = "../tests/recorded/mod.rs"]
+mod recorded;

@@ -24,6 +24,9 @@
 //!
 //! Use the client of a cluster administrator. A runbook reads Secrets and changes the pods of etcd, and a move creates and deletes namespaces.
 //!
+//! Before it stops an API, a runbook checks its permissions, the size of the volumes, and its way to the members. It also starts the
+//! pod `hcp-trial` with the image of etcd, where the data will arrive. This pod must read the backup from the store, and answer your program.
+//!
 //! # Giving a run up by hand
 //!
 //! Do this only if neither `run` nor `undo` can end, or if a side or the Lease is lost. First choose the side of a move that keeps the cluster.
@@ -44,9 +47,14 @@
 //! kubectl get configmap -n clusters-prod hcp-stopped-RUN -o go-template='{{range .data}}{{.}}{{end}}' | kubectl create -n clusters -f -
 //! ```
 //!
+//! `kubectl create` drops the `status` that these objects and those of a bundle have. A pool without it may replace its machines. So write it with
+//! `kubectl patch --subresource=status` before you unpause the pool. Then remove its annotation
+//! `hypershift.openshift.io/canonical-data-plane-images`, unless the saved pool has it.
+//!
 //! Then release the cluster on the side that keeps it:
 //!
 //! 1. Delete the Lease `hcp-runbook` and the Secret `hcp-restore`, and remove the annotation `etcd.hcp/hands-off` from the Lease `hcp-etcd`.
+//!    If the Job `etcd-recovery` has the annotation `hcp/suspended`, set its `spec.suspend` to `false` when etcd is healthy.
 //! 2. Remove `spec.pausedUntil` and the annotation [`MARKER_ANNOTATION`](hcp_core::pause::MARKER_ANNOTATION) from the `HostedCluster` and its
 //!    node pools.
 //! 3. After a move, remove the annotation `cluster.x-k8s.io/paused` from all objects of Cluster API. Release the `MachineHealthCheck`s last,
@@ -62,20 +70,22 @@ mod fitness;
 mod journal;
 mod move_cluster;
 mod objects;
+mod pausing;
+mod permissions;
+mod recovery_job;
 mod refill;
 mod restore;
 mod space;
+mod trial;
 mod workload;
 
 use std::fmt;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use hcp_core::pause::{self, PauseError, PauseGap, PauseRequest, PausedUntil, Target};
-use hcp_core::{Finding, control_plane_namespace};
+use hcp_core::control_plane_namespace;
+use hcp_core::pause::{PauseError, Target};
 use hcp_etcd::backup::{Backup, BackupError};
-use hcp_etcd::{Clock as _, SystemClock};
-use kube::Client;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep, timeout};
@@ -282,47 +292,6 @@ fn has_lost(older: &Backup, newer: &Backup) -> bool {
 
 fn refused(problem: impl Into<String>) -> RunbookError {
     RunbookError::Refused(problem.into())
-}
-
-/// Pauses the cluster for this run. Returns what the operators still have to do. The operator of a control plane that `is_stopped`
-/// cannot confirm the pause.
-async fn pause<W>(
-    client: &Client,
-    target: &Target,
-    record: &Record<W>,
-    is_stopped: bool,
-) -> Result<Option<String>, RunbookError> {
-    let mut request = PauseRequest::new(record.owner()?, PausedUntil::Indefinite);
-    request.skips_deleted_pools = true;
-    let now = || SystemClock.now();
-    let paused = pause::pause(client, target, &request, now).await.map_err(Box::new)?;
-    let mut observed = pause::observe(client, target).await.map_err(Box::new)?;
-    // A pool that is being deleted, or that somebody has broken since the first proof, must not keep the cluster down.
-    observed
-        .node_pools
-        .retain(|it| !record.undo && record.done == 0 && !it.observed.object.deleting);
-    let proof = pause::prove(&observed, &paused.expectation(), now());
-    let Err(mut missing) = proof else { return Ok(None) };
-    missing.gaps.retain(|gap| {
-        let is_report =
-            matches!(gap.rule, PauseGap::NotObserved { .. } | PauseGap::StillActive { .. });
-        !(is_stopped && is_report && gap.object.starts_with("HostedControlPlane"))
-    });
-    // A healthy run shows these, too, so they must not read like refusals.
-    let gaps = missing.gaps.iter().map(Finding::row);
-    let gaps = gaps.map(|gap| format!("\n  {}: {}; {}", gap.object, gap.message, gap.remedy));
-    Ok(gaps.reduce(|all, gap| all + &gap).map(|all| format!("waiting for the operators{all}")))
-}
-
-/// Ends the pause of this run. Returns what the operators still have to do.
-async fn unpause<W>(
-    client: &Client,
-    target: &Target,
-    record: &Record<W>,
-) -> Result<Option<String>, RunbookError> {
-    pause::unpause(client, target, &record.owner()?).await.map_err(Box::new)?;
-    let observed = pause::observe(client, target).await.map_err(Box::new)?;
-    Ok(observed.still_paused(SystemClock.now()))
 }
 
 impl RunbookError {

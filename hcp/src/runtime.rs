@@ -38,6 +38,7 @@ mod page;
 mod pools;
 mod proxy;
 mod task;
+mod volumes;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -52,7 +53,7 @@ use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
 use hcp_core::api::{EtcdManagementType, HostedCluster};
 use hcp_core::{control_plane_namespace, kube, with_time_limit};
 use hcp_etcd::backup::{BackupStore, Backups, Schedule};
-use hcp_etcd::kube::HostedEtcd;
+use hcp_etcd::kube::{Access, HostedEtcd};
 use hcp_etcd::{EtcdMetrics, Monitor};
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, ListParams};
@@ -92,6 +93,7 @@ pub struct Runtime {
     repairs: Option<PathBuf>,
     replacements: Arc<Semaphore>,
     backups: Option<(BackupStore, Schedule)>,
+    access: Access,
     node_pools: bool,
     tasks: Vec<(String, Work)>,
     registry: Registry,
@@ -117,6 +119,7 @@ impl Runtime {
             repairs: None,
             replacements: Arc::new(Semaphore::new(REPLACEMENTS)),
             backups: None,
+            access: Access::Auto,
             node_pools: false,
             tasks: Vec::new(),
             registry,
@@ -128,6 +131,13 @@ impl Runtime {
     #[must_use]
     pub fn with_etcd_repairs(mut self, directory: impl Into<PathBuf>) -> Self {
         self.repairs = Some(directory.into());
+        self
+    }
+
+    /// Chooses the way to the members of etcd, for repairs and backups. The default is [`Access::Auto`].
+    #[must_use]
+    pub const fn with_etcd_access(mut self, access: Access) -> Self {
+        self.access = access;
         self
     }
 
@@ -267,6 +277,7 @@ impl Runtime {
     ) -> Vec<(&'static str, Work)> {
         let mut all = Vec::new();
         let client = &self.client;
+        let access = self.access;
         // Somebody else runs an unmanaged etcd.
         let etcd = cluster.object.spec.etcd.as_ref();
         let has_etcd = etcd.is_none_or(|it| it.management_type != EtcdManagementType::Unmanaged);
@@ -278,11 +289,16 @@ impl Runtime {
                 let ((client, cluster, directory), board) = (parts.clone(), Arc::clone(&board));
                 let (metrics, permits) = (metrics.clone(), Arc::clone(&permits));
                 Box::pin(async move {
-                    let etcd = HostedEtcd::of_namespace(&client, &cluster.namespace).await?;
+                    let etcd = HostedEtcd::of_namespace(&client, &cluster.namespace)
+                        .await?
+                        .with_access(access);
                     let executor = etcd.executor(directory)?.with_permits(permits);
                     let monitor = Monitor::recovering(executor).with_metrics(&metrics);
                     board.watch_etcd(&cluster.id, monitor.subscribe());
-                    monitor.run(stop).await;
+                    tokio::select! {
+                        () = monitor.run(stop) => {}
+                        () = board.follow_repairer(&cluster.id, &etcd) => {}
+                    }
                     Ok(())
                 })
             });
@@ -303,7 +319,9 @@ impl Runtime {
                     {
                         return Ok(());
                     }
-                    let etcd = HostedEtcd::of_namespace(&client, &cluster.namespace).await?;
+                    let etcd = HostedEtcd::of_namespace(&client, &cluster.namespace)
+                        .await?
+                        .with_access(access);
                     let backups = Backups::new(store, cluster.id.clone(), etcd.client()?)
                         .with_schedule(schedule)
                         .with_metrics(&metrics);

@@ -541,3 +541,26 @@ fn bytes_are_removed_as_go_prints_them() {
         assert_eq!(text(&format!("\t{bytes}")), "\t<redacted>");
     }
 }
+
+#[test]
+fn the_settings_of_a_control_plane_that_only_look_like_secrets_stay() {
+    let hash = "2674bbaa47eb38f5".repeat(8);
+    let harmless = json!({
+        "annotations": { "component.hypershift.openshift.io/config-hash": hash },
+        "env": [
+            { "name": "TOKEN_AUDIENCE", "value": "https://oidc.example.com/prod" },
+            { "name": "TOKEN_MINTER_IMAGE", "value": "example.com/minter:1" },
+        ],
+    });
+    let mut redacted = harmless.clone();
+    object(&mut redacted);
+    assert_eq!(redacted, harmless);
+
+    let mut secrets =
+        json!({ "other": hash, "component.hypershift.openshift.io/config-hash": jwt() });
+    object(&mut secrets);
+    assert!(
+        !secrets.to_string().contains(&hash) && !secrets.to_string().contains(PLANTED),
+        "{secrets}"
+    );
+}

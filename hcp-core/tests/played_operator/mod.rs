@@ -148,7 +148,8 @@ impl PlayedOperator {
     pub(crate) async fn run(&self) {
         let watch =
             |kind| watcher(self.api(kind), watcher::Config::default()).default_backoff().boxed();
-        let mut changes = stream::select(watch("HostedCluster"), watch("NodePool"));
+        let mut changes =
+            stream::select_all(["HostedCluster", "HostedControlPlane", "NodePool"].map(watch));
         while changes.next().await.is_some() {
             // A failed round is repeated after the next change. A conflict always comes with a change.
             let _ = self.reconcile().await;
@@ -158,8 +159,15 @@ impl PlayedOperator {
     /// One pass of every operator.
     pub(crate) async fn reconcile(&self) -> kube::Result<()> {
         let paused = self.hosted_cluster().await?;
-        self.control_plane(paused.as_deref()).await?;
-        self.cluster(paused.as_deref()).await?;
+        let cluster = self.api("HostedCluster").get(&self.name).await?;
+        // The operator of a blocked cluster passes a pause on, but not its end.
+        if paused.is_some() || !is_false(&cluster, "ValidReleaseImage") {
+            self.control_plane(paused.as_deref()).await?;
+            self.cluster(paused.as_deref()).await?;
+        } else {
+            let plane = self.api("HostedControlPlane").get(&self.name).await?;
+            self.report("HostedControlPlane", PausedKind::HostedControlPlane, &plane).await?;
+        }
         self.node_pools().await
     }
 
@@ -188,6 +196,10 @@ impl PlayedOperator {
     pub(crate) async fn node_pools(&self) -> kube::Result<()> {
         for pool in self.api("NodePool").list(&ListParams::default()).await? {
             self.report("NodePool", PausedKind::NodePool, &pool).await?;
+            // The operator stops here if it cannot read the configuration of the pool.
+            if is_false(&pool, "ValidMachineConfig") {
+                continue;
+            }
             let state =
                 effective_state(paused_until(&pool).as_deref(), PausedKind::NodePool, self.now);
             let paused = state.paused.then_some("true");
@@ -231,6 +243,11 @@ impl PlayedOperator {
         let name = object.name_any();
         self.api(kind).patch_status(&name, &PatchParams::default(), &patch).await.map(drop)
     }
+}
+
+fn is_false(object: &DynamicObject, kind: &str) -> bool {
+    let mut conditions = object.data["status"]["conditions"].as_array().into_iter().flatten();
+    conditions.any(|condition| condition["type"] == kind && condition["status"] == "False")
 }
 
 /// `spec.pausedUntil`.

@@ -19,6 +19,11 @@ const SHOULD_BE_FALSE: &str = "Conflict Degraded Deleting Disabled Disrupt Fail 
 /// Types of conditions that say nothing about the health.
 const NEUTRAL: &str = "AutorepairEnabled AutoscalingEnabled DisruptionAllowed RetrievedUpdates \
     ClusterVersionRetrievedUpdates ClusterSizeTransitionRequired AutoNodeEnabled";
+/// Types of conditions that stay `Unknown` if the cluster does not use a feature, or if its release does not report them. The last
+/// one does if the cluster has an InPlace pool.
+const OPTIONAL: &str = "AWSEndpointAvailable AWSEndpointServiceAvailable ConfigOperatorReconciliationSucceeded \
+    ControlPlaneConnectionAvailable DataPlaneConnectionAvailable EtcdBackupSucceeded ExternalDNSReachable \
+    HostedClusterRestoredFromBackup WorkerMachinesUpToDate";
 
 /// A table of the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,9 +64,8 @@ fn conditions(object: &Value, place: &str) -> Vec<Finding> {
         let should_be_false = SHOULD_BE_FALSE.split(' ').any(|part| kind.contains(part))
             && !(version.starts_with("apps/") && kind == "Progressing");
         let expected = if should_be_false { "False" } else { "True" };
-        // A cluster without a KMS or external DNS has the status `Unknown`.
         let is_neutral = NEUTRAL.split(' ').any(|neutral| kind == neutral)
-            || (kind.ends_with("KMSConfig") || kind == "ExternalDNSReachable")
+            || (kind.ends_with("KMSConfig") || OPTIONAL.split(' ').any(|optional| kind == optional))
                 && status == "Unknown"
             // A pool without nodes has no healthy ones.
             || kind.starts_with("All") && text(condition, "/reason") == "AsExpected";
@@ -281,5 +285,15 @@ mod tests {
         let page = Page { title: "", summary: "", findings: &findings, gaps: &[] }.to_string();
         let places = ["T12", "T11", "T10"].map(|time| page.find(time));
         assert!(places.is_sorted() && places[0].is_some(), "{page}");
+    }
+
+    #[test]
+    fn of_the_recorded_objects_only_the_broken_ones_have_problems() {
+        for (name, object) in crate::recorded::recorded() {
+            let found = states(&object);
+            assert_eq!(found.is_empty(), name.starts_with("healthy"), "{name}: {found:?}");
+        }
+        let failing = [("AWSEndpointAvailable", "False"), ("EtcdAvailable", "Unknown")];
+        assert_eq!(states(&with_conditions("hypershift.openshift.io/v1beta1", &failing)).len(), 2);
     }
 }

@@ -265,8 +265,16 @@ fn redact_fields(fields: &mut Map<String, Value>, depth: u8) {
                 value.as_object_mut().into_iter().flat_map(Map::values_mut).for_each(hide);
             }
         }
-        nested(value, depth);
+        if !is_config_hash(key, value) {
+            nested(value, depth);
+        }
     }
+}
+
+/// Returns `true` for the annotation that explains why HyperShift has restarted a pod. It joins many short hashes, and so looks like a key.
+fn is_config_hash(key: &str, value: &Value) -> bool {
+    key.ends_with("hypershift.openshift.io/config-hash")
+        && value.as_str().is_some_and(|text| text.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
 /// Replaces a value, or the values of a list. Of an object, only the field `value` is replaced. All others refer to a secret.
@@ -436,9 +444,9 @@ pub(super) fn is_secret_name(name: &str) -> bool {
         || variable.starts_with("password_") && matches(&variable)
 }
 
-/// Returns `true` for a variable that only says where a secret is, such as `DB_PASSWORD_FILE`.
+/// Returns `true` for a variable that only says where a secret is, or who makes or takes it, such as `DB_PASSWORD_FILE`.
 fn is_reference(name: &str) -> bool {
-    ["_FILE", "_PATH", "_DIR", "_NAME", "_NAMESPACE"]
+    ["_FILE", "_PATH", "_DIR", "_NAME", "_NAMESPACE", "_AUDIENCE", "_IMAGE"]
         .iter()
         .any(|end| name.to_ascii_uppercase().ends_with(end))
 }

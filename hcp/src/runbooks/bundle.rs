@@ -19,7 +19,7 @@ use super::{RunbookError, refused};
 /// node pools and its machines. The program [age](https://age-encryption.org) encrypts the objects before they reach the disk.
 ///
 /// Each bundle is a directory with the name of its backup. `manifest.json` names the backup and the objects. It is written last, so a
-/// directory without it is incomplete. The objects are a `List`, without status, owners and finalizers. The cluster, its pools and its
+/// directory without it is incomplete. The objects are a `List`, without owners and finalizers. Only node pools have a status. The cluster, its pools and its
 /// machines are paused. If the source is lost, create the missing ones in their namespaces on the destination, and
 /// [give the run up](super#giving-a-run-up-by-hand). Use the newest bundle. `kubectl` reports `AlreadyExists` for the
 /// objects that the move has copied.

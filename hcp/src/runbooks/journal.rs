@@ -325,7 +325,9 @@ fn holder(lease: &Lease) -> Option<String> {
     lease.spec.as_ref()?.holder_identity.clone()
 }
 
-fn record<W: DeserializeOwned>(lease: &Lease) -> Result<Option<Record<W>>, RunbookError> {
+pub(super) fn record<W: DeserializeOwned>(
+    lease: &Lease,
+) -> Result<Option<Record<W>>, RunbookError> {
     let Some(text) = lease.annotations().get(RECORD) else { return Ok(None) };
     let found: Value = serde_json::from_str(text).unwrap_or_default();
     let what = if found["format"] != FORMAT {

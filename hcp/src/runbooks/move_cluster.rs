@@ -6,6 +6,9 @@ mod goals;
 mod keys;
 mod nodes;
 mod obstacle;
+mod pool_status;
+#[cfg(test)]
+mod released;
 mod sides;
 mod steps;
 mod stopped;
@@ -14,22 +17,19 @@ mod writes;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::atomic::AtomicBool;
 
 use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, try_join_all};
+use futures_util::future::BoxFuture;
 use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{Target, observe};
 use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS, with_time_limit};
 use hcp_etcd::backup::{Backup, BackupStore};
+use hcp_etcd::kube::Access;
 use hcp_etcd::snapshot::Sha256Digest;
 use hcp_etcd::{Clock as _, SystemClock};
-use k8s_openapi::api::authorization::v1::{
-    ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
-};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::storage::v1::StorageClass;
-use kube::api::{Api, ApiResource, DynamicObject, ListParams, PostParams};
+use kube::api::{Api, ApiResource, DynamicObject, ListParams};
 use kube::{Client, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -41,7 +41,8 @@ use self::sides::{infra_id, nodes_of_pools, releases, remove_namespace};
 use self::way_back::Way;
 use super::fitness::working;
 use super::journal::{Journal, Record, unfinished};
-use super::refill::ETCD;
+use super::permissions::Permissions;
+use super::refill::{ETCD, Options};
 use super::workload::{API_SERVER, Workload, ready_of, replicas_of};
 use super::{
     ANSWER, Bundle, Progress, Runbook as _, RunbookError, locate, objects, refused, write_steps,
@@ -92,15 +93,15 @@ const STEPS: [(Step, &str); 13] = [
     (Step::StartPools, "let the destination look after the machines"),
     (Step::RemoveSource, "remove the cluster from the source"),
 ];
-/// The groups and names of what a move creates on the destination, besides the `HostedCluster`, its node pools and its machines.
-const CREATED: [(&str, &str); 7] = [
-    ("", "namespaces"),
-    ("", "secrets"),
-    ("", "configmaps"),
-    ("", "serviceaccounts"),
-    ("", "services"),
-    ("apps", "statefulsets"),
-    ("coordination.k8s.io", "leases"),
+/// The verbs and resources that a move or its undo needs in both control-plane namespaces, besides those for etcd and the machines.
+const NEEDED: [(&str, &str); 7] = [
+    ("list update", "secrets"),
+    ("list create update delete", "configmaps"),
+    ("list create patch", "serviceaccounts"),
+    ("list create delete", "services"),
+    ("create", "statefulsets.apps"),
+    ("delete", "routes.route.openshift.io"),
+    ("list patch delete", "hostedcontrolplanes.hypershift.openshift.io"),
 ];
 
 /// The index of the last step. From its begin on, a move cannot be undone.
@@ -120,7 +121,7 @@ const LAST: usize = STEPS.len() - 1;
 ///
 /// All public endpoints in `spec.services` need a host name that does not depend on the management cluster. Its DNS records must follow
 /// the routes and load balancers of the new control plane, as `HyperShift`'s external DNS does. The store must be in S3, because the
-/// members download the data themselves. Your program must reach the pods of etcd on both sides. The `HyperShift` operator of the
+/// members download the data themselves. The `HyperShift` operator of the
 /// destination must support the version of the cluster, and must not be older than that of the source.
 ///
 /// Before and during a move:
@@ -153,8 +154,7 @@ pub struct MoveCluster {
     /// The namespace of the control plane, on both sides.
     namespace: String,
     store: BackupStore,
-    ca: Option<String>,
-    has_written_url: AtomicBool,
+    options: Options,
     heartbeats: Mutex<Heartbeats>,
     bundle: Option<Bundle>,
     gives_up_source: bool,
@@ -266,8 +266,7 @@ impl MoveCluster {
             target,
             namespace,
             store: store.clone(),
-            ca: None,
-            has_written_url: false.into(),
+            options: Options::default(),
             heartbeats: Mutex::default(),
             bundle: None,
             gives_up_source: false,
@@ -298,7 +297,21 @@ impl MoveCluster {
     /// Sets the certificate authority of the store, in PEM, if the image of etcd does not trust it.
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
-        self.ca = Some(pem.into());
+        self.options.ca = Some(pem.into());
+        self
+    }
+
+    /// Chooses the way to the members of etcd for `run` and `undo`. The default, which `plan` always uses, is [`Access::Auto`].
+    #[must_use]
+    pub const fn with_access(mut self, access: Access) -> Self {
+        self.options.access = access;
+        self
+    }
+
+    /// Leaves out the [trial pod](super), for example if a policy forbids it. A fault on the way of the data then shows only when the API is down.
+    #[must_use]
+    pub const fn skipping_trial(mut self) -> Self {
+        self.options.skips_trial = true;
         self
     }
 
@@ -551,8 +564,11 @@ impl MoveCluster {
                 "the destination has a namespace {namespace} already; if it has the Lease hcp-runbook, another move uses it; otherwise, look what it holds, and delete it"
             )));
         }
-        let kinds = needed.values().map(|kind| &kind.resource);
-        self.may_create(kinds).await?;
+        let mut permissions = self.permissions(needed.values().copied());
+        permissions.clone().require(source, "source").await?;
+        permissions.add("create", "namespaces", "");
+        permissions.add("patch", "nodepools/status.hypershift.openshift.io", &target.namespace);
+        permissions.require(destination, "destination").await?;
         self.refuse_taken_names(&roots).await?;
         let etcd = Workload::new(source, namespace, "StatefulSet", ETCD).get().await?;
         let volumes =
@@ -571,6 +587,7 @@ impl MoveCluster {
         if members == 0 {
             return Err(refused(format!("{namespace} on the source has no members of etcd")));
         }
+        self.refill(source).reach_members().boxed().await?;
         let others = Workload::all(source, namespace).await?;
         let others = others.into_iter().map(|(workload, replicas)| (workload.name, replicas));
         let replicas = others.chain([(ETCD.to_owned(), members)]).collect();
@@ -590,37 +607,21 @@ impl MoveCluster {
         Ok(Record::new(cluster.uid().unwrap_or_default(), replicas, work))
     }
 
-    /// Refuses if the client of the destination must not create what the move creates there.
-    async fn may_create(
-        &self,
-        kinds: impl Iterator<Item = &ApiResource>,
-    ) -> Result<(), RunbookError> {
-        let kinds = kinds.map(|kind| (kind.group.as_str(), kind.plural.as_str()));
-        let asked = kinds.chain(CREATED).map(async |(group, plural)| {
-            let is_root = HYPERSHIFT.split('/').next() == Some(group);
-            let namespace = if is_root { &self.target.namespace } else { &self.namespace };
-            let resource = ResourceAttributes {
-                verb: Some("create".to_owned()),
-                group: Some(group.to_owned()),
-                resource: Some(plural.to_owned()),
-                namespace: (plural != "namespaces").then(|| namespace.clone()),
-                ..ResourceAttributes::default()
-            };
-            let resource_attributes = Some(resource);
-            let spec = SelfSubjectAccessReviewSpec { resource_attributes, ..Default::default() };
-            let review = SelfSubjectAccessReview { spec, ..Default::default() };
-            let reviews = Api::<SelfSubjectAccessReview>::all(self.destination.clone());
-            let answer = reviews.create(&PostParams::default(), &review).await;
-            let answer =
-                answer.map_err(RunbookError::api("ask the destination for permissions"))?;
-            if answer.status.is_some_and(|status| status.allowed) {
-                return Ok(());
-            }
-            Err(refused(format!(
-                "you must not create {plural} on the destination; ask for the permission"
-            )))
-        });
-        try_join_all(asked).await.map(drop)
+    /// Returns the requests that a move or its undo sends to both sides. `kinds` are those of the roots and the machines.
+    fn permissions<'a>(&self, kinds: impl Iterator<Item = &'a objects::Objects>) -> Permissions {
+        let mut needed = Permissions::to_refill(&self.target.namespace, &self.namespace);
+        needed.add("patch delete", "namespaces", &self.namespace);
+        for (verbs, resource) in NEEDED {
+            needed.add(verbs, resource, &self.namespace);
+        }
+        for resource in ["secrets", "configmaps"] {
+            needed.add("create patch", resource, &self.target.namespace);
+        }
+        for kind in kinds {
+            let ApiResource { plural, group, .. } = &kind.resource;
+            needed.add("create patch delete", &format!("{plural}.{group}"), &kind.namespace);
+        }
+        needed
     }
 }
 
@@ -672,6 +673,9 @@ impl fmt::Display for MoveCluster {
             Step::Pause => Some("the operators confirm the pause"),
             Step::TryStore | Step::BackUp | Step::BackUpDestination => {
                 Some("the backup is read back and verified")
+            }
+            Step::CopyConfiguration => {
+                Some("a trial pod there reads the backup, and answers this program")
             }
             Step::StopSource | Step::StopDestination | Step::StopEtcd => {
                 Some("all pods have ended")

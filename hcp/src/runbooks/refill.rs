@@ -4,8 +4,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use hcp_etcd::backup::{Backup, BackupStore};
-use hcp_etcd::health::AlarmKind;
-use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
+use hcp_etcd::health::{AlarmKind, MemberObservation};
+use hcp_etcd::kube::{Access, HostedEtcd, LeaseLogbook};
 use hcp_etcd::recovery::{ClusterApi as _, Depth, LogbookStore as _, Maintenance, hands_off};
 use hcp_etcd::{Clock as _, Diagnosis, DiagnosisPolicy, History, SystemClock, diagnose};
 use k8s_openapi::api::core::v1::Secret;
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use super::fitness::Etcd;
 use super::objects::Objects;
 use super::workload::{Workload, replicas_of};
-use super::{BY_HAND, RunbookError};
+use super::{BY_HAND, RunbookError, recovery_job, refused};
 
 pub(super) const ETCD: &str = "etcd";
 /// The beginning of each reason for which a runbook forbids repairs.
@@ -31,10 +31,18 @@ pub(super) struct Refill<'a> {
     pub(super) client: &'a Client,
     pub(super) namespace: &'a str,
     pub(super) store: &'a BackupStore,
+    pub(super) options: &'a Options,
+}
+
+/// The settings of one process. The record of a run does not keep them.
+#[derive(Default)]
+pub(super) struct Options {
     /// The certificate authority of the store, in PEM.
-    pub(super) ca: Option<&'a str>,
+    pub(super) ca: Option<String>,
+    pub(super) access: Access,
+    pub(super) skips_trial: bool,
     /// `true` if this process has written the URL. That of an earlier one may have expired, or have had wrong settings.
-    pub(super) has_written: &'a AtomicBool,
+    has_written_url: AtomicBool,
 }
 
 /// The data that the members get.
@@ -74,6 +82,9 @@ impl Refill<'_> {
 
     /// Forbids automatic repairs for this reason, or allows them. If a person has forbidden them, this stays.
     pub(super) async fn forbid_repairs(&self, why: Option<&str>) -> Result<(), RunbookError> {
+        if !why.is_some_and(|why| why.starts_with(OURS)) {
+            recovery_job::resume(self.client, self.namespace).await?;
+        }
         if self.hands_off().await?.is_some_and(|it| !it.starts_with(OURS)) {
             return Ok(());
         }
@@ -82,8 +93,7 @@ impl Refill<'_> {
 
     /// Declares that the cluster with the new data is the right one.
     pub(super) async fn accept(&self) -> Result<(), RunbookError> {
-        let etcd = HostedEtcd::of_namespace(self.client, self.namespace).await;
-        let executor = etcd.map_err(RunbookError::etcd)?.executor(std::env::temp_dir());
+        let executor = self.discover().await?.executor(std::env::temp_dir());
         let mut executor = executor.map_err(RunbookError::etcd)?;
         executor.accept_cluster().await.map(drop).map_err(RunbookError::etcd)
     }
@@ -114,33 +124,50 @@ impl Refill<'_> {
     }
 
     fn template(&self, set: &DynamicObject, data: &Data<'_>) -> Result<Value, RunbookError> {
-        with_restore(set, data).ok_or_else(|| {
-            let namespace = self.namespace;
-            RunbookError::Refused(format!("StatefulSet {namespace}/{ETCD} has no container {ETCD}"))
-        })
+        with_restore(set, data).ok_or_else(|| self.lacks_container())
+    }
+
+    pub(super) fn lacks_container(&self) -> RunbookError {
+        let namespace = self.namespace;
+        RunbookError::Refused(format!("StatefulSet {namespace}/{ETCD} has no container {ETCD}"))
     }
 
     /// Tells the pods where they get the backup.
     async fn write_secret(&self, data: &Data<'_>) -> Result<(), RunbookError> {
-        let url = self.store.presigned_url(data.backup, URL_LIFE).await?;
-        let trust = self.ca.map_or("", |_| "cacert = \"/etc/restore/ca.crt\"\n");
+        self.write_url(json!({ "name": RESTORE }), data.backup, URL_LIFE).await?;
+        self.options.has_written_url.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Writes a Secret with the settings that `curl` needs for the backup.
+    pub(super) async fn write_url(
+        &self,
+        metadata: Value,
+        backup: &Backup,
+        valid: Duration,
+    ) -> Result<(), RunbookError> {
+        let url = self.store.presigned_url(backup, valid).await?;
+        let ca = self.options.ca.as_deref();
+        let trust = ca.map_or("", |_| "cacert = \"/etc/restore/ca.crt\"\n");
         let config = format!("url = \"{}\"\n{trust}", url.reveal());
         let secret = json!({
             "apiVersion": "v1",
             "kind": "Secret",
-            "metadata": { "name": RESTORE },
-            "stringData": { "curl": config, "ca.crt": self.ca.unwrap_or_default() },
+            "metadata": metadata,
+            "stringData": { "curl": config, "ca.crt": ca.unwrap_or_default() },
         });
+        let name = metadata["name"].as_str().unwrap_or_default();
         let ours = PatchParams::apply("hcp").force();
-        let written = self.secrets().patch(RESTORE, &ours, &Patch::Apply(secret)).await;
-        written.map_err(RunbookError::api(format!("write Secret {RESTORE}")))?;
-        self.has_written.store(true, Ordering::Relaxed);
-        Ok(())
+        let written = self.secrets().patch(name, &ours, &Patch::Apply(secret)).await;
+        written.map(drop).map_err(RunbookError::api(format!("write Secret {name}")))
     }
 
     /// Replaces the URL that an earlier process has given to the script.
     async fn renew_url(&self, data: &Data<'_>) -> Result<(), RunbookError> {
-        if !data.undo && !self.has_written.load(Ordering::Relaxed) && self.has_script().await? {
+        if !data.undo
+            && !self.options.has_written_url.load(Ordering::Relaxed)
+            && self.has_script().await?
+        {
             self.write_secret(data).await?;
         }
         Ok(())
@@ -169,9 +196,7 @@ impl Refill<'_> {
         self.renew_url(data).await?;
         let missing = self.etcd().start(data.replicas, data.ready).await?;
         if let Some(missing) = missing {
-            let is_untrusted = ["curl: (60)", "curl: (77)"].iter().any(|it| missing.contains(it));
-            let remedy = "; etcd does not trust the store, so continue with `with_ca`";
-            return Ok(Some(missing + if is_untrusted { remedy } else { "" }));
+            return Ok(Some(format!("{missing}{}", trust_remedy(&missing))));
         }
         if data.undo {
             let is_moving = self.has_script().await?;
@@ -183,6 +208,12 @@ impl Refill<'_> {
         }
         let (client, diagnosis) = self.diagnose(Depth::Everyone).await?;
         let revision = diagnosis.position.map_or(0, |read| read.position.revision);
+        if let Some(silent) = diagnosis.members.iter().find(|member| member.revision.is_none()) {
+            return Ok(Some(format!(
+                "{} does not answer this program, so the data cannot be compared\n{diagnosis}",
+                silent.name
+            )));
+        }
         if !diagnosis.all_stores_agree() || revision < data.revision {
             return Ok(Some(format!(
                 "the members do not hold the same restored data\n{diagnosis}"
@@ -227,8 +258,26 @@ impl Refill<'_> {
 
     /// Returns a client of the members.
     pub(super) async fn connect(&self) -> Result<hcp_etcd::Client, RunbookError> {
+        self.discover().await?.client().map_err(RunbookError::etcd)
+    }
+
+    pub(super) async fn discover(&self) -> Result<HostedEtcd, RunbookError> {
         let etcd = HostedEtcd::of_namespace(self.client, self.namespace).await;
-        etcd.map_err(RunbookError::etcd)?.client().map_err(RunbookError::etcd)
+        Ok(etcd.map_err(RunbookError::etcd)?.with_access(self.options.access))
+    }
+
+    /// Probes the members. Refuses if pods are ready, but none answers: this process could not check the data either.
+    pub(super) async fn reach_members(&self) -> Result<Vec<MemberObservation>, RunbookError> {
+        let members = self.connect().await?.observe(Depth::Status).await.members;
+        let errors: Option<Vec<_>> =
+            members.iter().map(|member| member.status.as_ref().err()).collect();
+        match errors.as_deref() {
+            Some([error, ..]) if self.etcd().ready().await? > 0 => Err(refused(format!(
+                "pods of etcd in {} are ready, but none answers this program: {error}",
+                self.namespace
+            ))),
+            _ => Ok(members),
+        }
     }
 
     pub(super) async fn diagnose(
@@ -269,10 +318,15 @@ impl Refill<'_> {
 
     /// Deletes the Secret with the URL of the backup.
     pub(super) async fn delete_secret(&self) -> Result<(), RunbookError> {
-        match self.secrets().delete(RESTORE, &DeleteParams::default()).await {
+        self.delete_url(RESTORE).await
+    }
+
+    /// Deletes a Secret of [`write_url`](Self::write_url).
+    pub(super) async fn delete_url(&self, name: &str) -> Result<(), RunbookError> {
+        match self.secrets().delete(name, &DeleteParams::default()).await {
             Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
             deleted => {
-                let what = format!("delete Secret {}/{RESTORE}", self.namespace);
+                let what = format!("delete Secret {}/{name}", self.namespace);
                 deleted.map(drop).map_err(RunbookError::api(what))
             }
         }
@@ -287,7 +341,7 @@ impl Refill<'_> {
         Api::namespaced(self.client.clone(), self.namespace)
     }
 
-    async fn set(&self) -> Result<DynamicObject, RunbookError> {
+    pub(super) async fn set(&self) -> Result<DynamicObject, RunbookError> {
         let gone = || {
             RunbookError::Refused(format!(
                 "StatefulSet {}/{ETCD} is gone, and only the operator can create it; {BY_HAND}",
@@ -340,10 +394,8 @@ fn without_restore(set: &DynamicObject) -> Value {
 
 /// The restore comes first: `reset-member` must find the restored data.
 fn with_restore(set: &DynamicObject, data: &Data<'_>) -> Option<Value> {
-    let containers = list(set, "containers");
-    let mut restore = containers.into_iter().find(|container| container["name"] == ETCD)?;
-    let mut variables = restore["env"].as_array().cloned().unwrap_or_default();
-    variables.extend(
+    let mut restore = script_container(set, include_str!("restore_member.sh"))?;
+    restore["env"].as_array_mut()?.extend(
         [
             ("RESTORE_RUN", data.run.clone()),
             ("RESTORE_SHA256", data.backup.sha256.to_string()),
@@ -352,18 +404,33 @@ fn with_restore(set: &DynamicObject, data: &Data<'_>) -> Option<Value> {
         ]
         .map(|(name, value)| json!({ "name": name, "value": value })),
     );
-    let mut mounts = restore["volumeMounts"].as_array().cloned().unwrap_or_default();
-    mounts.push(json!({ "name": RESTORE, "mountPath": "/etc/restore", "readOnly": true }));
-    restore["name"] = RESTORE.into();
-    restore["command"] = json!(["/bin/sh", "-c", include_str!("restore_member.sh")]);
-    restore["env"] = variables.into();
-    restore["volumeMounts"] = mounts.into();
-    restore["terminationMessagePolicy"] = "FallbackToLogsOnError".into();
-    for unfit in ["args", "lifecycle", "livenessProbe", "ports", "readinessProbe", "startupProbe"] {
-        restore.as_object_mut()?.remove(unfit);
-    }
-    let secret = json!({ "secretName": RESTORE, "optional": true, "defaultMode": 0o440 });
-    let volume = json!({ "name": RESTORE, "secret": secret });
     let init_containers = [vec![restore], list(set, "initContainers")].concat();
-    Some(template(&init_containers, &[list(set, "volumes"), vec![volume]].concat()))
+    Some(template(&init_containers, &[list(set, "volumes"), vec![url_volume(RESTORE)]].concat()))
+}
+
+/// Returns a container like that of etcd, which runs a script and mounts the [`url_volume`].
+pub(super) fn script_container(set: &DynamicObject, script: &str) -> Option<Value> {
+    let mut container =
+        list(set, "containers").into_iter().find(|container| container["name"] == ETCD)?;
+    let mut mounts = container["volumeMounts"].as_array().cloned().unwrap_or_default();
+    mounts.push(json!({ "name": RESTORE, "mountPath": "/etc/restore", "readOnly": true }));
+    container["name"] = RESTORE.into();
+    container["command"] = json!(["/bin/sh", "-c", script]);
+    container["volumeMounts"] = mounts.into();
+    container["terminationMessagePolicy"] = "FallbackToLogsOnError".into();
+    for unfit in ["args", "lifecycle", "livenessProbe", "ports", "readinessProbe", "startupProbe"] {
+        container.as_object_mut()?.remove(unfit);
+    }
+    Some(container)
+}
+
+/// Returns the volume for a Secret of [`Refill::write_url`].
+pub(super) fn url_volume(secret: &str) -> Value {
+    json!({ "name": RESTORE, "secret": { "secretName": secret, "optional": true, "defaultMode": 0o440 } })
+}
+
+/// Returns the remedy if this output of `curl` shows an unknown certificate authority, and otherwise nothing.
+pub(super) fn trust_remedy(output: &str) -> &'static str {
+    let is_untrusted = ["curl: (60)", "curl: (77)"].iter().any(|code| output.contains(code));
+    if is_untrusted { "; etcd does not trust the store, so continue with `with_ca`" } else { "" }
 }

@@ -1,28 +1,30 @@
 //! [`RestoreInPlace`]: all members of a hosted cluster's etcd get the data of one backup.
 
 mod choice;
+mod hindrance;
 mod record;
 mod resume;
 mod steps;
 
 use std::fmt;
-use std::sync::atomic::AtomicBool;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use hcp_core::pause::{Target, observe};
 use hcp_core::with_time_limit;
 use hcp_etcd::backup::{Backup, BackupStore};
+use hcp_etcd::kube::Access;
 use hcp_etcd::{Clock as _, SystemClock};
 use kube::Client;
 
 use self::choice::choose;
+use self::hindrance::Hindrance;
 use self::record::{Restore, begin};
 use super::journal::{Record, unfinished};
-use super::refill::{ETCD, Refill};
+use super::refill::{ETCD, Options, Refill};
 use super::space::needed_space;
 use super::workload::{SERVERS, Workload};
-use super::{ANSWER, Progress, Runbook, RunbookError, locate, refused, write_steps};
+use super::{ANSWER, Progress, Runbook, RunbookError, locate, refused, trial, write_steps};
 
 /// The remedy if a restore can go neither way.
 const ANEW: &str = "begin a new restore with `plan_anew`, and name its backup";
@@ -65,8 +67,8 @@ const STEPS: [(Step, &str); 10] = [
 /// with `autoRepair`, its machine is replaced instead. So may be that of a node that was not ready in the backup. Switch `autoRepair` off
 /// first if nodes have data of their own.
 ///
-/// The backup must be in S3, because the members download it themselves. Your program must reach the pods of etcd, and each of
-/// them must be able to start: look at their nodes and volumes before you begin. The API servers start with their newest template,
+/// The backup must be in S3, because the members download it themselves. Each pod of etcd
+/// must be able to start: look at their nodes and volumes before you begin. The API servers start with their newest template,
 /// so first take back a change whose rollout fails. Choose a backup from the present release: the restore does not compare versions.
 /// Nor does it compare the size with the quota of etcd, so the backup of a full etcd gives a full one.
 pub struct RestoreInPlace {
@@ -74,12 +76,12 @@ pub struct RestoreInPlace {
     target: Target,
     namespace: String,
     store: BackupStore,
-    ca: Option<String>,
-    has_written_url: AtomicBool,
+    options: Options,
     /// The reason why a restore that was killed in its first step can only be undone.
     obstacle: Option<Box<RunbookError>>,
     /// The generation of the `StatefulSet` of etcd at the time of the plan. Every restore changes it.
     generation: Option<i64>,
+    hindrances: Vec<Hindrance>,
     record: Record<Restore>,
 }
 
@@ -126,6 +128,8 @@ impl RestoreInPlace {
         let (target, namespace) = locate(cluster)?;
         let client = &with_time_limit(client, ANSWER);
         let observed = observe(client, &target).await.map_err(Box::new)?;
+        let mut hindrances = hindrance::of_conditions(&observed);
+        hindrances.extend(hindrance::of_operators(client, &namespace).await?);
         let uid = observed.hosted_cluster.object.uid;
         let generation =
             Workload::new(client, &namespace, "StatefulSet", ETCD).generation().await?;
@@ -179,10 +183,10 @@ impl RestoreInPlace {
             target: target.with_uid(&record.uid),
             namespace,
             store: store.clone(),
-            ca: None,
-            has_written_url: false.into(),
+            options: Options::default(),
             obstacle,
             generation,
+            hindrances,
             record,
         })
     }
@@ -190,7 +194,21 @@ impl RestoreInPlace {
     /// Sets the certificate authority of the store, in PEM, if the image of etcd does not trust it.
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
-        self.ca = Some(pem.into());
+        self.options.ca = Some(pem.into());
+        self
+    }
+
+    /// Chooses the way to the members of etcd for `run` and `undo`. The default, which `plan` always uses, is [`Access::Auto`].
+    #[must_use]
+    pub const fn with_access(mut self, access: Access) -> Self {
+        self.options.access = access;
+        self
+    }
+
+    /// Leaves out the [trial pod](super), for example if a policy forbids it. A fault on the way of the data then shows only when the API is down.
+    #[must_use]
+    pub const fn skipping_trial(mut self) -> Self {
+        self.options.skips_trial = true;
         self
     }
 
@@ -230,7 +248,19 @@ impl RestoreInPlace {
         }
         let journal = self.journal().await?;
         let found = journal.record.clone();
-        let journal = journal.guard(self.refuse_outdated(&found).boxed()).await?;
+        let mut journal = journal.guard(self.refuse_outdated(&found).boxed()).await?;
+        if found.done == 0
+            && let Err(error) =
+                journal.hold(trial::run(&self.refill(), &found.work.backup).boxed()).await?
+        {
+            // Only an earlier process can have paused the cluster.
+            if found.is_continued {
+                journal.release().await;
+            } else {
+                journal.close().await?;
+            }
+            return Err(error);
+        }
         super::run(&self, journal, progress).await.map_err(with_remedy)?.close().await
     }
 
@@ -302,8 +332,8 @@ impl RestoreInPlace {
     }
 
     fn refill(&self) -> Refill<'_> {
-        let Self { client, namespace, store, ca, .. } = self;
-        Refill { client, namespace, store, ca: ca.as_deref(), has_written: &self.has_written_url }
+        let Self { client, namespace, store, options, .. } = self;
+        Refill { client, namespace, store, options }
     }
 }
 
@@ -325,6 +355,7 @@ impl fmt::Display for RestoreInPlace {
         writeln!(f, "restore {} from {backup}", self.target)?;
         write_steps(f, &Self::steps(&self.record), *done, |step| match step {
             Step::Pause => Some("the operators confirm the pause"),
+            Step::ForbidRepairs => Some("no pod of HyperShift's Job etcd-recovery runs"),
             Step::StopServers | Step::StopEtcd => Some("all pods have ended"),
             Step::StartEtcd => Some("every member has put its data in place"),
             Step::RemoveRestore => Some("the members serve, and their hashes are equal"),
@@ -334,6 +365,9 @@ impl fmt::Display for RestoreInPlace {
             ),
             _ => None,
         })?;
+        for hindrance in &self.hindrances {
+            writeln!(f, "In the way: {hindrance}")?;
+        }
         if *undo {
             return f.write_str("This restore is being undone.");
         }

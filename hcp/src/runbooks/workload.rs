@@ -385,7 +385,7 @@ fn is_ready(pod: &Pod) -> bool {
 }
 
 /// Returns the reason that Kubernetes gives for a pod that is not ready.
-fn failure(pod: &Pod) -> Option<String> {
+pub(super) fn failure(pod: &Pod) -> Option<String> {
     let status = pod.status.as_ref().filter(|_| !is_ready(pod))?;
     let containers = status.init_container_statuses.iter().chain(&status.container_statuses);
     let failed = containers.flatten().find_map(|container| {
@@ -412,7 +412,7 @@ fn is_overdue(pod: &Pod, now: Timestamp) -> bool {
 }
 
 /// Returns `false` for a pod that has ended. Nobody deletes an evicted pod.
-fn runs(pod: &Pod) -> bool {
+pub(super) fn runs(pod: &Pod) -> bool {
     !matches!(pod.status.as_ref().and_then(|it| it.phase.as_deref()), Some("Failed" | "Succeeded"))
 }
 

@@ -14,6 +14,7 @@ use hcp_core::kube::runtime::reflector::{ObjectRef, Store};
 use hcp_core::kube::runtime::watcher::Event;
 use hcp_core::pause::{MARKER_ANNOTATION, Marker};
 use hcp_etcd::backup::{Backup, BackupError, Backups, Schedule};
+use hcp_etcd::kube::{HostedEtcd, Repairer};
 use hcp_etcd::{Clock as _, Report, SystemClock};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
@@ -38,6 +39,7 @@ pub(super) struct Board {
 #[derive(Default)]
 struct Notes {
     etcd: Option<Receiver<Option<Arc<Report>>>>,
+    repairer: Option<Repairer>,
     backup: Option<Receiver<Option<Backup>>>,
     backup_problem: Option<Receiver<Option<Arc<BackupError>>>>,
     /// Gets each node pool of the cluster that changes.
@@ -71,6 +73,19 @@ impl Board {
 
     pub(super) fn watch_etcd(&self, cluster: &str, reports: Receiver<Option<Arc<Report>>>) {
         self.notes().entry(cluster.to_owned()).or_default().etcd = Some(reports);
+    }
+
+    /// Notes who repairs an etcd, and logs each change. Never ends.
+    pub(super) async fn follow_repairer(&self, cluster: &str, etcd: &HostedEtcd) {
+        loop {
+            let repairer = etcd.repairer().await.unwrap_or(Repairer::Unknown);
+            let before =
+                self.notes().get_mut(cluster).and_then(|notes| notes.repairer.replace(repairer));
+            if before != Some(repairer) {
+                tracing::info!(hosted_cluster = cluster, "{repairer}");
+            }
+            tokio::time::sleep(std::time::Duration::from_secs(10 * 60)).await;
+        }
     }
 
     pub(super) fn watch_backups(&self, cluster: &str, backups: &Backups) {
@@ -169,7 +184,7 @@ impl Board {
             }));
             let Some(notes) = notes.get(&id) else { return row };
             if let Some(report) = notes.etcd.as_ref().and_then(|reports| reports.borrow().clone()) {
-                row.set_etcd(&report);
+                row.set_etcd(&report, notes.repairer);
             }
             if let (Some(schedule), Some(newest)) = (&self.schedule, &notes.backup) {
                 row.set_backup(newest.borrow().as_ref(), schedule, now);

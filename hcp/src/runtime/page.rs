@@ -17,6 +17,7 @@ use hcp_core::upgrade::rollout::{
     RolloutPolicy, RolloutState, cluster_rollout, pool_rollout, waits_for_nodes,
 };
 use hcp_etcd::backup::{Backup, Schedule};
+use hcp_etcd::kube::Repairer;
 use hcp_etcd::{ClusterState, Report};
 use hcp_nodepool::kube::STALLED;
 use hcp_nodepool::rollout::{Strategy, Update};
@@ -139,7 +140,7 @@ impl Row {
         }
     }
 
-    pub(super) fn set_etcd(&mut self, report: &Report) {
+    pub(super) fn set_etcd(&mut self, report: &Report, repairer: Option<Repairer>) {
         let diagnosis = &report.diagnosis;
         self.etcd = format!(
             "{}, {} may fail",
@@ -149,8 +150,14 @@ impl Row {
         if self.has_shards {
             self.etcd.push_str("; shards are not watched");
         }
+        if !diagnosis.known_bugs.is_empty() {
+            self.etcd.push_str("; its version has known bugs");
+        }
+        let rival = repairer.filter(|repairer| *repairer == Repairer::HyperShift);
+        self.etcd.extend(rival.map(|_| "; HyperShift repairs first"));
         if diagnosis.cluster != ClusterState::Healthy || report.plan.is_refusal() {
-            self.attention.push(format!("etcd: {diagnosis}\n{}", report.plan));
+            let choice = rival.map(|repairer| format!("\n{repairer}")).unwrap_or_default();
+            self.attention.push(format!("etcd: {diagnosis}\n{}{choice}", report.plan));
         }
         self.attention.extend(report.problem.iter().map(|problem| format!("etcd: {problem}")));
     }

@@ -4,6 +4,8 @@
 mod move_cluster;
 #[path = "../../../hcp-core/tests/played_operator/mod.rs"]
 mod played_operator;
+#[path = "../recorded/mod.rs"]
+mod recorded;
 mod restore_in_place;
 mod runtime;
 mod two_sides;

@@ -679,6 +679,14 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let mut killed = 0;
     let test = async {
         world.is_ready().await;
+        // Neither the pods of the destination nor its kubelet can be reached. The API must stay up.
+        drop(world.new.hide_pods().await.unwrap());
+        let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
+        let refused = refused.unwrap_err().to_string();
+        assert!(refused.contains("cannot be reached from this program"), "{refused}");
+        assert!(world.source.serves().await);
+        world.plan(&source, &destination).await.unwrap().undo(|_| {}).await.unwrap();
+        let _kubelet = world.new.hide_pods().await.unwrap();
         // The cluster owns a retired key, which its older backups need.
         let key = json!({ "metadata": { "name": "old-key", "ownerReferences": [owner(&world.source, "prod").await] } });
         let secrets = Api::<Secret>::namespaced(source.clone(), "clusters");

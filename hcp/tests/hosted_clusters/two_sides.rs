@@ -128,11 +128,20 @@ impl Side {
                 seen = version;
                 // Objects come and go meanwhile. The next round sees the new state.
                 let _ = self.operator.reconcile().await;
+                let _ = self.delete_orphaned_tokens().await;
                 let _ = self.start_control_plane().await;
                 let _ = self.look_after_machines().await;
             }
             tokio::time::sleep(Duration::from_millis(300)).await;
         }
+    }
+
+    /// Deletes the Secret for ignition while its pool is missing, as the real operator does on the destination of a move.
+    async fn delete_orphaned_tokens(&self) -> kube::Result<()> {
+        if self.operator.api("NodePool").get_metadata_opt("workers").await?.is_none() {
+            self.objects("v1", "Secret").delete("token-workers", &DeleteParams::default()).await?;
+        }
+        Ok(())
     }
 
     /// Plays the operators of `HyperShift`, and the kubelets of the control plane.
@@ -292,7 +301,8 @@ impl Side {
         let pools = self.operator.api("NodePool");
         let status = Patch::Merge(json!({ "status": { "replicas": nodes } }));
         for pool in pools.list(&ListParams::default()).await? {
-            if paused_until(&pool).is_none() {
+            // Without a version, the real operator cannot write the status of a pool whose machines do not name their release.
+            if paused_until(&pool).is_none() && pool.data["status"]["version"].is_string() {
                 pools.patch_status(&pool.name_any(), &PatchParams::default(), &status).await?;
             }
         }
@@ -329,6 +339,12 @@ impl World {
         specs.hosted_cluster["secretEncryption"] =
             json!({ "type": "aescbc", "aescbc": { "activeKey": { "name": "key" } } });
         operator.create_cluster(&specs, &["workers"]).await.unwrap();
+        let installed = Patch::Merge(json!({ "status": { "version": "4.18.1" } }));
+        operator
+            .api("NodePool")
+            .patch_status("workers", &PatchParams::default(), &installed)
+            .await
+            .unwrap();
         let deployment = operator.api("MachineDeployment").get("workers").await.unwrap();
         let owner = json!({
             "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "MachineDeployment", "name": "workers", "uid": deployment.uid(),
@@ -336,6 +352,9 @@ impl World {
         let set =
             json!({ "metadata": { "name": "workers-1", "ownerReferences": [owner] }, "spec": {} });
         operator.create("MachineSet", set).await.unwrap();
+        let token =
+            serde_json::from_value(json!({ "metadata": { "name": "token-workers" } })).unwrap();
+        source.objects("v1", "Secret").create(&PostParams::default(), &token).await.unwrap();
         for (group, kind, finalizer) in OTHERS {
             let metadata = json!({ "name": "prod", "finalizers": finalizer.as_slice() });
             let api_version = format!("{group}/v1beta1");

@@ -12,6 +12,7 @@ use super::stopped::STOPPED;
 use super::{HYPERSHIFT, Move, MoveCluster};
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects};
+use crate::runbooks::trial::TRIAL;
 use crate::runbooks::{RunbookError, refused};
 
 /// `ConfigMaps` that every cluster writes into its namespaces itself.
@@ -242,7 +243,9 @@ fn is_needed(kind: &str, object: &DynamicObject) -> bool {
     match kind {
         "Service" => name.starts_with("etcd-"),
         "ServiceAccount" => name.starts_with("etcd"),
-        "Secret" => ISSUED.iter().all(|key| !object.annotations().contains_key(*key)),
+        "Secret" => {
+            name != TRIAL && ISSUED.iter().all(|key| !object.annotations().contains_key(*key))
+        }
         _ => !LOCAL.contains(&name.as_str()) && !name.starts_with(STOPPED),
     }
 }

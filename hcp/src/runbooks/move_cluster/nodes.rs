@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use hcp_core::jiff::{SignedDuration, Timestamp};
+use hcp_core::pause::ObservedNodePool;
 use hcp_etcd::{Clock as _, SystemClock};
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
@@ -82,6 +83,9 @@ impl MoveCluster {
         let wanted = self.wanted_nodes(&record.work);
         let is_chosen = !self.expected_nodes.is_empty();
         if let Some((pool, wanted)) = lacks_nodes(&wanted, is_chosen, pools, machines.len()) {
+            if let Some(cause) = why_uncounted(pool) {
+                return Ok(Some(cause));
+            }
             return Ok(Some(format!(
                 "{} of {wanted} nodes of {} have found the {place}; if no more come, check DNS, the conditions of the pool, and the Machines in {namespace}: a paused one does not report its node; if a computer has died, go on with `expecting_nodes`",
                 nodes(pool),
@@ -99,6 +103,12 @@ impl MoveCluster {
             )
         }))
     }
+}
+
+/// Returns the condition that keeps the operator from counting the nodes of a pool.
+fn why_uncounted(pool: &DynamicObject) -> Option<String> {
+    let observed = ObservedNodePool::from_json(&serde_json::to_value(pool).ok()?).ok()?;
+    Some(format!("NodePool {} reports no nodes while {}", pool.name_any(), observed.blocked_by()?))
 }
 
 /// Returns `true` if a `Machine` has a node, and reports no problem of this node.
@@ -209,5 +219,16 @@ mod tests {
             let needs_one = lacks_nodes(&none, false, &pools, machines).is_some();
             assert_eq!(needs_one, nodes == 0 && machines > 0, "{spec} {nodes} {machines}");
         }
+    }
+
+    #[test]
+    fn a_pool_that_waits_for_its_security_group_says_so() {
+        let cause = |name: &str| {
+            why_uncounted(&from_value(crate::recorded::recorded()[name].clone()).unwrap())
+        };
+        assert!(
+            cause("no security group").unwrap().contains("Waiting for AWS default security group")
+        );
+        assert_eq!(cause("healthy NodePool"), None);
     }
 }

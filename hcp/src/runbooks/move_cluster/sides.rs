@@ -30,7 +30,7 @@ const STOPPED: [&str; 2] = [
 /// The kinds that give a control plane its host names. Routes come last, because another server serves them, which may be down.
 const NAMES: [(&str, &str); 2] = [("v1", "Service"), ("route.openshift.io/v1", "Route")];
 /// The annotation of a namespace whose removal has begun. From then on, the garbage collector may stop its etcd.
-const REMOVED: &str = "hcp/removed-by";
+pub(super) const REMOVED: &str = "hcp/removed-by";
 
 impl MoveCluster {
     /// Refuses if a side is not the one of the plan, or has another cluster in the place of ours.
@@ -387,8 +387,8 @@ impl MoveCluster {
     }
 
     pub(super) fn refill<'a>(&'a self, client: &'a Client) -> Refill<'a> {
-        let Self { namespace, store, ca, .. } = self;
-        Refill { client, namespace, store, ca: ca.as_deref(), has_written: &self.has_written_url }
+        let Self { namespace, store, options, .. } = self;
+        Refill { client, namespace, store, options }
     }
 }
 

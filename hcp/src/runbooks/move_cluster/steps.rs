@@ -13,6 +13,7 @@ use serde_json::json;
 
 use super::keys::Keeper;
 use super::obstacle::paused_before;
+use super::pool_status::{carry, copy_root};
 use super::sides::{is_cluster, nodes_of_pools, releases};
 use super::way_back::Way;
 use super::writes::start_of;
@@ -20,13 +21,16 @@ use super::{Move, MoveCluster, STEPS, Step};
 use crate::runbooks::fitness::working;
 use crate::runbooks::journal::{self, Record};
 use crate::runbooks::objects::{self, Objects, RUN};
+use crate::runbooks::pausing::{Plane, pause};
 use crate::runbooks::refill::{Data, ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_template;
 use crate::runbooks::workload::Workload;
-use crate::runbooks::{BY_HAND, LONGEST, Runbook, RunbookError, TURN, has_lost, pause, refused};
+use crate::runbooks::{
+    BY_HAND, LONGEST, Runbook, RunbookError, TURN, has_lost, recovery_job, refused, trial,
+};
 
 /// The pause of the copies on the destination. No person sets such a time, so the pause of a person is recognised, and stays.
-const PAUSED: &str = "2100-01-01T00:00:00Z";
+pub(super) const PAUSED: &str = "2100-01-01T00:00:00Z";
 
 impl Runbook for MoveCluster {
     type Step = Step;
@@ -106,10 +110,11 @@ impl MoveCluster {
         }
         // Somebody may have undone what an earlier step did. A source that is partly removed cannot prove its pause.
         let is_partial = step == Step::RemoveSource && self.is_being_removed(source).await?;
+        let plane = if step >= Step::StopSource { Plane::Stopped } else { Plane::Working };
         if (!is_partial || self.has_api_server(source).await?)
             && step < Step::StartSource
             && !self.has_left_source(record, step).await?
-            && let Some(missing) = pause(source, target, record, step >= Step::StopSource).await?
+            && let Some(missing) = pause(source, target, record, plane).await?
         {
             return Ok(Some(missing));
         }
@@ -145,6 +150,9 @@ impl MoveCluster {
         } else {
             step >= Step::StopSource
         };
+        if must_stop && let Some(missing) = recovery_job::suspend(source, namespace).await? {
+            return Ok(Some(missing));
+        }
         if must_stop && let Some(missing) = Workload::stop_all(source, namespace).await? {
             return Ok(Some(missing));
         }
@@ -206,8 +214,9 @@ impl MoveCluster {
                     kind.at(destination).try_create(&objects::paused_machine(&object)).await?;
                 }
                 new.forbid_repairs(Some(&format!("{OURS} moves the cluster here"))).await?;
-                if let Some(trial) = &record.work.trial {
-                    new.try_add(trial).await?;
+                if let Some(backup) = &record.work.trial {
+                    new.try_add(backup).await?;
+                    trial::run(&new, backup).boxed().await?;
                 }
                 // A Deployment may have been restarting in step 1.
                 let mut late = working(source, namespace).await?;
@@ -393,11 +402,12 @@ impl MoveCluster {
             return Ok(Some("the cluster is still paused on the destination".to_owned()));
         };
         // An undo may have been killed after it had removed some node pools.
-        for (kind, root) in stopped {
+        for (kind, root) in &stopped {
             if kind.get(&root.name_any()).await?.is_none() {
-                kind.create(&record.run, paused_copy(&root)).await?;
+                kind.create(&record.run, paused_copy(root)).await?;
             }
         }
+        carry(&stopped, &self.roots(&self.destination).await?).await?;
         self.drop_stopped().await?;
         Workload::resume_all(&self.destination, &self.namespace).await?;
         if cluster.data["spec"]["pausedUntil"] == PAUSED {
@@ -435,8 +445,12 @@ impl MoveCluster {
         roots.extend(stopped);
         roots.sort_by_key(is_cluster);
         self.complete_configuration(record, &roots).await?;
-        for (kind, root) in roots {
-            kind.at(&self.destination).create(&record.run, paused_copy(&root)).await?;
+        for root @ (kind, object) in &roots {
+            if is_cluster(root) {
+                // The operator looks at the pools as soon as their cluster exists.
+                carry(&roots, &self.roots(&self.destination).await?).await?;
+            }
+            kind.at(&self.destination).create(&record.run, paused_copy(object)).await?;
         }
         Ok(())
     }
@@ -507,6 +521,8 @@ async fn release_pools(
     [old, new]: &[objects::Graph; 2],
     owner: &PauseOwner,
 ) -> Result<(), RunbookError> {
+    // Version 0.1.0 has copied pools without their status.
+    carry(old, new).await?;
     for pool @ (kind, copy) in new.iter().filter(|it| !is_cluster(it)) {
         if copy.data["spec"]["pausedUntil"] == PAUSED {
             // Somebody may have deleted the pool on the source.
@@ -526,7 +542,7 @@ pub(super) fn lost_early(trial: &Backup) -> String {
 
 /// Returns the copy of a `HostedCluster` or a node pool, on which no operator acts yet.
 fn paused_copy(object: &DynamicObject) -> DynamicObject {
-    let mut copy = objects::copy(object);
+    let mut copy = copy_root(object);
     copy.data["spec"]["pausedUntil"] = PAUSED.into();
     copy
 }

@@ -7,6 +7,7 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::json;
 
+use super::pool_status::copy_root;
 use super::{HYPERSHIFT, MoveCluster};
 use crate::runbooks::objects::{self, Objects};
 use crate::runbooks::{RunbookError, refused};
@@ -30,7 +31,7 @@ impl MoveCluster {
         all.extend(newer);
         let mut map = DynamicObject::new(&name, &maps.resource);
         for (kind, root) in all {
-            let mut copy = objects::copy(&root);
+            let mut copy = copy_root(&root);
             copy.metadata.uid = root.uid();
             map.data["data"][format!("{}.{}", kind.resource.kind, root.name_any())] =
                 json!(copy).to_string().into();

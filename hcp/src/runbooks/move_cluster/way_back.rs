@@ -18,10 +18,11 @@ use crate::causes::causes;
 use crate::runbooks::fitness::Needs;
 use crate::runbooks::journal::Record;
 use crate::runbooks::objects::{self, RUN};
+use crate::runbooks::pausing::unpause;
 use crate::runbooks::refill::{ETCD, OURS, URL_LIFE};
 use crate::runbooks::space::refuse_small_volumes;
 use crate::runbooks::workload::{API_SERVER, Workload};
-use crate::runbooks::{BY_HAND, RunbookError, refused, unpause};
+use crate::runbooks::{BY_HAND, RunbookError, refused, trial};
 
 /// The time after which the pools of the source show the state of their nodes again. A health check acts on this state, not on heartbeats.
 const NODES_REPORT: Duration = Duration::from_secs(2 * 60);
@@ -435,6 +436,7 @@ impl MoveCluster {
         let Some(mut backup) = record.work.moved.clone() else { return Ok(()) };
         if matches!(self.is_available(&self.destination, record).await, Ok(None)) {
             backup = self.back_up(&self.destination).await?;
+            Box::pin(trial::run(&self.refill(&self.source), &backup)).await?;
         }
         self.store.presigned_url(&backup, URL_LIFE).await?;
         self.refill(&self.source).try_add(&backup).await?;

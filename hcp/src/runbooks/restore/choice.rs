@@ -4,14 +4,12 @@ use hcp_core::api::HostedCluster;
 use hcp_core::pause::Target;
 use hcp_etcd::ClusterId;
 use hcp_etcd::backup::{Backup, BackupStore};
-use hcp_etcd::health::MemberObservation;
-use hcp_etcd::kube::HostedEtcd;
-use hcp_etcd::recovery::Depth;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
 use serde_json::Value;
 
-use crate::runbooks::refill::{ETCD, Refill, URL_LIFE};
+use crate::runbooks::permissions::Permissions;
+use crate::runbooks::refill::{Options, Refill, URL_LIFE};
 use crate::runbooks::space::refuse_small_volumes;
 use crate::runbooks::workload::Workload;
 use crate::runbooks::{RunbookError, refused};
@@ -29,8 +27,18 @@ pub(super) async fn choose(
     let failed = RunbookError::api(format!("read HostedCluster {cluster}"));
     let id = hosted.get(&target.name).await.map_err(failed)?.spec.cluster_id;
     Workload::refuse_unfit(client, namespace).await?;
-    let etcd = HostedEtcd::of_namespace(client, namespace).await.map_err(RunbookError::etcd)?;
-    let members = etcd.client().map_err(RunbookError::etcd)?.observe(Depth::Status).await.members;
+    Permissions::to_refill(&target.namespace, namespace)
+        .require(client, "management cluster")
+        .await?;
+    let etcd = Refill { client, namespace, store, options: &Options::default() };
+    let members = etcd.reach_members().await?;
+    if named.is_none()
+        && let Some(manifest) = store.list_newer_formats(&cluster).await?.first()
+    {
+        return Err(refused(format!(
+            "a newer version of this crate has written {manifest}, which may be the newest backup; update this program, or name a backup"
+        )));
+    }
     let running = members.iter().filter_map(|it| it.status.as_ref().ok());
     let running: Vec<_> = running.map(|it| (it.cluster_id, it.revision)).collect();
     let chosen = match named {
@@ -52,29 +60,11 @@ pub(super) async fn choose(
     }
     // These fail now rather than when the cluster is down.
     refuse_small_volumes(client, namespace, &members, &backup).await?;
-    refuse_unreachable(client, namespace, &members).await?;
     store.verify(&backup).await?;
     store.presigned_url(&backup, URL_LIFE).await?;
-    Refill { client, namespace, store, ca: None, has_written: &false.into() }
-        .try_add(&backup)
-        .await?;
+    etcd.try_add(&backup).await?;
     refuse_lost_key(client, namespace, &backup).await?;
     Ok(backup)
-}
-
-/// Refuses if pods of etcd are ready, but none answers. This process could not check the restored members either.
-async fn refuse_unreachable(
-    client: &Client,
-    namespace: &str,
-    members: &[MemberObservation],
-) -> Result<(), RunbookError> {
-    let ready = Workload::new(client, namespace, "StatefulSet", ETCD).ready().await?;
-    if ready == 0 || members.iter().any(|it| it.status.is_ok()) {
-        return Ok(());
-    }
-    Err(refused(format!(
-        "pods of etcd in {namespace} are ready, but none answers this program; give it the network access and the permissions that hcp_etcd::kube lists"
-    )))
 }
 
 /// Returns the first backup of the cluster with that id, which is the newest. Refuses if etcd may have lost its data before it was

@@ -1,12 +1,13 @@
 //! Checks an unfinished restore before the run continues, in either direction. The cluster may have been in use meanwhile.
 
 use futures_util::FutureExt as _;
-use hcp_core::pause::{PausedKind, effective_state, observe, unpause};
+use hcp_core::pause::{PausedKind, effective_state, observe};
 use hcp_etcd::{Clock as _, SystemClock};
 
 use super::record::Restore;
 use super::{ANEW, RestoreInPlace, Step, servers};
 use crate::runbooks::journal::{Journal, Record};
+use crate::runbooks::pausing::unpause;
 use crate::runbooks::workload::replicas_of;
 use crate::runbooks::{BY_HAND, LONGEST, RunbookError, refused};
 
@@ -105,7 +106,7 @@ impl RestoreInPlace {
         }
         self.refill().forbid_repairs(None).await?;
         self.refill().delete_secret().await?;
-        unpause(client, target, &journal.record.owner()?).await.map_err(Box::new)?;
+        unpause(client, target, &journal.record).await?;
         self.close(journal).await?;
         let what = if undo { "the undo of the restore" } else { "the restore" };
         Err(refused(format!(

@@ -12,8 +12,9 @@ use super::choice::refuse_lost_key;
 use super::record::Restore;
 use super::{ANEW, RestoreInPlace, STEPS, Step, servers};
 use crate::runbooks::journal::Record;
+use crate::runbooks::pausing::{Plane, pause, unpause};
 use crate::runbooks::refill::OURS;
-use crate::runbooks::{ANSWER, LONGEST, Runbook, RunbookError, TURN, refused};
+use crate::runbooks::{ANSWER, LONGEST, Runbook, RunbookError, TURN, recovery_job, refused};
 
 impl Runbook for RestoreInPlace {
     type Step = Step;
@@ -51,7 +52,12 @@ impl RestoreInPlace {
         let needs_no_pause = if record.undo { Step::AllowRepairs } else { Step::Unpause };
         if step < needs_no_pause
             && let Some(missing) =
-                crate::runbooks::pause(&self.client, &self.target, record, false).await?
+                pause(&self.client, &self.target, record, Plane::MaybeBroken).await?
+        {
+            return Ok(Some(missing));
+        }
+        if (Step::ForbidRepairs..Step::AllowRepairs).contains(&step)
+            && let Some(missing) = recovery_job::suspend(&self.client, &self.namespace).await?
         {
             return Ok(Some(missing));
         }
@@ -86,6 +92,8 @@ impl RestoreInPlace {
             }
             Step::ForbidRepairs => {
                 if !record.undo {
+                    // HyperShift may have deleted a claim since the plan.
+                    self.refill().etcd().refuse_deleted_claims().await?;
                     // An undo during the next step must know the data, too.
                     record.work.note(self.refill().state().await);
                 }
@@ -132,7 +140,7 @@ impl RestoreInPlace {
                 Ok(missing)
             }
             Step::Unpause => {
-                let missing = crate::runbooks::unpause(&self.client, &self.target, record).await?;
+                let missing = unpause(&self.client, &self.target, record).await?;
                 // The operators may have to repair the rest, so this comes after the pause.
                 if missing.is_some() {
                     Ok(missing)

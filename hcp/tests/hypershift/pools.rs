@@ -1,0 +1,57 @@
+//! A rollout by the controller of node pools, with machines of the real Cluster API.
+
+use hcp::nodepool::kube::{ClusterApi, Controller, PROGRESSING};
+use hcp_testkit::hypershift::{CONTROL_PLANE, condition};
+use k8s_openapi::api::core::v1::Node;
+use kube::api::{Api, ListParams};
+use serde_json::json;
+
+use crate::bed::{Bed, merge, until};
+use crate::writer::Writer;
+
+/// Rolls `workers` to the configuration of a pool from an older operator, whose nodes use the mirror. The moves need such a pool.
+pub(crate) async fn roll(bed: &Bed) {
+    let hosted = bed.management.hosted_client().await.unwrap();
+    let writer = Writer::start(&[&hosted]).await;
+    let pools = bed.roots("NodePool");
+    let before = bed.cloud.log().len();
+    let strategy = json!({ "update": { "rolling": { "maxSurge": 0, "maxUnavailable": 1 } } });
+    let change = json!({
+        "metadata": { "annotations": {
+            "hcp-nodepool/strategy": strategy.to_string(), "hypershift.openshift.io/canonical-data-plane-images": null,
+        } },
+        "spec": { "management": { "replace": { "strategy": "OnDelete", "rollingUpdate": null } } },
+    });
+    merge(&pools, "workers", change).await;
+
+    let machines = ClusterApi::new(bed.client(), hosted.clone(), CONTROL_PLANE);
+    let controller = Controller::new(bed.client(), hosted.clone(), "clusters", "prod", machines);
+    let rolled = until("the rollout", async || {
+        let nodes = Api::<Node>::all(hosted.clone())
+            .list(&ListParams::default().fields("spec.unschedulable=false"))
+            .await;
+        assert!(nodes.unwrap().items.len() >= 2, "two of three nodes are out of service");
+        let pool = pools.get("workers").await.unwrap();
+        bed.cloud.log().len() >= before + 4
+            && condition(&pool, PROGRESSING)["message"].to_string().contains("finished")
+    });
+    tokio::select! {
+        () = controller.run() => unreachable!("a controller never ends"),
+        () = rolled => {}
+    }
+    bed.management.wait_settled().await.unwrap();
+    let log = bed.cloud.log().split_off(before);
+    assert_eq!(
+        (log.len(), log.iter().filter(|line| line.starts_with("started")).count()),
+        (4, 2),
+        "{log:?}"
+    );
+    assert_eq!(writer.lost_by(&hosted).await, [].into());
+
+    // From now on, a changed hash would start an instance at once.
+    let rolling = json!({ "strategy": "RollingUpdate", "rollingUpdate": { "maxSurge": 1, "maxUnavailable": 0 } });
+    let back = json!({
+        "metadata": { "annotations": { "hcp-nodepool/strategy": null } }, "spec": { "management": { "replace": rolling } },
+    });
+    merge(&pools, "workers", back).await;
+}
