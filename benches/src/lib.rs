@@ -6,6 +6,7 @@ mod fleet;
 mod plot;
 mod random;
 mod report;
+mod snapshots;
 mod timing;
 mod workload;
 
@@ -14,5 +15,6 @@ pub use discovery::{DISCOVERY_RULES, discovered};
 pub use fleet::fleet;
 pub use plot::{Bar, Chart, Group};
 pub use report::{Better, Figure, Report, Row};
+pub use snapshots::{fill_etcd, peak_kib};
 pub use timing::{median, median_of, spread};
 pub use workload::{SEED_RULES, Workload, compile};

@@ -31,6 +31,16 @@ pub(crate) fn own_folder() -> PathBuf {
 
 /// Finds the suite, or builds or downloads it. The error lists all attempts, and a remedy.
 pub(crate) fn provide(suite: &Suite) -> Result<Found> {
+    if let Some(given) = variable("KUBEBUILDER_ASSETS").map(|folder| root().join(folder))
+        && let Look::Unfit(why) = look(suite, &given)
+    {
+        // With other programs, a run would not test the version that was asked for.
+        return Err(Error::new(
+            shown(&given),
+            why,
+            "complete this folder, or unset KUBEBUILDER_ASSETS",
+        ));
+    }
     let mut tried = Vec::new();
     if let Some(found) = search(suite, &mut tried) {
         return Ok(found);

@@ -42,6 +42,7 @@ pub(crate) const BENCHES: &[Bench] = &[
     Bench { name: "rollout", against: Against::Nothing },
     Bench { name: "runtime", against: Against::Kubernetes },
     Bench { name: "snapshot", against: Against::Etcd },
+    Bench { name: "tunnel", against: Against::Kubernetes },
 ];
 
 /// Finds the necessary programs, runs the benchmark, and checks that it has written a record.

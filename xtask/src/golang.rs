@@ -73,6 +73,21 @@ pub(crate) fn find(suite: &Suite, pins: &Pins) -> Result<PathBuf, String> {
     }
 }
 
+/// Returns the folder with exactly the pinned programs, and builds them if they are missing or out of date.
+pub(crate) fn pinned(suite: &Suite) -> Result<PathBuf> {
+    let folder = suite.folder();
+    let pins = Pins::read(suite)?;
+    if stamp(suite) != Stamp::Current
+        || !suite.programs.iter().all(|program| folder.join(program.name).is_file())
+    {
+        let no_go =
+            |why| Error::new(suite.names(), why, format!("install Go {} or newer", pins.go));
+        build(suite, &find(suite, &pins).map_err(no_go)?, &pins)?;
+    }
+    println!("{:<10} {:<8} {}", suite.names(), pins.version.to_string(), shown(&folder));
+    Ok(folder)
+}
+
 /// Builds every program of the suite into `target/assets/`.
 ///
 /// A program gets its name only when it is complete, and the stamp is written last. So an interrupted build is repeated

@@ -6,6 +6,7 @@
 
 #![expect(clippy::print_stdout, reason = "a command-line tool talks to a person")]
 
+mod api;
 mod assets;
 mod bench;
 mod cli;

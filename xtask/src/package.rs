@@ -6,7 +6,7 @@ use std::path::Path;
 use crate::error::{Error, Result};
 use crate::run::{Run, root, shown};
 
-const CRATES: [&str; 5] = ["hcp-core", "hcp-etcd", "hcp-metrics", "hcp-nodepool", "hcp"];
+pub(crate) const CRATES: [&str; 5] = ["hcp-core", "hcp-etcd", "hcp-metrics", "hcp-nodepool", "hcp"];
 
 /// Packages the crates, and compiles `xtask/consumer` with them.
 pub(crate) fn try_all() -> Result<()> {

@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 
 use crate::assets;
 use crate::error::{Error, Result};
+use crate::golang;
 use crate::peers::{self, Peers};
 use crate::prometheus::{self, Server};
 use crate::protoc;
 use crate::run::{Run, path_folders, shown, variable};
-use crate::suite::{AGE, ETCD, ETCD_3_6, KUBERNETES, REGISTRY, Suite};
+use crate::suite::{AGE, ETCD, KUBELET, KUBERNETES, REGISTRY, Suite};
 use crate::version::Version;
 
 /// The programs on this machine. Each one is searched when a command first needs it.
@@ -17,7 +18,7 @@ use crate::version::Version;
 pub(crate) struct Tools {
     protoc: OnceCell<Result<()>>,
     etcd: OnceCell<Result<PathBuf>>,
-    etcd_3_6: OnceCell<Result<PathBuf>>,
+    kubelet: OnceCell<Result<PathBuf>>,
     kubernetes: OnceCell<Result<PathBuf>>,
     registry: OnceCell<Result<PathBuf>>,
     age: OnceCell<Result<PathBuf>>,
@@ -48,6 +49,13 @@ impl Tools {
             let found = [
                 ("Kubernetes", self.kubernetes()),
                 ("docker-registry", self.registry()),
+                (
+                    "hcp-kubelet",
+                    self.kubelet
+                        .get_or_init(|| golang::pinned(&KUBELET))
+                        .as_deref()
+                        .map_err(Clone::clone),
+                ),
                 ("age", folder(&self.age, &AGE)),
             ];
             let mut missing = Vec::new();
@@ -63,10 +71,10 @@ impl Tools {
         self.missing.get_or_init(look).as_deref().map_err(Clone::clone)
     }
 
-    /// Like [`Tools::with_etcd`], but with etcd 3.6.
-    pub(crate) fn with_etcd_3_6(&self) -> Result<Folders> {
-        let etcd = folder(&self.etcd_3_6, &ETCD_3_6)?.to_owned();
-        Ok(Folders { etcd, ..self.with_etcd()? })
+    /// Like [`Tools::with_etcd`], but with exactly the etcd that this suite pins.
+    pub(crate) fn with_pinned_etcd(&self, suite: &Suite) -> Result<Folders> {
+        self.protoc()?;
+        Ok(Folders { etcd: golang::pinned(suite)?, kubernetes: None })
     }
 
     /// Finds `protoc` and etcd. Does not look for Kubernetes, which takes minutes to build.

@@ -47,7 +47,7 @@ pub(crate) struct Program {
 pub(crate) const ETCD: Suite = Suite {
     module: "hcp-testkit/assets",
     versioned_by: "go.etcd.io/etcd/server/v3",
-    minimum: Version::new(3, 5, 26),
+    minimum: Version::new(3, 5, 12),
     below: "known data-loss bugs",
     debian: &["etcd-server", "etcd-client"],
     flags: &[],
@@ -69,6 +69,40 @@ pub(crate) const ETCD_3_6: Suite = Suite {
     debian: &[],
     below_assets: "etcd-3.6",
     ..ETCD
+};
+
+/// The oldest supported etcd, that of OpenShift 4.15.
+pub(crate) const ETCD_3_5_12: Suite =
+    Suite { module: "hcp-testkit/etcd-3.5.12", debian: &[], below_assets: "etcd-3.5.12", ..ETCD };
+
+/// The newest supported etcd.
+pub(crate) const ETCD_3_7: Suite = Suite {
+    module: "hcp-testkit/etcd-3.7",
+    minimum: Version::new(3, 7, 0),
+    below_assets: "etcd-3.7",
+    ..ETCD_3_6
+};
+
+/// The server of a kubelet, with Kubernetes' own code for port-forward.
+pub(crate) const KUBELET: Suite = Suite {
+    module: "hcp-testkit/kubelet",
+    versioned_by: "k8s.io/kubelet",
+    minimum: Version::new(0, 34, 0),
+    flags: &[],
+    stamp: "kubelet-built-from",
+    programs: &[Program { name: "hcp-kubelet", ask: &[], package: "." }],
+    ..KUBERNETES
+};
+
+/// The manager of Cluster API. Without optimization, it compiles faster.
+pub(crate) const CLUSTER_API: Suite = Suite {
+    module: "hcp-testkit/cluster-api",
+    versioned_by: "sigs.k8s.io/cluster-api",
+    minimum: Version::new(1, 13, 0),
+    flags: &["-gcflags=all=-N -l -dwarf=false"],
+    stamp: "cluster-api-built-from",
+    programs: &[Program { name: "cluster-api", ask: &[], package: "sigs.k8s.io/cluster-api" }],
+    ..KUBERNETES
 };
 
 /// The servers of a control plane, and `kubectl`. They print the version that a flag sets, which must be the version in
@@ -292,7 +326,7 @@ mod tests {
         };
         assert_eq!(
             unfit(vec![("etcd", Ok(OLD))], &["etcdctl", "etcdutl"]),
-            "etcd is 3.4.23, below 3.5.26 (known data-loss bugs); missing: etcdctl, etcdutl"
+            "etcd is 3.4.23, below 3.5.12 (known data-loss bugs); missing: etcdctl, etcdutl"
         );
         assert_eq!(
             unfit(vec![("etcd", Ok(GOOD)), ("etcdctl", Ok(Version::new(3, 6, 0)))], &[]),

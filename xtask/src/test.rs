@@ -9,9 +9,11 @@ use std::time::Duration;
 use crate::cli::Selection;
 use crate::error::{Error, Result};
 use crate::peers::Peers;
-use crate::run::{Run, root, stopwatch, variable};
-use crate::setup::{Folders, Tools};
-use crate::{examples, oracle, package, pure_core, test_programs};
+use crate::run::{Run, on_path, root, stopwatch, variable};
+use crate::setup::Tools;
+use crate::suite::{CLUSTER_API, ETCD_3_5_12, ETCD_3_6, ETCD_3_7, KUBELET, Suite};
+use crate::test_programs::{FAULTS, run_one};
+use crate::{api, examples, golang, oracle, package, pure_core, test_programs};
 
 /// A stage.
 struct Stage {
@@ -45,6 +47,8 @@ const STAGES: &[Stage] = &[
 const COMPUTING: &[Stage] = &[
     Stage { name: "clippy", what: "lints, all targets and features, warnings denied", run: clippy },
     Stage { name: "doc", what: "documentation, warnings denied", run: doc },
+    Stage { name: "api", what: "every public item and feature of the release is still there", run: compare_api },
+    Stage { name: "vet", what: "lints of the kubelet's Go code", run: vet },
     Stage { name: "oracle", what: "30,000 relabel cases answered as Prometheus does", run: oracle_relabel },
     Stage { name: "oracle-exposition", what: "20,000 expositions read as Prometheus does", run: oracle_exposition },
     Stage { name: "pure-core", what: "no runtime without features", run: pure },
@@ -54,7 +58,10 @@ const COMPUTING: &[Stage] = &[
 /// Stages that take minutes and rarely fail. Run them before a release.
 #[rustfmt::skip]
 const EXTRA: &[Stage] = &[
-    Stage { name: "faults-3.6", what: "the fault matrix on etcd 3.6 (not in CI)", run: faults_3_6 },
+    Stage { name: "hypershift", what: "journeys beside the real operators; needs HYPERSHIFT_ASSETS (not in CI)", run: hypershift },
+    Stage { name: "faults-3.5.12", what: "the fault matrix, backups and restores on etcd 3.5.12 (not in CI)", run: |tools| other_etcd(tools, &ETCD_3_5_12) },
+    Stage { name: "faults-3.6", what: "the fault matrix, backups and restores on etcd 3.6 (not in CI)", run: |tools| other_etcd(tools, &ETCD_3_6) },
+    Stage { name: "faults-3.7", what: "the fault matrix, backups and restores on etcd 3.7 (not in CI)", run: |tools| other_etcd(tools, &ETCD_3_7) },
     Stage { name: "features", what: "every crate compiles with each feature alone (not in CI)", run: features },
 ];
 const MEANWHILE: Stage = Stage { name: "computing", what: "see above", run: compute };
@@ -189,15 +196,48 @@ fn build(tools: &Tools) -> Result<Verdict> {
 
 /// Runs the fault matrix. No other tests run at this time, because members lose their leader if the processor is busy.
 fn faults(tools: &Tools) -> Result<Verdict> {
-    matrix(&tools.with_etcd()?)
+    run_one(FAULTS, &[], &tools.with_etcd()?)?;
+    Ok(Verdict::Passed)
 }
 
-fn faults_3_6(tools: &Tools) -> Result<Verdict> {
-    matrix(&tools.with_etcd_3_6()?)
+/// Runs the fault matrix and the tests of backups and restores on another version of etcd.
+fn other_etcd(tools: &Tools, suite: &Suite) -> Result<Verdict> {
+    let assets = tools.with_pinned_etcd(suite)?;
+    let programs = [FAULTS, "hcp-etcd/tests/backup.rs", "hcp-etcd/tests/restore.rs"];
+    let results = programs.map(|program| run_one(program, &[], &assets));
+    results.into_iter().collect::<Result<()>>().map(|()| Verdict::Passed)
 }
 
-fn matrix(assets: &Folders) -> Result<Verdict> {
-    test_programs::run_faults(assets)?;
+fn hypershift(tools: &Tools) -> Result<Verdict> {
+    if !variable("HYPERSHIFT_ASSETS")
+        .map(PathBuf::from)
+        .is_some_and(|folder| folder.is_absolute() && folder.is_dir())
+    {
+        return Err(Error::new(
+            "$HYPERSHIFT_ASSETS",
+            "is not the absolute path of a folder",
+            "name a folder with hypershift-operator, control-plane-operator and crds/; see CONTRIBUTING.md",
+        ));
+    }
+    let assets = tools.everything()?;
+    golang::pinned(&CLUSTER_API)?;
+    run_one("hcp/tests/hypershift", &["--ignored", "--test-threads=1"], &assets)?;
+    Ok(Verdict::Passed)
+}
+
+fn compare_api(tools: &Tools) -> Result<Verdict> {
+    tools.protoc()?;
+    api::compare()?;
+    Ok(Verdict::Passed)
+}
+
+fn vet(_: &Tools) -> Result<Verdict> {
+    if on_path("go").is_none() {
+        return Ok(Verdict::NotRun("`go` is not on PATH".to_owned()));
+    }
+    // With the settings of the build, Go reuses what it has compiled.
+    let go = Run::new("go").dir(&KUBELET.module_file("")).env("CGO_ENABLED", "0");
+    go.args(["vet", "-trimpath", "."]).show("fix what `go vet` names above")?;
     Ok(Verdict::Passed)
 }
 

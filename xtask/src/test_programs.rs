@@ -13,7 +13,7 @@ use crate::setup::Folders;
 /// The arguments of cargo that build all test programs.
 pub(crate) const BUILD: [&str; 3] = ["test", "--all-features", "--no-run"];
 /// The test program with the fault matrix. It is a separate stage.
-const FAULTS: &str = "fault_matrix";
+pub(crate) const FAULTS: &str = "fault_matrix";
 /// The programs that take minutes. They start first.
 const LONG: [&str; 3] =
     ["hcp-nodepool/tests/controller", "hcp-etcd/tests/model", "hcp/tests/hosted_clusters"];
@@ -48,14 +48,16 @@ pub(crate) fn run(assets: &Folders) -> Result<()> {
     Err(Error::new("the test programs", count, "fix the tests named above"))
 }
 
-/// Runs the fault matrix. With `cargo test --test`, cargo would compile it a second time.
-pub(crate) fn run_faults(assets: &Folders) -> Result<()> {
-    built()?.iter().filter(|program| program.name.contains(FAULTS)).try_for_each(|program| {
-        Run::new(&program.file)
-            .dir(&program.package)
-            .with_assets(assets)
-            .show("fix the faults that are named above")
-    })
+/// Runs the test program whose source has this path. With `cargo test --test`, cargo would compile it a second time.
+pub(crate) fn run_one(source: &str, arguments: &[&str], assets: &Folders) -> Result<()> {
+    let program = built()?.iter().find(|program| program.name.contains(source));
+    let program =
+        program.ok_or_else(|| Error::new(source, "is no test program", "correct the stage"))?;
+    Run::new(&program.file)
+        .args(arguments)
+        .dir(&program.package)
+        .with_assets(assets)
+        .show("fix the tests that are named above")
 }
 
 /// Builds the test programs, once. Later, cargo would have to wait for the stages that run meanwhile.

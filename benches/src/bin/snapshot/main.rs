@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use hcp_benches::{Better, Figure, Report, Row, median, spread};
+use hcp_benches::{Better, Figure, Report, Row, fill_etcd, median, peak_kib, spread};
 use hcp_etcd::snapshot::{inspect, verify};
 use hcp_etcd::{Client, ClientOptions};
 use hcp_testkit::EtcdCluster;
@@ -19,7 +19,6 @@ const VERIFY: &str = "verify";
 const INSPECT: &str = "inspect";
 /// The number of rounds. Both sides are measured in turns, so that other work on the machine affects them equally.
 const ROUNDS: usize = 5;
-const VALUES: &[u8] = b"abcdefghijklmnopqrstuvwxyz";
 /// The sizes of the databases, in MB.
 const SIZES: [usize; 3] = [10, 100, 1000];
 /// The goal for the peak memory while a snapshot is verified, in MB.
@@ -41,35 +40,12 @@ async fn main() -> Result<(), Failure> {
     let client = Client::new(cluster.topology().clone(), ClientOptions::default())?;
     let (mut report, mut written) = (Report::new("snapshot"), 0);
     for size in SIZES {
-        fill(&cluster, written..size).await?;
+        fill_etcd(cluster.client(0).await?, written..size).await?;
         written = size;
         report.rows.extend(rows(&cluster, &client, size).await?);
     }
     println!("{report}");
     println!("written to {}", report.write()?.display());
-    Ok(())
-}
-
-/// Writes objects of 500 bytes to 8 KB, as an API server does.
-async fn fill(cluster: &EtcdCluster, megabytes: std::ops::Range<usize>) -> Result<(), Failure> {
-    let mut etcd = cluster.client(0).await?;
-    for megabyte in megabytes {
-        let (mut puts, mut bytes) = (Vec::new(), 0);
-        while bytes < 1_000_000 {
-            let (number, size) = (puts.len(), 500 + puts.len() * 2_741 % 7_500);
-            let types = ["pods", "secrets", "configmaps", "events", "leases"];
-            let key = format!("/registry/{}/ns-{megabyte}/{number}", types[number % types.len()]);
-            puts.push(etcd_client::TxnOp::put(
-                key,
-                vec![VALUES[number % VALUES.len()]; size],
-                None,
-            ));
-            bytes += size;
-        }
-        for puts in puts.chunks(100) {
-            etcd.txn(etcd_client::Txn::new().and_then(puts)).await?;
-        }
-    }
     Ok(())
 }
 
@@ -135,13 +111,6 @@ fn run(command: &mut Command) -> Result<(Duration, String), Failure> {
         return Ok((took, String::from_utf8(output.stdout)?));
     }
     Err(format!("{command:?}: {}", String::from_utf8_lossy(&output.stderr)).into())
-}
-
-/// Returns the peak memory of this process.
-fn peak_kib() -> Result<u64, Failure> {
-    let status = fs::read_to_string("/proc/self/status")?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-    Ok(line.and_then(|line| line.split_whitespace().next()).ok_or("no VmHWM")?.parse()?)
 }
 
 #[expect(clippy::disallowed_methods, reason = "a benchmark measures real time")]

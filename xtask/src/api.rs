@@ -1,0 +1,121 @@
+//! The stage `api`: every public item and feature of the last release must still exist, with the same signature.
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::fs;
+use std::path::Path;
+
+use public_api::tokens::Token;
+
+use crate::error::{Error, Result};
+use crate::metadata;
+use crate::package::CRATES;
+use crate::run::{Run, root, shown};
+
+/// Traits that the compiler adds, and on which programs do not depend. `Send` and `Sync` are compared.
+const IGNORED: [&str; 4] = ["Freeze for", "Unpin for", "UnwindSafe for", "StructuralPartialEq for"];
+/// Methods of common traits. The line of their `impl` stands for them.
+const IMPLIED: [&str; 5] =
+    ["::fmt(&self", "::clone(&self", "::eq(&self", "::serialize<", "::deserialize<"];
+
+/// Writes the present API to `target/api/`, and compares it with that of the release in `xtask/api/`.
+pub(crate) fn compare() -> Result<()> {
+    Run::cargo([
+        "doc",
+        "--workspace",
+        "--lib",
+        "--example",
+        "decide",
+        "--no-deps",
+        "--all-features",
+    ])
+    .env("RUSTDOC", root().join("xtask/rustdoc-json"))
+    .env("RUSTDOCFLAGS", "-Z unstable-options --output-format json")
+    .show("fix what rustdoc names above")?;
+    let packages = metadata::read()?;
+    let folder = root().join("target/api");
+    fs::create_dir_all(&folder).map_err(failed(&folder, "make it writable"))?;
+    let mut lost = Vec::new();
+    for name in CRATES {
+        let mut present = items(name)?;
+        present.extend(packages.features(name)?.iter().map(|feature| format!("feature {feature}")));
+        let text: String = present.iter().flat_map(|line| [line, "\n"]).collect();
+        fs::write(folder.join(format!("{name}.txt")), text)
+            .map_err(failed(&folder, "make it writable"))?;
+        let file = root().join(format!("xtask/api/{name}.txt"));
+        let released = fs::read_to_string(&file).map_err(failed(&file, "restore it with git"))?;
+        lost.extend(missing(&released, &present).map(|line| format!("{name}: {line}")));
+    }
+    if lost.is_empty() {
+        return Ok(());
+    }
+    let cause = format!("these released items are gone or have changed:\n{}", lost.join("\n"));
+    Err(Error::new(
+        "the public API",
+        cause,
+        "bring them back, and deprecate them; see docs/COMPATIBILITY.md",
+    ))
+}
+
+fn items(package: &str) -> Result<BTreeSet<String>> {
+    let json = root().join(format!("target/doc/{}.json", package.replace('-', "_")));
+    let api = public_api::Builder::from_rustdoc_json(&json).omit_blanket_impls(true).build();
+    let api =
+        api.map_err(failed(&json, "use the version of `public-api` that fits this rustdoc"))?;
+    let lines = api.items().map(|item| line(&item.tokens().collect::<Vec<_>>()));
+    Ok(lines
+        .filter(|line| !IGNORED.iter().chain(&IMPLIED).any(|ignored| line.contains(ignored)))
+        .collect())
+}
+
+/// Prints an item. Only its own path names modules: rustdoc gives private paths to the types of other crates, and those may change.
+fn line(tokens: &[&Token]) -> String {
+    let mut text = String::new();
+    let is_impl = tokens.iter().take(3).any(|token| token.text() == "impl");
+    let mut keeps_modules = !is_impl;
+    let mut tokens = tokens.iter().peekable();
+    while let Some(token) = tokens.next() {
+        match token {
+            Token::Identifier(_)
+                if !keeps_modules && tokens.next_if(|next| next.text() == "::").is_some() =>
+            {
+                continue;
+            }
+            Token::Symbol(symbol) if symbol != "::" => keeps_modules = false,
+            Token::Keyword(keyword) if is_impl && keyword == "for" => keeps_modules = true,
+            // `#[serde(default)]` adds a bound that the type itself meets.
+            Token::Keyword(keyword)
+                if keyword == "where" && text.starts_with("impl<'de> Deserialize") =>
+            {
+                break;
+            }
+            _ => {}
+        }
+        text.push_str(token.text());
+    }
+    text.trim_end().to_owned()
+}
+
+fn missing<'a>(released: &'a str, present: &BTreeSet<String>) -> impl Iterator<Item = &'a str> {
+    // A function may become `const`.
+    released.lines().filter(|line| {
+        !present.contains(*line) && !present.contains(&line.replacen("pub fn", "pub const fn", 1))
+    })
+}
+
+fn failed<E: Display>(path: &Path, remedy: &str) -> impl FnOnce(E) -> Error {
+    move |error| Error::new(shown(path), error.to_string(), remedy)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn items_may_be_added_but_neither_removed_nor_changed() {
+        let released = "pub fn a()\npub fn b(u8)\npub fn c()\npub const fn d()\nfeature kube\n";
+        let present =
+            ["pub fn a()", "pub fn b(u16)", "pub const fn c()", "pub fn d()", "pub fn new()"];
+        let present = present.map(str::to_owned).into();
+        let lost: Vec<_> = super::missing(released, &present).collect();
+        assert_eq!(lost, ["pub fn b(u8)", "pub const fn d()", "feature kube"]);
+    }
+}
