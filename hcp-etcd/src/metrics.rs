@@ -165,7 +165,7 @@ impl MemberLabels {
 impl ClusterMetrics {
     pub(crate) fn observe(&self, report: &Report, took: Duration) {
         let (all, cluster, diagnosis) = (&self.all, &self.cluster, &report.diagnosis);
-        for state in ClusterState::NAMES {
+        for &state in ClusterState::ALL_NAMES {
             let value = i64::from(state == diagnosis.cluster.name());
             all.cluster_state.get_or_create(&self.state(state)).set(value);
         }
@@ -238,7 +238,7 @@ impl ClusterMetrics {
 impl Drop for ClusterMetrics {
     fn drop(&mut self) {
         let (all, cluster) = (&self.all, &self.cluster);
-        for state in ClusterState::NAMES {
+        for &state in ClusterState::ALL_NAMES {
             all.cluster_state.remove(&self.state(state));
         }
         for action in Action::NAMES {

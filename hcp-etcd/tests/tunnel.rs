@@ -8,8 +8,10 @@ use std::time::Duration;
 use hcp_etcd::backup::BackupStore;
 use hcp_etcd::health::ProbeErrorKind as Kind;
 use hcp_etcd::kube::{Access, HostedEtcd};
-use hcp_etcd::recovery::{Depth, RecoveryPolicy};
-use hcp_etcd::{Client, Topology, TopologyMember};
+use hcp_etcd::recovery::{Depth, RecoveryPolicy, plan};
+use hcp_etcd::{
+    Client, ClusterState, DiagnosisPolicy, History, Topology, TopologyMember, diagnose,
+};
 use hcp_testkit::{Harm, KubeEnv, KubeFault, eventually, faulty_client};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
@@ -64,6 +66,14 @@ async fn hidden_members_are_reached() {
     }
     drop(kubelet);
     assert_eq!(errors(&client).await, [Some(Kind::Tunnel); 3]);
+    let seen = client.observe(Depth::Status).await;
+    let diagnosis = diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
+    assert_eq!(diagnosis.cluster, ClusterState::Unknown);
+    let advice = plan(&diagnosis, None, &RecoveryPolicy::default(), seen.at).to_string();
+    let no_backup = store.take("clusters/prod", &client).await.unwrap_err().to_string();
+    for text in [diagnosis.to_string(), advice, no_backup] {
+        assert!(text.contains("pods/portforward") && !text.contains("quorum"), "{text}");
+    }
     let _kubelet = pods.hide_pods().await.unwrap();
     expect(&client, &[None; 3]).await;
 }

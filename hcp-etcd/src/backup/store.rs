@@ -580,6 +580,12 @@ fn source<'a>(
     diagnosis: &'a Diagnosis,
     except: Option<&MemberName>,
 ) -> Result<(&'a MemberName, ClusterId), String> {
+    if diagnosis.cluster == ClusterState::Unknown
+        && let Some(error) =
+            observation.members.iter().find_map(|member| member.status.as_ref().err())
+    {
+        return Err(format!("this program cannot reach its members: {error}"));
+    }
     let disagree = matches!(diagnosis.cluster, ClusterState::Split | ClusterState::HistoryLost)
         || matches!(diagnosis.stores, Stores::NoMajority | Stores::PartlyCompared);
     if disagree {

@@ -321,7 +321,10 @@ fn cluster_state(
     alarms: &[Alarm],
 ) -> ClusterState {
     let well = |m: &MemberDiagnosis| m.state == MemberState::Healthy && m.is_healthy_voter();
-    if !proved {
+    let hidden = members.iter().filter(|member| member.is_behind_broken_tunnel()).count();
+    if !proved && hidden >= quorum.size() {
+        ClusterState::Unknown
+    } else if !proved {
         ClusterState::QuorumLost
     } else if members.iter().all(well) && alarms.is_empty() {
         // Followers that cannot reach each other may fail to elect the next leader.

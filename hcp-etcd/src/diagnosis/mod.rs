@@ -18,7 +18,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::health::{Alarm, AlarmKind, ListedMember, ProcessObservation, Space};
+use crate::health::{Alarm, AlarmKind, ListedMember, ProbeErrorKind, ProcessObservation, Space};
 use crate::quorum::{Quorum, Role, Seat};
 use crate::time::whole_seconds;
 use crate::topology::{ClusterId, MemberId, MemberName};
@@ -194,6 +194,8 @@ pub enum ClusterState {
     HistoryLost,
     /// Members hold different data, and no majority can be trusted. Or they form several clusters.
     Split,
+    /// Most members are behind tunnels that do not work. The cluster may be healthy.
+    Unknown,
 }
 
 /// A member list, and its source.
@@ -339,6 +341,11 @@ impl Diagnosis {
 }
 
 impl MemberDiagnosis {
+    /// Returns `true` if the member could not be asked, because its tunnel does not work.
+    pub(crate) fn is_behind_broken_tunnel(&self) -> bool {
+        self.evidence.contains(&Evidence::NoAnswer { kind: ProbeErrorKind::Tunnel })
+    }
+
     /// Returns `true` if the supervisor says that the process does not run, and the member does not answer.
     pub(crate) fn is_stopped(&self) -> bool {
         self.answers_as.is_none()
@@ -424,6 +431,11 @@ impl MemberState {
 
 impl ClusterState {
     /// The names of all states.
+    pub const ALL_NAMES: &[&str] =
+        &["healthy", "degraded", "at-risk", "quorum-lost", "history-lost", "split", "unknown"];
+
+    /// The names of the states of version 0.1.0.
+    #[deprecated(note = "lacks `unknown`; use `ALL_NAMES`")]
     pub const NAMES: [&str; 6] =
         ["healthy", "degraded", "at-risk", "quorum-lost", "history-lost", "split"];
 
@@ -437,6 +449,7 @@ impl ClusterState {
             Self::QuorumLost => "quorum-lost",
             Self::HistoryLost => "history-lost",
             Self::Split => "split",
+            Self::Unknown => "unknown",
         }
     }
 }
@@ -461,6 +474,14 @@ impl fmt::Display for MemberState {
 
 impl fmt::Display for Diagnosis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.cluster == ClusterState::Unknown {
+            let kind = ProbeErrorKind::Tunnel;
+            return writeln!(
+                f,
+                "cluster unknown: it may be healthy, but {kind}; {}",
+                kind.remedy()
+            );
+        }
         let Quorum { voters, healthy, .. } = self.quorum;
         let (size, tolerance) = (self.quorum.size(), self.quorum.fault_tolerance());
         write!(f, "cluster {}: {healthy} of {voters} voters healthy, quorum {size}", self.cluster)?;

@@ -28,6 +28,7 @@ const TEXTS: &[(&str, Kind)] = &[
     ("user name is empty", Kind::Unauthorized),
     // Without a login, etcd takes the name in the client certificate for the user.
     ("user not found", Kind::Unauthorized),
+    ("user name not found", Kind::Unauthorized),
     ("authentication failed", Kind::Unauthorized),
     ("revision of auth store is old", Kind::Unauthorized),
     ("context deadline exceeded", Kind::Timeout),
@@ -233,6 +234,7 @@ mod tests {
         16 | etcdserver: invalid auth token | unauthorized | Fatal
         2 | auth: user name is empty | unauthorized | Fatal
         2 | auth: user not found | unauthorized | Fatal
+        9 | etcdserver: user name not found | unauthorized | Fatal
         3 | etcdserver: user name is empty | unauthorized | Fatal
         3 | etcdserver: authentication failed, invalid user ID or password | unauthorized | Fatal
         12 | unknown service etcdserverpb.KV | bad-answer | Fatal

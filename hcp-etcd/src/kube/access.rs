@@ -135,13 +135,12 @@ impl Route for PodRoute {
                 Access::Direct => self.direct(address, dial).await,
                 Access::PortForward => self.forwarded(&pod, dial).await,
             };
-            let state = etcd_status(&pod).and_then(|status| status.state.as_ref());
+            // Only the kubelet writes this field. The conditions of a pod also change when its node is merely cut off.
+            let is_failing = etcd_status(&pod).is_some_and(|status| !status.ready);
             opened.map_err(|error| match error.kind {
-                Kind::Tunnel if state.is_some_and(|state| state.running.is_none()) => {
-                    ProbeError::new(
-                        Kind::ConnectionRefused,
-                        "the kubelet reports that etcd does not run",
-                    )
+                Kind::Tunnel if is_failing => {
+                    dial.witness.note(Some(Suspect::Member));
+                    ProbeError::new(Kind::Timeout, "the kubelet reports that etcd is not ready")
                 }
                 _ => error,
             })

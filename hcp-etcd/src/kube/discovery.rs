@@ -111,7 +111,7 @@ impl HostedEtcd {
     /// [`KubeError`] with the object that is missing or wrong.
     pub async fn of_namespace(client: &KubeClient, namespace: &str) -> Result<Self, KubeError> {
         let sets: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
-        let set = answer(format!("get StatefulSet {namespace}/etcd"), sets.get(ETCD)).await?;
+        let set = answer(format!("get StatefulSet {namespace}/etcd, which is in a control-plane namespace such as clusters-prod"), sets.get(ETCD)).await?;
         Self::of_set(client, &set).await
     }
 

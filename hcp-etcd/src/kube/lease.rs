@@ -105,6 +105,9 @@ fn failed(error: &kube::Error) -> LogbookError {
     match error {
         // Another replica has changed or created the Lease.
         kube::Error::Api(status) if status.code == 409 => LogbookError::Conflict,
+        kube::Error::Api(status) => {
+            LogbookError::Failed(format!("Lease {NAME}: {}; check the permissions", status.message))
+        }
         _ => LogbookError::Failed(format!(
             "Lease {NAME}: {error}; check the connection and the permissions"
         )),

@@ -71,7 +71,7 @@ impl PodMembers {
             })
         };
         if job.is_some_and(|job| !has_ended(&job)) {
-            let problem = "HyperShift's own job etcd-recovery works on this cluster; wait for its end, or delete it; \
+            let problem = "HyperShift's own job etcd-recovery repairs this cluster, so all members are left alone; wait for its end; \
                            to leave repairs to hcp, install HyperShift with --enable-etcd-recovery=false";
             return Err(ControlError::new(ControlAction::Inspect, member.clone(), problem));
         }

@@ -172,7 +172,7 @@ pub enum Depth {
 /// An error of a supervisor.
 #[non_exhaustive]
 #[derive(Debug, Clone, thiserror::Error)]
-#[error("{action} member {member}: {problem}")]
+#[error("cannot {action} member {member}: {problem}")]
 pub struct ControlError {
     /// The member.
     pub member: MemberName,
