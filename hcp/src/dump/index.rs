@@ -52,8 +52,24 @@ pub(super) fn inspect(object: &Value, place: &str) -> Vec<Finding> {
     match object["kind"].as_str() {
         Some("Event") => event(object, place).into_iter().collect(),
         Some("Pod") => pod(object, place).into_iter().collect(),
-        _ => conditions(object, place),
+        _ => stopped(object, place).into_iter().chain(conditions(object, place)).collect(),
     }
+}
+
+/// Returns a workload that a runbook has stopped. It has no pods, and its conditions look good.
+fn stopped(workload: &Value, place: &str) -> Option<Finding> {
+    let before = workload["metadata"]["annotations"]["hcp/stopped-replicas"].as_str()?;
+    (workload["spec"]["replicas"] == 0).then(|| Finding {
+        table: Table::Conditions,
+        is_minor: false,
+        since: String::new(),
+        object: name(workload, &workload["metadata"]),
+        state: "stopped by a restore or a move".to_owned(),
+        message: format!(
+            "0 of {before} pods run; if the program has ended, run it again to continue"
+        ),
+        place: place.to_owned(),
+    })
 }
 
 fn conditions(object: &Value, place: &str) -> Vec<Finding> {
@@ -295,5 +311,15 @@ mod tests {
         }
         let failing = [("AWSEndpointAvailable", "False"), ("EtcdAvailable", "Unknown")];
         assert_eq!(states(&with_conditions("hypershift.openshift.io/v1beta1", &failing)).len(), 2);
+    }
+
+    #[test]
+    fn an_api_server_that_a_runbook_has_left_stopped_is_a_problem() {
+        let mut stored: Value =
+            serde_json::from_str(include_str!("../../tests/data/released/objects.json")).unwrap();
+        let server = &mut stored["stopped server"];
+        assert_eq!(states(server), ["stopped by a restore or a move"]);
+        server["spec"]["replicas"] = 3.into();
+        assert!(states(server).is_empty());
     }
 }

@@ -1,5 +1,7 @@
 //! Asks an API server for everything that a run will do there, so that no permission is missing when an API is down.
 
+use std::collections::BTreeSet;
+
 use futures_util::future::try_join_all;
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
@@ -73,6 +75,12 @@ impl Permissions {
         if denied.is_empty() {
             return Ok(());
         }
+        let namespaces = denied.iter().map(|(request, _)| match &*request.namespace {
+            "" => "the whole cluster",
+            namespace => namespace,
+        });
+        let namespaces: Vec<_> = namespaces.collect::<BTreeSet<_>>().into_iter().collect();
+        let namespaces = namespaces.join(" and ");
         let by_verb = denied.chunk_by(|a, b| a.0.verb == b.0.verb).map(|requests| {
             let mut resources: Vec<_> =
                 requests.iter().map(|(request, _)| request.resource.as_str()).collect();
@@ -80,7 +88,9 @@ impl Permissions {
             format!("{} {}", requests[0].0.verb, resources.join(", "))
         });
         let denied = by_verb.collect::<Vec<_>>().join(", nor ");
-        Err(refused(format!("you must not {denied} on the {place}; ask for the permission")))
+        Err(refused(format!(
+            "permissions are missing on the {place}: you must not {denied}; ask for them in {namespaces}"
+        )))
     }
 }
 

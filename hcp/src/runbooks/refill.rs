@@ -148,6 +148,11 @@ impl Refill<'_> {
     ) -> Result<(), RunbookError> {
         let url = self.store.presigned_url(backup, valid).await?;
         let ca = self.options.ca.as_deref();
+        if ca.is_some_and(|ca| !ca.contains("-----BEGIN ")) {
+            return Err(refused(
+                "`with_ca` takes the text of a certificate in PEM, not the name of its file",
+            ));
+        }
         let trust = ca.map_or("", |_| "cacert = \"/etc/restore/ca.crt\"\n");
         let config = format!("url = \"{}\"\n{trust}", url.reveal());
         let secret = json!({

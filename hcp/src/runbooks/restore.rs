@@ -374,6 +374,11 @@ impl fmt::Display for RestoreInPlace {
         if let Some(obstacle) = &self.obstacle {
             return write!(f, "This plan can only be undone: {obstacle}");
         }
+        writeln!(
+            f,
+            "All writes since {:.0} are lost. If etcd serves, take a backup first, and name this one.",
+            backup.time
+        )?;
         let space = needed_space(backup).div_ceil(1_000_000);
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;
         f.write_str("The API is down from step 3 to step 9. ")?;

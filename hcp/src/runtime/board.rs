@@ -12,7 +12,6 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::kube::ResourceExt as _;
 use hcp_core::kube::runtime::reflector::{ObjectRef, Store};
 use hcp_core::kube::runtime::watcher::Event;
-use hcp_core::pause::{MARKER_ANNOTATION, Marker};
 use hcp_etcd::backup::{Backup, BackupError, Backups, Schedule};
 use hcp_etcd::kube::{HostedEtcd, Repairer};
 use hcp_etcd::{Clock as _, Report, SystemClock};
@@ -23,7 +22,7 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
 use super::id;
-use super::page::{Page, Row};
+use super::page::{Page, Row, is_in_runbook};
 use crate::causes::causes;
 
 /// The state of all hosted clusters.
@@ -131,15 +130,8 @@ impl Board {
 
     /// Waits until a runbook has paused the cluster, or until none has.
     pub(super) async fn until_runbook(&self, cluster: &HostedCluster, runs: bool) {
-        let is_paused = || {
-            let cluster = self.clusters.get(&ObjectRef::from_obj(cluster))?;
-            let marker =
-                Marker::parse(cluster.metadata.annotations.as_ref()?.get(MARKER_ANNOTATION)?)
-                    .ok()?;
-            let run = marker.owner.as_str().strip_prefix("hcp-")?;
-            Some(cluster.spec.paused_until.is_some() && u32::from_str_radix(run, 16).is_ok())
-        };
-        while is_paused().unwrap_or(false) != runs {
+        let name = ObjectRef::from_obj(cluster);
+        while self.clusters.get(&name).is_some_and(|cluster| is_in_runbook(&cluster)) != runs {
             tokio::time::sleep(std::time::Duration::from_secs(5)).await;
         }
     }

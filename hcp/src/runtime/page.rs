@@ -51,6 +51,7 @@ pub(super) struct Row {
     backup: String,
     /// `true` if some resources are kept in other etcd clusters, which are neither watched nor saved.
     has_shards: bool,
+    is_in_runbook: bool,
     pub(super) attention: Vec<String>,
 }
 
@@ -136,17 +137,18 @@ impl Row {
             etcd: "not watched".to_owned(),
             backup: "not watched".to_owned(),
             has_shards: cluster.spec.has_etcd_shards(),
+            is_in_runbook: is_in_runbook(cluster),
             attention,
         }
     }
 
     pub(super) fn set_etcd(&mut self, report: &Report, repairer: Option<Repairer>) {
         let diagnosis = &report.diagnosis;
-        self.etcd = format!(
-            "{}, {} may fail",
-            diagnosis.cluster.name(),
-            diagnosis.quorum.fault_tolerance().max(0)
-        );
+        let state = diagnosis.cluster.name();
+        self.etcd = match diagnosis.cluster {
+            ClusterState::Unknown => state.to_owned(),
+            _ => format!("{state}, {} may fail", diagnosis.quorum.fault_tolerance().max(0)),
+        };
         if self.has_shards {
             self.etcd.push_str("; shards are not watched");
         }
@@ -156,10 +158,18 @@ impl Row {
         let rival = repairer.filter(|repairer| *repairer == Repairer::HyperShift);
         self.etcd.extend(rival.map(|_| "; HyperShift repairs first"));
         if diagnosis.cluster != ClusterState::Healthy || report.plan.is_refusal() {
-            let choice = rival.map(|repairer| format!("\n{repairer}")).unwrap_or_default();
-            self.attention.push(format!("etcd: {diagnosis}\n{}{choice}", report.plan));
+            self.attention.push(format!("etcd: {diagnosis}\n{}", self.advice(&report.plan, rival)));
         }
         self.attention.extend(report.problem.iter().map(|problem| format!("etcd: {problem}")));
+    }
+
+    /// Returns what to do about an etcd that is not healthy. A runbook stops and replaces members on purpose, so a repair would be wrong then.
+    fn advice(&self, plan: &impl fmt::Display, rival: Option<Repairer>) -> String {
+        match rival {
+            _ if self.is_in_runbook => "a restore or a move has not finished; do not repair etcd; if the runbook no longer runs, run it again".to_owned(),
+            Some(rival) => format!("{plan}\n{rival}"),
+            None => plan.to_string(),
+        }
     }
 
     pub(super) fn set_backup(
@@ -188,6 +198,14 @@ impl Row {
             self.backup.push_str(", but its encryption key is not saved");
         }
     }
+}
+
+/// Returns `true` if a runbook has paused the cluster.
+pub(super) fn is_in_runbook(cluster: &HostedCluster) -> bool {
+    let marker = cluster.annotations().get(MARKER_ANNOTATION).and_then(|it| Marker::parse(it).ok());
+    let run = marker.as_ref().and_then(|marker| marker.owner.as_str().strip_prefix("hcp-"));
+    cluster.spec.paused_until.is_some()
+        && run.is_some_and(|run| u32::from_str_radix(run, 16).is_ok())
 }
 
 impl Page {
@@ -524,5 +542,19 @@ mod tests {
         prod.annotations_mut().insert(MARKER_ANNOTATION.to_owned(), marker.to_string());
         let attention = Row::new(&prod, &[], Timestamp::MAX).attention.join("\n");
         assert!(attention.contains("paused by hcp-1"), "{attention}");
+    }
+
+    #[test]
+    fn no_repair_of_etcd_is_advised_during_a_runbook() {
+        let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+        let mut prod = json!(fleet.clusters().next().unwrap().hosted_cluster.unwrap());
+        prod["spec"]["pausedUntil"] = "true".into();
+        for (owner, expected) in [("hcp-1", "a restore or a move"), ("sre", "replace etcd-1")] {
+            let marker = json!({ "owner": owner, "since": "2026-03-01T11:00:00Z" });
+            prod["metadata"]["annotations"][MARKER_ANNOTATION] = marker.to_string().into();
+            let row = Row::new(&serde_json::from_value(prod.clone()).unwrap(), &[], Timestamp::MAX);
+            let advice = row.advice(&"replace etcd-1", None);
+            assert!(advice.starts_with(expected), "{advice}");
+        }
     }
 }

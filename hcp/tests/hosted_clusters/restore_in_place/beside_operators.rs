@@ -78,6 +78,9 @@ impl World {
         let refused =
             without_ca.run(|progress| unreachable!("{progress}")).await.unwrap_err().to_string();
         assert!(refused.contains("`with_ca`") && !refused.contains("Signature"), "{refused}");
+        let with_path = self.plan(&client).await.unwrap().with_ca("/etc/ca.crt");
+        let refused = with_path.run(|progress| unreachable!("{progress}")).await.unwrap_err();
+        assert!(refused.to_string().contains("not the name of its file"), "{refused}");
         assert!(!self.plan(&client).await.unwrap().is_continued());
 
         for command in [
