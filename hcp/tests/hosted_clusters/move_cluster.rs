@@ -614,6 +614,7 @@ impl World {
         assert!(refused.unwrap_err().to_string().contains("NodePool workers is missing"));
         let pool = json!({ "metadata": { "name": "workers" }, "spec": spec });
         self.destination.operator.create("NodePool", pool).await.unwrap();
+        self.destination.report_version().await;
         // Somebody applies the paused copy of the cluster from a bundle.
         let copy = self.destination.operator.api("HostedCluster");
         let until = |until: Value| Patch::Merge(json!({ "spec": { "pausedUntil": until } }));

@@ -102,6 +102,13 @@ impl Side {
         self.operator.create("HostedCluster", neighbour).await.unwrap();
     }
 
+    /// Gives a new pool its version, as the operator does once its `MachineDeployment` is complete.
+    pub(crate) async fn report_version(&self) {
+        let status = Patch::Merge(json!({ "status": { "version": "4.18.1" } }));
+        let pools = self.operator.api("NodePool");
+        pools.patch_status("workers", &PatchParams::default(), &status).await.unwrap();
+    }
+
     pub(crate) fn objects(&self, api_version: &str, kind: &str) -> Api<DynamicObject> {
         let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
         let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, kind));
@@ -339,12 +346,7 @@ impl World {
         specs.hosted_cluster["secretEncryption"] =
             json!({ "type": "aescbc", "aescbc": { "activeKey": { "name": "key" } } });
         operator.create_cluster(&specs, &["workers"]).await.unwrap();
-        let installed = Patch::Merge(json!({ "status": { "version": "4.18.1" } }));
-        operator
-            .api("NodePool")
-            .patch_status("workers", &PatchParams::default(), &installed)
-            .await
-            .unwrap();
+        source.report_version().await;
         let deployment = operator.api("MachineDeployment").get("workers").await.unwrap();
         let owner = json!({
             "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "MachineDeployment", "name": "workers", "uid": deployment.uid(),
