@@ -22,9 +22,9 @@ const NAMESPACE: &str = "clusters-prod";
 const SAVE: &str = "save";
 /// The first argument of the process that takes a whole backup: it also hashes the member, checks each page, and reads the copy back.
 const BACK_UP: &str = "back-up";
-const ROUNDS: usize = 5;
+const ROUNDS: usize = 3;
 /// The sizes of the values in the database, in MB.
-const SIZES: [usize; 2] = [100, 1000];
+const SIZES: [usize; 2] = [50, 250];
 const MEMORY_GOAL_MB: f64 = 100.0;
 
 #[tokio::main]
