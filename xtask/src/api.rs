@@ -12,6 +12,9 @@ use crate::metadata;
 use crate::package::CRATES;
 use crate::run::{Run, root, shown};
 
+/// The arguments of cargo for the stages `doc` and `api`. With equal arguments, they share the compiled dependencies.
+pub(crate) const DOC: [&str; 7] =
+    ["doc", "--workspace", "--lib", "--example", "decide", "--no-deps", "--all-features"];
 /// Traits that the compiler adds, and on which programs do not depend. `Send` and `Sync` are compared.
 const IGNORED: [&str; 4] = ["Freeze for", "Unpin for", "UnwindSafe for", "StructuralPartialEq for"];
 /// Methods of common traits. The line of their `impl` stands for them.
@@ -20,18 +23,10 @@ const IMPLIED: [&str; 5] =
 
 /// Writes the present API to `target/api/`, and compares it with that of the release in `xtask/api/`.
 pub(crate) fn compare() -> Result<()> {
-    Run::cargo([
-        "doc",
-        "--workspace",
-        "--lib",
-        "--example",
-        "decide",
-        "--no-deps",
-        "--all-features",
-    ])
-    .env("RUSTDOC", root().join("xtask/rustdoc-json"))
-    .env("RUSTDOCFLAGS", "-Z unstable-options --output-format json")
-    .show("fix what rustdoc names above")?;
+    Run::cargo(DOC)
+        .env("RUSTDOC", root().join("xtask/rustdoc-json"))
+        .env("RUSTDOCFLAGS", "-Z unstable-options --output-format json")
+        .show("fix what rustdoc names above")?;
     let packages = metadata::read()?;
     let folder = root().join("target/api");
     fs::create_dir_all(&folder).map_err(failed(&folder, "make it writable"))?;

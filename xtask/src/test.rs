@@ -155,17 +155,7 @@ fn clippy(tools: &Tools) -> Result<Verdict> {
 fn doc(tools: &Tools) -> Result<Verdict> {
     tools.protoc()?;
     // With an example, cargo reuses the dependencies that it has checked for clippy.
-    Run::cargo([
-        "doc",
-        "--workspace",
-        "--lib",
-        "--example",
-        "decide",
-        "--no-deps",
-        "--all-features",
-    ])
-    .env("RUSTDOCFLAGS", "-D warnings")
-    .show("fix what rustdoc names above")?;
+    Run::cargo(api::DOC).env("RUSTDOCFLAGS", "-D warnings").show("fix what rustdoc names above")?;
     Ok(Verdict::Passed)
 }
 
