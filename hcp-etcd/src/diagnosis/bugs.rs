@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::health::Observation;
 use crate::version::parse;
 
-/// A fault of the version of etcd that a member runs. It is no reason for a repair, but for an upgrade.
+/// A bug in a member's version of etcd. Upgrade etcd to fix it; the planner ignores it.
 #[non_exhaustive]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

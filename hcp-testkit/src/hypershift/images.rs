@@ -95,7 +95,7 @@ impl RealImages {
             Program::ClusterApi => {
                 let mut arguments =
                     words("--leader-elect=false --diagnostics-address=0 --health-addr=0 --v=1");
-                // Nothing calls this server, but it listens on all addresses, and two pods overlap in a rollout.
+                // The unused webhook server listens on all addresses. Pods overlap in a rollout, so each needs its own port.
                 let offset = u16::from_str_radix(pod.uid.as_ref()?.get(..3)?, 16).ok()?;
                 arguments.push(format!("--webhook-port={}", 10_000 + offset));
                 arguments.push(format!("--webhook-cert-dir={files}"));

@@ -65,7 +65,7 @@ async fn start(etcd: &Refill<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<()
         Some(_) => delete(pods).await?,
         None => {}
     }
-    // What a killed process leaves behind goes away at the end of the run.
+    // The Lease owns the pod and the Secret. If this process is killed, Kubernetes deletes them with the Lease.
     let lease = Objects::new(etcd.client, etcd.namespace, "coordination.k8s.io/v1", "Lease");
     let owner = lease.get(journal::NAME).await?.map(|found| {
         json!({ "apiVersion": lease.resource.api_version, "kind": "Lease", "name": journal::NAME, "uid": found.uid() })

@@ -8,7 +8,7 @@ use kube::Client;
 use crate::runbooks::RunbookError;
 use crate::runbooks::workload::{Workload, ready_of};
 
-/// A problem that a plan names, and that is no reason to refuse a restore.
+/// A problem outside etcd. The plan reports it, and still allows the restore.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Hindrance {
     ClusterBlocked { condition: String },
