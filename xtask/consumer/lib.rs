@@ -1,17 +1,24 @@
-//! The examples of the README, with their imports. A test of `xtask` compares the two.
+//! The examples of the README and of `docs/`, with their imports. A test of `xtask` compares the two.
 
 use std::error::Error;
 
 use hcp::core::jiff::Timestamp;
 use hcp::core::jiff::civil::time;
+use hcp::core::pause::{
+    PauseRequest, PausedUntil, Target, WaitOptions, pause, unpause, wait_paused, wait_unpaused,
+};
 use hcp::core::upgrade::{Fleet, Release, UpgradePolicy};
 use hcp::dump::Dump;
-use hcp::etcd::backup::{BackupStore, Schedule};
+use hcp::etcd::backup::{BackupStore, S3Config, Schedule};
 use hcp::etcd::kube::HostedEtcd;
-use hcp::etcd::{EtcdMetrics, Monitor};
+use hcp::etcd::recovery::Depth;
+use hcp::etcd::{DiagnosisPolicy, EtcdMetrics, History, Monitor, diagnose};
 use hcp::kube::Client;
+use hcp::metrics::HostedClusterRef;
+use hcp::metrics::dashboards::{NameStyle, Template};
 use hcp::metrics::exposition::{FilterOptions, filter};
 use hcp::metrics::relabel::{Rule, Rules};
+use hcp::nodepool::kube::{ClusterApi, Controller};
 use hcp::nodepool::{Manifests, preview};
 use hcp::runbooks::{MoveCluster, RestoreInPlace};
 use hcp::runtime::Runtime;
@@ -36,9 +43,8 @@ pub async fn repair(
     failed.into_iter().next().map_or(Ok(()), |error| Err(error.into()))
 }
 
-pub async fn upgrade(client: Client) -> Result {
+pub async fn upgrade(client: Client, image: &str) -> Result {
     let fleet = Fleet::read(&client).await?;
-    let image = "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64";
     let target = Release::new("4.17.12", image)?;
     for cluster in fleet.clusters() {
         println!("{}", cluster.check_upgrade(&target, &UpgradePolicy::default(), Timestamp::now()));
@@ -91,5 +97,46 @@ pub fn fewer_metrics() -> Result {
 
     let (kept, _) = filter(&rules, &FilterOptions::default(), payload)?;
     assert_eq!(kept, b"# TYPE up gauge\nup 1\n");
+    Ok(())
+}
+
+pub async fn look(client: Client) -> Result {
+    let etcd = HostedEtcd::of_namespace(&client, "clusters-prod").await?;
+    let seen = etcd.client()?.observe(Depth::Everyone).await;
+    println!("{}", diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at));
+    Ok(())
+}
+
+pub async fn back_up(client: Client) -> Result {
+    let store = BackupStore::s3(&S3Config::new("my-bucket", "eu-central-1"))?;
+    let etcd = HostedEtcd::of_namespace(&client, "clusters-prod").await?;
+    let backup = store.take("clusters/prod", &etcd.client()?).await?;
+    println!("{}", store.drill(&backup).await?); // needs etcd and etcdutl on PATH
+    Ok(())
+}
+
+pub async fn roll_nodes(management: Client, hosted: Client) {
+    let machines = ClusterApi::new(management.clone(), hosted.clone(), "clusters-prod");
+    Controller::new(management, hosted, "clusters", "prod", machines).run().await;
+}
+
+pub async fn pause_cluster(client: Client) -> Result {
+    let target = Target::new("clusters", "prod");
+    let request = PauseRequest::new("restore-42".parse()?, PausedUntil::Indefinite);
+    let paused = pause(&client, &target, &request, Timestamp::now).await?;
+    let options = WaitOptions::default();
+    let proof =
+        wait_paused(&client, &target, &paused.expectation(), &options, Timestamp::now).await?;
+    println!("paused at {}", proof.observed_at());
+    // Change what the operators must not see.
+    unpause(&client, &target, &request.owner).await?;
+    wait_unpaused(&client, &target, &options, Timestamp::now).await?;
+    Ok(())
+}
+
+pub fn dashboard() -> Result {
+    let cluster = HostedClusterRef::new("clusters", "prod", "6b6cbd9e-91a3-4b0a-9fbd-0d0a3a6f2c11");
+    let config_map = Template::shipped().render(&cluster, NameStyle::Deployed)?;
+    println!("{config_map:?}");
     Ok(())
 }

@@ -50,14 +50,20 @@ mod tests {
     }
 
     #[test]
-    fn every_example_of_the_readme_is_compiled() {
+    fn every_example_of_the_manual_is_compiled() {
         let program = code(include_str!("../consumer/lib.rs"));
-        let readme = include_str!("../../README.md");
+        let mut manual = String::from(include_str!("../../README.md"));
+        assert!(manual.contains("```rust\n"));
+        for entry in std::fs::read_dir(super::root().join("docs")).unwrap() {
+            let page = entry.unwrap().path();
+            if page.extension().is_some_and(|extension| extension == "md") {
+                manual.push_str(&std::fs::read_to_string(page).unwrap());
+            }
+        }
         let examples =
-            readme.split("```rust\n").skip(1).filter_map(|text| text.split("```").next());
+            manual.split("```rust\n").skip(1).filter_map(|text| text.split("```").next());
         for example in examples {
             assert!(program.contains(&code(example)), "xtask/consumer/lib.rs lacks\n{example}");
         }
-        assert!(readme.contains("```rust\n"));
     }
 }
