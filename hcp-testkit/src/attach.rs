@@ -78,7 +78,7 @@ impl AttachConfig {
     /// # Errors
     /// [`TestkitError`] if the file cannot be read.
     pub fn load(file: &Path) -> Result<Self, TestkitError> {
-        crate::builder::install_crypto_provider();
+        crate::pki::install_crypto_provider();
         std::fs::read(file)
             .and_then(|json| serde_json::from_slice(&json).map_err(std::io::Error::from))
             .map_err(TestkitError::io("read", file))

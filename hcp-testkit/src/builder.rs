@@ -8,6 +8,7 @@ use hcp_etcd::{MemberName, Topology, TopologyMember};
 use tempfile::TempDir;
 
 use crate::attach::{AttachConfig, AttachMember, ClientTls};
+use crate::pki::install_crypto_provider;
 use crate::ports::Ports;
 use crate::proxy::{PeerProxies, Route};
 use crate::{EtcdAssets, EtcdCluster, Pki, TestkitError};
@@ -30,6 +31,14 @@ struct MemberPorts {
     peer: u16,
     /// The port to which the other members connect. If the member has a proxy, this is the port of the proxy.
     advertised: u16,
+}
+
+impl EtcdCluster {
+    /// Returns the options of a new cluster.
+    #[must_use]
+    pub fn builder() -> EtcdClusterBuilder {
+        EtcdClusterBuilder::default()
+    }
 }
 
 impl Default for EtcdClusterBuilder {
@@ -188,13 +197,6 @@ impl EtcdClusterBuilder {
         args.extend_from_slice(&self.args);
         Ok(args)
     }
-}
-
-/// Installs a crypto provider for the process, so that tests and examples can connect without choosing one.
-#[expect(clippy::disallowed_methods, reason = "tests have no host that could choose a provider")]
-pub(crate) fn install_crypto_provider() {
-    // An error means that the process already has a provider.
-    let _ = rustls::crypto::ring::default_provider().install_default();
 }
 
 fn client_tls(pki: &Pki) -> Result<ClientTls, TestkitError> {

@@ -9,7 +9,6 @@ use hcp_etcd::{MemberName, Topology, TopologyMember};
 use tempfile::TempDir;
 
 use crate::attach::{AttachConfig, ClientTls};
-use crate::builder::EtcdClusterBuilder;
 use crate::ports::Ports;
 use crate::process::{LocalMembers, ProcessId};
 use crate::proxy::PeerProxies;
@@ -33,12 +32,6 @@ pub struct EtcdCluster {
 }
 
 impl EtcdCluster {
-    /// Returns the options of a new cluster.
-    #[must_use]
-    pub fn builder() -> EtcdClusterBuilder {
-        EtcdClusterBuilder::default()
-    }
-
     /// Returns the number of members.
     #[must_use]
     #[expect(clippy::len_without_is_empty, reason = "a cluster is never empty")]

@@ -82,6 +82,7 @@ pub enum TestkitError {
         state: String,
     },
     /// A call to the Kubernetes API failed.
+    #[cfg(feature = "kube")]
     #[error("cannot {call}")]
     Kube {
         /// The action, such as `create a namespace`.
@@ -130,6 +131,7 @@ impl TestkitError {
         move |source| Self::Io { what, path, source }
     }
 
+    #[cfg(feature = "kube")]
     pub(crate) fn kube(call: &'static str) -> impl FnOnce(kube::Error) -> Self {
         move |source| Self::Kube { call, source: Box::new(source) }
     }

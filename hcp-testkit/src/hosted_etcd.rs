@@ -3,8 +3,9 @@
 mod container;
 pub(crate) mod images;
 mod kubelet;
+pub(crate) mod node;
 pub(crate) mod objects;
-pub(crate) mod pod;
+mod pod;
 mod server;
 mod storage;
 
@@ -26,7 +27,8 @@ use crate::attach::ClientTls;
 use crate::ports::Ports;
 use crate::{EtcdAssets, KubeEnv, Pki, TestkitError, eventually};
 use images::{Images, PlayedImages};
-use kubelet::{Kubelet, Node, Order};
+use kubelet::{Kubelet, Order};
+use node::Node;
 
 pub use server::KubeletServer;
 

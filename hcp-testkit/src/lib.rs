@@ -23,27 +23,41 @@
 //! registry with TLS and passwords. `S3Server` (feature `s3`) checks signatures, and fails requests when a test asks
 //! for it.
 
+#![cfg_attr(
+    not(feature = "kube"),
+    allow(dead_code, reason = "the other servers share helpers with etcd")
+)]
+
 mod assets;
 mod attach;
 mod builder;
+#[cfg(feature = "kube")]
+mod changes;
 mod client;
 mod cluster;
 mod damage;
 mod error;
 mod eventually;
+mod extent;
+#[cfg(feature = "kube")]
 mod hosted_etcd;
 #[cfg(feature = "hypershift")]
 pub mod hypershift;
+#[cfg(feature = "kube")]
 mod kube_env;
+#[cfg(feature = "kube")]
 mod kube_faults;
 mod membership;
 mod pki;
+#[cfg(feature = "kube")]
 mod played_nodes;
 mod ports;
 pub mod process;
+#[cfg(feature = "kube")]
 mod prometheus;
 mod proxy;
 mod quota;
+#[cfg(feature = "kube")]
 mod registry;
 #[cfg(feature = "s3")]
 mod s3;
@@ -58,16 +72,23 @@ pub use cluster::EtcdCluster;
 pub use damage::FlipTarget;
 pub use error::TestkitError;
 pub use eventually::eventually;
+pub use extent::{is_full_run, is_quick_run, leave_out, repeats};
+#[cfg(feature = "kube")]
 pub use hosted_etcd::{HostedEtcd, KubeletServer};
+#[cfg(feature = "kube")]
 pub use kube_env::{KubeAssets, KubeEnv, KubeEnvBuilder};
+#[cfg(feature = "kube")]
 pub use kube_faults::{
     Harm, KubeCall, KubeFault, KubeFaults, fast_clock_client, faulty_client, frozen_clock_client,
     jumping_clock_client, killed_after_write, random_faults,
 };
 pub use pki::{Certificate, Pki};
+#[cfg(feature = "kube")]
 pub use played_nodes::PlayedNodes;
+#[cfg(feature = "kube")]
 pub use prometheus::{Prometheus, PrometheusProgram, PrometheusSample, PrometheusSeries};
 pub use proxy::PeerProxies;
+#[cfg(feature = "kube")]
 pub use registry::Registry;
 #[cfg(feature = "s3")]
 pub use s3::S3Server;

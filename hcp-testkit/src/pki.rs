@@ -184,6 +184,13 @@ pub(crate) fn write(path: &Path, content: &[u8], mode: u32) -> Result<(), Testki
         .map_err(TestkitError::io("write", path))
 }
 
+/// Installs a crypto provider for the process, so that tests and examples can connect without choosing one.
+#[expect(clippy::disallowed_methods, reason = "tests have no host that could choose a provider")]
+pub(crate) fn install_crypto_provider() {
+    // An error means that the process already has a provider.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+}
+
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::PermissionsExt;

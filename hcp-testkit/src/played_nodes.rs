@@ -21,11 +21,12 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use crate::TestkitError;
+use crate::changes::Changes;
 use crate::client::POLL;
 
 /// The number of pods of each application. Its budget allows one of them to be missing.
 const REPLICAS: u8 = 2;
-/// The time between two ticks of [`PlayedNodes::run`].
+/// The shortest time between two ticks of [`PlayedNodes::run`].
 const TICK: Duration = Duration::from_millis(300);
 /// The group and version of the machines' infrastructure.
 const INFRASTRUCTURE: (&str, &str) = ("capi-provider.agent-install.openshift.io", "v1beta1");
@@ -122,14 +123,25 @@ impl PlayedNodes {
         self.apply(&self.capi("MachineDeployment"), name, deployment).await
     }
 
-    /// Calls [`Self::tick`] again and again, until the future is dropped.
+    /// Calls [`Self::tick`] after every change of its objects, until the future is dropped.
     ///
     /// # Errors
     /// The errors of [`Self::tick`].
     pub async fn run(&self) -> Result<(), TestkitError> {
+        let mut changes = Changes::default()
+            .of(self.capi("Machine"))
+            .of(self.capi("MachineDeployment"))
+            .of_kind(&self.client, &ApiResource::erase::<Node>(&()), None)
+            .of_kind(&self.client, &ApiResource::erase::<Pod>(&()), Some("default"))
+            .of_kind(
+                &self.client,
+                &ApiResource::erase::<PodDisruptionBudget>(&()),
+                Some("default"),
+            );
         loop {
             self.tick().await?;
             sleep(TICK).await;
+            changes.next().await;
         }
     }
 

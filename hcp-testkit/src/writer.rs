@@ -1,6 +1,7 @@
 //! A writer that records acknowledged writes, and the check that the cluster has kept them.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::attach::AttachConfig;
+use crate::extent::is_full_run;
 use crate::{EtcdCluster, TestkitError};
 
 const PREFIX: &str = "writer/";
@@ -23,6 +25,8 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause before a failed write is repeated.
 const PAUSE: Duration = Duration::from_millis(10);
+/// The pause between the writes of a [paced](Writer::paced) writer.
+const PACE: Duration = Duration::from_millis(40);
 const PAGE: i64 = 2000;
 
 /// A background task that writes until it is stopped. It sends one write at a time, and repeats each until it is
@@ -30,6 +34,7 @@ const PAGE: i64 = 2000;
 #[derive(Debug)]
 pub struct Writer {
     stop: watch::Sender<bool>,
+    is_paced: Arc<AtomicBool>,
     ledger: Arc<Mutex<Ledger>>,
     task: JoinSet<()>,
 }
@@ -100,9 +105,23 @@ impl Writer {
     pub fn through(clients: Vec<Client>) -> Self {
         let (stop, stopped) = watch::channel(false);
         let ledger = Arc::default();
+        let is_paced = Arc::default();
         let mut task = JoinSet::new();
-        task.spawn(write_until_stopped(clients, Arc::clone(&ledger), stopped));
-        Self { stop, ledger, task }
+        task.spawn(write_until_stopped(
+            clients,
+            Arc::clone(&ledger),
+            Arc::clone(&is_paced),
+            stopped,
+        ));
+        Self { stop, is_paced, ledger, task }
+    }
+
+    /// Limits the writer to 25 writes a second, except in a [full run](is_full_run). Without a limit, it takes all the
+    /// processor time that it can get.
+    #[must_use]
+    pub fn paced(self) -> Self {
+        self.is_paced.store(!is_full_run(), Ordering::Relaxed);
+        self
     }
 
     /// Returns the number of acknowledged writes so far.
@@ -234,6 +253,7 @@ impl Ledger {
 async fn write_until_stopped(
     mut clients: Vec<Client>,
     ledger: Arc<Mutex<Ledger>>,
+    is_paced: Arc<AtomicBool>,
     mut stopped: watch::Receiver<bool>,
 ) {
     let note = |change: &dyn Fn(&mut Ledger)| {
@@ -253,6 +273,9 @@ async fn write_until_stopped(
             }
             member = (member + 1) % clients.len();
             let _ = timeout(PAUSE, stopped.changed()).await;
+        }
+        if is_paced.load(Ordering::Relaxed) {
+            sleep(PACE).await;
         }
         if *stopped.borrow() {
             note(&|ledger| ledger.note_time(Instant::now()));

@@ -12,7 +12,7 @@ use kube::ResourceExt;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::kubelet::Node;
+use super::node::{Node, now};
 use super::server::Logs;
 use crate::TestkitError;
 use crate::server_process::ServerProcess;
@@ -100,7 +100,7 @@ impl Container {
             command.env("ETCD_CERT_FILE", "/etc/etcd/tls/server/missing.crt");
         }
         self.process = Some(ServerProcess::start("etcd", command, &dir)?);
-        self.started = Some((super::pod::now(), Instant::now()));
+        self.started = Some((now(), Instant::now()));
         self.starts += 1;
         let Surroundings { node, pod, address, .. } = around;
         self.logs =
@@ -122,7 +122,7 @@ impl Container {
             "reason": if status.success() { "Completed" } else { "Error" },
             "message": if status.success() { "" } else { end_of(&log) },
             "startedAt": started,
-            "finishedAt": super::pod::now(),
+            "finishedAt": now(),
         }));
         self.failures = if since.elapsed() < STABLE_AFTER { self.failures + 1 } else { 1 };
         self.due = Some(Instant::now() + backoff(self.failures));

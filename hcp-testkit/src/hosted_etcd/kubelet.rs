@@ -1,35 +1,22 @@
 //! The kubelet: a loop that starts and stops processes as the pods demand.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
 use std::os::unix::fs::FileExt as _;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::PathBuf;
 
 use futures_util::future::join_all;
-use k8s_openapi::api::core::v1::Pod;
-use kube::api::{Api, ListParams};
+use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
+use kube::api::{Api, ApiResource, ListParams};
 use kube::{Client, ResourceExt};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep_until};
 
-use super::images::Images;
+use super::node::{Faults, Node, Round};
 use super::objects::NODE;
 use super::pod::PodRun;
-use super::{Network, storage};
-use crate::attach::ClientTls;
-use crate::{EtcdAssets, TestkitError};
-
-/// The machine on which the pods of one namespace run.
-#[derive(Debug)]
-pub(super) struct Node {
-    pub(super) namespace: String,
-    pub(super) assets: EtcdAssets,
-    pub(super) images: Arc<dyn Images>,
-    pub(super) network: Network,
-    pub(super) tls: ClientTls,
-    pub(super) dir: PathBuf,
-}
+use super::storage;
+use crate::TestkitError;
+use crate::changes::Changes;
 
 type Act = Box<dyn FnOnce(&mut Kubelet) -> Result<(), TestkitError> + Send>;
 
@@ -39,20 +26,13 @@ pub(super) struct Order {
     pub(super) done: oneshot::Sender<Result<(), TestkitError>>,
 }
 
-/// The faults that stay until a test ends them, by the names of pods.
-#[derive(Debug, Default)]
-pub(super) struct Faults {
-    pub(super) held_volumes: BTreeSet<String>,
-    pub(super) failing_starts: BTreeSet<String>,
-    /// `true` if all pods report an address at which nothing listens.
-    pub(super) hides_addresses: bool,
-}
-
 /// Runs the pods of one namespace.
 pub(super) struct Kubelet {
     client: Client,
     node: Node,
     faults: Faults,
+    /// The pods as they were last listed, or `None` if pods or volumes have changed since.
+    listed: Option<Vec<Pod>>,
     /// The pods by UID.
     runs: BTreeMap<String, PodRun>,
     /// The directories of bound claims.
@@ -60,49 +40,58 @@ pub(super) struct Kubelet {
     problem: Option<TestkitError>,
 }
 
-impl Node {
-    /// The search path of containers: the programs of etcd, and a shell with its tools.
-    pub(super) fn path(&self) -> String {
-        let dir = |program: &Path| program.parent().unwrap_or(program).display().to_string();
-        let dirs = [dir(&self.assets.etcd), dir(&self.assets.etcdctl)];
-        format!("{}:/usr/sbin:/usr/bin:/sbin:/bin", dirs.join(":"))
-    }
-}
-
 impl Kubelet {
     pub(super) fn new(client: Client, node: Node) -> Self {
         let (runs, claims) = (BTreeMap::new(), BTreeMap::new());
-        Self { client, node, faults: Faults::default(), runs, claims, problem: None }
+        Self { client, node, faults: Faults::default(), listed: None, runs, claims, problem: None }
     }
 
-    /// Works until the channel of orders is closed.
+    /// Works until the channel of orders is closed. Each round looks at the processes, but asks the API server only after
+    /// a change.
     pub(super) async fn run(mut self, mut orders: mpsc::Receiver<Order>) {
+        let namespace = Some(self.node.namespace.as_str());
+        let mut changes = Changes::default()
+            .of_kind(&self.client, &ApiResource::erase::<Pod>(&()), namespace)
+            .of_kind(&self.client, &ApiResource::erase::<PersistentVolumeClaim>(&()), namespace)
+            .of_kind(&self.client, &ApiResource::erase::<PersistentVolume>(&()), None);
+        let mut next_round = Instant::now();
         loop {
-            self.problem = self.sync().await.err();
-            match timeout(self.node.images.round(), orders.recv()).await {
-                Ok(Some(Order { act, done })) => {
-                    let mut result = act(&mut self);
-                    if result.is_ok() {
-                        result = self.sync().await;
-                    }
-                    // A test that was cancelled does not wait for the result.
-                    let _ = done.send(result);
+            tokio::select! {
+                () = changes.next() => self.listed = None,
+                () = sleep_until(next_round) => {
+                    self.problem = self.sync().await.err();
+                    next_round = Instant::now() + self.node.images.round();
                 }
-                Ok(None) => return,
-                Err(_) => {}
+                order = orders.recv() => {
+                    let Some(Order { act, done }) = order else { return };
+                    // A test that was cancelled does not wait for the result.
+                    let _ = done.send(self.carry_out(act).await);
+                    next_round = Instant::now();
+                }
             }
         }
     }
 
+    async fn carry_out(&mut self, act: Act) -> Result<(), TestkitError> {
+        act(self)?;
+        // The watches may not have delivered the test's last change yet.
+        self.listed = None;
+        self.sync().await
+    }
+
     async fn sync(&mut self) -> Result<(), TestkitError> {
-        let Self { client, node, faults, runs, claims, .. } = self;
-        *claims = storage::sync(client, &node.namespace, &node.dir).await?;
+        let Self { client, node, faults, listed, runs, claims, .. } = self;
         let api = Api::<Pod>::namespaced(client.clone(), &node.namespace);
-        let pods = api.list(&ListParams::default().fields(&format!("spec.nodeName={NODE}"))).await;
-        let pods = pods.map_err(TestkitError::kube("list pods"))?;
-        let pods: BTreeMap<_, _> = pods
-            .into_iter()
-            .map(|pod| (pod.uid().unwrap_or_default(), node.images.adapt(pod)))
+        if listed.is_none() {
+            *claims = storage::sync(client, &node.namespace, &node.dir).await?;
+            let on_node = ListParams::default().fields(&format!("spec.nodeName={NODE}"));
+            *listed =
+                Some(api.list(&on_node).await.map_err(TestkitError::kube("list pods"))?.items);
+        }
+        let pods: BTreeMap<_, _> = listed
+            .iter()
+            .flatten()
+            .map(|pod| (pod.uid().unwrap_or_default(), node.images.adapt(pod.clone())))
             .collect();
         // A pod that was deleted without grace leaves its processes behind. Dropping a run kills them.
         runs.retain(|uid, _| pods.contains_key(uid));
@@ -162,17 +151,6 @@ impl Kubelet {
     pub(super) fn fail_starts(&mut self, pod: String, fail: bool) {
         change(&mut self.faults.failing_starts, pod, fail);
     }
-}
-
-/// The state of the namespace in one round.
-pub(super) struct Round<'a> {
-    pub(super) client: &'a Client,
-    pub(super) api: &'a Api<Pod>,
-    pub(super) node: &'a Node,
-    pub(super) faults: &'a Faults,
-    pub(super) claims: &'a BTreeMap<String, PathBuf>,
-    /// The addresses of the pods that are ready.
-    pub(super) ready: &'a [Ipv4Addr],
 }
 
 fn change(pods: &mut BTreeSet<String>, pod: String, is_in: bool) {

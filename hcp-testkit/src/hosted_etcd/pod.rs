@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
 use super::container::{Container, Surroundings, runs_once};
-use super::kubelet::{Node, Round};
+use super::node::{Node, Round, now};
 use super::objects::absent_is_fine;
 use crate::TestkitError;
 use crate::pki::write;
@@ -282,10 +282,4 @@ async fn write_files(
         }
     }
     Ok(())
-}
-
-/// Returns the time that a status shows.
-#[expect(clippy::disallowed_methods, reason = "a kubelet writes the time of its machine")]
-pub(crate) fn now() -> Timestamp {
-    Timestamp::now()
 }

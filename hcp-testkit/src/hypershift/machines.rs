@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::cloud::SharedInstances;
 use super::objects::{CONTROL_PLANE, api, apply, merge, set_status};
-use crate::hosted_etcd::pod::now;
+use crate::hosted_etcd::node::now;
 
 const FINALIZER: &str = "awsmachine.infrastructure.cluster.x-k8s.io";
 

@@ -50,9 +50,8 @@ impl ManagementCluster {
             .with_controller_manager()
             // The first two would retry for ever, because an endpoint must not be on loopback.
             .controller_manager_arg(
-                "--controllers=-endpoint,-endpointslice,-resourcequota,-cronjob",
+                "--controllers=-endpoint,-endpointslice,-resourcequota,-cronjob,*",
             )
-            .controller_manager_arg("--kube-api-qps=100")
             .start()
             .await?;
         write_node(&env.client()).await?;

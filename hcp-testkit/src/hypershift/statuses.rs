@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use super::images::Program;
 use super::objects::{CONTROL_PLANE, HYPERSHIFT, api, apply, condition, merge, set_status};
+use crate::hosted_etcd::node::now;
 use crate::hosted_etcd::objects::NODE;
-use crate::hosted_etcd::pod::now;
 
 /// The Deployments that the operators for network and storage would create.
 const OPERANDS: [&str; 7] = [

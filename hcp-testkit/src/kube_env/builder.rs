@@ -17,6 +17,7 @@ use super::access::Access;
 use super::programs::Layout;
 use super::{KubeEnv, PATIENCE};
 use crate::client::POLL;
+use crate::extent::{is_quick_run, leave_out};
 use crate::ports::Ports;
 use crate::server_process::ServerProcess;
 use crate::{Certificate, EtcdCluster, KubeAssets, Pki, TestkitError};
@@ -41,7 +42,8 @@ struct Files {
 
 impl KubeEnvBuilder {
     /// Also starts `kube-controller-manager`. It creates the pods of workloads, computes disruption budgets, finishes
-    /// the deletion of namespaces, and deletes objects whose owner is gone.
+    /// the deletion of namespaces, and deletes objects whose owner is gone. For other controllers, add the argument
+    /// `--controllers=NAME`.
     #[must_use]
     pub const fn with_controller_manager(mut self) -> Self {
         self.controller_manager = true;
@@ -120,11 +122,15 @@ impl KubeEnvBuilder {
     /// developer may skip.
     ///
     /// A skipped test prints a warning, even if the test harness hides the output of tests. If the variable `CI` is
-    /// set, missing programs are an error.
+    /// set, missing programs are an error. A [quick run](is_quick_run) always skips the test.
     ///
     /// # Errors
     /// The errors of [`Self::start`].
     pub async fn start_or_skip(self) -> Result<Option<KubeEnv>, TestkitError> {
+        if is_quick_run() {
+            leave_out("needs an API server");
+            return Ok(None);
+        }
         match self.start().await {
             Ok(env) => Ok(Some(env)),
             Err(error) => skip_unless_ci(error, std::env::var_os("CI").is_some()).map(|()| None),

@@ -6,6 +6,12 @@ use std::process::Command;
 use crate::attach::ClientTls;
 use crate::{Certificate, KubeAssets};
 
+/// The controllers that tests need. The last two are off even with `*`, because they would find nodes without a kubelet,
+/// and evict their pods.
+const CONTROLLERS: &str = "daemonset,deployment,disruption,garbagecollector,job,namespace,\
+    persistentvolume-binder,podgc,pv-protection,pvc-protection,replicaset,root-ca-cert-publisher,\
+    serviceaccount,serviceaccount-token,statefulset,-nodelifecycle,-cloud-node-lifecycle";
+
 /// The files of one environment.
 #[derive(Debug)]
 pub(super) struct Layout<'a> {
@@ -35,6 +41,8 @@ impl Layout<'_> {
             .arg(file("service-account-signing-key-file", &self.account_keys.key))
             .arg("--service-cluster-ip-range=10.0.0.0/24")
             .arg("--allow-privileged=true")
+            // Its queues take processor time, and a test has few clients.
+            .arg("--enable-priority-and-fairness=false")
             // Pods can be created before a controller has created their service account.
             .arg("--disable-admission-plugins=ServiceAccount")
             // No pod connects to this server. Without these flags, it would look for the address of the machine.
@@ -54,8 +62,9 @@ impl Layout<'_> {
             .arg(file("root-ca-file", self.ca))
             .env("GOMAXPROCS", "1")
             .arg("--leader-elect=false")
-            // These controllers would find nodes without a kubelet, and evict their pods.
-            .arg("--controllers=*,-nodelifecycle,-cloud-node-lifecycle");
+            // With the default limit, the deletion of a namespace waits for seconds.
+            .args(["--kube-api-qps=100", "--kube-api-burst=200"])
+            .arg(format!("--controllers={CONTROLLERS}"));
         command
     }
 

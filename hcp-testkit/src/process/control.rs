@@ -1,6 +1,5 @@
 //! [`LocalMembers`]: the supervisor of members that are processes on this machine.
 
-use std::ffi::OsString;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -15,6 +14,7 @@ use hcp_etcd::snapshot::{Comparison, compare};
 use hcp_etcd::{Clock, MemberName, SystemClock, Topology};
 
 use super::data;
+use super::member::LocalMember;
 use super::pid::ProcessId;
 use super::record::Files;
 use super::session::{Session, etcd_command};
@@ -30,18 +30,6 @@ const KILL_PATIENCE: Duration = Duration::from_secs(30);
 #[derive(Debug, Clone)]
 pub struct LocalMembers {
     inner: Arc<Inner>,
-}
-
-/// One member that runs on this machine.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(clippy::exhaustive_structs, reason = "tests make it")]
-pub struct LocalMember {
-    /// The name (`--name`).
-    pub name: MemberName,
-    /// The data directory (`--data-dir`). Data that are set aside move to directories beside it.
-    pub data_dir: PathBuf,
-    /// The other flags, which are the same at every start: URLs, TLS files, quota.
-    pub args: Vec<OsString>,
 }
 
 #[derive(Debug, Clone)]

@@ -7,9 +7,11 @@
 mod control;
 mod data;
 mod last_words;
+mod member;
 mod pid;
 mod record;
 mod session;
 
-pub use control::{LocalMember, LocalMembers};
+pub use control::LocalMembers;
+pub use member::LocalMember;
 pub use pid::ProcessId;

@@ -11,9 +11,9 @@ use hcp_etcd::health::{DataState, LastExit, ProcessObservation, ProcessState};
 use hcp_etcd::recovery::{ControlAction, ControlError};
 use hcp_etcd::snapshot::latest_revision;
 
-use super::control::LocalMember;
 use super::data;
 use super::last_words;
+use super::member::LocalMember;
 use super::pid::ProcessId;
 use super::record::{self, End, Files, Record, Run, TOKEN_VARIABLE};
 

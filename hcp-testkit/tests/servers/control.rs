@@ -46,7 +46,7 @@ async fn members_outlive_the_process_that_started_them() {
     cluster.attach_config().save(&file).unwrap();
 
     let mut child = Command::new(env::current_exe().unwrap())
-        .args(["--exact", "starts_a_member_and_hangs", "--ignored", "--nocapture"])
+        .args(["--exact", "control::starts_a_member_and_hangs", "--ignored", "--nocapture"])
         .env(ATTACH, &file)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
