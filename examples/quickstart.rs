@@ -2,7 +2,7 @@
 //! losing data.
 //!
 //! ```text
-//! cargo xtask demo
+//! cargo run -p hcp-examples --example quickstart
 //! ```
 #![expect(clippy::print_stdout, reason = "an example prints")]
 

@@ -25,7 +25,7 @@ const IMPLIED: [&str; 5] =
 pub(crate) fn compare() -> Result<()> {
     Run::cargo(DOC)
         .env("RUSTDOC", root().join("xtask/rustdoc-json"))
-        .env("RUSTDOCFLAGS", "-Z unstable-options --output-format json")
+        .env("RUSTDOCFLAGS", "-D warnings -Z unstable-options --output-format json")
         .show("fix what rustdoc names above")?;
     let packages = metadata::read()?;
     let folder = root().join("target/api");

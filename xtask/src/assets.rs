@@ -1,7 +1,7 @@
 //! Finds the programs of a [`Suite`], or builds or downloads them.
 //!
 //! The search covers `$KUBEBUILDER_ASSETS`, each folder of `PATH`, and `target/assets/`, in this order. Missing
-//! programs are built with Go ([`golang`]), or taken from Debian's packages if Go is missing ([`debian`]). All programs
+//! programs come from conda-forge ([`conda`]), from Go ([`golang`]) or from Debian ([`debian`]), in this order. All programs
 //! of a suite must be in one folder and have the same version.
 
 use std::path::PathBuf;
@@ -11,7 +11,7 @@ use crate::golang::Pins;
 use crate::run::{path_folders, root, shown, variable};
 use crate::suite::{Look, Suite, look};
 use crate::version::Version;
-use crate::{debian, golang};
+use crate::{conda, debian, golang};
 
 /// A complete suite in one folder.
 #[derive(Debug)]
@@ -22,11 +22,6 @@ pub(crate) struct Found {
     pub(crate) version: Version,
     /// The origin of the programs, for messages.
     pub(crate) how: String,
-}
-
-/// Returns the folder for programs that this workspace builds or unpacks.
-pub(crate) fn own_folder() -> PathBuf {
-    root().join("target/assets")
 }
 
 /// Finds the suite, or builds or downloads it. The error lists all attempts, and a remedy.
@@ -45,6 +40,12 @@ pub(crate) fn provide(suite: &Suite) -> Result<Found> {
     if let Some(found) = search(suite, &mut tried) {
         return Ok(found);
     }
+    if !suite.conda.is_empty() {
+        match conda::fetch(suite) {
+            Ok(()) => return unpacked(suite, "from conda-forge".to_owned()),
+            Err(why) => note(&mut tried, "conda-forge", &why),
+        }
+    }
     let mut install_go = String::new();
     if !suite.module.is_empty() {
         let go_mod = Pins::read(suite)?;
@@ -60,7 +61,9 @@ pub(crate) fn provide(suite: &Suite) -> Result<Found> {
     }
     if !suite.debian.is_empty() {
         match debian::fetch(suite) {
-            Ok(()) => return unpacked(suite),
+            Ok(()) => {
+                return unpacked(suite, format!("from Debian's {}", suite.debian.join(" and ")));
+            }
             Err(why) => note(&mut tried, "Debian", &why),
         }
     }
@@ -143,17 +146,14 @@ fn built(suite: &Suite, pins: &Pins) -> Result<Found> {
     ))
 }
 
-/// Returns the suite that [`debian::fetch`] has unpacked.
-fn unpacked(suite: &Suite) -> Result<Found> {
+/// Returns the suite after its packages were unpacked.
+fn unpacked(suite: &Suite, how: String) -> Result<Found> {
     let folder = suite.folder();
     match look(suite, &folder) {
-        Look::Fit(version) => {
-            let how = format!("from Debian's {}", suite.debian.join(" and "));
-            Ok(Found { folder, version, how })
-        }
+        Look::Fit(version) => Ok(Found { folder, version, how }),
         other => Err(Error::new(
             shown(&folder),
-            format!("unpacked from Debian's packages, but found {other:?}"),
+            format!("unpacked {how}, but found {other:?}"),
             format!("remove {} and run `cargo xtask assets` again", shown(&folder)),
         )),
     }

@@ -1,175 +1,105 @@
-//! Reads the arguments. They are simple, so this crate needs no parser library.
+//! The arguments of `cargo xtask`.
+
+use clap::builder::PossibleValuesParser;
+use clap::{Parser, Subcommand};
 
 use crate::bench::BENCHES;
-use crate::error::{Error, Result};
-use crate::fuzz::{TARGETS, Wish};
+use crate::fuzz::Wish;
 use crate::oracle::ORACLES;
+use crate::test::Selection;
 
-/// A command and its arguments.
-#[derive(Debug, PartialEq, Eq)]
+/// The commands of CI, for people to run as well.
+#[derive(Debug, Parser)]
+#[command(bin_name = "cargo xtask")]
+pub(crate) struct Cli {
+    #[command(subcommand)]
+    pub(crate) command: Option<Command>,
+}
+
+#[derive(Debug, PartialEq, Eq, Subcommand)]
 pub(crate) enum Command {
-    /// Print [`usage`].
-    Help,
-    /// Find or build the programs that tests and demos need.
+    /// Find, download or build the programs that tests and benchmarks need, and print where they are.
     Assets,
-    /// Run the quickstart example against real etcd members.
+    /// Repair and restore real etcd members on loopback, check two upgrades, and simulate rollouts.
     Demo,
     /// Run the stages of CI.
     Test(Selection),
-    /// Run one benchmark by name.
-    Bench(String),
-    /// Compare with Prometheus. The first argument selects the oracle, and the others are for its program.
-    Oracle(String, Vec<String>),
-    /// Fuzz.
+    /// Run a benchmark, and write target/bench/NAME.json.
+    Bench {
+        #[arg(value_parser = PossibleValuesParser::new(BENCHES.iter().map(|bench| bench.name)))]
+        name: String,
+    },
+    /// Compare random cases with Prometheus' own code.
+    Oracle {
+        #[arg(value_parser = PossibleValuesParser::new(ORACLES))]
+        name: String,
+        /// Options of the oracle, such as --cases N and --seed S. --usage lists them.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        options: Vec<String>,
+    },
+    /// Fuzz with libFuzzer (needs nightly Rust).
     Fuzz(Wish),
-}
-
-/// The stages that `cargo xtask test` should run.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Selection {
-    /// Every stage, as CI does.
-    All,
-    /// The named stages, in the order of the table.
-    Only(Vec<String>),
-    /// No stage. Print their names instead.
-    List,
-}
-
-/// Returns the text of `cargo xtask --help`.
-pub(crate) fn usage() -> String {
-    let benches: Vec<_> = BENCHES.iter().map(|bench| bench.name).collect();
-    format!(
-        "\
-Usage: cargo xtask COMMAND
-
-  assets               find, build or download the programs that tests and benchmarks need, and print where they are
-  demo                 run the quickstart example against real etcd members on loopback: recover one, filter its metrics
-  test                 everything CI runs, stage by stage
-  test --list          list the stages
-  test --only STAGE    run one stage (can be repeated)
-  bench NAME           run a benchmark, and write target/bench/NAME.json; NAME is one of: {}
-  oracle NAME          compare with Prometheus' own code; NAME is one of: {}
-                       (--cases N, --seed S: see `cargo xtask oracle NAME --usage`)
-  fuzz [TARGET]        fuzz TARGET, or all of {}, with libFuzzer (needs nightly Rust)
-                       (--seconds N: time for each target, default 60; --merge: rebuild fuzz/corpus with the inputs that were found)
-  help                 this text
-",
-        benches.join(", "),
-        ORACLES.join(", "),
-        TARGETS.join(", ")
-    )
-}
-
-/// Reads the arguments after `cargo xtask`.
-pub(crate) fn parse(args: impl IntoIterator<Item = String>) -> Result<Command> {
-    let args: Vec<String> = args.into_iter().collect();
-    let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    match words.as_slice() {
-        [] | ["help" | "--help" | "-h"] | [_, "--help" | "-h"] => Ok(Command::Help),
-        ["assets"] => Ok(Command::Assets),
-        ["demo"] => Ok(Command::Demo),
-        ["test", rest @ ..] => selection(rest).map(Command::Test),
-        ["bench", name] => Ok(Command::Bench((*name).to_owned())),
-        ["oracle", name, rest @ ..] => Ok(Command::Oracle(
-            (*name).to_owned(),
-            rest.iter().map(|&word| word.to_owned()).collect(),
-        )),
-        ["fuzz", rest @ ..] => match Wish::parse(rest) {
-            Ok(wish) => Ok(Command::Fuzz(wish)),
-            Err(cause) => Err(unusable(&words, &cause)),
-        },
-        ["bench"] => Err(unusable(&words, "`bench` needs a name")),
-        ["oracle"] => Err(unusable(&words, "`oracle` needs a name")),
-        ["bench" | "assets" | "demo", ..] => Err(unusable(&words, "too many arguments")),
-        [unknown, ..] => Err(unusable(&words, &format!("there is no command `{unknown}`"))),
-    }
-}
-
-fn selection(words: &[&str]) -> Result<Selection> {
-    let mut only = Vec::new();
-    let mut rest = words;
-    loop {
-        rest = match rest {
-            [] if only.is_empty() => return Ok(Selection::All),
-            [] => return Ok(Selection::Only(only)),
-            ["--list"] if only.is_empty() => return Ok(Selection::List),
-            ["--only", name, rest @ ..] if !name.starts_with('-') => {
-                only.push((*name).to_owned());
-                rest
-            }
-            ["--only", ..] => return Err(unusable(words, "`--only` needs a stage's name")),
-            [unknown, ..] => {
-                return Err(unusable(words, &format!("`test` does not take `{unknown}` here")));
-            }
-        };
-    }
-}
-
-fn unusable(words: &[&str], cause: &str) -> Error {
-    Error::new(format!("cargo xtask: `{}`", words.join(" ")), cause, usage())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Command, Selection, parse, usage};
+    use super::*;
 
-    fn read(line: &str) -> Result<Command, String> {
-        parse(line.split_whitespace().map(str::to_owned)).map_err(|error| error.to_string())
+    fn read(line: &str) -> Result<Option<Command>, String> {
+        let cli = Cli::try_parse_from(["xtask"].into_iter().chain(line.split_whitespace()));
+        cli.map(|cli| cli.command).map_err(|error| error.to_string())
     }
 
     #[test]
     fn every_command_is_read() {
-        let only = |names: &[&str]| {
-            Command::Test(Selection::Only(names.iter().map(|&name| name.to_owned()).collect()))
-        };
+        let words = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+        let only = |names| Selection { only: words(names), ..Selection::default() };
+        let oracle =
+            |options| Command::Oracle { name: "relabel".to_owned(), options: words(options) };
+        let lexer = Wish { target: Some("lexer".to_owned()), seconds: 600, merge: false };
+        assert_eq!(read(""), Ok(None));
         for (line, command) in [
-            ("", Command::Help),
-            ("help", Command::Help),
-            ("--help", Command::Help),
-            ("bench --help", Command::Help),
             ("assets", Command::Assets),
             ("demo", Command::Demo),
-            ("test", Command::Test(Selection::All)),
-            ("test --list", Command::Test(Selection::List)),
-            ("test --only fmt", only(&["fmt"])),
-            ("test --only fmt --only doc", only(&["fmt", "doc"])),
-            ("bench quorum", Command::Bench("quorum".to_owned())),
-            ("oracle relabel", Command::Oracle("relabel".to_owned(), Vec::new())),
-            (
-                "oracle relabel --cases 5",
-                Command::Oracle("relabel".to_owned(), vec!["--cases".to_owned(), "5".to_owned()]),
-            ),
+            ("test", Command::Test(only(""))),
+            ("test --list", Command::Test(Selection { list: true, ..only("") })),
+            ("test --quick", Command::Test(Selection { quick: true, ..only("") })),
+            ("test --all --only fmt", Command::Test(Selection { all: true, ..only("fmt") })),
+            ("test --only fmt --only doc", Command::Test(only("fmt doc"))),
+            ("bench quorum", Command::Bench { name: "quorum".to_owned() }),
+            ("oracle relabel", oracle("")),
+            ("oracle relabel --cases 5", oracle("--cases 5")),
+            ("fuzz lexer --seconds 600", Command::Fuzz(lexer)),
+            ("fuzz --merge", Command::Fuzz(Wish { target: None, seconds: 60, merge: true })),
         ] {
-            assert_eq!(read(line), Ok(command), "{line}");
+            assert_eq!(read(line), Ok(Some(command)), "{line}");
         }
     }
 
     #[test]
-    fn what_cannot_be_read_is_refused_with_its_cause() {
-        for (line, cause) in [
-            ("deploy", "no command `deploy`"),
-            ("assets now", "too many arguments"),
-            ("bench", "needs a name"),
-            ("oracle", "needs a name"),
-            ("bench a b", "too many arguments"),
-            ("fuzz cake", "does not take `cake`"),
-            ("test fmt", "does not take `fmt`"),
-            ("test --only", "`--only` needs"),
-            ("test --only --list", "`--only` needs"),
-            ("test --only fmt --list", "does not take `--list`"),
+    fn mistakes_and_questions_get_an_answer() {
+        for (line, answer) in [
+            ("help", "Usage: cargo xtask"),
+            ("--help", "Usage: cargo xtask"),
+            ("bench --help", "quorum"),
+            ("oracle --help", "relabel, exposition"),
+            ("deploy", "unrecognized subcommand 'deploy'"),
+            ("assets now", "unexpected argument 'now'"),
+            ("bench", "<NAME>"),
+            ("oracle", "<NAME>"),
+            ("bench quorum b", "unexpected argument 'b'"),
+            ("fuzz cake", "invalid value 'cake'"),
+            ("fuzz lexer rules", "unexpected argument 'rules'"),
+            ("fuzz --seconds", "a value is required"),
+            ("fuzz --seconds x", "invalid value 'x'"),
+            ("test fmt", "unexpected argument 'fmt'"),
+            ("test --only", "a value is required"),
+            ("test --only --list", "a value is required"),
+            ("test --only fmt --list", "cannot be used with"),
+            ("test --quick --all", "cannot be used with"),
         ] {
             let error = read(line).expect_err(line);
-            assert!(error.contains(cause), "{line}: {error}");
+            assert!(error.contains(answer), "{line}: {error}");
         }
-    }
-
-    #[test]
-    fn the_usage_names_every_benchmark() {
-        assert!(usage().contains("quorum"));
-    }
-
-    #[test]
-    fn the_usage_names_every_oracle() {
-        assert!(usage().contains("relabel, exposition"));
     }
 }

@@ -1,19 +1,29 @@
-//! `cargo xtask demo`: the quickstart example, which starts its own etcd members, then a backup and its restore, the
-//! checks of two upgrades, and a simulated rollout.
+//! `cargo xtask demo`: builds and runs `examples/demo`.
+
+use std::thread;
 
 use crate::error::Result;
-use crate::examples;
+use crate::run::Run;
 use crate::setup::Tools;
 
-/// Finds the necessary programs, then runs the examples.
+/// Compiles the demo while etcd is found or built, then runs it.
 pub(crate) fn run() -> Result<()> {
+    let cargo = |command| {
+        Run::cargo([
+            command,
+            "--quiet",
+            "--profile=unoptimized",
+            "--package=hcp-demo",
+            "--example=demo",
+        ])
+    };
     let tools = Tools::default();
-    let assets = tools.with_etcd()?;
-    examples::QUICKSTART.run(&assets)?;
-    println!("\nAll members lose their data. Is there a good backup?\n");
-    examples::BACKUP_RESTORE.run(&assets)?;
-    println!("\nIs this upgrade allowed? Two hosted clusters, from 4.16 to 4.17\n");
-    examples::PREFLIGHT.run(&assets)?;
-    println!("\nFive ways to update a node pool, simulated\n");
-    examples::SIMULATE_ROLLOUT.run(&assets)
+    tools.protoc()?;
+    println!("compiling the demo (some minutes, once)");
+    thread::scope(|scope| {
+        // `tools` keeps the result.
+        scope.spawn(|| tools.with_etcd());
+        cargo("build").quietly("fix what the compiler names above")
+    })?;
+    cargo("run").with_assets(&tools.with_etcd()?).show("see the error above")
 }

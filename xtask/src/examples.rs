@@ -1,98 +1,78 @@
-//! The self-contained examples. `cargo xtask test` runs each of them once.
+//! The self-contained examples, and the arguments with which `cargo xtask test` runs them.
 
 use crate::error::{Error, Result};
-use crate::lanes;
-use crate::metadata;
+use crate::extent::Extent;
 use crate::run::{Run, root};
 use crate::setup::Folders;
+use crate::summary::Notes;
+use crate::{lanes, metadata};
 
-/// The package with the examples.
-const PACKAGE: &str = "hcp-examples";
+/// The name of an example, and its arguments. Paths start at the workspace's root.
+type Example = (&'static str, &'static [&'static str]);
 
-/// An example, and the arguments with which it runs.
-#[derive(Debug)]
-pub(crate) struct Example {
-    name: &'static str,
-    args: &'static [&'static str],
-}
+const RULES: &str = "benches/peers/testdata/seed-kube-apiserver.yaml";
 
-/// The first example of `cargo xtask demo`.
-pub(crate) const QUICKSTART: Example = Example { name: "quickstart", args: &[] };
-
-/// The second example of `cargo xtask demo`.
-pub(crate) const BACKUP_RESTORE: Example = Example { name: "backup_restore", args: &[] };
-
-/// The third example of `cargo xtask demo`.
-pub(crate) const PREFLIGHT: Example = Example { name: "preflight_upgrade", args: &["report"] };
-
-/// The last example of `cargo xtask demo`.
-pub(crate) const SIMULATE_ROLLOUT: Example = Example {
-    name: "simulate_rollout",
-    args: &["examples/data/rollout.yaml", "target/rollout.svg"],
-};
-
-/// All examples of [`PACKAGE`]. Paths start at the workspace's root.
-const EXAMPLES: &[Example] = &[
-    Example { name: "decide", args: &["hcp-etcd/tests/data/one-member-lost.json"] },
-    QUICKSTART,
-    BACKUP_RESTORE,
-    Example { name: "restore_drill", args: &[] },
-    Example { name: "etcd_guard", args: &[] },
-    Example { name: "snapshot_inspect", args: &[] },
-    Example { name: "filter_etcd", args: &[] },
-    Example {
-        name: "filter_file",
-        args: &[
-            "benches/peers/testdata/seed-kube-apiserver.yaml",
-            "benches/data/kube-apiserver.prom.gz",
-            "target/kube-apiserver-kept.prom",
-        ],
-    },
-    Example { name: "lint_sre_config", args: &[] },
-    Example {
-        name: "filtering_proxy",
-        args: &["benches/peers/testdata/seed-kube-apiserver.yaml", "once"],
-    },
-    PREFLIGHT,
-    Example { name: "check_oauth", args: &[] },
-    Example { name: "crds", args: &["target/crds.yaml"] },
-    Example { name: "pause_and_wait", args: &[] },
-    Example { name: "why_did_it_roll", args: &[] },
-    SIMULATE_ROLLOUT,
-    Example { name: "scale_to_zero", args: &[] },
-    Example { name: "node_pool_controller", args: &[] },
-    Example { name: "dump", args: &[] },
-    Example { name: "control_plane_runtime", args: &[] },
-    Example { name: "move_cluster", args: &[] },
+/// The examples of the default run.
+const SHORT: &[Example] = &[
+    ("demo", &[]),
+    ("decide", &["hcp-etcd/tests/data/one-member-lost.json"]),
+    ("snapshot_inspect", &[]),
+    ("filter_etcd", &[]),
+    (
+        "filter_file",
+        &[RULES, "benches/data/kube-apiserver.prom.gz", "target/kube-apiserver-kept.prom"],
+    ),
+    ("lint_sre_config", &[]),
+    ("filtering_proxy", &[RULES, "once"]),
+    ("preflight_upgrade", &["report"]),
+    ("check_oauth", &[]),
+    ("crds", &["target/crds.yaml"]),
+    ("why_did_it_roll", &[]),
+    ("simulate_rollout", &["examples/data/rollout.yaml", "target/rollout.svg"]),
 ];
 
-impl Example {
-    /// Runs the example with the binaries in `assets`. Compiles only this example and its dependencies.
-    pub(crate) fn run(&self, assets: &Folders) -> Result<()> {
-        let program = Run::cargo(["run", "--package", PACKAGE, "--example", self.name, "--"]);
-        let remedy = format!("run the line above; its arguments are in {}", file!());
-        program.args(self.args).with_assets(assets).show(&remedy)
+/// The examples that repeat a journey of the tests on real servers. Only `--all` runs them; clippy always checks them.
+const LONG: &[Example] = &[
+    ("move_cluster", &[]),
+    ("control_plane_runtime", &[]),
+    ("etcd_guard", &[]),
+    ("quickstart", &[]),
+    ("backup_restore", &[]),
+    ("restore_drill", &[]),
+    ("pause_and_wait", &[]),
+    ("scale_to_zero", &[]),
+    ("node_pool_controller", &[]),
+    ("dump", &[]),
+];
+
+/// Returns the examples of a run.
+pub(crate) fn of(extent: Extent) -> Vec<Example> {
+    match extent {
+        Extent::Quick => Vec::new(),
+        Extent::Default => SHORT.to_vec(),
+        Extent::All => [LONG, SHORT].concat(),
     }
 }
 
-/// Runs every example. Fails if the table lacks one.
-pub(crate) fn run_all(assets: &Folders) -> Result<()> {
-    let present = metadata::read()?.examples(PACKAGE)?;
-    if let Some(name) = present.iter().find(|name| EXAMPLES.iter().all(|row| row.name != **name)) {
-        return Err(Error::new(
-            format!("example `{name}` of {PACKAGE}"),
-            "nothing runs it",
-            format!("add a row for it to EXAMPLES in {}", file!()),
-        ));
+/// Runs the examples, which must be built. Fails if the tables lack one.
+pub(crate) fn run(extent: Extent, assets: &Folders, notes: &Notes) -> Result<()> {
+    let known = of(Extent::All);
+    if let Some(name) =
+        metadata::read()?.examples().find(|name| known.iter().all(|(known, _)| known != name))
+    {
+        let remedy = format!("add a row for it to {}", file!());
+        return Err(Error::new(format!("example `{name}`"), "nothing runs it", remedy));
+    }
+    if extent < Extent::All {
+        let names: Vec<_> = LONG.iter().map(|(name, _)| *name).collect();
+        notes.leave_out(format!("examples (--all): {}", names.join(", ")));
     }
     // Start the programs without cargo, because several cargo processes would wait for each other.
-    let build = ["build", "--examples", "--all-features"];
-    Run::cargo(build).show("fix what the compiler names above")?;
     let folder = root().join("target/debug/examples");
-    let failed = lanes::run(EXAMPLES.iter().map(|example| {
-        let program = Run::new(folder.join(example.name)).args(example.args);
-        (example.name.to_owned(), program.with_assets(assets))
-    }));
+    let programs = of(extent).into_iter().map(|(name, args)| {
+        (format!("example {name}"), Run::new(folder.join(name)).args(args).with_assets(assets))
+    });
+    let failed = lanes::run(programs, notes);
     if failed.is_empty() {
         return Ok(());
     }

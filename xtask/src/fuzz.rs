@@ -28,39 +28,17 @@ const SAVED: usize = 64;
 const TIMEOUT: &str = "-timeout=60";
 
 /// The options of `cargo xtask fuzz`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, clap::Args)]
 pub(crate) struct Wish {
-    /// The target, or `None` for all of them.
+    /// The target. Without one, all targets are fuzzed.
+    #[arg(value_parser = clap::builder::PossibleValuesParser::new(TARGETS))]
     pub(crate) target: Option<String>,
     /// The fuzzing time for each target.
+    #[arg(long, default_value_t = 60)]
     pub(crate) seconds: u32,
-    /// `true` if the saved corpus should be rebuilt from its own inputs and the new ones, instead of fuzzing.
+    /// Rebuild fuzz/corpus from its own inputs and the new ones, instead of fuzzing.
+    #[arg(long)]
     pub(crate) merge: bool,
-}
-
-impl Wish {
-    /// Reads `[TARGET] [--seconds N] [--merge]`.
-    pub(crate) fn parse(words: &[&str]) -> Result<Self, String> {
-        let mut wish = Self { target: None, seconds: 60, merge: false };
-        let mut words = words.iter();
-        while let Some(&word) = words.next() {
-            match word {
-                "--merge" => wish.merge = true,
-                "--seconds" => {
-                    let number = words.next().and_then(|number| number.parse().ok());
-                    wish.seconds = number.ok_or("`--seconds` needs a number")?;
-                }
-                name if TARGETS.contains(&name) && wish.target.is_none() => {
-                    wish.target = Some(name.to_owned());
-                }
-                other => {
-                    let known = TARGETS.join(", ");
-                    return Err(format!("`fuzz` does not take `{other}`; targets: {known}"));
-                }
-            }
-        }
-        Ok(wish)
-    }
 }
 
 /// Builds the targets with a nightly compiler, and fuzzes or merges them.
@@ -151,19 +129,8 @@ fn host() -> Result<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{TARGETS, Wish};
+    use super::TARGETS;
     use crate::run::root;
-
-    #[test]
-    fn wishes_are_read() {
-        let wish = Wish { target: Some("lexer".to_owned()), seconds: 600, merge: false };
-        assert_eq!(Wish::parse(&["lexer", "--seconds", "600"]), Ok(wish));
-        let all = Wish { target: None, seconds: 60, merge: true };
-        assert_eq!(Wish::parse(&["--merge"]), Ok(all));
-        for refused in [&["cake"][..], &["lexer", "rules"], &["--seconds"], &["--seconds", "x"]] {
-            assert!(Wish::parse(refused).is_err(), "{refused:?}");
-        }
-    }
 
     #[test]
     fn every_target_is_in_the_table() {

@@ -111,7 +111,7 @@ pub(crate) fn build(suite: &Suite, go: &Path, pins: &Pins) -> Result<()> {
             .args(FLAGS)
             .args(suite.flags)
             .args([Path::new("-o"), &unfinished, Path::new(program.package)])
-            .show(
+            .quietly(
                 "if the cause is the network or a module that cannot be fetched, see `go env GOPROXY`;\n\
                  or put the programs on PATH, or in $KUBEBUILDER_ASSETS",
             );

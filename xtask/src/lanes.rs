@@ -4,22 +4,27 @@ use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::thread;
 
-use crate::run::{Run, stopwatch};
+use crate::run::Run;
+use crate::summary::Notes;
 
 /// The number of programs that run at the same time.
 const LANES: usize = 3;
 
 /// Runs programs, each with a name. Prints the output of each program when it ends, and returns the failures.
-pub(crate) fn run(programs: impl IntoIterator<Item = (String, Run)>) -> Vec<String> {
+pub(crate) fn run(programs: impl IntoIterator<Item = (String, Run)>, notes: &Notes) -> Vec<String> {
     let waiting = Mutex::new(programs.into_iter().collect::<VecDeque<_>>());
     let failed = Mutex::new(Vec::new());
     let next = || waiting.lock().ok()?.pop_front();
     let lane = || {
         while let Some((name, program)) = next() {
-            let start = stopwatch();
-            let (said, failure) = program.listen();
-            println!("\n     Ran {name} in {:.1} s\n{said}", start.elapsed().as_secs_f64());
-            if let (Some(why), Ok(mut failed)) = (failure, failed.lock()) {
+            let ended = program.listen();
+            println!(
+                "\n     Ran {name} in {:.1} s\n{}",
+                ended.took.wall.as_secs_f64(),
+                ended.output
+            );
+            notes.ran(&name, &ended);
+            if let (Some(why), Ok(mut failed)) = (ended.failure, failed.lock()) {
                 failed.push(format!("{name}: {why}"));
             }
         }
@@ -30,7 +35,7 @@ pub(crate) fn run(programs: impl IntoIterator<Item = (String, Run)>) -> Vec<Stri
 
 #[cfg(test)]
 mod tests {
-    use super::run;
+    use super::{Notes, run};
     use crate::run::Run;
 
     #[test]
@@ -38,7 +43,7 @@ mod tests {
         let program = |code: &str| {
             (format!("exit {code}"), Run::new("sh").args(["-c", &format!("exit {code}")]))
         };
-        let mut failed = run(["0", "3", "0", "4", "0"].map(program));
+        let mut failed = run(["0", "3", "0", "4", "0"].map(program), &Notes::default());
         failed.sort();
         assert_eq!(failed, ["exit 3: exit status: 3", "exit 4: exit status: 4"]);
     }

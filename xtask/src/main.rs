@@ -10,10 +10,12 @@ mod api;
 mod assets;
 mod bench;
 mod cli;
+mod conda;
 mod debian;
 mod demo;
 mod error;
 mod examples;
+mod extent;
 mod fuzz;
 mod golang;
 mod lanes;
@@ -26,34 +28,30 @@ mod protoc;
 mod pure_core;
 mod run;
 mod setup;
+mod stages;
 mod suite;
+mod summary;
 mod test;
 mod test_programs;
 mod version;
 
 use std::process::ExitCode;
 
-use cli::Command;
+use clap::{CommandFactory as _, Parser as _};
+use cli::{Cli, Command};
 
 fn main() -> ExitCode {
-    let command = match cli::parse(std::env::args().skip(1)) {
-        Ok(command) => command,
-        Err(error) => {
-            eprintln!("{error}");
-            return ExitCode::from(2);
-        }
+    let Some(command) = Cli::parse().command else {
+        print!("{}", Cli::command().render_help());
+        return ExitCode::SUCCESS;
     };
     let outcome = match command {
-        Command::Help => {
-            print!("{}", cli::usage());
-            Ok(())
-        }
         Command::Assets => setup::Tools::default().with_all_peers(),
         Command::Demo => demo::run(),
         Command::Test(selection) => test::run(&selection),
-        Command::Bench(name) => bench::run(&name),
+        Command::Bench { name } => bench::run(&name),
         Command::Fuzz(wish) => fuzz::run(&wish),
-        Command::Oracle(name, options) => oracle::run(&name, &options),
+        Command::Oracle { name, options } => oracle::run(&name, &options),
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,

@@ -1,86 +1,58 @@
 //! The packages of this workspace, read from `cargo metadata`.
 
-use serde_json::Value;
+use cargo_metadata::{CrateType, MetadataCommand, Package};
 
 use crate::error::{Error, Result};
-use crate::run::Run;
+use crate::run::root;
 
 /// The workspace's own packages.
 #[derive(Debug)]
 pub(crate) struct Metadata {
-    packages: Vec<Value>,
+    packages: Vec<Package>,
 }
-
-const PLACE: &str = "`cargo metadata --no-deps --format-version 1`";
-const REMEDY: &str = "run that command; every Cargo.toml of the workspace must load";
 
 /// Runs `cargo metadata`.
 pub(crate) fn read() -> Result<Metadata> {
-    let text = Run::cargo(["metadata", "--no-deps", "--format-version", "1"])
-        .capture()
-        .map_err(|why| Error::new(PLACE, why, REMEDY))?;
-    parse(&text).map_err(|why| Error::new(PLACE, why, REMEDY))
-}
-
-fn parse(text: &str) -> Result<Metadata, String> {
-    let mut value: Value = serde_json::from_str(text).map_err(|error| error.to_string())?;
-    match value["packages"].take() {
-        Value::Array(packages) => Ok(Metadata { packages }),
-        other => Err(format!("`packages` is not an array but {other}")),
-    }
+    let metadata = MetadataCommand::new().current_dir(root()).no_deps().exec().map_err(|why| {
+        let remedy = "run that command; every Cargo.toml of the workspace must load";
+        Error::new("`cargo metadata --no-deps`", why.to_string(), remedy)
+    })?;
+    Ok(Metadata { packages: metadata.packages })
 }
 
 impl Metadata {
     /// The names of a package's features, in alphabetical order.
-    pub(crate) fn features(&self, package: &str) -> Result<Vec<String>> {
-        let features = self.package(package)?["features"].as_object();
-        Ok(features.map(|map| map.keys().cloned().collect()).unwrap_or_default())
+    pub(crate) fn features(&self, name: &str) -> Result<Vec<String>> {
+        let package =
+            self.packages.iter().find(|package| package.name.as_str() == name).ok_or_else(
+                || {
+                    Error::new(
+                        format!("package `{name}`"),
+                        "not a member of this workspace",
+                        "add its folder to `members` in Cargo.toml",
+                    )
+                },
+            )?;
+        Ok(package.features.keys().cloned().collect())
     }
 
-    /// The names of a package's examples.
-    pub(crate) fn examples(&self, package: &str) -> Result<Vec<String>> {
-        let targets = self.package(package)?["targets"].as_array();
-        let is_example = |target: &&Value| target["kind"][0] == "example";
-        let name = |target: &Value| target["name"].as_str().map(str::to_owned);
-        Ok(targets.into_iter().flatten().filter(is_example).filter_map(name).collect())
-    }
-
-    fn package(&self, name: &str) -> Result<&Value> {
-        self.packages.iter().find(|package| package["name"] == name).ok_or_else(|| {
-            Error::new(
-                format!("package `{name}`"),
-                "not a member of this workspace",
-                "add its folder to `members` in Cargo.toml",
-            )
-        })
+    /// The names of all examples that are programs.
+    pub(crate) fn examples(&self) -> impl Iterator<Item = &str> {
+        let targets = self.packages.iter().flat_map(|package| &package.targets);
+        targets
+            .filter(|target| target.is_example() && target.crate_types.contains(&CrateType::Bin))
+            .map(|target| target.name.as_str())
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::parse;
-
-    const TEXT: &str = r#"{"packages": [{
-        "name": "hcp-etcd",
-        "features": {"grpc": ["dep:tokio"], "default": ["grpc"]},
-        "targets": [
-            {"name": "hcp_etcd", "kind": ["lib"]},
-            {"name": "decide", "kind": ["example"]}
-        ]
-    }]}"#;
-
     #[test]
-    fn features_and_examples_are_read_by_package() {
-        let metadata = parse(TEXT).unwrap();
-        assert_eq!(metadata.features("hcp-etcd").unwrap(), ["default", "grpc"]);
-        assert_eq!(metadata.examples("hcp-etcd").unwrap(), ["decide"]);
-    }
-
-    #[test]
-    fn an_unknown_package_and_unreadable_text_are_errors() {
-        let error = parse(TEXT).unwrap().features("hcp-core").expect_err("not in TEXT");
-        assert!(error.to_string().contains("package `hcp-core`"), "{error}");
-        assert!(parse("{}").is_err());
-        assert!(parse("not json").is_err());
+    fn features_and_examples_are_read_and_an_unknown_package_is_an_error() {
+        let metadata = super::read().unwrap();
+        assert_eq!(metadata.features("hcp-nodepool").unwrap(), ["default", "kube"]);
+        assert!(metadata.examples().any(|name| name == "decide"));
+        let error = metadata.features("cake").expect_err("not a member");
+        assert!(error.to_string().contains("package `cake`"), "{error}");
     }
 }

@@ -2,10 +2,9 @@
 
 use std::path::PathBuf;
 
-use crate::assets::own_folder;
 use crate::error::Result;
 use crate::golang::{self, Pins, Stamp};
-use crate::suite::PEERS;
+use crate::suite::{PEERS, own_folder};
 
 /// The state of `hcp-peers`. It cannot be downloaded, so it needs Go.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,12 +2,11 @@
 
 use std::path::PathBuf;
 
-use crate::assets::own_folder;
 use crate::debian;
 use crate::error::Error;
 use crate::golang::{self, Pins, Stamp};
 use crate::run::{Run, path_folders, root, variable};
-use crate::suite::{PROMETHEUS_2, PROMETHEUS_3};
+use crate::suite::{PROMETHEUS_2, PROMETHEUS_3, own_folder};
 use crate::version::Version;
 
 /// A server, or the reason why it is missing.
@@ -48,9 +47,14 @@ const THREE: Wanted = Wanted {
     below: Version::new(4, 0, 0),
 };
 
-/// Finds both servers, or downloads or builds them.
-pub(crate) fn provide() -> [Server; 2] {
-    [Server { name: "prometheus 2", found: two() }, Server { name: "prometheus 3", found: three() }]
+/// Finds Prometheus 2, or downloads it.
+pub(crate) fn version_2() -> Server {
+    Server { name: "prometheus 2", found: two() }
+}
+
+/// Finds Prometheus 3, or builds it, which takes minutes.
+pub(crate) fn version_3() -> Server {
+    Server { name: "prometheus 3", found: three() }
 }
 
 fn two() -> Result<Found, String> {

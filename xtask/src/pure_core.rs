@@ -23,13 +23,12 @@ const ROUNDS: &[&[&str]] = &[
 /// The crates on which a pure core must not depend.
 const FORBIDDEN: &[&str] = &["tokio", "hyper", "kube", "tonic", "etcd-client"];
 
-/// Checks the dependencies of every pure core, and lints it.
+/// Checks the dependencies of every pure core.
 pub(crate) fn prove() -> Result<()> {
-    CRATES.iter().try_for_each(|(package, pure_features)| inspect_tree(package, pure_features))?;
-    lint(ROUNDS[0])
+    CRATES.iter().try_for_each(|(package, pure_features)| inspect_tree(package, pure_features))
 }
 
-/// Lints the crates with each of their features alone.
+/// Lints the crates without features, and with each of their features alone.
 pub(crate) fn try_features() -> Result<()> {
     let metadata = metadata::read()?;
     for (package, _) in CRATES {
@@ -41,7 +40,7 @@ pub(crate) fn try_features() -> Result<()> {
             }
         }
     }
-    ROUNDS[1..].iter().try_for_each(|round| lint(round))
+    ROUNDS.iter().try_for_each(|round| lint(round))
 }
 
 fn inspect_tree(package: &str, features: &str) -> Result<()> {

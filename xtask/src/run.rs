@@ -13,6 +13,23 @@ use crate::error::{Error, Result};
 #[derive(Debug)]
 pub(crate) struct Run {
     command: Command,
+    processor: Option<Duration>,
+}
+
+/// The result of [`Run::listen`].
+#[derive(Debug)]
+pub(crate) struct Ended {
+    pub(crate) output: String,
+    pub(crate) failure: Option<String>,
+    pub(crate) took: Took,
+}
+
+/// The duration of a program or a stage.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Took {
+    pub(crate) wall: Duration,
+    /// The processor time, if it is known.
+    pub(crate) processor: Option<Duration>,
 }
 
 impl Run {
@@ -20,7 +37,7 @@ impl Run {
     pub(crate) fn new(program: impl AsRef<OsStr>) -> Self {
         let mut command = Command::new(program);
         command.current_dir(root()).stdin(Stdio::null());
-        Self { command }
+        Self { command, processor: None }
     }
 
     /// Prepares the cargo that has started this process.
@@ -33,6 +50,10 @@ impl Run {
             if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
                 run.command.env_remove(&name);
             }
+        }
+        // Incremental compilation makes the first build slower, and needs gigabytes.
+        if variable("CARGO_INCREMENTAL").is_none() {
+            run.command.env("CARGO_INCREMENTAL", "0");
         }
         run
     }
@@ -78,8 +99,21 @@ impl Run {
         Err(Error::new(format!("`{line}`"), cause, remedy))
     }
 
+    /// Like [`Self::show`], but only the error has the output.
+    pub(crate) fn quietly(self, remedy: &str) -> Result<()> {
+        let line = self.line();
+        self.capture().map(drop).map_err(|why| Error::new(format!("`{line}`"), why, remedy))
+    }
+
+    /// Lets [`Self::capture`] show the standard error of the program while it runs.
+    pub(crate) fn showing_errors(mut self) -> Self {
+        self.command.stderr(Stdio::inherit());
+        self
+    }
+
     /// Runs the program without showing its output. Returns the output, and the failure if there was one.
-    pub(crate) fn listen(mut self) -> (String, Option<String>) {
+    pub(crate) fn listen(mut self) -> Ended {
+        let start = stopwatch();
         let (mut said, mut failures) = (String::new(), Failures::default());
         let ended = self.watch(|line| {
             failures.read(line);
@@ -91,7 +125,11 @@ impl Run {
             Ok(status) => Some(format!("{status}{}", failures.text)),
             Err(error) => Some(error.to_string()),
         };
-        (said, failure)
+        Ended {
+            output: said,
+            failure,
+            took: Took { wall: start.elapsed(), processor: self.processor },
+        }
     }
 
     /// Runs the program, and calls `pass_on` with each line of its output.
@@ -114,7 +152,10 @@ impl Run {
                         return Ok(status);
                     }
                 }
-                Err(RecvTimeoutError::Disconnected) => return child.wait(),
+                Err(RecvTimeoutError::Disconnected) => {
+                    self.processor = processor_time(child.id());
+                    return child.wait();
+                }
             }
         }
     }
@@ -133,7 +174,7 @@ impl Run {
     }
 
     /// Returns the command as a person would type it.
-    fn line(&self) -> String {
+    pub(crate) fn line(&self) -> String {
         let settings = self.command.get_envs().filter_map(|(name, value)| {
             Some(format!("{}={}", name.to_string_lossy(), quoted(&value?.to_string_lossy())))
         });
@@ -216,6 +257,15 @@ pub(crate) fn stopwatch() -> Instant {
     Instant::now()
 }
 
+/// Returns the processor time of a process and of its children that have ended. Only Linux tells it.
+pub(crate) fn processor_time(process: u32) -> Option<Duration> {
+    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    // These are `utime`, `stime`, `cutime` and `cstime` of proc(5), in hundredths of a second.
+    let times = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(4);
+    let ticks: u64 = times.map(|time| time.parse::<u64>().ok()).sum::<Option<_>>()?;
+    Some(Duration::from_millis(ticks * 10))
+}
+
 fn quoted(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,+@{}".contains(c);
     if !text.is_empty() && text.chars().all(plain) {
@@ -227,16 +277,17 @@ fn quoted(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Run, quoted};
+    use super::{Ended, Run, quoted};
 
     #[test]
     fn a_command_is_shown_as_it_would_be_typed() {
         let run = Run::cargo(["doc", "--no-deps"])
+            .env("CARGO_INCREMENTAL", "0")
             .env("RUSTDOCFLAGS", "-D warnings")
             .env("KUBEBUILDER_ASSETS", "/a/b");
         assert_eq!(
             run.line(),
-            "KUBEBUILDER_ASSETS=/a/b RUSTDOCFLAGS='-D warnings' cargo doc --no-deps"
+            "CARGO_INCREMENTAL=0 KUBEBUILDER_ASSETS=/a/b RUSTDOCFLAGS='-D warnings' cargo doc --no-deps"
         );
         assert_eq!(quoted("it's"), r"'it'\''s'");
     }
@@ -252,7 +303,7 @@ mod tests {
     #[test]
     fn a_watched_program_tells_its_failures_and_may_leave_a_process_behind() {
         let script = "sleep 5 & echo fine; echo test a ... FAILED >&2; echo why; exit 3";
-        let (said, failure) = Run::new("sh").args(["-c", script]).listen();
+        let Ended { output: said, failure, .. } = Run::new("sh").args(["-c", script]).listen();
         assert_eq!(said, "fine\ntest a ... FAILED\nwhy\n");
         assert_eq!(failure.as_deref(), Some("exit status: 3\ntest a ... FAILED\nwhy"));
     }

@@ -1,10 +1,11 @@
 //! Finds the programs that a command needs, and prints the place of each.
 
-use std::cell::OnceCell;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use crate::assets;
 use crate::error::{Error, Result};
+use crate::extent::Extent;
 use crate::golang;
 use crate::peers::{self, Peers};
 use crate::prometheus::{self, Server};
@@ -16,15 +17,16 @@ use crate::version::Version;
 /// The programs on this machine. Each one is searched when a command first needs it.
 #[derive(Debug, Default)]
 pub(crate) struct Tools {
-    protoc: OnceCell<Result<()>>,
-    etcd: OnceCell<Result<PathBuf>>,
-    kubelet: OnceCell<Result<PathBuf>>,
-    kubernetes: OnceCell<Result<PathBuf>>,
-    registry: OnceCell<Result<PathBuf>>,
-    age: OnceCell<Result<PathBuf>>,
-    missing: OnceCell<Result<Vec<&'static str>>>,
-    peers: OnceCell<Result<Peers>>,
-    prometheus: OnceCell<[Server; 2]>,
+    protoc: OnceLock<Result<()>>,
+    etcd: OnceLock<Result<PathBuf>>,
+    kubelet: OnceLock<Result<PathBuf>>,
+    kubernetes: OnceLock<Result<PathBuf>>,
+    registry: OnceLock<Result<PathBuf>>,
+    age: OnceLock<Result<PathBuf>>,
+    missing: OnceLock<Result<Vec<&'static str>>>,
+    peers: OnceLock<Result<Peers>>,
+    prometheus_2: OnceLock<Server>,
+    prometheus_3: OnceLock<Server>,
 }
 
 /// The folders with the binaries that tests, examples and benchmarks start.
@@ -56,10 +58,12 @@ impl Tools {
                         .as_deref()
                         .map_err(Clone::clone),
                 ),
-                ("age", folder(&self.age, &AGE)),
+                ("age", self.age()),
             ];
             let mut missing = Vec::new();
-            for (name, why) in found.into_iter().filter_map(|(name, it)| Some((name, it.err()?))) {
+            for (name, why) in
+                found.into_iter().filter_map(|(name, found)| Some((name, found.err()?)))
+            {
                 if variable("CI").is_some() {
                     return Err(why);
                 }
@@ -99,7 +103,7 @@ impl Tools {
         if let Peers::NotHere(why) = self.peers()? {
             eprintln!("warning: {why}");
         }
-        for Server { name, found } in self.prometheus() {
+        for Server { name, found } in self.prometheus(Extent::All) {
             if let Err(why) = found {
                 eprintln!("warning: {name}: {why}");
             }
@@ -130,16 +134,23 @@ impl Tools {
     }
 
     /// Returns the Prometheus servers with which `hcp-metrics` is compared.
-    pub(crate) fn prometheus(&self) -> &[Server; 2] {
-        self.prometheus.get_or_init(|| {
-            let servers = prometheus::provide();
-            for Server { found, .. } in &servers {
-                if let Ok(found) = found {
-                    report("prometheus", found.version, &found.file, found.how);
-                }
+    pub(crate) fn prometheus(&self, extent: Extent) -> Vec<&Server> {
+        let reported = |server: Server| {
+            if let Ok(found) = &server.found {
+                report("prometheus", found.version, &found.file, found.how);
             }
-            servers
-        })
+            server
+        };
+        let mut servers = vec![self.prometheus_2.get_or_init(|| reported(prometheus::version_2()))];
+        if extent == Extent::All {
+            servers.push(self.prometheus_3.get_or_init(|| reported(prometheus::version_3())));
+        }
+        servers
+    }
+
+    /// Finds or downloads `age`.
+    pub(crate) fn age(&self) -> Result<&Path> {
+        folder(&self.age, &AGE)
     }
 
     /// Returns the folder with the image registry, from which tests read releases.
@@ -162,7 +173,7 @@ impl Run {
     /// Tells the program where the binaries are: in `$KUBEBUILDER_ASSETS`, and in the first folder of `PATH`.
     pub(crate) fn with_assets(self, Folders { etcd, kubernetes }: &Folders) -> Self {
         let run = self.env("KUBEBUILDER_ASSETS", etcd);
-        let Some(other) = kubernetes.as_ref().filter(|folder| *folder != etcd) else { return run };
+        let Some(other) = kubernetes else { return run };
         match std::env::join_paths([other.clone()].into_iter().chain(path_folders())) {
             Ok(path) => run.env("PATH", path),
             // A folder's name cannot be part of `PATH`. The tests will report the missing programs.
@@ -172,7 +183,7 @@ impl Run {
 }
 
 /// Returns the folder of the suite. The first call finds the suite, and prints its programs.
-fn folder<'a>(cell: &'a OnceCell<Result<PathBuf>>, suite: &Suite) -> Result<&'a Path> {
+fn folder<'a>(cell: &'a OnceLock<Result<PathBuf>>, suite: &Suite) -> Result<&'a Path> {
     let find = || {
         let found = assets::provide(suite)?;
         for program in suite.programs {

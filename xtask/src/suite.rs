@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::assets::own_folder;
 use crate::error::Result;
 use crate::run::{Run, root};
 use crate::version::Version;
@@ -21,6 +20,8 @@ pub(crate) struct Suite {
     pub(crate) below: &'static str,
     /// The Debian packages that contain the programs. Empty if only Go provides them.
     pub(crate) debian: &'static [&'static str],
+    /// The packages of conda-forge that contain the programs. Empty if it has no usable version.
+    pub(crate) conda: &'static [&'static str],
     /// Additional flags for `go build`.
     pub(crate) flags: &'static [&'static str],
     /// The folder for the programs below `target/assets/`. Empty for `target/assets/` itself.
@@ -50,6 +51,7 @@ pub(crate) const ETCD: Suite = Suite {
     minimum: Version::new(3, 5, 12),
     below: "known data-loss bugs",
     debian: &["etcd-server", "etcd-client"],
+    conda: &[],
     flags: &[],
     below_assets: "",
     stamp: "built-from",
@@ -88,6 +90,7 @@ pub(crate) const KUBELET: Suite = Suite {
     module: "hcp-testkit/kubelet",
     versioned_by: "k8s.io/kubelet",
     minimum: Version::new(0, 34, 0),
+    conda: &[],
     flags: &[],
     stamp: "kubelet-built-from",
     programs: &[Program { name: "hcp-kubelet", ask: &[], package: "." }],
@@ -99,6 +102,7 @@ pub(crate) const CLUSTER_API: Suite = Suite {
     module: "hcp-testkit/cluster-api",
     versioned_by: "sigs.k8s.io/cluster-api",
     minimum: Version::new(1, 13, 0),
+    conda: &[],
     flags: &["-gcflags=all=-N -l -dwarf=false"],
     stamp: "cluster-api-built-from",
     programs: &[Program { name: "cluster-api", ask: &[], package: "sigs.k8s.io/cluster-api" }],
@@ -114,6 +118,7 @@ pub(crate) const KUBERNETES: Suite = Suite {
     minimum: Version::new(1, 34, 0),
     below: "not supported by the tests",
     debian: &[],
+    conda: &["kubernetes-server=1.34.3", "kubernetes-client=1.34.3"],
     flags: &[
         "-ldflags=-s -w -X k8s.io/component-base/version.gitVersion=v1.34.4 \
          -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=34",
@@ -135,6 +140,7 @@ pub(crate) const REGISTRY: Suite = Suite {
     minimum: Version::new(2, 8, 0),
     below: "not supported by the tests",
     debian: &["docker-registry"],
+    conda: &[],
     flags: &[],
     below_assets: "",
     stamp: "docker-registry-built-from",
@@ -164,6 +170,7 @@ pub(crate) const PEERS: Suite = Suite {
     minimum: Version::new(0, 316, 0),
     below: "not the behaviour that `hcp-metrics` follows",
     debian: &[],
+    conda: &[],
     flags: &[],
     below_assets: "",
     stamp: "peers-built-from",
@@ -180,6 +187,7 @@ pub(crate) const PROMETHEUS_2: Suite = Suite {
     minimum: Version::new(2, 42, 0),
     below: "not supported by the tests",
     debian: &["prometheus"],
+    conda: &[],
     flags: &[],
     below_assets: "",
     stamp: "prometheus-2-built-from",
@@ -198,6 +206,7 @@ pub(crate) const PROMETHEUS_3: Suite = Suite {
     minimum: Version::new(0, 316, 0),
     below: "not supported by the tests",
     debian: &[],
+    conda: &[],
     flags: &[
         "-tags=remove_all_sd",
         "-ldflags=-s -w -X github.com/prometheus/common/version.Version=3.16.0",
@@ -208,6 +217,11 @@ pub(crate) const PROMETHEUS_3: Suite = Suite {
         Program { name: "prometheus-3", ask: &["--version"], package: "github.com/prometheus/prometheus/cmd/prometheus" },
     ],
 };
+
+/// Returns the folder for programs that this workspace builds or unpacks.
+pub(crate) fn own_folder() -> PathBuf {
+    root().join("target/assets")
+}
 
 impl Suite {
     /// Returns the names of the programs, such as `etcd, etcdctl, etcdutl`.

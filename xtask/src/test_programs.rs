@@ -1,46 +1,132 @@
-//! Runs all test programs of the workspace, several at a time. `cargo test` would run them one by one.
+//! Builds the test programs of the workspace, and runs several at a time. `cargo test` would run them one by one.
 
-use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::path::PathBuf;
 
-use serde_json::Value;
+use cargo_metadata::Message;
 
 use crate::error::{Error, Result};
-use crate::lanes;
+use crate::extent::Extent;
 use crate::run::{Run, shown};
 use crate::setup::Folders;
+use crate::summary::Notes;
+use crate::{examples, lanes};
 
-/// The arguments of cargo that build all test programs.
-pub(crate) const BUILD: [&str; 3] = ["test", "--all-features", "--no-run"];
-/// The test program with the fault matrix. It is a separate stage.
-pub(crate) const FAULTS: &str = "fault_matrix";
-/// The programs that take minutes. They start first.
-const LONG: [&str; 3] =
-    ["hcp-nodepool/tests/controller", "hcp-etcd/tests/model", "hcp/tests/hosted_clusters"];
+/// The fault matrix. It is a separate stage.
+pub(crate) const FAULTS: &str = "hcp-etcd/tests/fault_matrix";
+/// The journeys beside the real operators. They are a separate stage.
+pub(crate) const HYPERSHIFT: &str = "hcp/tests/hypershift";
+/// The tests of `hcp-etcd` on real servers.
+pub(crate) const ETCD_SERVERS: &str = "hcp-etcd/tests/servers";
+/// The programs that take minutes. They start first. The other programs with servers start last, because many
+/// starts of API servers at once make etcd's tests miss their deadlines.
+const LONG: [&str; 3] = ["hcp/tests/hosted_clusters", "hcp-nodepool/tests/servers", ETCD_SERVERS];
+/// The ends of the names of programs in which all tests need servers.
+const WITH_SERVERS: [&str; 4] = ["/servers", "/hosted_clusters", FAULTS, HYPERSHIFT];
+/// The unit tests of `hcp-etcd` that run etcd's programs. Unit tests that need an API server leave a quick run by themselves.
+const WITH_ETCD: [&str; 2] = ["grpc::change::tests::", "snapshot::restore::tests::"];
 
 /// A test program, as cargo built it.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Program {
-    /// The path of the source file.
+struct Program {
+    /// The path of the source, without `/main.rs` and `/lib.rs`.
     name: String,
     file: PathBuf,
     /// The folder in which the tests expect to run.
     package: PathBuf,
 }
 
-/// Runs every test program once, then the examples in the documentation.
-pub(crate) fn run(assets: &Folders) -> Result<()> {
-    let programs = built()?.iter().filter(|program| !program.name.contains(FAULTS));
-    let mut failed = lanes::run(programs.map(|program| {
-        // With a fixed seed, a new failure is caused by a change of the code. `cargo test` uses new random cases each
-        // time.
-        let run = Run::new(&program.file).env("PROPTEST_RNG_SEED", "1");
-        // Most tests wait for servers.
-        let run = run.env("RUST_TEST_THREADS", "3");
-        (program.name.clone(), run.dir(&program.package).with_assets(assets))
-    }));
-    let documentation = Run::cargo(["test", "--all-features", "--doc", "--no-fail-fast"]);
-    failed.extend(documentation.show("fix the examples named above").err().map(|e| e.to_string()));
+/// The test programs of a run, in the order of their starts.
+#[derive(Debug)]
+pub(crate) struct Programs {
+    built: Vec<Program>,
+    extent: Extent,
+}
+
+impl Program {
+    fn needs_servers(&self) -> bool {
+        WITH_SERVERS.iter().any(|end| self.name.ends_with(end))
+    }
+
+    fn command(&self, extent: Extent) -> Run {
+        let run = Run::new(&self.file)
+            .dir(&self.package)
+            // With a fixed seed, a new failure is caused by a change of the code. `cargo test` uses new cases each time.
+            .env("PROPTEST_RNG_SEED", "1")
+            // Tests with servers often wait.
+            .env("RUST_TEST_THREADS", if self.needs_servers() { "3" } else { "2" });
+        match extent.variable() {
+            Some(name) => run.env(name, "1"),
+            None => run,
+        }
+    }
+}
+
+impl Programs {
+    /// Builds all test programs and the examples of this extent, in one pass.
+    pub(crate) fn build(extent: Extent) -> Result<Self> {
+        let cargo = Run::cargo(["build", "--all-features", "--tests"])
+            .args(examples::of(extent).iter().map(|(name, _)| format!("--example={name}")));
+        let line = cargo.line();
+        println!("$ {line}");
+        let failed =
+            |why: &str| Error::new(format!("`{line}`"), why, "fix what the compiler names above");
+        let messages =
+            cargo.args(["--message-format=json-render-diagnostics"]).showing_errors().capture();
+        // Only JSON follows the exit status.
+        let messages = messages.map_err(|why| failed(why.lines().next().unwrap_or_default()))?;
+        let mut built = programs(&messages);
+        built.sort_by_key(|program| {
+            (!LONG.contains(&program.name.as_str()), program.needs_servers(), program.name.clone())
+        });
+        if built.iter().all(|program| program.name != FAULTS) {
+            return Err(failed("cargo does not name the test programs"));
+        }
+        Ok(Self { built, extent })
+    }
+
+    /// Returns the command of one program. With `cargo test --package`, cargo would compile it a second time.
+    pub(crate) fn command(&self, name: &str) -> Result<Run> {
+        let program = self.built.iter().find(|program| program.name == name);
+        let program =
+            program.ok_or_else(|| Error::new(name, "is no test program", "correct the stage"))?;
+        Ok(program.command(self.extent))
+    }
+
+    /// Runs every program but the fault matrix.
+    pub(crate) fn run(&self, assets: &Folders, notes: &Notes) -> Result<()> {
+        let programs = self.built.iter().filter(|program| program.name != FAULTS);
+        run_in_lanes(
+            programs.map(|program| {
+                (program.name.clone(), program.command(self.extent).with_assets(assets))
+            }),
+            notes,
+        )
+    }
+
+    /// Runs the tests that need no servers, and notes the others.
+    pub(crate) fn run_without_servers(&self, notes: &Notes) -> Result<()> {
+        let mut commands = Vec::new();
+        for program in &self.built {
+            let name = program.name.clone();
+            if program.needs_servers() {
+                notes.leave_out(format!("{name} (needs servers)"));
+                continue;
+            }
+            let mut command = program.command(self.extent);
+            if name == "hcp-etcd/src" {
+                for tests in WITH_ETCD {
+                    notes.leave_out(format!("{name}: {tests}* (needs etcd)"));
+                    command = command.args(["--skip", tests]);
+                }
+            }
+            commands.push((name, command));
+        }
+        run_in_lanes(commands, notes)
+    }
+}
+
+fn run_in_lanes(commands: impl IntoIterator<Item = (String, Run)>, notes: &Notes) -> Result<()> {
+    let failed = lanes::run(commands, notes);
     if failed.is_empty() {
         return Ok(());
     }
@@ -48,53 +134,18 @@ pub(crate) fn run(assets: &Folders) -> Result<()> {
     Err(Error::new("the test programs", count, "fix the tests named above"))
 }
 
-/// Runs the test program whose source has this path. With `cargo test --test`, cargo would compile it a second time.
-pub(crate) fn run_one(source: &str, arguments: &[&str], assets: &Folders) -> Result<()> {
-    let program = built()?.iter().find(|program| program.name.contains(source));
-    let program =
-        program.ok_or_else(|| Error::new(source, "is no test program", "correct the stage"))?;
-    Run::new(&program.file)
-        .args(arguments)
-        .dir(&program.package)
-        .with_assets(assets)
-        .show("fix the tests that are named above")
-}
-
-/// Builds the test programs, once. Later, cargo would have to wait for the stages that run meanwhile.
-pub(crate) fn built() -> Result<&'static [Program]> {
-    static BUILT: OnceLock<Result<Vec<Program>>> = OnceLock::new();
-    let build = || {
-        let failed = |why| {
-            Error::new(
-                "cargo test --all-features --no-run --message-format=json",
-                why,
-                "run that command",
-            )
-        };
-        let messages =
-            Run::cargo(BUILD).args(["--message-format=json"]).capture().map_err(failed)?;
-        let mut programs = programs(&messages);
-        programs.sort_by_key(|program| !LONG.iter().any(|long| program.name.starts_with(long)));
-        if !programs.iter().any(|program| program.name.contains(FAULTS)) {
-            return Err(failed("cargo does not name the test programs".to_owned()));
-        }
-        Ok(programs)
-    };
-    BUILT.get_or_init(build).as_deref().map_err(Clone::clone)
-}
-
-/// Returns the test programs in the messages of `cargo test --no-run --message-format=json`.
+/// Returns the test programs in cargo's JSON messages.
 fn programs(messages: &str) -> Vec<Program> {
-    let read = |line| {
-        let message: Value = serde_json::from_str(line).ok()?;
-        let file = PathBuf::from(message["executable"].as_str()?);
-        let package = Path::new(message["manifest_path"].as_str()?).parent()?.to_owned();
-        let source = Path::new(message["target"]["src_path"].as_str()?);
-        let is_test = message["profile"]["test"] == true;
-        let name = shown(source);
-        is_test.then_some(Program { name, file, package })
+    let read = |message| {
+        let Ok(Message::CompilerArtifact(artifact)) = message else { return None };
+        let source = shown(artifact.target.src_path.as_std_path());
+        artifact.profile.test.then_some(Program {
+            name: source.trim_end_matches("/main.rs").trim_end_matches("/lib.rs").to_owned(),
+            file: artifact.executable?.into(),
+            package: artifact.manifest_path.parent()?.into(),
+        })
     };
-    messages.lines().filter_map(read).collect()
+    Message::parse_stream(messages.as_bytes()).filter_map(read).collect()
 }
 
 #[cfg(test)]
@@ -106,7 +157,9 @@ mod tests {
         let message = |test: bool, source: &str| {
             format!(
                 r#"{{"reason": "compiler-artifact", "manifest_path": "/src/a/Cargo.toml", "executable": "/target/a-1",
-                "target": {{"src_path": "/src/a/{source}"}}, "profile": {{"test": {test}}}}}"#
+                "package_id": "a", "features": [], "filenames": [], "fresh": true,
+                "target": {{"name": "a", "kind": [], "src_path": "/src/a/{source}"}},
+                "profile": {{"opt_level": "0", "debug_assertions": true, "overflow_checks": true, "test": {test}}}}}"#
             )
             .replace('\n', " ")
         };

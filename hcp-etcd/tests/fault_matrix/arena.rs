@@ -84,7 +84,7 @@ impl Arena {
         let mut arena = Self::silent(builder).await?;
         let writer = arena.cluster.writer().await?;
         writer.wait_acknowledged(100, PATIENCE).await?;
-        arena.writer = Some(writer);
+        arena.writer = Some(writer.paced());
         Ok(arena)
     }
 
@@ -179,7 +179,7 @@ impl Arena {
         }
         let writer = Writer::through(clients);
         writer.wait_acknowledged(100, PATIENCE).await?;
-        self.writer = Some(writer);
+        self.writer = Some(writer.paced());
         Ok(())
     }
 

@@ -3,7 +3,8 @@
 //! Members fail, data are damaged, networks are divided, people interfere, and our own process dies at any `await`. All
 //! this happens at random, and in virtual time. The module `truth` has the rules that must never be broken.
 //!
-//! A plain run tries the same 10,000 cases each time. `PROPTEST_CASES=1000000` tries a million new ones.
+//! A plain run tries the same 1,000 cases each time, and 10,000 with `HCP_TEST_ALL=1`.
+//! `PROPTEST_CASES=1000000` tries a million new ones.
 #![expect(
     clippy::cast_possible_truncation,
     clippy::cast_possible_wrap,
@@ -40,7 +41,6 @@ use case::{Case, run};
 
 /// The number of separate searches, so that several processors can work.
 const SEARCHES: u32 = 4;
-const CASES: u32 = 10_000;
 
 #[test]
 fn nothing_is_lost_and_nothing_is_called_healthy_that_is_not() {
@@ -57,7 +57,7 @@ fn search(seed: u64) -> Result<(), TestError<Case>> {
     let given = ProptestConfig::default();
     let is_set = std::env::var_os("PROPTEST_CASES").is_some();
     let config = ProptestConfig {
-        cases: if is_set { given.cases } else { CASES } / SEARCHES,
+        cases: if is_set { given.cases } else { hcp_testkit::repeats(1_000, 10_000) } / SEARCHES,
         failure_persistence: None,
         max_shrink_iters: 5_000,
         rng_seed: if is_set { given.rng_seed } else { RngSeed::Fixed(seed) },

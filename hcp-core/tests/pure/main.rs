@@ -1,0 +1,12 @@
+//! The tests that need no other program.
+
+mod api_objects;
+#[cfg(all(feature = "api", feature = "yaml"))]
+mod changes;
+mod documentation;
+mod oauth;
+mod pause_patches;
+mod rollout;
+mod sriov;
+mod upgrade;
+mod upgrade_oracle;

@@ -1,0 +1,5 @@
+//! The corpus of OAuth configurations, and properties of the validator.
+#![cfg(feature = "yaml")]
+
+mod corpus;
+mod properties;

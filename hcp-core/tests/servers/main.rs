@@ -1,0 +1,15 @@
+//! The tests that start servers or other programs.
+
+mod api_server;
+mod crd_acceptance;
+mod kube_fleet;
+mod kube_pause;
+mod kube_pause_faults;
+#[cfg(feature = "kube")]
+mod pause_fixtures;
+mod pause_oracle;
+#[cfg(feature = "kube")]
+#[path = "../played_operator/mod.rs"]
+mod played_operator;
+#[cfg(feature = "registry")]
+mod registry;

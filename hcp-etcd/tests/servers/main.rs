@@ -1,0 +1,17 @@
+//! The tests that start servers or other programs.
+
+#[cfg(all(feature = "backup", feature = "metrics"))]
+mod backup;
+#[cfg(feature = "grpc")]
+mod grpc;
+#[cfg(feature = "metrics")]
+mod monitor;
+#[cfg(feature = "kube")]
+mod pods;
+#[cfg(all(feature = "backup", feature = "kube"))]
+mod released;
+#[cfg(feature = "grpc")]
+mod restore;
+mod snapshot_oracle;
+#[cfg(all(feature = "backup", feature = "kube"))]
+mod tunnel;

@@ -1,0 +1,19 @@
+//! The tests that need no other program.
+
+mod dashboard_model;
+mod dashboards;
+mod exposition_corpus;
+mod exposition_payloads;
+mod exposition_properties;
+mod exposition_rules;
+mod filter_rewrites;
+#[cfg(feature = "yaml")]
+mod fuzz_corpus;
+mod lint;
+mod lint_properties;
+mod monitors;
+#[cfg(feature = "yaml")]
+mod relabel;
+#[cfg(feature = "yaml")]
+mod rule_files;
+mod sre_config;

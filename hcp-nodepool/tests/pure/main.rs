@@ -1,0 +1,8 @@
+//! The tests that need no other program.
+
+mod changes;
+mod cluster_api;
+mod drain;
+mod manifests;
+mod rollout;
+mod simulation;

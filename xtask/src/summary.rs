@@ -1,0 +1,118 @@
+//! The end of `cargo xtask test`: the time of every program and stage, what was left out, and the failures.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use crate::error::{Error, Result};
+use crate::run::{Ended, Took, processor_time, variable};
+
+/// The result of a stage that did not fail.
+pub(crate) enum Verdict {
+    Passed,
+    NotRun(String),
+}
+
+/// The result and the duration of a stage.
+pub(crate) struct Outcome {
+    pub(crate) stage: &'static str,
+    pub(crate) took: Took,
+    pub(crate) result: Result<Verdict>,
+}
+
+/// What the stages collect for the summary.
+#[derive(Debug, Default)]
+pub(crate) struct Notes {
+    programs: Mutex<Vec<String>>,
+    left_out: Mutex<BTreeSet<String>>,
+}
+
+impl Notes {
+    /// Notes the time of a program, and its tests that have called `hcp_testkit::leave_out`.
+    pub(crate) fn ran(&self, program: &str, ended: &Ended) {
+        let verdict = if ended.failure.is_some() { "FAILED" } else { "passed" };
+        self.programs
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push(row(program, ended.took, verdict));
+        for test in ended.output.lines().filter_map(|line| line.strip_prefix("LEFT OUT: ")) {
+            self.leave_out(format!("{program}: {test}"));
+        }
+    }
+
+    /// Notes something that is not part of this run.
+    pub(crate) fn leave_out(&self, what: String) {
+        self.left_out.lock().unwrap_or_else(PoisonError::into_inner).insert(what);
+    }
+}
+
+/// Prints the summary. Returns an error if a stage has failed.
+pub(crate) fn print(outcomes: &[Outcome], notes: Notes, wall: Duration) -> Result<()> {
+    section("left out", notes.left_out.into_inner().unwrap_or_default());
+    section(
+        "programs (wall time, processor time)",
+        notes.programs.into_inner().unwrap_or_default(),
+    );
+    let stages = outcomes.iter().map(|Outcome { stage, took, result }| match result {
+        Ok(Verdict::Passed) => row(stage, *took, "passed"),
+        Ok(Verdict::NotRun(why)) => row(stage, *took, &format!("NOT RUN: {why}")),
+        Err(_) => row(stage, *took, "FAILED"),
+    });
+    let total = Took { wall, processor: processor_time(std::process::id()) };
+    section("summary", stages.chain([row("total", total, "")]));
+    print_failures(outcomes)
+}
+
+fn section(title: &str, lines: impl IntoIterator<Item = String>) {
+    let lines: Vec<_> = lines.into_iter().collect();
+    if !lines.is_empty() {
+        println!("\n=== {title}\n{}", lines.join("\n"));
+    }
+}
+
+fn row(name: &str, took: Took, verdict: &str) -> String {
+    let seconds = |time: Duration| format!("{:.1} s", time.as_secs_f64());
+    let processor = took.processor.map(seconds).unwrap_or_default();
+    format!("{name:<34} {:>9} {processor:>9}  {verdict}", seconds(took.wall))
+}
+
+/// Prints every failure in full. In CI, a stage that could not run counts as a failure.
+fn print_failures(outcomes: &[Outcome]) -> Result<()> {
+    let is_ci = variable("CI").is_some();
+    let failed: Vec<_> = outcomes
+        .iter()
+        .filter_map(|outcome| {
+            let why = match &outcome.result {
+                Err(error) => error.to_string(),
+                Ok(Verdict::NotRun(why)) if is_ci => format!("could not run: {why}"),
+                Ok(_) => return None,
+            };
+            Some((outcome.stage, why))
+        })
+        .collect();
+    if failed.is_empty() {
+        return Ok(());
+    }
+    for (name, error) in &failed {
+        println!("\n--- {name} failed\n{error}");
+    }
+    let names: Vec<_> = failed.iter().map(|(name, _)| format!("--only {name}")).collect();
+    Err(Error::new(
+        "cargo xtask test",
+        format!("{} of {} stages failed, see above", failed.len(), outcomes.len()),
+        format!("fix them, then run: cargo xtask test {}", names.join(" ")),
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Notes;
+    use crate::run::Run;
+
+    #[test]
+    fn a_test_that_leaves_the_run_is_named() {
+        let notes = Notes::default();
+        notes.ran("hcp/src", &Run::new("echo").args(["ok\nLEFT OUT: a (why)"]).listen());
+        assert_eq!(Vec::from_iter(notes.left_out.into_inner().unwrap()), ["hcp/src: a (why)"]);
+    }
+}
