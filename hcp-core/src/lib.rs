@@ -73,6 +73,7 @@ mod operator;
 mod path;
 pub mod pause;
 pub mod platform;
+mod printable;
 pub mod release;
 mod time;
 #[cfg(feature = "api")]

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Serialize, Serializer};
 
-use crate::finding::Printable;
+use crate::printable::Printable;
 
 /// A place in an object: `spec.configuration.oauth.identityProviders[0].name`.
 ///

@@ -6,10 +6,10 @@ use std::fmt;
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::judge::{Judge, State, fits, unusable};
+use super::judge::{Judge, PoolVersions, State, Subject, fits, unusable};
 use super::rollout::RolloutPolicy;
 use super::{Cluster, Release, UpgradeRule};
-use crate::finding::Printable;
+use crate::printable::Printable;
 use crate::version::ReleaseVersion;
 use crate::{Finding, Report, Severity};
 
@@ -90,7 +90,7 @@ impl Cluster<'_> {
         let findings = match self.hosted_cluster {
             Err(error) => vec![unusable(error)],
             Ok(object) => {
-                let mut judge = Judge { cluster: self, object, policy, now, findings: Vec::new() };
+                let mut judge = Judge::new(Subject { cluster: self, object, policy, now });
                 if let Some((state, rolling)) = judge.inspect(target) {
                     // Steps can complete a rollout, skip no version, and upgrade old node pools first. Nothing else.
                     let can_start = judge.findings.iter().all(|finding| {
@@ -127,11 +127,11 @@ fn plan(
     target: &Release,
 ) -> Option<Vec<Step>> {
     let mut steps = Vec::new();
-    while rolling.is_some() || !judge.is_at(&state, target) {
+    while rolling.is_some() || !judge.subject.is_at(&state, target) {
         let in_progress = rolling.is_some();
         let release = match rolling.take() {
             Some(release) => release,
-            None => next_release(judge.policy, &state, target)?.clone(),
+            None => next_release(judge.subject.policy, &state, target)?.clone(),
         };
         let to = release.version().clone();
         if !in_progress {
@@ -142,7 +142,7 @@ fn plan(
             if state.is_present
                 && can_return
                 && !steps.is_empty()
-                && !judge.is_at(&state, &state.release)
+                && !judge.subject.is_at(&state, &state.release)
             {
                 steps.insert(0, Step::of_cluster(state.release.version(), &state.release));
             }
@@ -196,16 +196,16 @@ fn update_pools(
     steps: &mut Vec<Step>,
 ) {
     let (to, image) = (state.release.version(), state.release.image());
-    if !is_last && state.pools.iter().flatten().all(&fits)
-        || state.is_present && !judge.pools_may_have(to)
+    if !is_last && state.pools.iter().flat_map(|pool| &pool.oldest).all(&fits)
+        || state.is_present && !judge.subject.pools_may_have(to)
     {
         return;
     }
     let (first, mut unproved) = (steps.len(), Vec::new());
-    for (index, ((pool, version), next)) in
-        judge.cluster.node_pools.iter().zip(&mut state.pools).zip(&state.next).enumerate()
+    for (pool, PoolVersions { oldest, update }) in
+        judge.subject.cluster.node_pools.iter().zip(&mut state.pools)
     {
-        let Some(version) = version else { continue };
+        let Some(version) = oldest else { continue };
         let step = |to, image: &str| Step {
             node_pool: pool.metadata.name.clone(),
             from: version.clone(),
@@ -215,11 +215,10 @@ fn update_pools(
         };
         let is_due = !fits(version)
             && *version < *to
-            && judge.can_update(pool, image)
-            && !state.unknown.contains(&index)
-            && next.as_ref().is_none_or(|next| next <= to);
+            && judge.subject.can_update(pool, image)
+            && update.allows(to);
         let mut trial =
-            state.is_present.then(|| judge.trial(pool, version, &state.release)).flatten();
+            state.is_present.then(|| judge.subject.trial(pool, version, &state.release)).flatten();
         let goes_on = trial.take_if(|wanted| is_due && wanted == to).is_some();
         unproved.extend(trial.map(|wanted| step(wanted, &pool.spec.release.image)));
         if is_due {
