@@ -21,6 +21,7 @@ mod node_pool_status;
 pub mod patch;
 mod platform;
 pub mod read;
+mod read_rule;
 mod reference;
 mod release;
 mod schema;

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::read::ReadRule;
+use super::read_rule::ReadRule;
 use crate::{Finding, JsonPath};
 
 type Mapped = Result<(), Finding<ReadRule>>;

@@ -4,11 +4,13 @@ use std::time::Duration;
 
 use ::kube::Error;
 use ::kube::core::Status;
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 
 /// The highest number of attempts.
 pub(super) const ATTEMPTS: u32 = 6;
-/// The first delay between two attempts. It doubles each time.
-const BACKOFF: Duration = Duration::from_millis(100);
+/// The delays between two attempts.
+const BACKOFF: ExponentialBuilder =
+    ExponentialBuilder::new().with_min_delay(Duration::from_millis(100)).without_max_times();
 
 /// Waits after a failed attempt, at least as long as the server asks for (up to 30 seconds).
 pub(super) async fn back_off(attempt: u32, error: &Error) {
@@ -19,7 +21,8 @@ pub(super) async fn back_off(attempt: u32, error: &Error) {
         _ => 0,
     };
     let asked = Duration::from_secs(u64::from(asked.min(30)));
-    tokio::time::sleep(asked.max(BACKOFF * 2_u32.pow(attempt))).await;
+    let delay = BACKOFF.build().nth(attempt as usize).unwrap_or_default();
+    tokio::time::sleep(asked.max(delay)).await;
 }
 
 /// The attempts of a request that only reads.

@@ -7,13 +7,13 @@ use serde_json::Value;
 
 use super::fields::Inside;
 use super::findings::{Findings, Reference};
+use super::name_reference::{ConfigMapNameReference, SecretNameReference};
 use super::providers::{
     BasicAuthIdentityProvider, GitHubIdentityProvider, GitLabIdentityProvider,
     GoogleIdentityProvider, HtpasswdIdentityProvider, KeystoneIdentityProvider,
     OpenIdIdentityProvider, RequestHeaderIdentityProvider,
 };
 use super::rule::OAuthRule;
-use super::types::{ConfigMapNameReference, SecretNameReference};
 use crate::names::is_dns_subdomain;
 use crate::path::JsonPath;
 

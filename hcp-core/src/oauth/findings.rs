@@ -6,10 +6,10 @@ use serde_json::Value;
 
 use super::fields::{self, Inside};
 use super::go_url::GoUrl;
+use super::name_reference::{ConfigMapNameReference, SecretNameReference};
 use super::policy::Policy;
 use super::references::{ObjectKind, References};
 use super::rule::OAuthRule;
-use super::types::{ConfigMapNameReference, SecretNameReference};
 use crate::finding::{Finding, Severity};
 use crate::names::is_dns_subdomain;
 use crate::path::JsonPath;

@@ -11,6 +11,7 @@ mod go_url;
 mod kubeadmin;
 mod ldap_filter;
 mod ldap_url;
+mod name_reference;
 mod policy;
 mod providers;
 mod redirect;
@@ -23,6 +24,7 @@ pub use compat::{IdpCondition, valid_idp_configuration};
 pub use document::{OAuthDocument, OAuthDocumentError};
 pub use kubeadmin::{AuthenticationType, KubeadminEffect, kubeadmin_effect};
 pub use ldap_url::{LdapScheme, LdapScope, LdapUrl, LdapUrlError};
+pub use name_reference::{ConfigMapNameReference, SecretNameReference};
 pub use policy::Policy;
 pub use providers::{
     BasicAuthIdentityProvider, GitHubIdentityProvider, GitLabIdentityProvider,
@@ -34,6 +36,5 @@ pub use redirect::{RedirectBase, RedirectError, redirect_url};
 pub use references::{ObjectKind, References};
 pub use rule::OAuthRule;
 pub use types::{
-    ConfigMapNameReference, IdentityProvider, IdentityProviderType, MappingMethod, OAuthSpec,
-    OAuthTemplates, SecretNameReference, TokenConfig,
+    IdentityProvider, IdentityProviderType, MappingMethod, OAuthSpec, OAuthTemplates, TokenConfig,
 };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::types::{ConfigMapNameReference, SecretNameReference};
+use super::name_reference::{ConfigMapNameReference, SecretNameReference};
 
 /// A server with HTTP basic authentication.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::release_version::VersionError;
+use super::error::VersionError;
 
 /// The number that 5.0 has among the minor versions of 4.
 const FIRST_OF_5: u16 = 23;

@@ -5,6 +5,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::str::FromStr;
 
+use super::error::VersionError;
 use super::minor::Minor;
 
 /// The version of a release, such as `4.15.3` or `4.16.0-rc.2`.
@@ -23,17 +24,6 @@ use super::minor::Minor;
 pub struct ReleaseVersion {
     minor: Minor,
     version: semver::Version,
-}
-
-/// A text that is not a version of OpenShift.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("version {text:?}: {cause}; write a version as 4.15.3 or 4.16.0-rc.2")]
-#[non_exhaustive]
-pub struct VersionError {
-    /// The text.
-    pub text: String,
-    /// A description of the problem.
-    pub cause: String,
 }
 
 impl ReleaseVersion {
