@@ -317,6 +317,20 @@ impl History {
         }
     }
 
+    /// Returns `true` if a majority has found that the store of a member differs.
+    #[cfg(feature = "grpc")]
+    pub(crate) fn has_verdict(&self) -> bool {
+        self.members.values().any(|member| member.outvoted)
+    }
+
+    /// Takes back these verdicts, because a member may have had a vote only thanks to an old report of its supervisor.
+    #[cfg(feature = "grpc")]
+    pub(crate) fn retract_verdicts(&mut self) {
+        for member in self.members.values_mut() {
+            member.outvoted = false;
+        }
+    }
+
     /// Leaves out the time until `now`, in which a long step prevented observations.
     pub(crate) fn skip_until(&mut self, now: Timestamp) {
         let seen_at = *self.seen_at.get_or_insert(now);

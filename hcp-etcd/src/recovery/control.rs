@@ -7,13 +7,12 @@
 use std::fmt;
 use std::path::Path;
 
-use jiff::Timestamp;
-
+use super::set_aside::SetAside;
 use crate::health::{Observation, ProcessObservation};
 use crate::snapshot::Comparison;
 use crate::topology::{ClusterId, MemberId, MemberName, Topology, TopologyMember};
 
-use super::maintenance::Maintenance;
+use super::maintenance_call::Maintenance;
 use super::proof::{Contained, Replaceable};
 
 /// The supervisor of the members: the program that starts their processes, and owns their volumes.
@@ -85,19 +84,6 @@ pub trait MemberControl: Send + Sync {
         let problem = "this supervisor deletes nothing; delete the data by hand";
         std::future::ready(Err(ControlError::new(ControlAction::Delete, member, problem)))
     }
-}
-
-/// Data of a member that a recovery has set aside.
-#[non_exhaustive]
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SetAside {
-    /// The member that had the data.
-    pub member: MemberName,
-    /// The id of the data. If a supervisor can delete data, this must be the [`ProcessObservation::data_id`] that they
-    /// had.
-    pub data_id: String,
-    /// The time at which the data were set aside.
-    pub at: Timestamp,
 }
 
 /// The cluster's own API. The `Client` of the feature `grpc` implements it.
@@ -225,14 +211,6 @@ pub enum ApiErrorKind {
     Replan,
     /// The call will fail until somebody changes something.
     Fatal,
-}
-
-impl SetAside {
-    /// Creates an entry for data of this member that were set aside at this time.
-    #[must_use]
-    pub fn new(member: MemberName, data_id: impl Into<String>, at: Timestamp) -> Self {
-        Self { member, data_id: data_id.into(), at }
-    }
 }
 
 impl ControlError {

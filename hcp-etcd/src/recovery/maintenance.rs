@@ -3,12 +3,12 @@
 //! A member does not answer while it is defragmented. So members are defragmented one at a time, the leader last, and
 //! only while all others serve.
 
-use std::fmt;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::maintenance_call::Maintenance;
 use crate::diagnosis::{Diagnosis, MemberDiagnosis, MemberState};
 use crate::health::{Alarm, AlarmKind, Space};
 use crate::quorum::Role;
@@ -39,22 +39,6 @@ pub struct MaintenancePolicy {
     pub min_free_percent: u8,
     /// The free bytes at which a member is defragmented. Both limits must be reached. Default: 100 MiB.
     pub min_free_bytes: u64,
-}
-
-/// A call that frees space, or disarms an alarm.
-#[non_exhaustive]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Maintenance {
-    /// Remove the values that keys had before this revision.
-    Compact {
-        /// The revision.
-        revision: u64,
-    },
-    /// Give the free pages of the member's database file back to the file system.
-    Defragment,
-    /// Disarm the alarm, so that writes are accepted again.
-    Disarm(Alarm),
 }
 
 impl Default for MaintenancePolicy {
@@ -170,34 +154,6 @@ impl Space {
     fn has_room(&self, size: u64) -> bool {
         let quota = u128::from(self.quota.unwrap_or(0));
         u128::from(size) * 100 < quota * u128::from(100 - FREE_PERCENT)
-    }
-}
-
-impl Maintenance {
-    /// Returns `true` if the members' stores must be compared before this call.
-    #[cfg(feature = "grpc")]
-    pub(super) const fn needs_equal_stores(&self) -> bool {
-        matches!(self, Self::Disarm(Alarm { kind: AlarmKind::Corrupt, .. }))
-    }
-
-    /// Returns the name of the call, as in JSON, logs and metrics labels.
-    #[must_use]
-    pub const fn name(&self) -> &'static str {
-        match self {
-            Self::Compact { .. } => "compact",
-            Self::Defragment => "defragment",
-            Self::Disarm(_) => "disarm",
-        }
-    }
-}
-
-impl fmt::Display for Maintenance {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Compact { revision } => write!(f, "drop the history before revision {revision}"),
-            Self::Defragment => f.pad("defragment"),
-            Self::Disarm(alarm) => write!(f, "disarm the {} alarm", alarm.kind),
-        }
     }
 }
 

@@ -11,6 +11,7 @@ mod executor;
 #[cfg(feature = "grpc")]
 mod logbook;
 mod maintenance;
+mod maintenance_call;
 mod plan;
 mod planner;
 mod policy;
@@ -18,6 +19,7 @@ mod policy;
 mod progress;
 mod proof;
 mod reason;
+mod set_aside;
 #[cfg(feature = "grpc")]
 mod shelf;
 mod steps;
@@ -25,13 +27,14 @@ mod steps;
 pub(crate) mod stored;
 
 pub use control::{
-    ApiError, ApiErrorKind, ClusterApi, ControlAction, ControlError, Depth, MemberControl, SetAside,
+    ApiError, ApiErrorKind, ClusterApi, ControlAction, ControlError, Depth, MemberControl,
 };
 #[cfg(feature = "grpc")]
 pub use executor::{Executor, Turn};
 #[cfg(feature = "grpc")]
 pub use logbook::{Holder, Logbook, LogbookError, LogbookFile, LogbookStore, hands_off};
-pub use maintenance::{Maintenance, MaintenancePolicy};
+pub use maintenance::MaintenancePolicy;
+pub use maintenance_call::Maintenance;
 pub use plan::{Action, Plan, Replacement, SnapshotRecord, Step};
 pub use planner::plan;
 pub use policy::RecoveryPolicy;
@@ -39,6 +42,7 @@ pub use policy::RecoveryPolicy;
 pub use progress::{Outcome, Progress, Proof, RecoveryError};
 pub use proof::{Contained, Refusal, Replaceable};
 pub use reason::Reason;
+pub use set_aside::SetAside;
 
 #[cfg(test)]
 pub(crate) use maintenance::tests::look;

@@ -11,7 +11,7 @@ use crate::snapshot::Comparison;
 use crate::time::{after, whole_seconds};
 use crate::topology::{ClusterId, MemberId, MemberName};
 
-use super::maintenance::Maintenance;
+use super::maintenance_call::Maintenance;
 use super::reason::Reason;
 
 /// The greatest age at which a snapshot can be used to replace a member.

@@ -16,9 +16,9 @@ use crate::snapshot::Comparison;
 use crate::time::after;
 use crate::topology::{ClusterId, MemberId, MemberName};
 
-use super::control::SetAside;
 use super::plan::SnapshotRecord;
 use super::reason::Reason;
+use super::set_aside::SetAside;
 use super::steps::healthy_others;
 
 /// The greatest age of a diagnosis for a proof.
