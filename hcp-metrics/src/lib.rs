@@ -58,6 +58,8 @@ pub mod monitors;
 pub mod proxy;
 pub mod relabel;
 pub mod sets;
+#[cfg(test)]
+mod test_size;
 
 pub use cluster::{ClusterError, HostedClusterRef};
 pub use label::{LabelCompat, Labels, LabelsView, NameScheme};

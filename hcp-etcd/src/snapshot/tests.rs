@@ -369,8 +369,14 @@ fn position(length: usize) -> impl Strategy<Value = usize> {
     ]
 }
 
+/// Runs all `cases` if `HCP_TEST_ALL` is set, and a twentieth of them otherwise.
+fn sized(cases: u32) -> ProptestConfig {
+    let runs_all = std::env::var_os("HCP_TEST_ALL").is_some();
+    ProptestConfig::with_cases(if runs_all { cases } else { cases / 20 })
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2_000))]
+    #![proptest_config(sized(2_000))]
 
     /// The reader returns for any changed bytes, even if the digest is right.
     #[test]

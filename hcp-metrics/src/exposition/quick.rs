@@ -734,7 +734,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(4000))]
+        #![proptest_config(crate::test_size::sized(4000))]
 
         #[test]
         fn common_prefixes_are_exact(a in "[ab]{0,70}", cut in 0_usize..70, tail in "[ab]{0,40}") {

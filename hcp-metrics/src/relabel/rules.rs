@@ -342,7 +342,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(2000))]
+        #![proptest_config(crate::test_size::sized(2000))]
 
         #[test]
         fn a_plan_gives_the_same_result_as_the_single_rules(

@@ -218,7 +218,7 @@ fn sound(text: &str) -> Result<(), TestCaseError> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 6_000, ..ProptestConfig::default() })]
+    #![proptest_config(crate::test_size::sized(6_000))]
 
     #[test]
     fn takes_any_text(text in prop::collection::vec(any::<char>(), 0..40)) {
