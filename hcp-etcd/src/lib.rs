@@ -61,11 +61,15 @@ pub mod health;
 #[cfg(feature = "kube")]
 pub mod kube;
 #[cfg(feature = "metrics")]
+mod metric_types;
+#[cfg(feature = "metrics")]
 mod metrics;
 #[cfg(feature = "grpc")]
 mod monitor;
 mod quorum;
 pub mod recovery;
+#[cfg(feature = "grpc")]
+mod report;
 pub mod snapshot;
 mod time;
 mod topology;
@@ -86,8 +90,10 @@ pub use health::Observation;
 #[cfg(feature = "metrics")]
 pub use metrics::EtcdMetrics;
 #[cfg(feature = "grpc")]
-pub use monitor::{Monitor, MonitorConfig, NoControl, Report};
+pub use monitor::{Monitor, MonitorConfig, NoControl};
 pub use quorum::{Quorum, Role, Seat, quorum_size};
+#[cfg(feature = "grpc")]
+pub use report::Report;
 pub use topology::{
     ClusterId, EtcdUrl, MemberId, MemberName, Topology, TopologyError, TopologyMember,
 };

@@ -2,7 +2,6 @@
 //! chooses the prefix.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::AtomicU64;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -15,15 +14,9 @@ use prometheus_client::registry::{Registry, Unit};
 
 use crate::diagnosis::{ClusterState, MemberState};
 use crate::health::MemberObservation;
-use crate::monitor::Report;
+use crate::metric_types::{ClusterLabels, FloatGauge, signed};
 use crate::recovery::Action;
-
-pub(crate) type FloatGauge = Gauge<f64, AtomicU64>;
-
-#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub(crate) struct ClusterLabels {
-    pub(crate) hosted_cluster: String,
-}
+use crate::report::Report;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct StateLabels {
@@ -251,8 +244,4 @@ impl Drop for ClusterMetrics {
         let members = self.members.lock().unwrap_or_else(PoisonError::into_inner);
         members.iter().for_each(|member| self.remove(member));
     }
-}
-
-pub(crate) fn signed(value: u64) -> i64 {
-    i64::try_from(value).unwrap_or(i64::MAX)
 }

@@ -18,6 +18,7 @@ use crate::recovery::{
     ClusterApi, ControlAction, ControlError, Depth, Executor, MemberControl, Plan, Progress,
     Replaceable, Turn,
 };
+use crate::report::Report;
 use crate::topology::MemberName;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
@@ -33,20 +34,6 @@ pub struct MonitorConfig {
     /// its whole store. A large leader is compared only once a day, and after a member was away, because it applies no
     /// writes meanwhile. Default: 10 min.
     pub compare_every: Duration,
-}
-
-/// The report that a monitor publishes after every probe, and before a step of a recovery.
-#[non_exhaustive]
-#[derive(Debug, Clone)]
-pub struct Report {
-    /// The observation.
-    pub observation: Observation,
-    /// The diagnosis.
-    pub diagnosis: Diagnosis,
-    /// The plan. A monitor that repairs the cluster is carrying it out, unless there is a problem.
-    pub plan: Plan,
-    /// The reason why the monitor cannot do its work, for instance "snapshot directory /backup: …".
-    pub problem: Option<String>,
 }
 
 /// Watches one cluster until it is stopped.

@@ -8,7 +8,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 
-use crate::metrics::{ClusterLabels, FloatGauge, signed};
+use crate::metric_types::{ClusterLabels, FloatGauge, signed};
 
 use super::Backup;
 

@@ -53,7 +53,6 @@ mod error;
 mod manifest;
 #[cfg(feature = "metrics")]
 pub(crate) mod metrics;
-mod objects;
 mod retention;
 mod s3;
 mod schedule;

@@ -1,9 +1,7 @@
 //! [`Backups`]: takes the backups of one cluster on a schedule.
 
-use std::collections::hash_map::RandomState;
 use std::error::Error;
 use std::fmt;
-use std::hash::BuildHasher;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -76,7 +74,7 @@ impl Backups {
             client,
             schedule: Schedule::default(),
             retention: Retention::default(),
-            replica: format!("{:016x}", RandomState::new().hash_one(0)),
+            replica: format!("{:016x}", fastrand::u64(..)),
             claim: None,
             reached: None,
             unpruned: None,

@@ -1,10 +1,10 @@
 //! [`BackupStore`]: takes, lists, restores and deletes backups.
 
+mod objects;
+
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::collections::hash_map::RandomState;
 use std::fs::{self, DirBuilder, Permissions};
-use std::hash::BuildHasher;
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path as FilePath, PathBuf};
 use std::sync::Arc;
@@ -35,8 +35,8 @@ use crate::snapshot::{
 use crate::time::after;
 use crate::topology::{ClusterId, MemberName};
 
+use self::objects::written_at;
 use super::manifest::{FORMAT, directory, stem, stem_of};
-use super::objects::written_at;
 use super::{Backup, BackupError, Retention, S3Config};
 
 /// The number of backups that are taken at the same time.
@@ -231,7 +231,7 @@ impl BackupStore {
             etcd_version: status.map(|status| status.version.clone()).unwrap_or_default(),
             unsaved_keys: self.unsaved(&snapshot.encryption_keys),
             encryption_keys: snapshot.contents.encryption_keys,
-            file: format!("{}-{:016x}.db", stem(slot), RandomState::new().hash_one(0)),
+            file: format!("{}-{:016x}.db", stem(slot), fastrand::u64(..)),
         };
         if let Err(error) = self.put(&backup, content).await {
             let _ = self.delete_object(&backup.path()).await;

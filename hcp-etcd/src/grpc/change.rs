@@ -4,28 +4,19 @@
 //! their goal with a fresh member list.
 
 use std::path::Path;
-use std::sync::Arc;
 
 use etcd_client::{
     AlarmAction, AlarmOptions, AlarmType, Client as EtcdClient, CompactionOptions, MemberAddOptions,
 };
 
-use crate::health::{AlarmKind, ListedMember, ProbeError, Status};
+use super::via::session_in;
+use crate::health::{AlarmKind, ListedMember, Status};
 use crate::recovery::{ApiError, ApiErrorKind, ClusterApi, Depth, Maintenance, Replaceable};
 use crate::time::reading_takes;
 use crate::topology::{ClusterId, MemberId, MemberName, Topology, TopologyMember};
 
-use super::link::{Deadline, Session};
-use super::{Client, Inner, classify, probe, snapshot};
-
-/// A member that is in the expected cluster, and the call that goes through it.
-pub(super) struct Via<'a> {
-    call: &'static str,
-    name: &'a MemberName,
-    pub(super) session: Arc<Session>,
-    status: Status,
-    deadline: Deadline,
-}
+use super::link::Deadline;
+use super::{Client, classify, probe, snapshot};
 
 impl ClusterApi for Client {
     fn topology(&self) -> &Topology {
@@ -193,94 +184,6 @@ impl ClusterApi for Client {
 fn is_unsafe_to_defragment(version: &str) -> bool {
     let patch = version.strip_prefix("3.5.").and_then(|patch| patch.parse::<u32>().ok());
     patch.is_some_and(|patch| patch < 6)
-}
-
-/// Returns the member with this name, if its own status names `cluster`.
-pub(super) async fn session_in<'a>(
-    inner: &Inner,
-    call: &'static str,
-    name: &'a MemberName,
-    cluster: ClusterId,
-) -> Result<Via<'a>, ApiError> {
-    let failed = |error: &ProbeError| {
-        ApiError::new(call, name.clone(), classify::api_kind(error), error.to_string())
-    };
-    let link = inner.links.iter().find(|link| link.member.name == *name).ok_or_else(|| {
-        let message = "the topology has no member of that name; ask one it has";
-        ApiError::new(call, name.clone(), ApiErrorKind::Fatal, message)
-    })?;
-    inner.renew_tls().await;
-    let deadline = Deadline::after(inner.options.change_timeout);
-    let session = inner.session(link).await.map_err(|error| failed(&error))?;
-    let status = match probe::status(&session, deadline).await {
-        Ok(status) => status,
-        Err(error) => {
-            let exact = session.explain(&error, deadline).await.unwrap_or(error);
-            link.reset().await;
-            return Err(failed(&exact));
-        }
-    };
-    if status.cluster_id != cluster {
-        let message = format!(
-            "it is in cluster {}, not in {cluster}; nothing was asked of it",
-            status.cluster_id
-        );
-        return Err(ApiError::new(call, name.clone(), ApiErrorKind::Replan, message));
-    }
-    Ok(Via { call, name, session, status, deadline })
-}
-
-impl Via<'_> {
-    /// Makes one call with the user's token, within the time limit.
-    async fn ask<T>(
-        &self,
-        call: impl AsyncFnOnce(&EtcdClient) -> Result<T, etcd_client::Error>,
-    ) -> Result<T, ProbeError> {
-        let answer = async { call(self.session.quorum().await?).await };
-        match self.deadline.bound(self.call, answer).await {
-            Ok(answer) => Ok(answer),
-            Err(error) => {
-                let exact = self.session.explain(&error, self.deadline).await;
-                Err(exact.unwrap_or(error))
-            }
-        }
-    }
-
-    /// Returns the member list, as fresh as a linearizable read.
-    async fn members(&self) -> Result<Vec<ListedMember>, ApiError> {
-        let fresh = async {
-            probe::read(&self.session, self.deadline).await?;
-            probe::list(&self.session, self.deadline).await
-        };
-        fresh.await.map_err(|error| self.failed(&error))
-    }
-
-    /// Returns the id of the learner with this peer URL, if there is one already. Fails if a voter has the URL.
-    async fn adopt(&self, member: &TopologyMember) -> Result<Option<MemberId>, ApiError> {
-        let has_url = |listed: &&ListedMember| {
-            listed.peer_urls.iter().any(|url| member.peer_url.is_same_as(url))
-        };
-        let members = self.members().await?;
-        match members.iter().find(has_url) {
-            None => Ok(None),
-            Some(listed) if listed.is_learner => Ok(Some(listed.id)),
-            Some(listed) => {
-                let message = format!(
-                    "{} has the peer URL {} already and is a voter",
-                    listed.id, member.peer_url
-                );
-                Err(self.error(ApiErrorKind::Replan, message))
-            }
-        }
-    }
-
-    pub(super) fn failed(&self, error: &ProbeError) -> ApiError {
-        self.error(classify::api_kind(error), error.to_string())
-    }
-
-    pub(super) fn error(&self, kind: ApiErrorKind, message: impl Into<String>) -> ApiError {
-        ApiError::new(self.call, self.name.clone(), kind, message)
-    }
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ mod scheme;
 mod secret;
 mod snapshot;
 mod tls;
+mod via;
 mod wire;
 mod writes;
 

@@ -13,8 +13,8 @@ use crate::recovery::{ApiError, ApiErrorKind, Depth};
 use crate::snapshot::{Incoming, Sha256Digest, SnapshotError, SnapshotWriter, VerifiedSnapshot};
 use crate::topology::{ClusterId, MemberName};
 
-use super::change::{Via, session_in};
 use super::link::Deadline;
+use super::via::{Via, session_in};
 use super::{Client, Inner};
 
 /// The number of bytes that are collected before they are written. A message has only 32 KiB, and separate writes would

@@ -16,7 +16,7 @@ use tokio::time::{timeout, timeout_at};
 use crate::grpc::{Dial, Route, Suspect, Verified, tcp_to};
 use crate::health::{ProbeError, ProbeErrorKind as Kind};
 
-use super::members::{etcd_status, is_ready};
+use super::pod::{etcd_status, is_ready};
 use super::tunnel::Tunnel;
 
 /// The time in which only the pod's address is tried.

@@ -14,6 +14,7 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 use tracing::warn;
 
+use super::pod::ETCD;
 use crate::grpc::{Client, ClientError, ClientOptions, Renewal, Tls, TlsError};
 use crate::recovery::{Executor, RecoveryPolicy};
 use crate::topology::{Topology, TopologyError, TopologyMember};
@@ -26,9 +27,6 @@ const RENEW_EVERY: Duration = Duration::from_secs(5 * 60);
 
 /// The time limit for a call of the Kubernetes API.
 const API_PATIENCE: Duration = Duration::from_secs(30);
-
-/// The name of the `StatefulSet` that `HyperShift` makes, and of the container in its pods.
-pub(super) const ETCD: &str = "etcd";
 
 /// The etcd of one hosted cluster.
 #[derive(Clone)]

@@ -19,7 +19,7 @@ use crate::recovery::{ControlAction, ControlError, MemberControl, Replaceable, S
 use crate::time::after;
 use crate::topology::MemberName;
 
-use super::discovery::ETCD;
+use super::pod::{ETCD, etcd_status, is_ready};
 
 /// The init container that changes the member list when a member starts without data.
 const RESET_MEMBER: &str = "reset-member";
@@ -251,18 +251,6 @@ impl MemberControl for PodMembers {
 
 fn claim_name(member: &MemberName) -> String {
     format!("data-{member}")
-}
-
-pub(super) fn etcd_status(pod: &Pod) -> Option<&ContainerStatus> {
-    let statuses = pod.status.as_ref()?.container_statuses.as_ref()?;
-    statuses.iter().find(|status| status.name == ETCD)
-}
-
-/// Returns `true` if the kubelet gets answers from the member. After its node has died, a pod counts as ready for another
-/// minute.
-pub(super) fn is_ready(pod: &Pod) -> bool {
-    let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
-    conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
 }
 
 /// Returns the reason why a pod does not run, if it has nothing to do with the data. Replacing them would not help

@@ -31,6 +31,7 @@ mod access;
 mod discovery;
 mod lease;
 mod members;
+mod pod;
 mod repairer;
 mod tunnel;
 mod volumes;

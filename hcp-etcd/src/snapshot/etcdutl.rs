@@ -7,7 +7,8 @@ use std::process::{Command, Output, Stdio};
 use crate::version::parse;
 
 use super::VerifiedSnapshot;
-use super::restore::{RestoreError, RestoreMember};
+use super::restore_error::RestoreError;
+use super::restore_member::RestoreMember;
 
 /// The oldest version that can raise the revision.
 const OLDEST: [u32; 3] = [3, 5, 10];

@@ -29,6 +29,8 @@ mod key;
 mod member;
 mod read;
 mod restore;
+mod restore_error;
+mod restore_member;
 mod source;
 mod tree;
 mod usage;
@@ -49,9 +51,9 @@ pub use self::digest::{ParseDigestError, Sha256Digest};
 pub use self::error::{Place, Rule, SnapshotError};
 pub use self::member::SnapshotMember;
 pub use self::read::read;
-pub use self::restore::{
-    RestoreError, RestoreMember, RestoreOptions, Restored, raised_revision, restore, restore_with,
-};
+pub use self::restore::{RestoreOptions, Restored, raised_revision, restore, restore_with};
+pub use self::restore_error::RestoreError;
+pub use self::restore_member::RestoreMember;
 pub use self::usage::{EncryptionKey, PrefixUsage};
 pub use self::writer::SnapshotWriter;
 

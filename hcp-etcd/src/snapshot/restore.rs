@@ -10,12 +10,14 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
+use super::restore_error::RestoreError;
+use super::restore_member::RestoreMember;
 use crate::clock::{Clock, SystemClock};
 use crate::quorum::quorum_size;
 use crate::topology::{EtcdUrl, MemberName, TopologyError, check_urls, refuse_duplicate_names};
 
 use super::compare::{compaction, latest_revision};
-use super::error::{Fault, SnapshotError};
+use super::error::Fault;
 use super::etcdutl::Etcdutl;
 use super::member::SnapshotMember;
 use super::wal::writer_of;
@@ -35,19 +37,6 @@ const MEMBER: &str = "member";
 const PREPARED: &str = "restoring-";
 /// The beginning of the name of a directory that was `member` before.
 const OLD: &str = "member.old-";
-
-/// A member of the restored cluster.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct RestoreMember {
-    /// The member's name (`etcd --name`).
-    pub name: MemberName,
-    /// The URL for the other members (`etcd --initial-advertise-peer-urls`).
-    pub peer_url: EtcdUrl,
-    /// The member's data directory (`etcd --data-dir`). It may contain data, or be missing. The member must keep its
-    /// log there, too, so start it without `--wal-dir`.
-    pub data_dir: PathBuf,
-}
 
 /// The options of a restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,101 +65,6 @@ pub struct Restored {
     pub revision: u64,
     /// The old data of the members, including those from earlier restores. Delete them when the new cluster serves.
     pub old_data: Vec<PathBuf>,
-}
-
-/// An error of a restore. The message contains the remedy.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum RestoreError {
-    /// The members cannot form a cluster.
-    #[error(transparent)]
-    Members(#[from] TopologyError),
-    /// Only one member should be restored, but it is not in the list of members, or the time is missing.
-    #[error(
-        "{only} cannot be restored alone; give all members, and `began` the same time on every host"
-    )]
-    Alone {
-        /// The member.
-        only: MemberName,
-    },
-    /// Only a minority of the cluster should be restored. The others would still have the quorum, with other data.
-    #[error(
-        "{} would go on without the restored data; restore all members together, or, if those are gone for good, give \
-         the restored ones new names",
-        .others.join(" and ")
-    )]
-    Minority {
-        /// The names of the other members.
-        others: Vec<String>,
-    },
-    /// The snapshot cannot be used.
-    #[error(transparent)]
-    Snapshot(#[from] SnapshotError),
-    /// The program `etcdutl` is missing, has the wrong version, or failed.
-    #[error("{}: {problem}", .path.display())]
-    Etcdutl {
-        /// The program.
-        path: PathBuf,
-        /// The problem and the remedy.
-        problem: String,
-    },
-    /// A member is still running.
-    #[error("etcd runs on {}; stop all members, and restore again", .data_dir.display())]
-    Running {
-        /// The data directory of the member.
-        data_dir: PathBuf,
-    },
-    /// The member keeps its log in another directory.
-    #[error(
-        "etcd with the data in {} keeps its log elsewhere (--wal-dir), and would write that log over the restored data; \
-         move the log away, and start etcd without --wal-dir; if the log is lost, rename the directory `member`",
-        .data_dir.display()
-    )]
-    LogElsewhere {
-        /// The data directory of the member.
-        data_dir: PathBuf,
-    },
-    /// Another process is restoring the same member.
-    #[error(
-        "another restore writes to {}, or two members have that directory; wait for its end, or give each member its own",
-        .data_dir.display()
-    )]
-    Busy {
-        /// The data directory of the member.
-        data_dir: PathBuf,
-    },
-    /// A data directory contains the data of another member.
-    #[error(
-        "{} has the data of {found}, not of {member}; give each member its own directory, or move `member` out of this one",
-        .data_dir.display()
-    )]
-    Exchanged {
-        /// The directory.
-        data_dir: PathBuf,
-        /// The member that should be restored there.
-        member: MemberName,
-        /// The member that wrote the data.
-        found: MemberName,
-    },
-    /// The new data are wrong. The old data are still in place.
-    #[error("the data that etcdutl made for {member} {problem}; nothing was replaced")]
-    Unproved {
-        /// The member.
-        member: MemberName,
-        /// The problem.
-        problem: String,
-    },
-    /// The operating system refused an operation.
-    #[error("cannot {operation} {}; repair that, and restore again before you start a member", .path.display())]
-    Io {
-        /// The file or directory.
-        path: PathBuf,
-        /// The attempted operation, as a verb.
-        operation: &'static str,
-        /// The reason.
-        #[source]
-        source: io::Error,
-    },
 }
 
 /// Makes a new cluster from a snapshot: writes the data directories of **all** its members.
@@ -561,22 +455,6 @@ fn failed(operation: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Res
 fn crash_point() {
     #[cfg(test)]
     tests::crash_point();
-}
-
-impl RestoreMember {
-    /// Creates a member from text.
-    ///
-    /// # Errors
-    ///
-    /// [`TopologyError`] if etcd cannot use the name or the URL.
-    pub fn new(
-        name: &str,
-        peer_url: &str,
-        data_dir: impl Into<PathBuf>,
-    ) -> Result<Self, TopologyError> {
-        let (name, peer_url) = (MemberName::new(name)?, peer_url.parse()?);
-        Ok(Self { name, peer_url, data_dir: data_dir.into() })
-    }
 }
 
 impl Default for RestoreOptions {

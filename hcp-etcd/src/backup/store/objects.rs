@@ -17,9 +17,9 @@ use crate::clock::{Clock, SystemClock};
 use crate::snapshot::Sha256Digest;
 use crate::time::after;
 
-use super::manifest::{directory, stem, stem_of};
-use super::store::{make_private, unusable_file};
-use super::{Backup, BackupError, BackupStore};
+use super::{BackupStore, make_private, unusable_file};
+use crate::backup::manifest::{directory, stem, stem_of};
+use crate::backup::{Backup, BackupError};
 
 /// The number of bytes that are read and hashed at once.
 const PIECE: usize = 256 << 10;
@@ -204,7 +204,7 @@ impl BackupStore {
     }
 
     /// Deletes an object, if it is there.
-    pub(super) async fn delete_object(&self, path: &Path) -> Result<(), BackupError> {
+    pub(in crate::backup) async fn delete_object(&self, path: &Path) -> Result<(), BackupError> {
         let deleting = async {
             match self.objects.delete(path).await {
                 Err(Error::NotFound { .. }) => Ok(()),
@@ -215,7 +215,7 @@ impl BackupStore {
     }
 
     /// Returns the claim on the backup that was due at `slot`, or `None` if another replica has it.
-    pub(super) async fn claim(
+    pub(in crate::backup) async fn claim(
         &self,
         slot: Timestamp,
         cluster: &str,
@@ -287,8 +287,8 @@ mod tests {
 
     use object_store::memory::InMemory;
 
-    use super::super::retention::tests::backup;
     use super::*;
+    use crate::backup::retention::tests::backup;
 
     #[tokio::test]
     async fn a_copy_on_a_full_disk_is_no_copy() {

@@ -1,0 +1,102 @@
+//! The errors of a restore.
+
+use std::io;
+use std::path::PathBuf;
+
+use super::error::SnapshotError;
+use crate::topology::{MemberName, TopologyError};
+
+/// An error of a restore. The message contains the remedy.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum RestoreError {
+    /// The members cannot form a cluster.
+    #[error(transparent)]
+    Members(#[from] TopologyError),
+    /// Only one member should be restored, but it is not in the list of members, or the time is missing.
+    #[error(
+        "{only} cannot be restored alone; give all members, and `began` the same time on every host"
+    )]
+    Alone {
+        /// The member.
+        only: MemberName,
+    },
+    /// Only a minority of the cluster should be restored. The others would still have the quorum, with other data.
+    #[error(
+        "{} would go on without the restored data; restore all members together, or, if those are gone for good, give \
+         the restored ones new names",
+        .others.join(" and ")
+    )]
+    Minority {
+        /// The names of the other members.
+        others: Vec<String>,
+    },
+    /// The snapshot cannot be used.
+    #[error(transparent)]
+    Snapshot(#[from] SnapshotError),
+    /// The program `etcdutl` is missing, has the wrong version, or failed.
+    #[error("{}: {problem}", .path.display())]
+    Etcdutl {
+        /// The program.
+        path: PathBuf,
+        /// The problem and the remedy.
+        problem: String,
+    },
+    /// A member is still running.
+    #[error("etcd runs on {}; stop all members, and restore again", .data_dir.display())]
+    Running {
+        /// The data directory of the member.
+        data_dir: PathBuf,
+    },
+    /// The member keeps its log in another directory.
+    #[error(
+        "etcd with the data in {} keeps its log elsewhere (--wal-dir), and would write that log over the restored data; \
+         move the log away, and start etcd without --wal-dir; if the log is lost, rename the directory `member`",
+        .data_dir.display()
+    )]
+    LogElsewhere {
+        /// The data directory of the member.
+        data_dir: PathBuf,
+    },
+    /// Another process is restoring the same member.
+    #[error(
+        "another restore writes to {}, or two members have that directory; wait for its end, or give each member its own",
+        .data_dir.display()
+    )]
+    Busy {
+        /// The data directory of the member.
+        data_dir: PathBuf,
+    },
+    /// A data directory contains the data of another member.
+    #[error(
+        "{} has the data of {found}, not of {member}; give each member its own directory, or move `member` out of this one",
+        .data_dir.display()
+    )]
+    Exchanged {
+        /// The directory.
+        data_dir: PathBuf,
+        /// The member that should be restored there.
+        member: MemberName,
+        /// The member that wrote the data.
+        found: MemberName,
+    },
+    /// The new data are wrong. The old data are still in place.
+    #[error("the data that etcdutl made for {member} {problem}; nothing was replaced")]
+    Unproved {
+        /// The member.
+        member: MemberName,
+        /// The problem.
+        problem: String,
+    },
+    /// The operating system refused an operation.
+    #[error("cannot {operation} {}; repair that, and restore again before you start a member", .path.display())]
+    Io {
+        /// The file or directory.
+        path: PathBuf,
+        /// The attempted operation, as a verb.
+        operation: &'static str,
+        /// The reason.
+        #[source]
+        source: io::Error,
+    },
+}
