@@ -9,7 +9,6 @@ use ::kube::api::{
 };
 use ::kube::{Client, ResourceExt as _};
 use hcp_core::api::{NodePool, UpgradeType};
-use hcp_core::version::ReleaseVersion;
 use hcp_core::{CAPI_PAUSED, NODE_POOL};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
@@ -19,6 +18,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::error::unless_gone;
 use super::nodes::{has_drain, is_ready};
+use super::revision::{Revision, is_node_part};
 use super::status::is_reported;
 use super::{ControllerError, Machine, MachineProvider, Machines};
 use crate::drain::DrainState;
@@ -239,17 +239,21 @@ impl MachineProvider for ClusterApi {
             let is_unknown = in_place && machine.node.is_none() && vanished(object).is_some();
             let state = &mut machine.state;
             // The name of the release is only metadata, and no reason to replace a node.
-            if is_unknown || state.revision.rsplit('-').nth(1) == revision.rsplit('-').nth(1) {
-                state.revision = format!("{}-{}", parts(&revision).0, parts(&state.revision).1);
+            if is_unknown
+                || Revision(&state.revision).config_hash() == Revision(&revision).config_hash()
+            {
+                state.revision =
+                    Revision(&state.revision).with_node_part(Revision(&revision).node_part());
             }
             state.skip_repair |= has_health_check && (state.revision == revision || !has_strategy);
             if in_place {
-                state.old_machine = parts(&state.revision).1 != parts(&revision).1;
-                state.revision = parts(&state.revision).0.to_owned();
+                state.old_machine =
+                    Revision(&state.revision).machine_hash() != Revision(&revision).machine_hash();
+                state.revision = Revision(&state.revision).node_part().to_owned();
             }
             all.push(machine);
         }
-        let revision = if in_place { parts(&revision).0.to_owned() } else { revision };
+        let revision = if in_place { Revision(&revision).node_part().to_owned() } else { revision };
         Ok(Machines { revision, all, paused, kept, leaving })
     }
 
@@ -561,8 +565,7 @@ fn read_update(state: &mut Node, node: &KubeNode) {
     let (current, desired) = (annotation("currentConfig"), annotation("desiredConfig"));
     let started = node.annotations().get(UPDATE_STARTED);
     // A node that has registered again has lost the annotation, but its daemon still reports a release and a hash.
-    let is_ours = |name: &str| parts(name).0.parse::<ReleaseVersion>().is_ok();
-    if started.is_none() && !current.as_deref().is_some_and(is_ours) {
+    if started.is_none() && !current.as_deref().is_some_and(is_node_part) {
         return;
     }
     let progress = annotation("state");
@@ -578,7 +581,7 @@ fn read_update(state: &mut Node, node: &KubeNode) {
         state.updating = Some(Updating::new(to, started));
     }
     if let Some(current) = current {
-        state.revision = format!("{current}-{}", parts(&state.revision).1);
+        state.revision = Revision(&state.revision).with_node_part(&current);
     }
     if progress.as_deref() == Some("Degraded") {
         state.problem = annotation("reason");
@@ -604,11 +607,6 @@ fn revision(template: &Value) -> String {
         Some(release) => format!("{release}-{hashes}"),
         None => hashes,
     }
-}
-
-/// Splits a revision behind the hash of the configuration.
-fn parts(revision: &str) -> (&str, &str) {
-    revision.rsplit_once('-').unwrap_or((revision, ""))
 }
 
 fn hash(text: &str) -> String {

@@ -23,11 +23,12 @@ use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::conditions::Condition;
 use hcp_core::conditions::names::reasons::INVALID_PAUSED_UNTIL_VALUE;
 use hcp_core::pause::{PausedKind, effective_state};
-use hcp_core::{Finding, JsonPath, NODE_POOL, Severity, with_time_limit};
+use hcp_core::{NODE_POOL, with_time_limit};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
 use serde_json::{Value, json};
 
+use super::gate::{Constraints, gate};
 use super::lease::{Leadership, TERM};
 use super::machines::AnyProvider;
 use super::nodes::{self, Nodes, PARALLEL};
@@ -370,36 +371,17 @@ impl Controller {
         let objection =
             objection(pool, &machines.revision, now).filter(|_| observed.paused.is_none());
         observed.held = matches!(objection, Some(Objection::Refused(_)));
-        let mut plan = rollout::plan(&observed, &strategy, now);
-        if observed.paused.is_none() {
-            // Such a record must not count if a person cordons the node later.
-            let done = |it: &&Machine| it.state.deleting.is_none() && nodes.has_old_drain(it);
-            for Machine { state, .. } in machines.all.iter().filter(done) {
-                if plan.actions.iter().all(|action| action.node() != Some(&*state.name)) {
-                    plan.actions.push(Action::Uncordon { node: state.name.clone() });
-                }
-            }
-        }
-        if let Some(kept) = machines.kept.filter(|kept| *kept < observed.replicas) {
-            // Cluster API still has to remove the others. It may choose any, so no drain can rely on them.
-            plan.actions.retain(|it| matches!(it, Action::Uncordon { .. }));
-            (plan.wanted, plan.finished) = (kept as usize, false);
-        }
-        let doubt = match objection {
-            Some(Objection::Refused(why)) => Some((Severity::Warning, why)),
-            Some(Objection::Unanswered(severity, why)) => {
-                // The answer usually comes within seconds, so drains only stand still.
-                plan.actions
-                    .retain(|it| matches!(it, Action::Create { .. } | Action::Uncordon { .. }));
-                Some((severity, why))
-            }
-            None => disagreement(pool, machines.kept, &observed, now).filter(|_| plan.finished),
+        let stale = machines
+            .all
+            .iter()
+            .filter(|machine| machine.state.deleting.is_none() && nodes.has_old_drain(machine));
+        let constraints = Constraints {
+            stale_drains: stale.map(|machine| machine.state.name.clone()).collect(),
+            kept: machines.kept,
+            objection,
+            disagreement: disagreement(pool, machines.kept, &observed, now),
         };
-        if let Some((severity, why)) = doubt {
-            plan.finished = false;
-            let rule = RolloutRule::NotAccepted { why };
-            plan.findings.push(Finding::new(severity, JsonPath::root(), rule));
-        }
+        let mut plan = gate(rollout::plan(&observed, &strategy, now), &observed, constraints);
         let pending = status::pending(pool.conditions(), &mut plan, &observed, &strategy, now);
         let next = now.saturating_add(wait(&plan, &observed, now)).unwrap_or(now);
         plan.look_again = Some(plan.look_again.map_or(next, |time| time.min(next)));

@@ -28,11 +28,14 @@
 
 mod cluster_api;
 mod controller;
+mod drain_record;
 mod error;
+mod gate;
 mod lease;
 mod machines;
 mod nodes;
 mod objection;
+mod revision;
 mod status;
 
 pub use cluster_api::ClusterApi;

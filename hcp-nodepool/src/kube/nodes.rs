@@ -12,27 +12,12 @@ use k8s_openapi::api::core::v1::{Node as KubeNode, NodeCondition, Pod};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use serde_json::{Value, json};
 
+use super::drain_record::DrainRecord;
 use super::error::unless_gone;
 use super::{ControllerError, Machine, Machines};
 use crate::drain::{self, Drain, DrainState, PodStep, Step};
 use crate::rollout::{Node, OtherDrain};
 
-/// On a node that the controller drains: the start of the drain.
-const DRAIN_STARTED: &str = "hcp-nodepool/drain-started";
-/// On a node that the controller has drained: the end of the drain.
-const DRAIN_ENDED: &str = "hcp-nodepool/drain-ended";
-/// On a node that has got pods again after its drain: the first end of the drain. The soak time does not begin again for such pods.
-const DRAIN_FIRST_ENDED: &str = "hcp-nodepool/drain-first-ended";
-/// On a node that the controller drains: the time at which it last asked pods to leave, accurate to half a minute.
-const DRAIN_CONTINUED: &str = "hcp-nodepool/drain-continued";
-/// On a node that the controller drains: at that time, it asked for evictions that no budget forbade.
-const DRAIN_ASKED: &str = "hcp-nodepool/drain-asked";
-/// On a node that the controller drains: at that time, system pods still waited for the others.
-const DRAIN_HELD: &str = "hcp-nodepool/drain-held";
-/// On a node that the controller drains: somebody had cordoned the node before.
-const CORDONED_BEFORE: &str = "hcp-nodepool/cordoned-before";
-/// On a node that the controller has drained: its machine is being deleted.
-const MACHINE_DELETED: &str = "hcp-nodepool/machine-deleted";
 /// The label with the zone of a node.
 const ZONE: &str = "topology.kubernetes.io/zone";
 /// A node that is not ready so soon after it has joined has never been ready.
@@ -87,8 +72,9 @@ impl Nodes {
         while let Some((pods, name)) = lists.next().await {
             let Some(node) = nodes.all.get(&name) else { continue };
             let timeout = timeout.filter(|_| is_ours(&name));
-            let ended = time(node, DRAIN_ENDED);
-            let started = time(node, DRAIN_STARTED).zip(time(node, DRAIN_CONTINUED));
+            let record = DrainRecord(node);
+            let ended = record.ended();
+            let started = record.started().zip(record.continued());
             // The time begins when the first pod is asked to leave.
             let started = started.map_or(now, |(started, continued)| {
                 let until = ended.unwrap_or(now).min(now);
@@ -96,8 +82,7 @@ impl Nodes {
                 let took =
                     until.duration_since(drain::without_gap(started, continued, timeout, until));
                 // System pods get half of the timeout, even if somebody has set or shortened it meanwhile.
-                let most = timeout
-                    .filter(|it| it.is_positive() && node.annotations().contains_key(DRAIN_HELD));
+                let most = timeout.filter(|it| it.is_positive() && record.holds_system_pods());
                 now.saturating_sub(most.map_or(took, |it| took.min(it / 2))).unwrap_or(now)
             });
             let drain = match pods {
@@ -122,7 +107,7 @@ impl Nodes {
                     Drain { started, ends, ended: None, state, pods }
                 }
             };
-            let first = ended.map(|ended| time(node, DRAIN_FIRST_ENDED).unwrap_or(ended));
+            let first = ended.map(|ended| record.first_ended().unwrap_or(ended));
             nodes.drains.insert(name, Drain { ended: first, ..drain });
         }
         Ok(nodes)
@@ -139,7 +124,7 @@ impl Nodes {
     pub(super) async fn release(client: &Client, pool: &str) -> Result<(), ControllerError> {
         let of_pool = ListParams::default().labels(&format!("{NODE_POOL}={pool}"));
         let nodes = Self::list(client, &of_pool).await?;
-        let stays = |node: &KubeNode| !node.annotations().contains_key(MACHINE_DELETED);
+        let stays = |node: &KubeNode| !DrainRecord(node).is_machine_deleted();
         for (name, node) in nodes.all.iter().filter(|(_, node)| has_drain(node) && stays(node)) {
             nodes.undo(name, node).await?;
         }
@@ -180,8 +165,8 @@ impl Nodes {
         let other = |(name, node): (&String, &KubeNode)| {
             let drain =
                 self.drains.get(name).filter(|drain| !drain.is_over() && drain.ended.is_none());
-            let started = drain.map(|drain| time(node, DRAIN_STARTED).unwrap_or(drain.started));
-            let is_empty = is_cordoned(node) && node.annotations().contains_key(MACHINE_DELETED);
+            let started = drain.map(|drain| DrainRecord(node).started().unwrap_or(drain.started));
+            let is_empty = is_cordoned(node) && DrainRecord(node).is_machine_deleted();
             let leaving = machines.leaving.get(name).copied().filter(|_| !is_empty);
             let started = started.or(leaving)?;
             let zone = node.labels().get(ZONE).cloned().unwrap_or_default();
@@ -196,7 +181,7 @@ impl Nodes {
         let (name, node) = self.of(machine)?;
         // The drain of an earlier machine with the same node says nothing about this one.
         let is_earlier = |started| started < machine.state.created;
-        self.drains.get(name).filter(|_| !time(node, DRAIN_STARTED).is_some_and(is_earlier))
+        self.drains.get(name).filter(|_| !DrainRecord(node).started().is_some_and(is_earlier))
     }
 
     /// Returns `true` if the record of a drain is out of date: somebody has uncordoned the node, or the machine is new.
@@ -217,49 +202,35 @@ impl Nodes {
     ) -> Result<bool, ControllerError> {
         let Some((name, node)) = self.of(machine) else { return Ok(false) };
         // The clock of the API server may be ahead.
-        let after_creation = |started: Timestamp| started.max(machine.state.created).to_string();
+        let after_creation = |started: Timestamp| started.max(machine.state.created);
+        let record = DrainRecord(node);
         let mut evicted = Ok(());
         let annotations = match self.drain_of(machine) {
-            None => json!({
-                DRAIN_STARTED: after_creation(now),
-                DRAIN_CONTINUED: null,
-                DRAIN_ENDED: null,
-                DRAIN_FIRST_ENDED: null,
-                MACHINE_DELETED: null,
-                CORDONED_BEFORE: is_cordoned_by_others(node).then_some("true"),
-            }),
+            None => DrainRecord::begin(after_creation(now), is_cordoned_by_others(node)),
             Some(drain) if drain.is_over() => {
                 evicted = self.evict(drain.evictions().collect(), EVICTIONS, now).await;
-                json!({ DRAIN_ENDED: time(node, DRAIN_ENDED).unwrap_or(now).to_string() })
+                record.end(now)
             }
             Some(drain) => {
                 let gap =
                     drain::longest_gap(drain.ends.map(|end| end.duration_since(drain.started)));
                 let is_recent = |it: Timestamp| now.duration_since(it).abs() < gap / 2;
                 // KubeVirt refuses each request until it has moved the machine.
-                let is_slow = time(node, DRAIN_CONTINUED).is_some_and(|it| !is_recent(it))
+                let is_slow = record.continued().is_some_and(|it| !is_recent(it))
                     && drain.evictions().any(|pod| !pod.name.starts_with("virt-launcher-"));
                 let limit = if is_slow { SLOW_EVICTIONS } else { EVICTIONS };
                 evicted = self.evict(drain.evictions().collect(), limit, now).await;
                 // The timeout stands still while the requests cannot reach the pods.
                 if evicted.as_ref().is_err_and(is_unasked)
                     || drain.pods.is_empty()
-                    || time(node, DRAIN_CONTINUED).is_some_and(is_recent)
+                    || record.continued().is_some_and(is_recent)
                 {
                     return evicted.map(|()| true);
                 }
                 // The API server refuses these requests, but the webhook of an operator may wait for them.
                 let blocked = drain.pods.iter().filter(|pod| matches!(pod.step, Step::Blocked(_)));
                 let _ = self.evict(blocked.collect(), Duration::from_secs(1), now).await;
-                json!({
-                    DRAIN_STARTED: after_creation(drain.started),
-                    DRAIN_CONTINUED: now.to_string(),
-                    DRAIN_ASKED: drain.evictions().next().map(|_| "true"),
-                    DRAIN_HELD: drain.pods.iter().any(|pod| pod.step == Step::AfterOthers).then_some("true"),
-                    // The drain had timed out and has more time now, or a pod has ignored the cordon.
-                    DRAIN_ENDED: null,
-                    DRAIN_FIRST_ENDED: time(node, DRAIN_FIRST_ENDED).or(drain.ended).map(|it| it.to_string()),
-                })
+                record.progress(drain, after_creation(drain.started), now)
             }
         };
         match self.patch(name, node, true, &annotations).await {
@@ -290,14 +261,13 @@ impl Nodes {
         let (Some((name, node)), Some(_)) = (self.of(machine), self.drain_of(machine)) else {
             return Ok(());
         };
-        let ended = time(node, DRAIN_ENDED).unwrap_or(now).to_string();
-        self.patch(name, node, true, &json!({ DRAIN_ENDED: ended })).await
+        self.patch(name, node, true, &DrainRecord(node).end(now)).await
     }
 
     /// Records that a machine is being deleted, so that [`Self::release`] lets no pods onto its node.
     pub(super) async fn note_deletion(&self, machine: &Machine) -> Result<(), ControllerError> {
         let Some((name, _)) = self.of(machine) else { return Ok(()) };
-        let patch = Patch::Merge(json!({ "metadata": { "annotations": { MACHINE_DELETED: "" } } }));
+        let patch = Patch::Merge(json!({ "metadata": { "annotations": DrainRecord::deletion() } }));
         let nodes = Api::<KubeNode>::all(self.client.clone());
         let patched = nodes.patch_metadata(name, &PatchParams::default(), &patch).await;
         unless_gone(patched).map_err(ControllerError::api(format!("annotate node {name}")))
@@ -310,17 +280,7 @@ impl Nodes {
     }
 
     async fn undo(&self, name: &str, node: &KubeNode) -> Result<(), ControllerError> {
-        let removed = json!({
-            DRAIN_STARTED: null,
-            DRAIN_ASKED: null,
-            DRAIN_HELD: null,
-            DRAIN_CONTINUED: null,
-            DRAIN_ENDED: null,
-            DRAIN_FIRST_ENDED: null,
-            MACHINE_DELETED: null,
-            CORDONED_BEFORE: null,
-        });
-        self.patch(name, node, is_cordoned_by_others(node), &removed).await
+        self.patch(name, node, is_cordoned_by_others(node), &DrainRecord::removal()).await
     }
 
     /// Asks the API server to evict pods. A pod whose eviction it refuses does not hold up the others.
@@ -394,17 +354,11 @@ impl Nodes {
 fn has_unasked_pods(node: &KubeNode, drain: &Drain, pods: &[Pod], now: Timestamp) -> bool {
     let gap = drain::longest_gap(None) * 2;
     let is_later = |at: Timestamp| {
-        time(node, DRAIN_CONTINUED).is_some_and(|continued| at.duration_since(continued) > gap)
+        DrainRecord(node).continued().is_some_and(|continued| at.duration_since(continued) > gap)
     };
     let is_unasked = |it: &PodStep| match it.step {
         Step::Skip(_) => false,
-        Step::Evict
-            if [DRAIN_ENDED, DRAIN_ASKED]
-                .iter()
-                .all(|it| !node.annotations().contains_key(*it)) =>
-        {
-            true
-        }
+        Step::Evict if !DrainRecord(node).has_asked() => true,
         _ => pods
             .iter()
             .filter(|pod| pod.metadata.uid.as_ref() == Some(&it.uid))
@@ -469,7 +423,7 @@ fn ready(node: &KubeNode) -> Option<&NodeCondition> {
 
 /// Returns `true` if the controller has begun to drain the node.
 pub(super) fn has_drain(node: &KubeNode) -> bool {
-    node.annotations().contains_key(DRAIN_STARTED)
+    DrainRecord(node).exists()
 }
 
 fn is_cordoned(node: &KubeNode) -> bool {
@@ -478,17 +432,13 @@ fn is_cordoned(node: &KubeNode) -> bool {
 
 /// Returns `true` if the node is cordoned, and not only for a drain of the controller.
 fn is_cordoned_by_others(node: &KubeNode) -> bool {
-    is_cordoned(node) && (!has_drain(node) || node.annotations().contains_key(CORDONED_BEFORE))
-}
-
-/// Reads the time in an annotation, or returns `None` if there is none.
-fn time(node: &KubeNode, annotation: &str) -> Option<Timestamp> {
-    node.annotations().get(annotation)?.parse().ok()
+    is_cordoned(node) && (!has_drain(node) || DrainRecord(node).was_cordoned_before())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::kube::drain_record::*;
 
     #[test]
     fn only_a_job_that_comes_after_the_end_of_a_drain_is_ignored() {
@@ -523,7 +473,7 @@ mod tests {
                 .unwrap();
         assert!(is_cordoned(&node) && !is_cordoned_by_others(&node));
         let times = [DRAIN_STARTED, DRAIN_CONTINUED, DRAIN_ENDED]
-            .map(|name| time(&node, name).unwrap().to_string());
+            .map(|name| DrainRecord(&node).time(name).unwrap().to_string());
         assert_eq!(
             times,
             [

@@ -14,6 +14,7 @@ use hcp_core::upgrade::rollout::{
 use hcp_core::version::ReleaseVersion;
 use jiff::{SignedDuration, Timestamp};
 
+use super::revision::Revision;
 use crate::rollout::Observed;
 use crate::scale;
 
@@ -63,7 +64,7 @@ fn unwritten(pool: &NodePool, revision: &str) -> Option<String> {
     let waits =
         pool.spec.management.auto_repair == Some(true) && reached != Some(ConditionStatus::True);
     let wanted = ReleaseVersion::of_image(&pool.spec.release.image);
-    let written = revision.split('-').next().and_then(|it| it.parse::<ReleaseVersion>().ok());
+    let written = Revision(revision).release();
     let is_other = wanted.zip(written).is_some_and(|(wanted, written)| {
         wanted.to_string().split('-').next() != Some(&written.to_string())
     });

@@ -1,0 +1,126 @@
+//! [`DrainRecord`]: the stored form of a drain.
+
+use ::kube::ResourceExt as _;
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::Node as KubeNode;
+use serde_json::{Value, json};
+
+use crate::drain::{Drain, Step};
+
+/// On a node that the controller drains: the start of the drain.
+pub(super) const DRAIN_STARTED: &str = "hcp-nodepool/drain-started";
+/// On a node that the controller has drained: the end of the drain.
+pub(super) const DRAIN_ENDED: &str = "hcp-nodepool/drain-ended";
+/// On a node that has got pods again after its drain: the first end of the drain. The soak time does not begin again for such pods.
+pub(super) const DRAIN_FIRST_ENDED: &str = "hcp-nodepool/drain-first-ended";
+/// On a node that the controller drains: the time at which it last asked pods to leave, accurate to half a minute.
+pub(super) const DRAIN_CONTINUED: &str = "hcp-nodepool/drain-continued";
+/// On a node that the controller drains: at that time, it asked for evictions that no budget forbade.
+pub(super) const DRAIN_ASKED: &str = "hcp-nodepool/drain-asked";
+/// On a node that the controller drains: at that time, system pods still waited for the others.
+pub(super) const DRAIN_HELD: &str = "hcp-nodepool/drain-held";
+/// On a node that the controller drains: somebody had cordoned the node before.
+pub(super) const CORDONED_BEFORE: &str = "hcp-nodepool/cordoned-before";
+/// On a node that the controller has drained: its machine is being deleted.
+pub(super) const MACHINE_DELETED: &str = "hcp-nodepool/machine-deleted";
+
+/// The annotations in which the controller records the drain of a node. Changes are returned as merge patches of the annotations.
+#[derive(Clone, Copy)]
+pub(super) struct DrainRecord<'a>(pub(super) &'a KubeNode);
+
+impl DrainRecord<'_> {
+    pub(super) fn exists(self) -> bool {
+        self.has(DRAIN_STARTED)
+    }
+
+    pub(super) fn holds_system_pods(self) -> bool {
+        self.has(DRAIN_HELD)
+    }
+
+    pub(super) fn is_machine_deleted(self) -> bool {
+        self.has(MACHINE_DELETED)
+    }
+
+    pub(super) fn was_cordoned_before(self) -> bool {
+        self.has(CORDONED_BEFORE)
+    }
+
+    pub(super) fn started(self) -> Option<Timestamp> {
+        self.time(DRAIN_STARTED)
+    }
+
+    pub(super) fn continued(self) -> Option<Timestamp> {
+        self.time(DRAIN_CONTINUED)
+    }
+
+    pub(super) fn ended(self) -> Option<Timestamp> {
+        self.time(DRAIN_ENDED)
+    }
+
+    pub(super) fn first_ended(self) -> Option<Timestamp> {
+        self.time(DRAIN_FIRST_ENDED)
+    }
+
+    /// Returns `true` if the pods that no budget protects were asked to leave.
+    pub(super) fn has_asked(self) -> bool {
+        self.has(DRAIN_ASKED) || self.has(DRAIN_ENDED)
+    }
+
+    /// Returns the patch for the start of a drain.
+    pub(super) fn begin(started: Timestamp, was_cordoned: bool) -> Value {
+        json!({
+            DRAIN_STARTED: started.to_string(),
+            DRAIN_CONTINUED: null,
+            DRAIN_ENDED: null,
+            DRAIN_FIRST_ENDED: null,
+            MACHINE_DELETED: null,
+            CORDONED_BEFORE: was_cordoned.then_some("true"),
+        })
+    }
+
+    /// Returns the patch after pods were asked to leave.
+    pub(super) fn progress(self, drain: &Drain, started: Timestamp, now: Timestamp) -> Value {
+        json!({
+            DRAIN_STARTED: started.to_string(),
+            DRAIN_CONTINUED: now.to_string(),
+            DRAIN_ASKED: drain.evictions().next().map(|_| "true"),
+            DRAIN_HELD: drain.pods.iter().any(|pod| pod.step == Step::AfterOthers).then_some("true"),
+            // The drain had timed out and has more time now, or a pod has ignored the cordon.
+            DRAIN_ENDED: null,
+            DRAIN_FIRST_ENDED: self.first_ended().or(drain.ended).map(|time| time.to_string()),
+        })
+    }
+
+    /// Returns the patch for the end of a drain. An earlier end stays.
+    pub(super) fn end(self, now: Timestamp) -> Value {
+        json!({ DRAIN_ENDED: self.ended().unwrap_or(now).to_string() })
+    }
+
+    /// Returns the patch for the deletion of the machine.
+    pub(super) fn deletion() -> Value {
+        json!({ MACHINE_DELETED: "" })
+    }
+
+    /// Returns the patch that removes the record.
+    pub(super) fn removal() -> Value {
+        json!({
+            DRAIN_STARTED: null,
+            DRAIN_ASKED: null,
+            DRAIN_HELD: null,
+            DRAIN_CONTINUED: null,
+            DRAIN_ENDED: null,
+            DRAIN_FIRST_ENDED: null,
+            MACHINE_DELETED: null,
+            CORDONED_BEFORE: null,
+        })
+    }
+
+    /// Reads the time in an annotation, or returns `None` if there is none.
+    pub(super) fn time(self, annotation: &str) -> Option<Timestamp> {
+        self.0.annotations().get(annotation)?.parse().ok()
+    }
+
+    fn has(self, annotation: &str) -> bool {
+        self.0.annotations().contains_key(annotation)
+    }
+}
