@@ -59,14 +59,17 @@
 
 mod config;
 pub mod drain;
+mod hash;
 #[cfg(feature = "kube")]
 pub mod kube;
+mod node_inputs;
 mod preview;
 pub mod rollout;
 pub mod scale;
 pub mod simulate;
 mod tuning;
 
-pub use config::{ConfigError, Manifests, config_hash, hypershift_hash};
+pub use config::{ConfigError, Manifests, hypershift_hash};
+pub use hash::config_hash;
 pub use preview::{Change, Effect, Preview, preview};
 pub use tuning::{PoolTuning, TuningRule, check_tuning};

@@ -6,7 +6,8 @@ use hcp_core::JsonPath;
 use hcp_core::api::NodePool;
 use kube_core::ResourceExt as _;
 
-use crate::config::{ConfigError, Manifests, Object, Reach, is_renamed};
+use crate::config::{ConfigError, Manifests, Object, Reach};
+use crate::node_inputs::is_renamed;
 use crate::rollout::{Strategy, StrategyError, Update};
 use crate::scale::REPLICAS;
 use crate::tuning::has_rule_for_all;

@@ -9,8 +9,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::ConfigError;
-use super::fields::{self, Field};
-use super::object::Object;
+use super::fields;
+use super::object::{Field, Object};
 
 /// A manifest in a `ConfigMap`.
 #[derive(Clone, Debug)]

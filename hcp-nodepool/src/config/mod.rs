@@ -1,8 +1,8 @@
 //! The objects that decide what runs on the nodes of a pool.
 
 mod document;
-mod fields;
-mod hash;
+pub(crate) mod fields;
+mod hypershift_hash;
 mod object;
 
 use std::collections::BTreeMap;
@@ -15,8 +15,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use crate::rollout::StrategyError;
 
 pub(crate) use document::Document;
-pub(crate) use fields::is_renamed;
-pub use hash::{config_hash, hypershift_hash};
+pub use hypershift_hash::hypershift_hash;
 pub(crate) use object::{Object, Reach};
 
 /// On a `ConfigMap` of a control plane's namespace: machine configuration that every node gets.
@@ -36,7 +35,7 @@ pub struct Manifests {
     /// why a pool rolled that nobody touched.
     pub config_maps: Vec<ConfigMap>,
     /// The public SSH keys in base64, by the namespace and the name of their `Secret`.
-    ssh_keys: BTreeMap<(String, String), String>,
+    pub(crate) ssh_keys: BTreeMap<(String, String), String>,
 }
 
 /// Configuration that cannot be read. `HyperShift` does not roll out such configuration either.

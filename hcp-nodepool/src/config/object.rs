@@ -5,7 +5,17 @@ use std::collections::BTreeSet;
 use hcp_core::{JsonPath, Step};
 use serde_json::{Map, Value};
 
-use super::fields::Field;
+/// A field of an object, with everything below it that no earlier field of the table covers.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Field {
+    /// A JSON pointer.
+    pub(super) at: &'static str,
+    /// The name for people, if it is not the path.
+    pub(super) name: Option<&'static str>,
+    pub(super) reach: Reach,
+    /// Nulls and empty values count, because HyperShift hashes them.
+    pub(super) exact: bool,
+}
 
 /// The reason why a changed field leads to a rollout, or why it does not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,7 +72,7 @@ impl Object {
     }
 
     /// The fields that a rollout brings to existing nodes, by their places.
-    pub(super) fn effective(&self, in_place: bool) -> Map<String, Value> {
+    pub(crate) fn effective(&self, in_place: bool) -> Map<String, Value> {
         let is_effective = |reach| match reach {
             Reach::Config => true,
             Reach::Machine => !in_place,

@@ -6,7 +6,7 @@ use hcp_core::api::{NodePool, UpgradeType};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::{ConfigError, Manifests};
+use crate::config::{ConfigError, Manifests};
 
 /// Returns the hash of everything that a rollout brings to the nodes of a pool, as 64 hexadecimal digits.
 ///
@@ -30,24 +30,6 @@ pub fn config_hash(manifests: &Manifests, pool: &NodePool) -> Result<String, Con
     }
     hashes.sort_unstable();
     Ok(digest(&Value::from(hashes)))
-}
-
-/// Returns the hash that `HyperShift` makes of these texts: FNV-1a with 32 bits, as eight hexadecimal digits.
-///
-/// The name of the Secret `user-data-<pool>-<hash>` comes from six texts: machine configuration, version, name of the pull
-/// secret, name of the trust bundle, global configuration, and RHEL stream. HyperShift joins them without separators, so
-/// different inputs may have equal hashes. Use [`config_hash`] for decisions.
-///
-/// ```
-/// let parts = ["test config", "4.7.0", "pull-secret", "trust-bundle", "global config", ""];
-/// assert_eq!(hcp_nodepool::hypershift_hash(&parts), "bb196408");
-/// ```
-#[must_use]
-pub fn hypershift_hash(parts: &[&str]) -> String {
-    let bytes = parts.iter().flat_map(|part| part.bytes());
-    let hash = bytes
-        .fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
-    format!("{hash:08x}")
 }
 
 fn digest(value: &Value) -> String {
