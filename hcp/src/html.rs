@@ -1,15 +1,14 @@
 //! Pages for people: tables without scripts.
 
-use std::fmt::{self, Write as _};
+use std::fmt;
+
+use maud::{Markup, html};
 
 /// The highest number of rows in a table.
 const ROWS: usize = 1000;
 
-/// A text with the special characters of HTML escaped.
-pub(crate) struct Html<'a>(pub(crate) &'a str);
-
 /// The beginning of a page that needs no other file and no script.
-pub(crate) const HEAD: &str = r#"<!doctype html>
+const HEAD: &str = r#"<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
@@ -23,40 +22,31 @@ h2 { margin-top: 2em } .good { color: #2a7a2a }
 </style>
 "#;
 
-/// Writes a table with its title and the number of its rows. Each row begins in its first cell.
-pub(crate) fn write_table<T, const N: usize>(
-    f: &mut fmt::Formatter<'_>,
-    title: &str,
-    columns: [&str; N],
-    rows: &[T],
-    write_row: impl Fn(&mut fmt::Formatter<'_>, &T) -> fmt::Result,
-) -> fmt::Result {
-    writeln!(f, "<h2>{title}: {}</h2>", rows.len())?;
-    if rows.is_empty() {
-        return writeln!(f, "<p class=\"good\">None.</p>");
-    }
-    writeln!(f, "<table><tr><th>{}", columns.join("<th>"))?;
-    for row in rows.iter().take(ROWS) {
-        f.write_str("<tr><td>")?;
-        write_row(f, row)?;
-        f.write_char('\n')?;
-    }
-    f.write_str("</table>\n")?;
-    match rows.len().checked_sub(ROWS) {
-        None | Some(0) => Ok(()),
-        Some(more) => writeln!(f, "<p>… and {more} more.</p>"),
-    }
+/// Writes a whole page.
+pub(crate) fn write_page(f: &mut fmt::Formatter<'_>, title: &str, body: &Markup) -> fmt::Result {
+    let page = html! { title { (title) } "\n" h1 { (title) } "\n" (body) };
+    // Maud escapes all special characters but the apostrophe. Its own markup has none.
+    write!(f, "{HEAD}{}", page.into_string().replace('\'', "&#39;"))
 }
 
-impl fmt::Display for Html<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.chars().try_for_each(|c| match c {
-            '&' => f.write_str("&amp;"),
-            '<' => f.write_str("&lt;"),
-            '>' => f.write_str("&gt;"),
-            '"' => f.write_str("&quot;"),
-            '\'' => f.write_str("&#39;"),
-            _ => f.write_char(c),
-        })
+/// Returns a table with its title and the number of its rows. Each row is one line, without the optional end tags.
+pub(crate) fn table<T>(
+    title: &str,
+    columns: &[&str],
+    rows: &[T],
+    cells: impl Fn(&T) -> Markup,
+) -> Markup {
+    html! {
+        h2 { (title) ": " (rows.len()) } "\n"
+        @if rows.is_empty() {
+            p.good { "None." }
+        } @else {
+            table {
+                tr; @for column in columns { th; (column) } "\n"
+                @for row in rows.iter().take(ROWS) { tr; (cells(row)) "\n" }
+            }
+        }
+        "\n"
+        @if rows.len() > ROWS { p { "… and " (rows.len() - ROWS) " more." } "\n" }
     }
 }

@@ -32,11 +32,15 @@
 //! What fails is started again after a pause, and the status page names the reason.
 
 mod admin;
+mod attention;
 mod board;
+mod etcd;
 mod operators;
 mod page;
 mod pools;
+mod problem;
 mod proxy;
+mod row;
 mod task;
 mod volumes;
 
@@ -52,9 +56,9 @@ use futures_util::stream::{BoxStream, select, unfold};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
 use hcp_core::api::{EtcdManagementType, HostedCluster};
 use hcp_core::{control_plane_namespace, kube, with_time_limit};
-use hcp_etcd::backup::{BackupStore, Backups, Schedule};
-use hcp_etcd::kube::{Access, HostedEtcd};
-use hcp_etcd::{EtcdMetrics, Monitor};
+use hcp_etcd::EtcdMetrics;
+use hcp_etcd::backup::{BackupStore, Schedule};
+use hcp_etcd::kube::Access;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, ListParams};
 use kube::config::{Config, KubeConfigOptions, Kubeconfig};
@@ -72,16 +76,18 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use self::board::{Attention, Board};
+use self::etcd::EtcdTask;
+use self::problem::Scope;
 use self::task::{Error, Work, supervise};
 
 /// The pause between two questions to the Kubernetes API, and the longest time for the answer.
 const HEARTBEAT: Duration = Duration::from_secs(15);
 /// The time in which the Kubernetes API must answer. It gives up a request at this time itself.
-const ANSWER: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between a failed watch and the next list of all its objects.
-const RELIST: Duration = Duration::from_secs(5);
+const RELIST_DELAY: Duration = Duration::from_secs(5);
 /// The time for tasks to end when the process must.
-const GOODBYE: Duration = Duration::from_secs(20);
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);
 
 /// The number of clusters that replace etcd members at the same time. If more need it, they probably have a common cause, such as a
 /// storage outage, and new volumes would not help.
@@ -126,7 +132,7 @@ impl Runtime {
         }
     }
 
-    /// Repairs the etcd of each cluster, as [`Monitor`] does. Snapshots go to a directory below `directory`. At most ten clusters
+    /// Repairs the etcd of each cluster, as [`Monitor`](hcp_etcd::Monitor) does. Snapshots go to a directory below `directory`. At most ten clusters
     /// replace members at the same time.
     #[must_use]
     pub fn with_etcd_repairs(mut self, directory: impl Into<PathBuf>) -> Self {
@@ -141,7 +147,7 @@ impl Runtime {
         self
     }
 
-    /// Backs up the etcd of each cluster, as [`Backups`] does. The name of a cluster in the store is such as `clusters/prod`.
+    /// Backs up the etcd of each cluster, as [`Backups`](hcp_etcd::backup::Backups) does. The name of a cluster in the store is such as `clusters/prod`.
     ///
     /// No backups are taken while a runbook has paused the cluster. The source of a move has outdated data then.
     #[must_use]
@@ -188,7 +194,7 @@ impl Runtime {
 
     async fn work(mut self, admin: TcpListener, stop: CancellationToken) {
         // A task that waits for ever would look healthy.
-        self.client = with_time_limit(&self.client, ANSWER);
+        self.client = with_time_limit(&self.client, REQUEST_TIMEOUT);
         let client = self.client.clone();
         self = self.with_task("Kubernetes API", move |stop| ask_forever(client.clone(), stop));
         let metrics = EtcdMetrics::register(self.registry.sub_registry_with_prefix("etcd"));
@@ -205,11 +211,18 @@ impl Runtime {
         let pools = watch(self.client.clone(), pools, Arc::clone(&board)).reflect(pool_writer);
         let listener = Arc::clone(&board);
         let pools = pools.inspect_ok(move |event| listener.pass_on(event));
-        let mut changes = select(outcomes("hosted clusters", all), outcomes("node pools", pools));
+        let mut changes =
+            select(outcomes(Scope::ClusterWatch, all), outcomes(Scope::PoolWatch, pools));
 
         let mut tasks = JoinSet::new();
         for (name, work) in std::mem::take(&mut self.tasks) {
-            tasks.spawn(supervise(Arc::clone(&board), String::new(), name, stop.clone(), work));
+            tasks.spawn(supervise(
+                Arc::clone(&board),
+                String::new(),
+                Scope::Task(name),
+                stop.clone(),
+                work,
+            ));
         }
         let serving = admin::serve(admin, Arc::clone(&board), registry, stop.clone());
         tasks.spawn(serving);
@@ -217,11 +230,11 @@ impl Runtime {
         loop {
             tokio::select! {
                 () = stop.cancelled() => break,
-                Some((what, error)) = changes.next() => {
+                Some((scope, error)) = changes.next() => {
                     let problem = error.map(|error| format!("cannot be read: {error}"));
-                    board.report("", what, problem);
+                    board.report("", &scope, problem);
                     // A node pool starts and ends no tasks. There are many, and they change often.
-                    if what == "hosted clusters" {
+                    if scope == Scope::ClusterWatch {
                         let clusters = clusters.state();
                         self.follow(&clusters, &mut known, &board, &metrics, &mut tasks, &stop);
                     }
@@ -230,7 +243,7 @@ impl Runtime {
             }
         }
         // Dropping the set ends those that do not listen.
-        let _ = timeout(GOODBYE, async { while tasks.join_next().await.is_some() {} }).await;
+        let _ = timeout(SHUTDOWN_GRACE, async { while tasks.join_next().await.is_some() {} }).await;
     }
 
     /// Starts the tasks of new clusters, and ends those of clusters that are gone.
@@ -256,14 +269,14 @@ impl Runtime {
             stays
         });
         for object in clusters {
-            let (id, name) = (id(object), object.name_any());
+            let id = id(object);
+            let name = object.name_any();
             let namespace = control_plane_namespace(&object.namespace().unwrap_or_default(), &name);
             let (false, Ok(namespace)) = (known.contains_key(&id), namespace) else { continue };
             let stop = stop.child_token();
             let cluster = Cluster { id: id.clone(), object: Arc::clone(object), namespace };
-            for (name, work) in self.tasks_of(&cluster, board, metrics) {
-                let (board, name) = (Arc::clone(board), name.to_owned());
-                tasks.spawn(supervise(board, id.clone(), name, stop.clone(), work));
+            for (scope, work) in self.tasks_of(&cluster, board, metrics) {
+                tasks.spawn(supervise(Arc::clone(board), id.clone(), scope, stop.clone(), work));
             }
             known.insert(id, (object.uid().unwrap_or_default(), stop));
         }
@@ -274,70 +287,26 @@ impl Runtime {
         cluster: &Cluster,
         board: &Arc<Board>,
         metrics: &EtcdMetrics,
-    ) -> Vec<(&'static str, Work)> {
+    ) -> Vec<(Scope, Work)> {
         let mut all = Vec::new();
         let client = &self.client;
-        let access = self.access;
         // Somebody else runs an unmanaged etcd.
         let etcd = cluster.object.spec.etcd.as_ref();
-        let has_etcd = etcd.is_none_or(|it| it.management_type != EtcdManagementType::Unmanaged);
-        if let Some(directory) = self.repairs.as_ref().filter(|_| has_etcd) {
-            let parts = (client.clone(), cluster.clone(), directory.clone());
-            let (board, metrics) = (Arc::clone(board), metrics.clone());
+        let has_etcd =
+            etcd.is_none_or(|etcd| etcd.management_type != EtcdManagementType::Unmanaged);
+        let task = EtcdTask {
+            client: client.clone(),
+            cluster: cluster.clone(),
+            access: self.access,
+            board: Arc::clone(board),
+            metrics: metrics.clone(),
+        };
+        if has_etcd && let Some(directory) = &self.repairs {
             let permits = Arc::clone(&self.replacements);
-            let work: Work = Arc::new(move |stop| {
-                let ((client, cluster, directory), board) = (parts.clone(), Arc::clone(&board));
-                let (metrics, permits) = (metrics.clone(), Arc::clone(&permits));
-                Box::pin(async move {
-                    let etcd = HostedEtcd::of_namespace(&client, &cluster.namespace)
-                        .await?
-                        .with_access(access);
-                    let executor = etcd.executor(directory)?.with_permits(permits);
-                    let monitor = Monitor::recovering(executor).with_metrics(&metrics);
-                    board.watch_etcd(&cluster.id, monitor.subscribe());
-                    tokio::select! {
-                        () = monitor.run(stop) => {}
-                        () = board.follow_repairer(&cluster.id, &etcd) => {}
-                    }
-                    Ok(())
-                })
-            });
-            all.push(("etcd", work));
+            all.push((Scope::Etcd, task.clone().repairs(directory.clone(), permits)));
         }
-        if let Some((store, schedule)) = self.backups.as_ref().filter(|_| has_etcd) {
-            let parts = (client.clone(), cluster.clone(), store.clone(), *schedule);
-            let (board, metrics) = (Arc::clone(board), metrics.clone());
-            let work: Work = Arc::new(move |stop| {
-                let ((client, cluster, store, schedule), board) =
-                    (parts.clone(), Arc::clone(&board));
-                let metrics = metrics.clone();
-                Box::pin(async move {
-                    if stop
-                        .run_until_cancelled(board.until_runbook(&cluster.object, false))
-                        .await
-                        .is_none()
-                    {
-                        return Ok(());
-                    }
-                    let etcd = HostedEtcd::of_namespace(&client, &cluster.namespace)
-                        .await?
-                        .with_access(access);
-                    let backups = Backups::new(store, cluster.id.clone(), etcd.client()?)
-                        .with_schedule(schedule)
-                        .with_metrics(&metrics);
-                    board.watch_backups(&cluster.id, &backups);
-                    let stop = stop.child_token();
-                    let mut run = Box::pin(backups.run(stop.clone()));
-                    tokio::select! {
-                        biased;
-                        () = board.until_runbook(&cluster.object, true) => stop.cancel(),
-                        () = &mut run => return Ok(()),
-                    }
-                    run.await;
-                    Err("none are taken during a runbook; finish it, or undo it".into())
-                })
-            });
-            all.push(("backups", work));
+        if has_etcd && let Some((store, schedule)) = &self.backups {
+            all.push((Scope::BackupScheduler, task.backups(store.clone(), *schedule)));
         }
         if self.node_pools {
             let parts = (client.clone(), cluster.clone(), Arc::clone(board));
@@ -348,7 +317,7 @@ impl Runtime {
                     stop.run_until_cancelled(working).await.unwrap_or(Ok(()))
                 })
             });
-            all.push(("node pools", work));
+            all.push((Scope::PoolController, work));
         }
         all
     }
@@ -356,20 +325,20 @@ impl Runtime {
 
 /// Returns the error of each event that ends a request. Every attempt begins with `Init`, also one that fails.
 fn outcomes<K: Send + 'static>(
-    what: &'static str,
+    scope: Scope,
     events: impl Stream<Item = watcher::Result<Event<K>>> + Send + 'static,
-) -> BoxStream<'static, (&'static str, Option<watcher::Error>)> {
+) -> BoxStream<'static, (Scope, Option<watcher::Error>)> {
     let ends =
         events.try_filter(|event| ready(!matches!(event, Event::Init | Event::InitApply(_))));
     let outcomes = unfold(ends.boxed(), move |mut ends| async move {
         // A watch that works again reports nothing until an object changes. One that fails repeats its error sooner than this.
-        let error = match timeout(2 * ANSWER, ends.next()).await {
+        let error = match timeout(2 * REQUEST_TIMEOUT, ends.next()).await {
             Ok(end) => end?.err(),
             Err(_quiet) => None,
         };
-        Some(((what, error), ends))
+        Some((error, ends))
     });
-    outcomes.boxed()
+    outcomes.map(move |error| (scope.clone(), error)).boxed()
 }
 
 /// Watches all objects of a kind. An object that cannot be read is reported, and does not hide the others.
@@ -383,16 +352,11 @@ where
 {
     let listener = Arc::clone(&board);
     let read = move |object: DeserializeGuard<K>, exists: bool| {
-        let name = format!(
-            "{} {}/{}",
-            K::kind(&()),
-            object.namespace().unwrap_or_default(),
-            object.name_any()
-        );
+        let name = format!("{}/{}", object.namespace().unwrap_or_default(), object.name_any());
         let error = object.0.as_ref().err().filter(|_| exists);
         board.report(
             "",
-            &name,
+            &Scope::Object { kind: K::kind(&()).into_owned(), name },
             error.map(|it| format!("cannot be read: {}; correct the object", it.error)),
         );
         // The last readable version must leave the store.
@@ -405,7 +369,7 @@ where
     let events = unfold((Some(start()), start), async |(events, start)| {
         if events.is_none() {
             // The backoff of kube would begin again with each `Init`.
-            sleep(RELIST).await;
+            sleep(RELIST_DELAY).await;
         }
         let mut events = events.unwrap_or_else(&start);
         let event = events.next().await?;
@@ -416,7 +380,7 @@ where
         ready(Ok(match event {
             Event::Init => {
                 // An object that could not be read may be gone by now.
-                listener.forget_own(&format!("{} ", K::kind(&())));
+                listener.forget_objects(&K::kind(&()));
                 Some(Event::Init)
             }
             Event::InitDone => Some(Event::InitDone),

@@ -3,10 +3,11 @@
 use std::cmp::Reverse;
 use std::fmt;
 
+use maud::{Markup, html};
 use serde_json::Value;
 
 use super::Gap;
-use crate::html::{HEAD, Html, write_table};
+use crate::html::{table, write_page};
 
 /// The highest number of characters of a message.
 const MESSAGE: usize = 600;
@@ -178,29 +179,34 @@ pub(super) struct Page<'a> {
     pub(super) gaps: &'a [Gap],
 }
 
+impl Page<'_> {
+    fn findings_table(&self, which: Table, title: &str) -> Markup {
+        let mut rows: Vec<_> = self.findings.iter().filter(|row| row.table == which).collect();
+        rows.sort_by_key(|row| (row.is_minor, Reverse(&row.since), &row.object));
+        table(title, &["Object", "State", "Time", "Message"], &rows, |row| {
+            html! {
+                td; a href=(row.place) { (row.object) }
+                td; (row.state)
+                td; (row.since)
+                td; (row.message.chars().take(MESSAGE).collect::<String>())
+            }
+        })
+    }
+}
+
 impl fmt::Display for Page<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (title, summary) = (Html(self.title), Html(self.summary));
-        write!(f, "{HEAD}<title>{title}</title>\n<h1>{title}</h1>\n<p>{summary} ")?;
-        writeln!(f, "<a href=\".\">All files</a></p>")?;
-        for (table, title) in [
-            (Table::Conditions, "Conditions that are not as they should be"),
-            (Table::Pods, "Pods that are not ready or were restarted"),
-            (Table::Events, "Warning events"),
-        ] {
-            let mut found: Vec<_> = self.findings.iter().filter(|it| it.table == table).collect();
-            found.sort_by_key(|it| (it.is_minor, Reverse(&it.since), &it.object));
-            write_table(f, title, ["Object", "State", "Time", "Message"], &found, |f, it| {
-                let message: String = it.message.chars().take(MESSAGE).collect();
-                let (place, object, state) = (Html(&it.place), Html(&it.object), Html(&it.state));
-                write!(f, "<a href=\"{place}\">{object}</a><td>{state}")?;
-                write!(f, "<td>{}<td>{}", Html(&it.since), Html(&message))
-            })?;
-        }
-        let gaps: Vec<_> = self.gaps.iter().collect();
-        write_table(f, "Not collected", ["What", "Why"], &gaps, |f, gap| {
-            write!(f, "{}<td>{}", Html(&gap.what), Html(&gap.why))
-        })
+        let body = html! {
+            p { (self.summary) " " a href="." { "All files" } } "\n"
+            (self.findings_table(Table::Conditions, "Conditions that are not as they should be"))
+            (self.findings_table(Table::Pods, "Pods that are not ready or were restarted"))
+            (self.findings_table(Table::Events, "Warning events"))
+            (table("Not collected", &["What", "Why"], self.gaps, |gap| html! {
+                td; (gap.what)
+                td; (gap.why)
+            }))
+        };
+        write_page(f, self.title, &body)
     }
 }
 

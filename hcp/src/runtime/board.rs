@@ -21,8 +21,11 @@ use prometheus_client::metrics::MetricType;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
+use super::attention::{self, is_in_runbook};
 use super::id;
-use super::page::{Page, Row, is_in_runbook};
+use super::page::Page;
+use super::problem::{Problem, Scope};
+use super::row::Row;
 use crate::causes::causes;
 
 /// The state of all hosted clusters.
@@ -44,7 +47,20 @@ struct Notes {
     /// Gets each node pool of the cluster that changes.
     pools: Option<UnboundedSender<ObjectRef<NodePool>>>,
     /// The problem of each task that does not work.
-    problems: BTreeMap<String, String>,
+    problems: BTreeMap<Scope, String>,
+}
+
+impl Notes {
+    /// Returns the problems of the tasks, in alphabetical order.
+    fn failures(&self) -> Vec<Problem> {
+        let mut failures: Vec<_> = self
+            .problems
+            .iter()
+            .map(|(scope, text)| Problem::failure(scope.clone(), text))
+            .collect();
+        failures.sort_by_cached_key(|failure| failure.scope.to_string());
+        failures
+    }
 }
 
 impl Board {
@@ -61,12 +77,12 @@ impl Board {
     }
 
     /// Notes the problem of a task, or that it has none.
-    pub(super) fn report(&self, cluster: &str, task: &str, problem: Option<String>) {
+    pub(super) fn report(&self, cluster: &str, scope: &Scope, problem: Option<String>) {
         let mut notes = self.notes();
         let problems = &mut notes.entry(cluster.to_owned()).or_default().problems;
         match problem {
-            Some(problem) => drop(problems.insert(task.to_owned(), problem)),
-            None => drop(problems.remove(task)),
+            Some(problem) => drop(problems.insert(scope.clone(), problem)),
+            None => drop(problems.remove(scope)),
         }
     }
 
@@ -140,10 +156,14 @@ impl Board {
         self.notes().remove(cluster);
     }
 
-    /// Forgets the problems of the process whose names begin like this.
-    pub(super) fn forget_own(&self, start: &str) {
+    /// Forgets the problems of all objects of a kind.
+    pub(super) fn forget_objects(&self, of_kind: &str) {
         let mut notes = self.notes();
-        notes.entry(String::new()).or_default().problems.retain(|it, _| !it.starts_with(start));
+        notes
+            .entry(String::new())
+            .or_default()
+            .problems
+            .retain(|scope, _| !matches!(scope, Scope::Object { kind, .. } if kind == of_kind));
     }
 
     /// Notes the control-plane namespaces whose operator does not run.
@@ -171,9 +191,8 @@ impl Board {
             let mut row = Row::new(&cluster, &pools.remove(&id).unwrap_or_default(), now);
             let own = cluster.namespace().unwrap_or_default();
             let plane = control_plane_namespace(&own, &cluster.name_any());
-            row.attention.extend(plane.ok().filter(|it| unattended.contains(it)).map(|plane| {
-                format!("control-plane operator: has no ready pod in {plane}, so the API may be down although the conditions are good; look at the pods there")
-            }));
+            let plane = plane.ok().filter(|plane| unattended.contains(plane));
+            row.problems.extend(plane.as_deref().map(attention::unattended));
             let Some(notes) = notes.get(&id) else { return row };
             if let Some(report) = notes.etcd.as_ref().and_then(|reports| reports.borrow().clone()) {
                 row.set_etcd(&report, notes.repairer);
@@ -181,23 +200,18 @@ impl Board {
             if let (Some(schedule), Some(newest)) = (&self.schedule, &notes.backup) {
                 row.set_backup(newest.borrow().as_ref(), schedule, now);
             }
-            let problem = notes.backup_problem.as_ref().and_then(|it| it.borrow().clone());
-            row.attention.extend(problem.map(|error| format!("backup: {}", causes(&*error))));
-            for (task, problem) in &notes.problems {
-                // A node pool may have its problem in a condition, too.
-                if row.attention.iter().all(|it| !it.starts_with(task) || !it.contains(problem)) {
-                    row.attention.push(format!("{task}: {problem}"));
-                }
+            let problem = notes.backup_problem.as_ref().and_then(|error| error.borrow().clone());
+            row.problems
+                .extend(problem.map(|error| Problem::failure(Scope::Backup, causes(&*error))));
+            for failure in notes.failures() {
+                row.add_failure(failure);
             }
             row
         });
         let rows = rows.collect();
         let orphans = pools.keys().filter(|_| self.is_complete());
-        let orphans = orphans.map(|id| {
-            format!("node pools name the cluster {id}, which is unknown; correct spec.clusterName")
-        });
-        let own = notes.get("").into_iter().flat_map(|notes| &notes.problems);
-        let own = own.map(|(task, problem)| format!("{task}: {problem}")).chain(orphans).collect();
+        let mut own = notes.get("").map(Notes::failures).unwrap_or_default();
+        own.extend(orphans.map(|id| attention::orphans(id)));
         Page::new(rows, own, self.is_complete(), now)
     }
 }

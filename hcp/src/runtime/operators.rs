@@ -1,6 +1,7 @@
 //! Notices operators that do not run. The conditions that they write keep their last values then.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use hcp_core::OPERATOR_NAMESPACE;
 use hcp_core::kube::api::{Api, ListParams};
@@ -10,8 +11,10 @@ use tokio::time::sleep;
 
 use super::board::Board;
 use super::task::Error;
-use super::{ANSWER, HEARTBEAT, Runtime};
+use super::{HEARTBEAT, Runtime};
 
+/// The pause between two lists of all control-plane operators.
+const LIST_INTERVAL: Duration = Duration::from_secs(60);
 /// A label of the pods of the `HyperShift` operator, in whichever namespace it runs.
 const COMPONENT: &str = "hypershift.openshift.io/operator-component";
 
@@ -51,7 +54,7 @@ async fn watch_control_planes(client: Client, board: Arc<Board>) -> Result<(), E
     loop {
         let all = named(&client, "control-plane-operator").await?.into_iter();
         board.set_unattended(all.filter(is_down).filter_map(|it| it.namespace()).collect());
-        sleep(ANSWER).await;
+        sleep(LIST_INTERVAL).await;
     }
 }
 

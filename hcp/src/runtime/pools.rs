@@ -11,6 +11,7 @@ use k8s_openapi::api::core::v1::Secret;
 use tokio::time::sleep;
 
 use super::board::Board;
+use super::problem::Scope;
 use super::task::Error;
 use super::{Cluster, hosted_client};
 
@@ -38,9 +39,9 @@ pub(super) async fn roll_out(
         let controller = Controller::new(client.clone(), hosted, &*namespace, &*name, machines);
         let (listener, id) = (Arc::clone(&board), cluster.id.clone());
         let controller = controller.with_listener(move |pool, problem| {
-            listener.report(&id, &format!("node pool {pool}"), problem);
+            listener.report(&id, &Scope::NodePool(pool.to_owned()), problem);
         });
-        board.report(&cluster.id, "node pools", None);
+        board.report(&cluster.id, &Scope::PoolController, None);
         let (pools, changes) = board.watch_pools(&cluster.id);
         tokio::select! {
             () = controller.run_with(pools, changes) => return Ok(()),

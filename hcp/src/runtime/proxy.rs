@@ -9,7 +9,7 @@ use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
 use super::task::Error;
-use super::{ANSWER, Runtime};
+use super::{REQUEST_TIMEOUT, Runtime};
 
 /// The time after which the configuration is read again.
 const REREAD: Duration = Duration::from_secs(30);
@@ -64,7 +64,7 @@ impl Runtime {
             async move {
                 let reading = async {
                     loop {
-                        let config = timeout(ANSWER, configure()).await;
+                        let config = timeout(REQUEST_TIMEOUT, configure()).await;
                         let config =
                             config.map_err(|_| "cannot be read in time; the last ones stay")?;
                         service.set_config(config.map_err(Into::into)?)?;

@@ -4,6 +4,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use tokio::time::{Instant, sleep};
@@ -11,11 +12,15 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::board::Board;
+use super::problem::Scope;
 use crate::causes::causes;
 use crate::dump::redact;
 
-/// The pause after the first failure. It doubles with each failure that follows.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
+/// The pauses after failures in a row.
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_secs(1))
+    .with_max_delay(LONGEST_PAUSE)
+    .without_max_times();
 const LONGEST_PAUSE: Duration = Duration::from_secs(5 * 60);
 /// A task that has run for so long works.
 const STABLE: Duration = Duration::from_secs(60);
@@ -29,16 +34,17 @@ pub(super) type Work =
 pub(super) async fn supervise(
     board: Arc<Board>,
     cluster: String,
-    name: String,
+    scope: Scope,
     stop: CancellationToken,
     work: Work,
 ) {
-    let (mut pause, mut stable) = (FIRST_PAUSE, STABLE);
+    let mut pauses = BACKOFF.build();
+    let mut stable = STABLE;
     while !stop.is_cancelled() {
         let began = Instant::now();
         let works = async {
             sleep(stable).await;
-            board.report(&cluster, &name, None);
+            board.report(&cluster, &scope, None);
             std::future::pending::<()>().await;
         };
         let run = AssertUnwindSafe(async { work(stop.child_token()).await }).catch_unwind();
@@ -55,17 +61,23 @@ pub(super) async fn supervise(
             Err(_) => "has panicked; the log says where".to_owned(),
         };
         if began.elapsed() > STABLE {
-            pause = FIRST_PAUSE;
+            pauses = BACKOFF.build();
         }
+        let pause = pauses.next().unwrap_or(LONGEST_PAUSE);
         // A task that always fails after the same time must stay on the page.
         stable =
-            STABLE + Some(began.elapsed()).filter(|it| *it < LONGEST_PAUSE).unwrap_or_default();
-        warn!(hosted_cluster = cluster, task = name, problem, ?pause, "a task is started again");
-        board.report(&cluster, &name, Some(problem));
+            STABLE + Some(began.elapsed()).filter(|took| *took < LONGEST_PAUSE).unwrap_or_default();
+        warn!(
+            hosted_cluster = cluster,
+            task = scope.to_string(),
+            problem,
+            ?pause,
+            "a task is started again"
+        );
+        board.report(&cluster, &scope, Some(problem));
         tokio::select! {
             () = stop.cancelled() => {}
             () = sleep(pause) => {}
         }
-        pause = (pause * 2).min(LONGEST_PAUSE);
     }
 }

@@ -1,0 +1,343 @@
+//! Decides what needs the attention of a person. Pure: objects, reports and the time are parameters.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hcp_core::api::{HostedCluster, NodePool, UpdateHistory};
+use hcp_core::conditions::names::hosted_cluster_conditions::AVAILABLE;
+use hcp_core::conditions::names::node_pool_conditions::ALL_NODES_HEALTHY;
+use hcp_core::conditions::{Condition, ConditionStatus, find};
+use hcp_core::jiff::{SignedDuration, Timestamp};
+use hcp_core::kube::{Resource, ResourceExt as _};
+use hcp_core::pause::{MARKER_ANNOTATION, Marker};
+use hcp_core::platform::PlatformType;
+use hcp_core::upgrade::obstacle;
+use hcp_core::upgrade::rollout::{
+    RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout, waits_for_nodes,
+};
+use hcp_etcd::backup::{Backup, Schedule};
+use hcp_etcd::kube::Repairer;
+use hcp_etcd::{ClusterState, Report};
+use hcp_nodepool::kube::STALLED;
+use hcp_nodepool::rollout::{Strategy, Update};
+
+use super::problem::{Problem, Scope};
+
+/// The time after which a backup is missing, unless the next one is due before. If a replica is killed, the others wait for an hour.
+const BACKUP_GRACE: SignedDuration = SignedDuration::from_hours(2);
+
+/// The time after which a bad condition needs attention. Many end by themselves.
+const CONDITION_GRACE: Duration = Duration::from_secs(10 * 60);
+
+/// A hosted cluster and its node pools, with the states of their rollouts.
+pub(super) struct ClusterView<'a> {
+    cluster: &'a HostedCluster,
+    /// The version that is completely rolled out, or `None` during the installation.
+    pub(super) version: Option<&'a str>,
+    pub(super) rollout: RolloutState,
+    pub(super) waits_for_nodes: bool,
+    pub(super) pools: Vec<(&'a NodePool, RolloutState)>,
+    now: Timestamp,
+}
+
+impl<'a> ClusterView<'a> {
+    pub(super) fn new(
+        cluster: &'a HostedCluster,
+        pools: &'a [Arc<NodePool>],
+        now: Timestamp,
+    ) -> Self {
+        let policy = RolloutPolicy::default();
+        let version = cluster.status.as_ref().and_then(|status| status.version.as_ref());
+        let version = version
+            .and_then(|version| version.history().iter().find(|update| update.is_completed()));
+        let rollout = cluster_rollout(cluster, None, &policy, now).state;
+        let pools = pools.iter().map(|pool| &**pool);
+        Self {
+            cluster,
+            version: version.map(UpdateHistory::version),
+            waits_for_nodes: waits_for_nodes(&rollout, cluster, pools.clone()),
+            rollout,
+            pools: pools.map(|pool| (pool, pool_rollout(pool, None, &policy, now).state)).collect(),
+            now,
+        }
+    }
+
+    /// Returns the problems that the objects show, those of rollouts first.
+    pub(super) fn problems(&self) -> Vec<Problem> {
+        let mut problems = self.rollout_problems();
+        problems.extend(self.unavailability());
+        for condition in self.lasting_conditions() {
+            if !problems.iter().any(|problem| problem.shows(condition)) {
+                problems.extend(of_condition(condition));
+            }
+        }
+        problems.extend(
+            slow_deletion(self.cluster, self.now).map(|text| Problem::finding(Scope::Whole, text)),
+        );
+        problems.extend(self.pools.iter().flat_map(|(pool, _)| of_pool(pool, self.now)));
+        problems.extend(of_pause(self.cluster));
+        problems
+    }
+
+    fn rollout_problems(&self) -> Vec<Problem> {
+        const IGNORED: &str = "is not as its spec asks, and no condition says why; look at its spec.pausedUntil and its events";
+        let own = of_rollout(Scope::Rollout, &self.rollout).filter(|_| !self.waits_for_nodes);
+        let failed =
+            self.pools.iter().filter_map(|(pool, state)| of_rollout(scope_of(pool), state));
+        let ignored = self.pools.iter().filter(|(pool, state)| is_ignored(pool, state, self.now));
+        let ignored = ignored.map(|(pool, _)| Problem::finding(scope_of(pool), IGNORED));
+        let stalled = self.pools.iter().filter_map(|(pool, _)| {
+            let condition = find(pool.conditions(), STALLED)?;
+            (condition.status != ConditionStatus::False)
+                .then(|| Problem::condition(scope_of(pool), condition, condition.message()))
+        });
+        own.into_iter().chain(failed).chain(ignored).chain(stalled).collect()
+    }
+
+    /// Reports at once that an installed cluster is down, unless its rollout needs attention.
+    fn unavailability(&self) -> Option<Problem> {
+        let available = find(self.cluster.conditions(), AVAILABLE)?;
+        let is_down = self.version.is_some() && available.status != ConditionStatus::True;
+        (is_down && of_rollout(Scope::Rollout, &self.rollout).is_none())
+            .then(|| Problem::condition(Scope::Whole, available, available.to_string()))
+    }
+
+    /// Returns the conditions of the cluster that should be good by now.
+    fn lasting_conditions(&self) -> impl Iterator<Item = &Condition> {
+        // Most conditions are bad during the installation, which has deadlines of its own.
+        let conditions = self
+            .cluster
+            .conditions()
+            .iter()
+            .filter(|_| self.version.is_some() || self.waits_for_nodes);
+        // Without nodes, the operators inside the cluster fail.
+        let conditions = conditions.filter(|condition| {
+            !(self.waits_for_nodes && condition.kind.starts_with("ClusterVersion"))
+        });
+        conditions.filter(|condition| condition.may_have_lasted(CONDITION_GRACE, self.now))
+    }
+}
+
+fn scope_of(pool: &NodePool) -> Scope {
+    Scope::NodePool(pool.name_any())
+}
+
+/// Returns a problem if a person must look at a rollout.
+fn of_rollout(scope: Scope, state: &RolloutState) -> Option<Problem> {
+    match state {
+        RolloutState::Refused(cause)
+        | RolloutState::Failed(cause)
+        | RolloutState::Unhealthy(cause)
+        | RolloutState::Stuck(Stuck { why: Some(cause), .. }) => {
+            Some(Problem::condition(scope, cause, state.to_string()))
+        }
+        RolloutState::Stuck(_) => Some(Problem::finding(scope, state.to_string())),
+        _ => None,
+    }
+}
+
+fn of_condition(condition: &Condition) -> Option<Problem> {
+    let text = match obstacle(condition) {
+        Some((_, remedy)) => format!("{condition}; {remedy}"),
+        None if is_bad(condition) => condition.to_string(),
+        None => return None,
+    };
+    Some(Problem::condition(Scope::Whole, condition, text))
+}
+
+fn of_pool(pool: &NodePool, now: Timestamp) -> impl Iterator<Item = Problem> {
+    // The rollout judges all other conditions of a pool.
+    let is_unjudged = |condition: &&Condition| {
+        ["Conflict", "Skew", "Degraded"].iter().any(|end| condition.kind.ends_with(end))
+    };
+    let bad = pool.conditions().iter().filter(is_unjudged).filter(|condition| is_bad(condition));
+    let bad =
+        bad.map(|condition| Problem::condition(scope_of(pool), condition, condition.to_string()));
+    let others = missing_nodes(pool, now).into_iter().chain(slow_deletion(pool, now));
+    bad.chain(others.map(|text| Problem::finding(scope_of(pool), text)))
+}
+
+/// Reports a pause with a marker. A killed runbook leaves the API down, and has stopped the operator that would report it.
+fn of_pause(cluster: &HostedCluster) -> Option<Problem> {
+    let Marker { owner, since, .. } = pause_marker(cluster)?;
+    let text = format!(
+        "paused by {} since {since:.0}; its conditions may be out of date; during a runbook, the API may be down and no backups are taken: plan it again to see its step",
+        owner.as_str()
+    );
+    Some(Problem::finding(Scope::Whole, text))
+}
+
+fn pause_marker(cluster: &HostedCluster) -> Option<Marker> {
+    Marker::parse(cluster.annotations().get(MARKER_ANNOTATION)?).ok()
+}
+
+/// Returns `true` if a runbook has paused the cluster.
+pub(super) fn is_in_runbook(cluster: &HostedCluster) -> bool {
+    cluster.spec.paused_until.is_some()
+        && pause_marker(cluster).is_some_and(|marker| is_runbook_owner(marker.owner.as_str()))
+}
+
+fn is_runbook_owner(owner: &str) -> bool {
+    owner.strip_prefix("hcp-").is_some_and(|run| u32::from_str_radix(run, 16).is_ok())
+}
+
+/// Returns the problems in the report of a monitor. `rival` is another program that repairs this etcd.
+pub(super) fn of_etcd(
+    report: &Report,
+    rival: Option<Repairer>,
+    is_in_runbook: bool,
+) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    let diagnosis = &report.diagnosis;
+    if diagnosis.cluster != ClusterState::Healthy || report.plan.is_refusal() {
+        let advice = etcd_advice(&report.plan, rival, is_in_runbook);
+        problems.push(Problem::finding(Scope::Etcd, format!("{diagnosis}\n{advice}")));
+    }
+    problems.extend(report.problem.iter().map(|text| Problem::failure(Scope::Etcd, text)));
+    problems
+}
+
+/// Returns what to do about an etcd that is not healthy. A runbook stops and replaces members on purpose, so a repair would be wrong then.
+pub(super) fn etcd_advice(
+    plan: &impl fmt::Display,
+    rival: Option<Repairer>,
+    is_in_runbook: bool,
+) -> String {
+    const WAIT: &str = "a restore or a move has not finished; do not repair etcd; if the runbook no longer runs, run it again";
+    match rival {
+        _ if is_in_runbook => WAIT.to_owned(),
+        Some(rival) => format!("{plan}\n{rival}"),
+        None => plan.to_string(),
+    }
+}
+
+pub(super) fn of_backups(
+    newest: Option<&Backup>,
+    schedule: &Schedule,
+    has_shards: bool,
+    now: Timestamp,
+) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    let due = schedule.last(now);
+    let before = schedule.last(due - SignedDuration::from_secs(1));
+    let needed = before.max(schedule.last(now - BACKUP_GRACE));
+    if newest.is_none_or(|newest| newest.time < needed) {
+        let newest = backup_age(newest, now);
+        let text = format!("the newest is {newest}, and one was due {}", age(due, now));
+        problems.push(Problem::finding(Scope::Backup, text));
+    }
+    if has_shards {
+        let text = "the shards of etcd are not saved; save them in another way";
+        problems.push(Problem::finding(Scope::Backup, text));
+    }
+    problems
+}
+
+/// Describes a control plane whose operator does not run.
+pub(super) fn unattended(namespace: &str) -> Problem {
+    let text = format!(
+        "has no ready pod in {namespace}, so the API may be down although the conditions are good; look at the pods there"
+    );
+    Problem::finding(Scope::ControlPlaneOperator, text)
+}
+
+/// Describes node pools whose cluster does not exist.
+pub(super) fn orphans(cluster: &str) -> Problem {
+    let text = format!(
+        "node pools name the cluster {cluster}, which is unknown; correct spec.clusterName"
+    );
+    Problem::finding(Scope::Whole, text)
+}
+
+/// Returns `true` if a condition has the wrong status for its name. Newer operators add conditions.
+fn is_bad(Condition { kind, status, .. }: &Condition) -> bool {
+    let ends = |all: &[&str]| all.iter().any(|end| kind.ends_with(end));
+    match status {
+        ConditionStatus::True => ends(&["Degraded", "Conflict"]),
+        _ if ends(&["Succeeding"]) => true,
+        ConditionStatus::False => {
+            kind.starts_with("Valid")
+                || ends(&["Available", "Reachable", "Ready", "Found", "Succeeded", "Skew"])
+                || ends(&["Created"])
+        }
+        _ => false,
+    }
+}
+
+/// Describes a pool that has had too few nodes for some time.
+pub(super) fn missing_nodes(pool: &NodePool, now: Timestamp) -> Option<String> {
+    let wanted = pool.spec.auto_scaling.as_ref().map(|bounds| bounds.min).or(pool.spec.replicas)?;
+    let present = pool.status.as_ref()?.replicas.unwrap_or(0);
+    let bad = |kind| {
+        find(pool.conditions(), kind).filter(|condition| {
+            condition.status == ConditionStatus::False
+                && condition.may_have_lasted(CONDITION_GRACE, now)
+        })
+    };
+    // `Ready` of a pool that is updated in place does not depend on its nodes. A rollout only explains some unhealthy ones.
+    let update = Strategy::of(pool).unwrap_or_default().update;
+    // The autoscaler may want more than the minimum. Only the message shows how many machines there are.
+    let is_in_place = matches!(update, Update::InPlace { .. });
+    let sick = bad(ALL_NODES_HEALTHY).filter(|_| is_in_place && pool.spec.auto_scaling.is_some());
+    let all = wanted.max(present.saturating_add(sick.map_or(0, machines_in)));
+    let is_short = present.saturating_add_unsigned(update.resolve(all.unsigned_abs()).1) < all;
+    let ready = bad("Ready").or_else(|| bad(ALL_NODES_HEALTHY).filter(|_| is_short))?;
+    // On this platform, the operator counts no nodes.
+    if pool.spec.platform.kind == PlatformType::None {
+        None
+    } else if present < wanted {
+        Some(format!("{present} of {wanted} nodes; {ready}"))
+    } else {
+        // Only the condition shows how many nodes the autoscaler wants.
+        pool.spec.auto_scaling.as_ref().map(|_| ready.to_string())
+    }
+}
+
+/// Returns the number of machines that a condition complains about. Older operators only list them.
+fn machines_in(condition: &Condition) -> i32 {
+    let text = condition.message();
+    let listed = text.lines().filter(|line| line.starts_with("Machine ")).count();
+    let counted = text.split_once(" of ").and_then(|(number, _)| number.parse().ok());
+    counted.unwrap_or_else(|| listed.try_into().unwrap_or(i32::MAX))
+}
+
+/// Returns `true` if the operator should have worked on a pool by now. It reports many of its errors only in events.
+pub(super) fn is_ignored(pool: &NodePool, state: &RolloutState, now: Timestamp) -> bool {
+    let edits =
+        pool.managed_fields().iter().filter(|edit| edit.subresource.as_deref() != Some("status"));
+    let edited = edits.filter_map(|edit| Some(edit.time.as_ref()?.0)).max();
+    let present = pool.status.as_ref().and_then(|status| status.replicas).unwrap_or(0);
+    let is_off = pool.spec.replicas.is_some_and(|replicas| replicas != present)
+        || pool
+            .spec
+            .auto_scaling
+            .as_ref()
+            .is_some_and(|bounds| !(bounds.min..=bounds.max).contains(&present));
+    let is_off = is_off && find(pool.conditions(), "Ready").is_none_or(|ready| !is_bad(ready));
+    edited.is_some_and(|time| time < now - CONDITION_GRACE)
+        && pool.spec.platform.kind != PlatformType::None
+        && (*state == RolloutState::Unproven || (state.is_finished() && is_off))
+}
+
+/// Describes a deletion that has taken more than an hour.
+pub(super) fn slow_deletion(object: &impl Resource, now: Timestamp) -> Option<String> {
+    let since = object.meta().deletion_timestamp.as_ref()?.0;
+    (now.duration_since(since).as_hours() > 0)
+        .then(|| format!("is being deleted since {since:.0}; look at its conditions and machines"))
+}
+
+pub(super) fn backup_age(newest: Option<&Backup>, now: Timestamp) -> String {
+    newest.map_or_else(|| "none".to_owned(), |newest| age(newest.time, now))
+}
+
+/// Says how long ago something was, in the largest unit that fits.
+fn age(time: Timestamp, now: Timestamp) -> String {
+    let minutes = now.duration_since(time).as_mins();
+    match minutes {
+        ..=0 => "now".to_owned(),
+        1..=119 => format!("{minutes} min ago"),
+        120..=2879 => format!("{} h ago", minutes / 60),
+        _ => format!("{} days ago", minutes / 1440),
+    }
+}

@@ -1,0 +1,209 @@
+use hcp_core::jiff::civil::time;
+use hcp_core::kube::ResourceExt as _;
+use hcp_core::pause::MARKER_ANNOTATION;
+use hcp_core::upgrade::Fleet;
+use serde_json::json;
+
+use super::*;
+use crate::runtime::attention::{etcd_advice, is_ignored, missing_nodes, slow_deletion};
+use crate::runtime::problem::Scope;
+
+const SAMPLE: &str = include_str!("../../../../examples/data/preflight.yaml");
+
+impl Row {
+    fn attention(&self) -> Vec<String> {
+        self.problems.iter().map(ToString::to_string).collect()
+    }
+}
+
+fn row(text: &str) -> Row {
+    let fleet = Fleet::from_yaml(text).unwrap();
+    let prod = fleet.clusters().next().unwrap();
+    let pools: Vec<_> = prod.node_pools.into_iter().cloned().map(Arc::new).collect();
+    let now = "2026-03-01T12:00:00Z".parse().unwrap();
+    Row::new(prod.hosted_cluster.unwrap(), &pools, now)
+}
+
+#[test]
+fn a_rollout_that_waits_for_a_person_needs_attention() {
+    let first = "- {type: AutoscalingEnabled,";
+    let stalled =
+        "- {type: RolloutStalled, status: \"True\", reason: a, message: a budget blocks a drain}";
+    let text = SAMPLE.replacen(first, &format!("{stalled}\n    {first}"), 1);
+    let attention = row(&text).attention().join("\n");
+    assert!(attention.contains("prod-workers: a budget blocks a drain"), "{attention}");
+}
+
+#[test]
+fn a_lost_encryption_key_needs_attention_though_the_cluster_is_available() {
+    let next = "- {type: Degraded,";
+    let lost =
+        "- {type: ValidAWSKMSConfig, status: \"False\", reason: AWSError, message: disabled}";
+    let attention = row(&SAMPLE.replacen(next, &format!("{lost}\n    {next}"), 1)).attention();
+    assert!(attention.concat().contains("disabled; restore the access"), "{attention:?}");
+    assert_eq!(row(SAMPLE).attention(), [""; 0]);
+    let unknown =
+        "- {type: AWSEndpointAvailable, status: \"False\", reason: AWSError, message: gone}";
+    let attention = row(&SAMPLE.replacen(next, &format!("{unknown}\n    {next}"), 1)).attention();
+    assert_eq!(attention, ["AWSEndpointAvailable is False (AWSError): gone"]);
+}
+
+#[test]
+fn an_upgrade_does_not_hide_a_degraded_cluster() {
+    let text = SAMPLE.replacen("state: Completed", "state: Partial", 1).replacen(
+        r#"Degraded, status: "False""#,
+        r#"Degraded, status: "True""#,
+        1,
+    );
+    // The upgrade is within its deadline.
+    let text = text.replace("2026-02-01T09:14", "2026-03-01T11:30");
+    let attention = row(&text.replace("2026-02-01T10:02", "2026-03-01T11:35")).attention();
+    assert!(attention.iter().any(|it| it.starts_with("Degraded is True")), "{attention:?}");
+}
+
+#[test]
+fn missing_nodes_and_a_slow_deletion_need_attention() {
+    let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+    let mut pool = serde_json::to_value(fleet.clusters().next().unwrap().node_pools[0]).unwrap();
+    pool["spec"]["replicas"] = 30.into();
+    pool["status"]["conditions"] = json!([{ "type": "Ready", "status": "False" }]);
+    pool["metadata"]["deletionTimestamp"] = "2026-03-01T10:00:00Z".into();
+    let pool: NodePool = serde_json::from_value(pool).unwrap();
+    let at = |time: &str| format!("2026-03-01T{time}:00Z").parse().unwrap();
+    assert_eq!(missing_nodes(&pool, at("12:00")).unwrap(), "3 of 30 nodes; Ready is False");
+    assert!(
+        slow_deletion(&pool, at("10:59")).is_none() && slow_deletion(&pool, at("11:00")).is_some()
+    );
+}
+
+#[test]
+fn a_rollout_in_place_does_not_hide_dead_nodes() {
+    let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+    let mut pool = json!(fleet.clusters().next().unwrap().node_pools[0]);
+    pool["spec"]["management"] = json!({ "upgradeType": "InPlace" });
+    pool["status"]["conditions"] = json!([{ "type": "AllNodesHealthy", "status": "False" }]);
+    for (ready, is_missing) in [(2, false), (1, true)] {
+        pool["status"]["replicas"] = ready.into();
+        let pool = serde_json::from_value(pool.clone()).unwrap();
+        assert_eq!(missing_nodes(&pool, Timestamp::UNIX_EPOCH).is_some(), is_missing);
+    }
+    pool["spec"]["autoScaling"] = json!({ "min": 1, "max": 30 });
+    for (message, is_missing) in [
+        ("1 of 2 machines are not healthy", false),
+        ("19 of 20 machines are not healthy", true),
+        ("Machine a: NodeConditionsFailed\nMachine b: NodeConditionsFailed", true),
+    ] {
+        pool["status"]["conditions"][0]["message"] = message.into();
+        let pool = serde_json::from_value(pool.clone()).unwrap();
+        assert_eq!(missing_nodes(&pool, Timestamp::UNIX_EPOCH).is_some(), is_missing);
+    }
+}
+
+#[test]
+fn a_fresh_error_dead_nodes_of_an_autoscaled_pool_and_shards_need_attention() {
+    let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+    let prod = fleet.clusters().next().unwrap();
+    let (mut cluster, mut pool) = (json!(prod.hosted_cluster.unwrap()), json!(prod.node_pools[0]));
+    let now = "2026-03-01T12:00:00Z";
+    cluster["status"]["conditions"] = json!([{
+        "type": "ReconciliationSucceeded", "status": "False", "message": "no DNS", "lastTransitionTime": now,
+    }]);
+    let managed =
+        json!({ "storage": { "type": "PersistentVolume" }, "shards": [{ "name": "events" }] });
+    cluster["spec"]["etcd"] = json!({ "managementType": "Managed", "managed": managed });
+    pool["spec"]["autoScaling"] = json!({ "min": 2, "max": 30 });
+    pool["status"]["conditions"] =
+        json!([{ "type": "Ready", "status": "False", "message": "3 of 20" }]);
+    let (now, pool) = (now.parse().unwrap(), serde_json::from_value(pool).unwrap());
+    let mut row = Row::new(&serde_json::from_value(cluster).unwrap(), &[Arc::new(pool)], now);
+    row.set_backup(None, &Schedule::daily(time(3, 0, 0, 0)), now);
+    for expected in ["no DNS", "3 of 20", "shards of etcd are not saved"] {
+        assert!(row.attention().concat().contains(expected), "{:?}", row.attention());
+    }
+}
+
+#[test]
+fn a_pool_that_does_not_grow_needs_attention_though_its_conditions_are_good() {
+    let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+    let mut pool = json!(fleet.clusters().next().unwrap().node_pools[1]);
+    pool["metadata"]["managedFields"] =
+        json!([{ "time": "2026-03-01T12:00:00Z", "subresource": "scale" }]);
+    let bounds = json!({ "min": 30, "max": 40 });
+    for numbers in [(json!(30), json!(null)), (json!(0), json!(null)), (json!(null), bounds)] {
+        pool["spec"]["replicas"] = numbers.0;
+        pool["spec"]["autoScaling"] = numbers.1;
+        let pool = serde_json::from_value(pool.clone()).unwrap();
+        let at = |now: &str| is_ignored(&pool, &RolloutState::Finished, now.parse().unwrap());
+        assert_eq!([at("2026-03-01T12:09:00Z"), at("2026-03-01T12:11:00Z")], [false, true]);
+    }
+}
+
+#[test]
+fn a_cluster_needs_no_attention_because_its_nodes_were_stopped() {
+    let text = SAMPLE.replace(
+        r#"ClusterVersionSucceeding, status: "True""#,
+        r#"ClusterVersionSucceeding, status: "False""#,
+    );
+    let stopped = row(&text.replace("replicas: 3", "replicas: 0"));
+    assert_eq!((&*stopped.rollout, stopped.attention().len()), ("waits for nodes", 0));
+    let broken = row(&text);
+    assert_eq!((&*broken.rollout, broken.attention().len()), ("stuck", 1));
+}
+
+#[test]
+fn a_daily_backup_is_missed_on_the_same_day() {
+    let key = json!([{ "provider": "aescbc", "name": "key-1" }]);
+    let backup = json!({
+        "format": 1, "cluster": "clusters/prod", "time": "2026-03-01T03:00:00Z", "cluster_id": "c494b4b56931f010",
+        "revision": 9, "keys": 1, "size": 1, "sha256": "ab".repeat(32), "member": "etcd-0", "etcd_version": "3.5.33",
+        "encryption_keys": key, "unsaved_keys": key, "file": "a.db",
+    });
+    let backup: Backup = serde_json::from_value(backup).unwrap();
+    let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+    let prod = fleet.clusters().next().unwrap().hosted_cluster.unwrap();
+    let row = |now: &str| {
+        let now = now.parse().unwrap();
+        let mut row = Row::new(prod, &[], now);
+        row.problems.clear();
+        row.set_backup(Some(&backup), &Schedule::daily(time(3, 0, 0, 0)), now);
+        row
+    };
+    let waiting = row("2026-03-02T04:59:00Z");
+    assert_eq!(waiting.backup, "25 h ago, but its encryption key is not saved");
+    assert_eq!(waiting.attention(), Vec::<String>::new());
+    let late = ["backup: the newest is 26 h ago, and one was due 2 h ago"];
+    assert_eq!(row("2026-03-02T05:01:00Z").attention(), late);
+}
+
+#[test]
+fn a_cluster_that_a_runbook_has_paused_needs_attention() {
+    let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+    let mut prod = fleet.clusters().next().unwrap().hosted_cluster.unwrap().clone();
+    let marker = json!({ "owner": "hcp-1", "since": "2026-03-01T11:00:00Z" });
+    prod.annotations_mut().insert(MARKER_ANNOTATION.to_owned(), marker.to_string());
+    let attention = Row::new(&prod, &[], Timestamp::MAX).attention().join("\n");
+    assert!(attention.contains("paused by hcp-1"), "{attention}");
+}
+
+#[test]
+fn no_repair_of_etcd_is_advised_during_a_runbook() {
+    let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+    let mut prod = json!(fleet.clusters().next().unwrap().hosted_cluster.unwrap());
+    prod["spec"]["pausedUntil"] = "true".into();
+    for (owner, expected) in [("hcp-1", "a restore or a move"), ("sre", "replace etcd-1")] {
+        let marker = json!({ "owner": owner, "since": "2026-03-01T11:00:00Z" });
+        prod["metadata"]["annotations"][MARKER_ANNOTATION] = marker.to_string().into();
+        let row = Row::new(&serde_json::from_value(prod.clone()).unwrap(), &[], Timestamp::MAX);
+        let advice = etcd_advice(&"replace etcd-1", None, row.is_in_runbook);
+        assert!(advice.starts_with(expected), "{advice}");
+    }
+}
+
+#[test]
+fn the_failure_of_a_pool_is_shown_once_and_hides_no_other_pool() {
+    let mut row = row(SAMPLE);
+    for pool in ["workers-2", "workers", "workers"] {
+        row.add_failure(Problem::failure(Scope::NodePool(pool.to_owned()), "forbidden"));
+    }
+    assert_eq!(row.attention(), ["node pool workers-2: forbidden", "node pool workers: forbidden"]);
+}
