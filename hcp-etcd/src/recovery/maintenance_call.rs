@@ -4,7 +4,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::health::{Alarm, AlarmKind};
+use crate::health::Alarm;
+#[cfg(feature = "grpc")]
+use crate::health::AlarmKind;
 
 /// A call that frees space, or disarms an alarm.
 #[non_exhaustive]
