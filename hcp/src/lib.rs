@@ -54,6 +54,8 @@ pub mod runtime;
 mod causes;
 #[cfg(any(feature = "dump", feature = "runtime"))]
 mod html;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+mod run_id;
 
 #[cfg(all(test, any(feature = "dump", feature = "runbooks")))]
 #[path = "../tests/recorded/mod.rs"]

@@ -20,7 +20,7 @@ use hcp::metrics::exposition::{FilterOptions, filter};
 use hcp::metrics::relabel::{Rule, Rules};
 use hcp::nodepool::kube::{ClusterApi, Controller};
 use hcp::nodepool::{Manifests, preview};
-use hcp::runbooks::{MoveCluster, RestoreInPlace};
+use hcp::runbooks::{MoveCluster, MovePlan, RestoreInPlace};
 use hcp::runtime::Runtime;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
@@ -72,6 +72,23 @@ pub async fn move_away(source: Client, destination: Client, store: BackupStore) 
     let plan = MoveCluster::plan(&source, &destination, "clusters/prod", &store).await?;
     println!("{plan}"); // every step, and how long the API is down
     plan.run(|progress| println!("{progress}")).await?; // killed? run the program again
+    Ok(())
+}
+
+pub async fn move_back(source: Client, destination: Client, store: BackupStore) -> Result {
+    let plan = MoveCluster::plan(&source, &destination, "clusters/prod", &store).await?;
+    println!("{}", plan.undo_steps().await?);
+    plan.undo(|progress| println!("{progress}")).await?;
+    Ok(())
+}
+
+pub async fn move_in_a_job(source: Client, destination: Client, store: BackupStore) -> Result {
+    match MoveCluster::try_plan(&source, &destination, "clusters/prod", &store).await {
+        Ok(MovePlan::Finished) => println!("nothing to do"),
+        Ok(MovePlan::Ready(plan)) => plan.try_run(|progress| println!("{progress}")).await?,
+        Err(stopped) if stopped.has("pool-rolls-out") => println!("try again later"),
+        Err(stopped) => return Err(stopped.into()),
+    }
     Ok(())
 }
 

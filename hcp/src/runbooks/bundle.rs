@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use hcp_etcd::backup::Backup;
-use kube::ResourceExt as _;
+use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
-use super::objects::Graph;
-use super::{RunbookError, refused};
+use super::error::RunbookError;
+use super::reason::Refusal;
+use super::view::object::ObjectId;
 
 /// The place and the public key for an encrypted copy of a cluster's objects. See [`MoveCluster::with_bundle`](super::MoveCluster::with_bundle).
 ///
@@ -21,7 +22,7 @@ use super::{RunbookError, refused};
 /// Each bundle is a directory with the name of its backup. `manifest.json` names the backup and the objects. It is written last, so a
 /// directory without it is incomplete. The objects are a `List`, without owners and finalizers. Only node pools have a status. The cluster, its pools and its
 /// machines are paused. If the source is lost, create the missing ones in their namespaces on the destination, and
-/// [give the run up](super#giving-a-run-up-by-hand). Use the newest bundle. `kubectl` reports `AlreadyExists` for the
+/// follow "Rescue by hand" in `docs/MOVE.md`. Use the newest bundle. `kubectl` reports `AlreadyExists` for the
 /// objects that the move has copied.
 ///
 /// ```sh
@@ -44,8 +45,9 @@ impl Bundle {
         if !(recipient.starts_with("age1") || recipient.starts_with("ssh-"))
             || recipient.contains('\n')
         {
-            return Err(refused(
-                "the recipient of a bundle is not a public key; `age-keygen -y` prints one",
+            return Err(RunbookError::Refused(
+                "the recipient of a bundle is not a public key; `age-keygen -y` prints one"
+                    .to_owned(),
             ));
         }
         Ok(Self { directory: directory.into(), recipient, program: "age".into() })
@@ -59,19 +61,20 @@ impl Bundle {
     }
 
     /// Writes the bundle that belongs to a backup. The `objects` are copies that another cluster can create.
-    pub(super) async fn write(&self, backup: &Backup, objects: Graph) -> Result<(), RunbookError> {
-        let (mut names, mut items) = (Vec::new(), Vec::new());
-        for (kind, mut object) in objects {
-            object.metadata.namespace = Some(kind.namespace);
-            let (kind, mut item) = (kind.resource, json!(object));
-            names.push(format!(
-                "{} {}/{}",
-                kind.kind,
-                object.namespace().unwrap_or_default(),
-                object.name_any()
-            ));
+    pub(super) async fn write(
+        &self,
+        backup: &Backup,
+        objects: Vec<(&ObjectId, DynamicObject)>,
+    ) -> Result<(), Refusal> {
+        let mut names = Vec::new();
+        let mut items = Vec::new();
+        for (id, mut object) in objects {
+            object.metadata.namespace = Some(id.collection.namespace.clone());
+            names.push(format!("{id:#}"));
+            let mut item = json!(object);
             // The items of a list from the API server may lack their type.
-            (item["apiVersion"], item["kind"]) = (kind.api_version.into(), kind.kind.into());
+            item["apiVersion"] = id.collection.resource.api_version.as_str().into();
+            item["kind"] = id.kind().into();
             items.push(item);
         }
         let list = json!({ "apiVersion": "v1", "kind": "List", "items": items });
@@ -80,12 +83,10 @@ impl Bundle {
         let this = self.clone();
         let written =
             tokio::task::spawn_blocking(move || this.store(&place, &list, &manifest)).await;
-        written.unwrap_or_else(|panic| Err(panic.into())).map_err(|error| {
-            refused(format!(
-                "cannot write a bundle to {}: {error}; check the directory, the recipient and the program {}, and run again or undo; the cluster is paused",
-                self.directory.display(),
-                self.program.display()
-            ))
+        written.unwrap_or_else(|panic| Err(panic.into())).map_err(|error| Refusal::BundleFailed {
+            directory: self.directory.display().to_string(),
+            program: self.program.display().to_string(),
+            error: error.to_string(),
         })
     }
 

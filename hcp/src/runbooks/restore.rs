@@ -1,61 +1,36 @@
 //! [`RestoreInPlace`]: all members of a hosted cluster's etcd get the data of one backup.
+//!
+//! This file connects the pure decisions in its submodules to the engine. Begin with `table.rs`.
 
 mod choice;
+pub(super) mod decide;
 mod hindrance;
-mod record;
-mod resume;
-mod steps;
+pub(super) mod plan;
+pub(super) mod resume;
+pub(super) mod state;
+pub(super) mod table;
 
 use std::fmt;
 
-use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use hcp_core::pause::{Target, observe};
-use hcp_core::with_time_limit;
+use futures_util::{FutureExt as _, TryFutureExt as _};
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::Access;
-use hcp_etcd::{Clock as _, SystemClock};
 use kube::Client;
 
-use self::choice::choose;
 use self::hindrance::Hindrance;
-use self::record::{Restore, begin};
-use super::journal::{Record, unfinished};
-use super::refill::{ETCD, Options, Refill};
-use super::space::needed_space;
-use super::workload::{SERVERS, Workload};
-use super::{ANSWER, Progress, Runbook, RunbookError, locate, refused, trial, write_steps};
-
-/// The remedy if a restore can go neither way.
-const ANEW: &str = "begin a new restore with `plan_anew`, and name its backup";
-
-/// The steps in their order.
-#[derive(Clone, Copy, PartialEq, PartialOrd)]
-pub(super) enum Step {
-    Pause,
-    ForbidRepairs,
-    StopServers,
-    StopEtcd,
-    AddRestore,
-    StartEtcd,
-    RemoveRestore,
-    AllowRepairs,
-    StartServers,
-    Unpause,
-}
-
-const STEPS: [(Step, &str); 10] = [
-    (Step::Pause, "pause the cluster"),
-    (Step::ForbidRepairs, "forbid automatic repairs of etcd"),
-    (Step::StopServers, "stop the API servers"),
-    (Step::StopEtcd, "stop etcd"),
-    (Step::AddRestore, "add the restore to etcd's pods"),
-    (Step::StartEtcd, "start etcd"),
-    (Step::RemoveRestore, "remove the restore from etcd's pods"),
-    (Step::AllowRepairs, "allow automatic repairs of etcd"),
-    (Step::StartServers, "start the API servers"),
-    (Step::Unpause, "unpause the cluster"),
-];
+use self::plan::{Unfinished, etcd_generation};
+use self::state::{Phase, RestoreState};
+use self::table::Step;
+use super::adapter::connection::Connections;
+use super::decision::{Decision, Site};
+use super::engine::{self, Listener};
+use super::error::{Fault, RunbookError, Stopped};
+use super::journal::{Journal, new_run, unfinished};
+use super::location::{Location, Side};
+use super::reason::{Refusal, Remedy};
+use super::rules::space::needed_space;
+use super::steps::{Progress, RunState as _, Steps};
 
 /// Replaces the data of a hosted cluster's etcd by those of a backup, in all members at once.
 ///
@@ -72,17 +47,15 @@ const STEPS: [(Step, &str); 10] = [
 /// so first take back a change whose rollout fails. Choose a backup from the present release: the restore does not compare versions.
 /// Nor does it compare the size with the quota of etcd, so the backup of a full etcd gives a full one.
 pub struct RestoreInPlace {
-    client: Client,
-    target: Target,
-    namespace: String,
-    store: BackupStore,
-    options: Options,
+    connections: Connections,
+    state: RestoreState,
+    /// `true` if another process has begun the run.
+    is_continued: bool,
     /// The reason why a restore that was killed in its first step can only be undone.
-    obstacle: Option<Box<RunbookError>>,
-    /// The generation of the `StatefulSet` of etcd at the time of the plan. Every restore changes it.
-    generation: Option<i64>,
+    obstacle: Option<Box<Stopped>>,
+    /// The generation of etcd's StatefulSet at the time of the plan.
+    etcd_generation: Option<i64>,
     hindrances: Vec<Hindrance>,
-    record: Record<Restore>,
 }
 
 impl RestoreInPlace {
@@ -100,7 +73,20 @@ impl RestoreInPlace {
         store: &BackupStore,
         backup: Option<&Backup>,
     ) -> Result<Self, RunbookError> {
-        Self::prepare(client, cluster, store, backup, false).boxed().await
+        Ok(Self::try_plan(client, cluster, store, backup).await?)
+    }
+
+    /// Does the same as [`plan`](Self::plan), for programs.
+    ///
+    /// # Errors
+    /// [`Stopped`] with each obstacle as a value.
+    pub async fn try_plan(
+        client: &Client,
+        cluster: &str,
+        store: &BackupStore,
+        backup: Option<&Backup>,
+    ) -> Result<Self, Stopped> {
+        Self::find(client, cluster, store, backup, Unfinished::Continue).boxed().await
     }
 
     /// Plans a new restore in place of one that can neither be finished nor undone, for example because somebody has deleted the
@@ -115,100 +101,75 @@ impl RestoreInPlace {
         store: &BackupStore,
         backup: Option<&Backup>,
     ) -> Result<Self, RunbookError> {
-        Self::prepare(client, cluster, store, backup, true).boxed().await
+        Ok(Self::try_plan_anew(client, cluster, store, backup).await?)
     }
 
-    async fn prepare(
+    /// Does the same as [`plan_anew`](Self::plan_anew), for programs.
+    ///
+    /// # Errors
+    /// [`Stopped`] with each obstacle as a value.
+    pub async fn try_plan_anew(
         client: &Client,
         cluster: &str,
         store: &BackupStore,
         backup: Option<&Backup>,
-        is_anew: bool,
-    ) -> Result<Self, RunbookError> {
-        let (target, namespace) = locate(cluster)?;
-        let client = &with_time_limit(client, ANSWER);
-        let observed = observe(client, &target).await.map_err(Box::new)?;
-        let mut hindrances = hindrance::of_conditions(&observed);
-        hindrances.extend(hindrance::of_operators(client, &namespace).await?);
-        let uid = observed.hosted_cluster.object.uid;
-        let generation =
-            Workload::new(client, &namespace, "StatefulSet", ETCD).generation().await?;
-        let mut obstacle = None;
-        let record = match unfinished::<Restore>(client, &namespace).await? {
-            Some(mut record) if record.undo || record.done > 0 => {
-                record.check(&uid, &namespace)?;
-                if is_anew {
-                    record.work.backup = choose(client, &target, &namespace, store, backup).await?;
-                    record.work.attempts += 1;
-                    record.work.stamp(SystemClock.now());
-                    (record.undo, record.work.is_untouched) = (false, false);
-                    record.done = Step::ForbidRepairs as usize;
-                } else if backup.is_some_and(|backup| *backup != record.work.backup) {
-                    return Err(refused(format!(
-                        "a restore of {cluster} from {} is not finished; continue it without naming a backup, undo it, or {ANEW}",
-                        record.work.backup
-                    )));
-                }
-                record
-            }
-            unbegun => {
-                let earlier = unbegun.as_ref().map(|it| &it.work).filter(|it| it.is_named);
-                let named = backup.or_else(|| Some(&earlier?.backup));
-                let planned = async {
-                    // The caller may have forgotten the old run, so no default is safe.
-                    if let Some(old) = earlier.filter(|it| backup.is_none() && it.is_old()) {
-                        return Err(refused(format!(
-                            "a restore from {} was begun at {:.0}, and is still in its first step; name the right backup, or undo that restore",
-                            old.backup, old.since
-                        )));
-                    }
-                    let backup = choose(client, &target, &namespace, store, named).await?;
-                    let mut planned = begin(client, &namespace, uid, backup).await?;
-                    planned.work.is_named = named.is_some();
-                    Ok(planned)
-                };
-                // The run may have paused the cluster under its name, but has changed nothing else.
-                match (planned.await, unbegun) {
-                    (planned, None) => planned?,
-                    (Ok(planned), Some(unbegun)) => planned.continuing(unbegun.run),
-                    (Err(error), Some(unbegun)) => {
-                        obstacle = Some(Box::new(error));
-                        unbegun
-                    }
-                }
-            }
-        };
-        Ok(Self {
-            client: client.clone(),
-            target: target.with_uid(&record.uid),
-            namespace,
-            store: store.clone(),
-            options: Options::default(),
-            obstacle,
-            generation,
-            hindrances,
-            record,
+    ) -> Result<Self, Stopped> {
+        Self::find(client, cluster, store, backup, Unfinished::Replace).boxed().await
+    }
+
+    async fn find(
+        client: &Client,
+        cluster: &str,
+        store: &BackupStore,
+        named: Option<&Backup>,
+        wish: Unfinished,
+    ) -> Result<Self, Stopped> {
+        let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
+        let describe = |fault: Fault| fault.describe(&location);
+        let mut connections = Connections::new(&[client], location.clone(), store);
+        let run = new_run();
+        // The generation is read before the journal, so that a restore that ends meanwhile changes it.
+        let surroundings = engine::attempt(&connections, &run, |views, now| {
+            let site = views.site(Side::Only, now);
+            Ok((hindrance::all(site)?, etcd_generation(site)?))
+        });
+        let (hindrances, etcd_generation) = surroundings.await.map_err(describe)?;
+        let found: Option<RestoreState> =
+            unfinished(connections.home(), &location.namespace).await.map_err(describe)?;
+        let is_continued = found.is_some();
+        let run = found.as_ref().map_or(run, |found| found.run.clone());
+        let planned = engine::attempt(&connections, &run, |views, now| {
+            plan::plan(found.as_ref(), wish, named, &run, views.site(Side::Only, now))
         })
+        .await;
+        let (state, obstacle) = match (planned.map_err(describe), found) {
+            (Ok(state), _) => (state, None),
+            // The run may have paused the cluster under its name, so `undo` must stay possible.
+            (Err(obstacle), Some(found)) if !found.has_begun() => (found, Some(Box::new(obstacle))),
+            (Err(obstacle), _) => return Err(obstacle),
+        };
+        connections.location.target.uid = Some(state.uid.clone());
+        Ok(Self { connections, state, is_continued, obstacle, etcd_generation, hindrances })
     }
 
     /// Sets the certificate authority of the store, in PEM, if the image of etcd does not trust it.
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
-        self.options.ca = Some(pem.into());
+        self.connections.ca = Some(pem.into());
         self
     }
 
     /// Chooses the way to the members of etcd for `run` and `undo`. The default, which `plan` always uses, is [`Access::Auto`].
     #[must_use]
     pub const fn with_access(mut self, access: Access) -> Self {
-        self.options.access = access;
+        self.connections.access = access;
         self
     }
 
     /// Leaves out the [trial pod](super), for example if a policy forbids it. A fault on the way of the data then shows only when the API is down.
     #[must_use]
     pub const fn skipping_trial(mut self) -> Self {
-        self.options.skips_trial = true;
+        self.connections.skips_trial = true;
         self
     }
 
@@ -218,7 +179,25 @@ impl RestoreInPlace {
     /// itself, such as a Job, must check this on its later starts.
     #[must_use]
     pub const fn is_continued(&self) -> bool {
-        self.record.is_continued
+        self.is_continued
+    }
+
+    /// Returns the steps that the plan prints: those of the restore, or of an undo that has begun.
+    #[must_use]
+    pub fn steps(&self) -> Steps {
+        self.state.listing()
+    }
+
+    /// Returns the steps that [`undo`](Self::undo) would take now. Changes nothing. The steps that
+    /// it does not need count as done.
+    ///
+    /// # Errors
+    /// [`Stopped`] if the restore has not begun, or cannot be undone.
+    pub async fn undo_steps(&self) -> Result<Steps, Stopped> {
+        let turned = self.begun().await.and_then(|begun| Ok(resume::turned(&begun)?));
+        turned
+            .map(|state| state.listing())
+            .map_err(|fault| fault.describe(&self.connections.location))
     }
 
     /// Restores the backup.
@@ -232,40 +211,25 @@ impl RestoreInPlace {
         self,
         progress: impl FnMut(&Progress<'_>) + Send + 'a,
     ) -> BoxFuture<'a, Result<(), RunbookError>> {
-        self.begin(progress).boxed()
+        self.try_run(progress).err_into().boxed()
     }
 
-    async fn begin(mut self, progress: impl FnMut(&Progress<'_>)) -> Result<(), RunbookError> {
-        if let Some(obstacle) = self.obstacle.take() {
-            return Err(*obstacle);
-        }
-        if !self.record.is_continued && self.refill().etcd().generation().await? != self.generation
-        {
-            return Err(refused(format!(
-                "etcd of {} was changed since this plan, for example by another restore; look at the cluster, and plan again if you still need a restore",
-                self.target
-            )));
-        }
-        let journal = self.journal().await?;
-        let found = journal.record.clone();
-        let mut journal = journal.guard(self.refuse_outdated(&found).boxed()).await?;
-        if found.done == 0
-            && let Err(error) =
-                journal.hold(trial::run(&self.refill(), &found.work.backup).boxed()).await?
-        {
-            // Only an earlier process can have paused the cluster.
-            if found.is_continued {
-                journal.release().await;
-            } else {
-                journal.close().await?;
+    /// Does the same as [`run`](Self::run), for programs.
+    ///
+    /// # Errors
+    /// [`Stopped`] with the reason as a value.
+    pub fn try_run<'a>(
+        self,
+        mut progress: impl FnMut(&Progress<'_>) + Send + 'a,
+    ) -> BoxFuture<'a, Result<(), Stopped>> {
+        async move {
+            if let Some(obstacle) = self.obstacle {
+                return Err(*obstacle);
             }
-            return Err(error);
+            let work = self.go_forward(&mut progress).boxed();
+            engine::report(&self.connections.location, &self.state, work).await.map_err(with_remedy)
         }
-        super::run(&self, journal, progress).await.map_err(with_remedy)?.close().await
-    }
-
-    fn api_server(&self) -> Workload {
-        Workload::api_server(&self.client, &self.namespace)
+        .boxed()
     }
 
     /// Gives all members of an unfinished restore the data back that they had before it, and starts the cluster again.
@@ -289,86 +253,159 @@ impl RestoreInPlace {
         self,
         progress: impl FnMut(&Progress<'_>) + Send + 'a,
     ) -> BoxFuture<'a, Result<(), RunbookError>> {
-        self.go_back(progress).boxed()
+        self.try_undo(progress).err_into().boxed()
     }
 
-    async fn go_back(self, progress: impl FnMut(&Progress<'_>)) -> Result<(), RunbookError> {
-        if unfinished::<Restore>(&self.client, &self.namespace).await?.is_none() {
-            return Err(refused(format!(
-                "no restore of {} is unfinished; there is nothing to undo",
-                self.target
-            )));
+    /// Does the same as [`undo`](Self::undo), for programs.
+    ///
+    /// # Errors
+    /// [`Stopped`] with the reason as a value.
+    pub fn try_undo<'a>(
+        self,
+        mut progress: impl FnMut(&Progress<'_>) + Send + 'a,
+    ) -> BoxFuture<'a, Result<(), Stopped>> {
+        async move {
+            let work = self.go_back(&mut progress).boxed();
+            engine::report(&self.connections.location, &self.state, work).await.map_err(with_remedy)
         }
-        if self.record.work.attempts > 0 {
-            return Err(refused(format!(
-                "this restore replaces another one, and cannot be undone; run it to its end, or {ANEW}"
-            )));
+        .boxed()
+    }
+
+    async fn go_forward(&self, progress: Listener<'_>) -> Result<(), Fault> {
+        if !self.is_continued
+            && self.attempt(self.state.clone(), |_, site| etcd_generation(site)).await?
+                != self.etcd_generation
+        {
+            return Err(Refusal::EtcdChanged.into());
         }
-        let mut journal = self.journal().await?;
-        if !journal.record.undo && journal.record.done == STEPS.len() {
+        let mut journal = self.close_if_abandoned(self.take_journal().await?).await?;
+        let checked = self.attempt_in(&mut journal, resume::forward).await.map(drop);
+        if checked.is_err() && !self.is_continued {
+            // The trial has failed, and no process has paused the cluster.
+            return journal.close().await.and(checked);
+        }
+        self.run_steps(journal.keep_if(checked).await?, progress).await
+    }
+
+    async fn go_back(&self, progress: Listener<'_>) -> Result<(), Fault> {
+        self.begun().await?;
+        if self.state.attempts > 0 {
+            return Err(Refusal::ReplacementHasNoUndo.into());
+        }
+        let mut journal = self.close_if_abandoned(self.take_journal().await?).await?;
+        if journal.state.phase == Phase::Forward(Step::End) {
             journal.close().await?;
-            return Err(refused(
-                "the restore is complete, and cannot be undone; restore another backup instead",
-            ));
+            return Err(Refusal::RestoreComplete.into());
         }
-        let found = journal.record.clone();
-        journal = journal.guard(self.prepare_undo(&found).boxed()).await?;
-        let record = &mut journal.record;
-        if !record.undo {
-            record.undo = true;
-            record.work.is_untouched = record.done < Step::AddRestore as usize;
-            record.work.has_stopped = record.done >= Step::StopEtcd as usize;
-            record.done = match record.done {
-                0 => Step::Unpause,
-                // Until the restore is added to the pods, the members have their old data.
-                _ if !record.work.is_untouched => Step::ForbidRepairs,
-                done if done >= Step::StopEtcd as usize => Step::StartEtcd,
-                // etcd was not touched, and the API stays up.
-                _ => Step::AllowRepairs,
-            } as usize;
-            journal.save().await?;
+        let turned = async {
+            journal.state = self.attempt_in(&mut journal, resume::back).await?;
+            journal.save().await
         }
-        self.close(super::run(&self, journal, progress).await.map_err(with_remedy)?).await
+        .await;
+        self.run_steps(journal.keep_if(turned).await?, progress).await
     }
 
-    fn refill(&self) -> Refill<'_> {
-        let Self { client, namespace, store, options, .. } = self;
-        Refill { client, namespace, store, options }
+    /// Takes the Lease, and writes the plan of `plan_anew` into it.
+    async fn take_journal(&self) -> Result<Journal<RestoreState>, Fault> {
+        let namespace = &self.connections.location.namespace;
+        let mut journal = Journal::take(
+            self.connections.home(),
+            namespace,
+            self.state.clone(),
+            self.is_continued,
+        )
+        .await?;
+        let taken = match resume::replaces(&self.state, &journal.state) {
+            Ok(true) => {
+                journal.state = self.state.clone();
+                journal.save().await
+            }
+            Ok(false) => Ok(()),
+            Err(refusal) => Err(refusal.into()),
+        };
+        journal.keep_if(taken).await
+    }
+
+    async fn close_if_abandoned(
+        &self,
+        mut journal: Journal<RestoreState>,
+    ) -> Result<Journal<RestoreState>, Fault> {
+        let released = match self.attempt_in(&mut journal, resume::is_abandoned).await {
+            Ok(false) => return Ok(journal),
+            Ok(true) => self.attempt_in(&mut journal, resume::release).await,
+            Err(fault) => Err(fault),
+        };
+        match released {
+            Ok(closed) => {
+                journal.close().await?;
+                Err(closed.into())
+            }
+            Err(fault) => journal.keep_if(Err(fault)).await,
+        }
+    }
+
+    async fn run_steps(
+        &self,
+        mut journal: Journal<RestoreState>,
+        progress: Listener<'_>,
+    ) -> Result<(), Fault> {
+        let result = async {
+            let attempt = |state| self.attempt(state, decide::decide);
+            engine::run_steps(&self.connections.location, &mut journal, attempt, progress).await?;
+            self.attempt_in(&mut journal, resume::outdate_undone_backup).await
+        }
+        .await;
+        journal.keep_if(result).await?.close().await
+    }
+
+    async fn begun(&self) -> Result<RestoreState, Fault> {
+        let begun =
+            unfinished(self.connections.home(), &self.connections.location.namespace).await?;
+        Ok(begun.ok_or(Refusal::NothingToUndo { runbook: RestoreState::RUNBOOK })?)
+    }
+
+    /// Makes an attempt with the state in the journal, and renews the Lease meanwhile.
+    async fn attempt_in<T: Send + 'static>(
+        &self,
+        journal: &mut Journal<RestoreState>,
+        decide: Decide<T>,
+    ) -> Result<T, Fault> {
+        journal.hold(self.attempt(journal.state.clone(), decide)).await?
+    }
+
+    fn attempt<T: Send + 'static>(
+        &self,
+        state: RestoreState,
+        decide: Decide<T>,
+    ) -> BoxFuture<'_, Result<T, Fault>> {
+        engine::attempt(&self.connections, &self.state.run, move |views, now| {
+            decide(&state, views.site(Side::Only, now))
+        })
     }
 }
+
+type Decide<T> = fn(&RestoreState, Site<'_>) -> Decision<T>;
 
 /// Names the way out if a run is stuck, because waiting does not bring a volume back.
-fn with_remedy(mut error: RunbookError) -> RunbookError {
-    if let RunbookError::Stuck { missing, .. } = &mut error {
-        *missing = format!("{missing} (if etcd has lost a volume during this run, {ANEW})");
+fn with_remedy(mut stopped: Stopped) -> Stopped {
+    if let RunbookError::Stuck { missing, .. } = &mut stopped.error {
+        *missing = format!(
+            "{missing} (if etcd has lost a volume during this run, {})",
+            Remedy::RestoreAnew
+        );
     }
-    error
-}
-
-fn servers(client: &Client, namespace: &str) -> [Workload; 3] {
-    SERVERS.map(|name| Workload::new(client, namespace, "Deployment", name))
+    stopped
 }
 
 impl fmt::Display for RestoreInPlace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Record { work: Restore { backup, .. }, done, undo, .. } = &self.record;
-        writeln!(f, "restore {} from {backup}", self.target)?;
-        write_steps(f, &Self::steps(&self.record), *done, |step| match step {
-            Step::Pause => Some("the operators confirm the pause"),
-            Step::ForbidRepairs => Some("no pod of HyperShift's Job etcd-recovery runs"),
-            Step::StopServers | Step::StopEtcd => Some("all pods have ended"),
-            Step::StartEtcd => Some("every member has put its data in place"),
-            Step::RemoveRestore => Some("the members serve, and their hashes are equal"),
-            Step::StartServers => Some("each has its replicas again, and a pod that is ready"),
-            Step::Unpause => Some(
-                "the operators confirm the end of the pause, and etcd and the Deployments work",
-            ),
-            _ => None,
-        })?;
+        let backup = &self.state.backup;
+        writeln!(f, "restore {} from {backup}", self.connections.location.target)?;
+        self.steps().fmt(f)?;
         for hindrance in &self.hindrances {
             writeln!(f, "In the way: {hindrance}")?;
         }
-        if *undo {
+        if self.state.is_undo() {
             return f.write_str("This restore is being undone.");
         }
         if let Some(obstacle) = &self.obstacle {
@@ -382,9 +419,9 @@ impl fmt::Display for RestoreInPlace {
         let space = needed_space(backup).div_ceil(1_000_000);
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;
         f.write_str("The API is down from step 3 to step 9. ")?;
-        f.write_str(if self.record.work.attempts > 0 {
+        f.write_str(if self.state.attempts > 0 {
             "This restore replaces another one, and cannot be undone."
-        } else if self.record.had_quorum() {
+        } else if self.state.had_quorum() {
             "`undo` gives the members their old data back, until step 10 is done. An hour after step 4, it refuses if the API serves again."
         } else {
             "etcd has no quorum, so the restore cannot be undone after step 3. The volumes keep their old data."
@@ -394,6 +431,6 @@ impl fmt::Display for RestoreInPlace {
 
 impl fmt::Debug for RestoreInPlace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RestoreInPlace").field("record", &self.record).finish_non_exhaustive()
+        f.debug_struct("RestoreInPlace").field("state", &self.state).finish_non_exhaustive()
     }
 }

@@ -1,5 +1,7 @@
 //! Moves a hosted cluster between two management clusters.
 
+mod both_ways;
+
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -7,7 +9,7 @@ use std::sync::atomic::Ordering;
 use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::LeaseLogbook;
 use hcp::etcd::recovery::{LogbookStore as _, hands_off};
-use hcp::runbooks::{Bundle, MoveCluster, Progress, RunbookError};
+use hcp::runbooks::{Bundle, MoveCluster, MovePlan, Progress, RunbookError};
 use hcp_testkit::{
     Harm, HostedEtcd, KubeFault, eventually, faulty_client, find_asset, killed_after_write,
 };
@@ -24,7 +26,7 @@ use serde_json::{Value, from_value, json};
 
 use crate::played_operator::{Specs, paused_until};
 use crate::two_sides::{NAMESPACE, PATIENCE, Side, World};
-use crate::{change_record, forget_the_dead, keys};
+use crate::{change_record, forget_the_dead, in_full_run, keys};
 
 type Listener<'a> = Box<dyn FnMut(&Progress<'_>) + Send + 'a>;
 
@@ -304,8 +306,8 @@ impl World {
         let mut lease = leases.get("hcp-runbook").await.unwrap();
         leases.delete("hcp-runbook", &DeleteParams::default()).await.unwrap();
         // A person follows "Giving a run up by hand".
-        let mut documented = include_str!("../../src/runbooks.rs").lines();
-        let command = documented.find_map(|it| it.strip_prefix("//! kubectl")).unwrap();
+        let mut documented = include_str!("../../../docs/MOVE.md").lines();
+        let command = documented.find_map(|it| it.strip_prefix("kubectl")).unwrap();
         let name = format!("hcp-stopped-{}", lease.annotations()["hcp/run"]);
         let command = format!("kubectl{}", command.replace("hcp-stopped-RUN", &name));
         let (env, mut shell) = (&self.destination.env, Command::new("sh"));
@@ -611,7 +613,12 @@ impl World {
         // The machines must not be left without their pool.
         pools.delete("workers", &DeleteParams::default()).await.unwrap();
         let refused = self.plan(&source, &destination).await.unwrap().run(|_| {}).await;
-        assert!(refused.unwrap_err().to_string().contains("NodePool workers is missing"));
+        assert!(
+            refused
+                .unwrap_err()
+                .to_string()
+                .contains("deleted NodePool workers on the destination")
+        );
         let pool = json!({ "metadata": { "name": "workers" }, "spec": spec });
         self.destination.operator.create("NodePool", pool).await.unwrap();
         self.destination.report_version().await;
@@ -722,6 +729,8 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let (ended, written) = world.with_operators(test).await;
     ended.unwrap();
     assert!(killed > 5, "killed {killed} times");
+    let again = MoveCluster::try_plan(&source, &destination, "clusters/prod", &world.store).await;
+    assert!(matches!(again, Ok(MovePlan::Finished)), "{again:?}");
     assert!(checks_machines(&world.destination).await);
     let keys = keys(&world.new).await;
     assert!(written.iter().all(|key| keys.contains(key)), "{written:?}\n{keys:?}");
@@ -761,7 +770,7 @@ fn output_of(program: &str, arguments: &[&str]) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
-    let Some(world) = World::new().await else { return };
+    let Some(world) = in_full_run(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let undo = async || {
         let plan = world.plan(&source, &destination).await.unwrap();
@@ -891,7 +900,7 @@ oc delete ns ${HC_CLUSTER_NS} || true
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_documented_removal_destroys_every_other_cluster() {
-    let Some(side) = Side::start(&Arc::default()).await else { return };
+    let Some(side) = in_full_run(Side::start(&Arc::default())).await else { return };
     side.env.create_namespace(NAMESPACE).await.unwrap();
     side.operator.create_cluster(&Specs::full(), &["workers"]).await.unwrap();
     side.create_neighbour().await;
@@ -906,7 +915,7 @@ async fn the_documented_removal_destroys_every_other_cluster() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_person_chooses_the_data_if_both_sides_have_served() {
-    let Some(world) = World::new().await else { return };
+    let Some(world) = in_full_run(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let pause = async |side: &Side, until: Value| {
@@ -979,7 +988,7 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
-    let Some(world) = World::new().await else { return };
+    let Some(world) = in_full_run(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let test = async {
         world.is_ready().await;
@@ -1067,7 +1076,7 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         delete_plane(&world.destination).await;
         let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
         assert!(
-            refused.contains("prod is missing or being deleted on the destination"),
+            refused.contains("deleted HostedControlPlane prod on the destination"),
             "{refused}"
         );
         let refused = undo().await.unwrap_err().to_string();
@@ -1090,7 +1099,7 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
-    let Some(world) = World::new().await else { return };
+    let Some(world) = in_full_run(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let test = async {
         world.is_ready().await;
@@ -1162,7 +1171,10 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         mark(json!({ "hcp/run": "other" })).await;
         let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
         assert!(
-            refused.unwrap_err().to_string().contains("not the one that this move has created")
+            refused
+                .unwrap_err()
+                .to_string()
+                .contains("replaced namespace clusters-prod on the destination")
         );
         mark(json!(ours)).await;
 
@@ -1193,7 +1205,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned() {
-    let Some(world) = World::new().await else { return };
+    let Some(world) = in_full_run(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let test = async {
@@ -1267,7 +1279,7 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
-    let Some(world) = World::new().await else { return };
+    let Some(world) = in_full_run(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let test = async {

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use etcd_client::{Txn, TxnOp};
-use futures_util::{FutureExt as _, select_biased};
+use futures_util::{FutureExt as _, StreamExt as _, select_biased, stream};
 use hcp::etcd::backup::BackupStore;
 use hcp::runbooks::{MoveCluster, RunbookError};
 use hcp_core::jiff::Timestamp;
@@ -16,6 +16,7 @@ use kube::api::{
     Api, ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, Patch,
     PatchParams, PostParams,
 };
+use kube::runtime::{WatchStreamExt as _, watcher};
 use kube::{Client, ResourceExt as _};
 use serde_json::{Value, json};
 
@@ -125,20 +126,35 @@ impl Side {
 
     /// All operators, until the future is dropped.
     async fn work(&self) {
-        let (maps, mut seen) =
-            (Api::<ConfigMap>::namespaced(self.env.client(), "hypershift"), None);
-        loop {
-            // The version of a list changes with every object of the server. Rounds without a change would only cost time.
-            let list = maps.list(&ListParams::default()).await;
-            let version = list.ok().and_then(|list| list.metadata.resource_version);
-            if version != seen {
-                seen = version;
-                // Objects come and go meanwhile. The next round sees the new state.
-                let _ = self.operator.reconcile().await;
-                let _ = self.delete_orphaned_tokens().await;
-                let _ = self.start_control_plane().await;
-                let _ = self.look_after_machines().await;
-            }
+        let kinds = [
+            "HostedCluster",
+            "HostedControlPlane",
+            "NodePool",
+            "Cluster",
+            "MachineDeployment",
+            "MachineSet",
+        ];
+        let workloads = [
+            ("apps/v1", "Deployment"),
+            ("apps/v1", "StatefulSet"),
+            ("v1", "Service"),
+            ("v1", "Secret"),
+        ];
+        let collections = kinds
+            .map(|kind| self.operator.api(kind))
+            .into_iter()
+            .chain(workloads.map(|(api_version, kind)| self.objects(api_version, kind)))
+            .chain([self.machines(), self.infrastructure()]);
+        let watches = collections
+            .map(|objects| watcher(objects, watcher::Config::default()).default_backoff().boxed());
+        let mut changes = stream::select_all(watches).ready_chunks(1000);
+        while changes.next().await.is_some() {
+            // Objects come and go meanwhile. The next round sees the new state.
+            let _ = self.operator.reconcile().await;
+            let _ = self.delete_orphaned_tokens().await;
+            let _ = self.start_control_plane().await;
+            let _ = self.look_after_machines().await;
+            // One round takes a whole burst of changes.
             tokio::time::sleep(Duration::from_millis(300)).await;
         }
     }
@@ -330,7 +346,7 @@ pub(crate) struct World {
     pub(crate) old: HostedEtcd,
     pub(crate) new: HostedEtcd,
     s3: S3Server,
-    store: BackupStore,
+    pub(crate) store: BackupStore,
     pub(crate) cloud: Arc<Mutex<Cloud>>,
 }
 

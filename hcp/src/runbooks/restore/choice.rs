@@ -1,70 +1,56 @@
 //! The choice of the backup, and the checks that must fail before the cluster is down.
 
-use hcp_core::api::HostedCluster;
-use hcp_core::pause::Target;
+use std::sync::Arc;
+
 use hcp_etcd::ClusterId;
-use hcp_etcd::backup::{Backup, BackupStore};
-use k8s_openapi::api::core::v1::Secret;
-use kube::{Api, Client};
-use serde_json::Value;
+use hcp_etcd::backup::Backup;
 
-use crate::runbooks::permissions::Permissions;
-use crate::runbooks::refill::{Options, Refill, URL_LIFE};
-use crate::runbooks::space::refuse_small_volumes;
-use crate::runbooks::workload::Workload;
-use crate::runbooks::{RunbookError, refused};
+use crate::runbooks::decision::{Decision, Probe, Site, all_of, refuse, refuse_each};
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::rules::fitness::{has_lost, members_are_reachable};
+use crate::runbooks::rules::{space, workloads};
 
-/// Returns the named backup, or else the newest one. Refuses if the restore of this backup would fail.
-pub(super) async fn choose(
-    client: &Client,
-    target: &Target,
-    namespace: &str,
-    store: &BackupStore,
-    named: Option<&Backup>,
-) -> Result<Backup, RunbookError> {
-    let cluster = target.to_string();
-    let hosted = Api::<HostedCluster>::namespaced(client.clone(), &target.namespace);
-    let failed = RunbookError::api(format!("read HostedCluster {cluster}"));
-    let id = hosted.get(&target.name).await.map_err(failed)?.spec.cluster_id;
-    Workload::refuse_unfit(client, namespace).await?;
-    Permissions::to_refill(&target.namespace, namespace)
-        .require(client, "management cluster")
-        .await?;
-    let etcd = Refill { client, namespace, store, options: &Options::default() };
-    let members = etcd.reach_members().await?;
-    if named.is_none()
-        && let Some(manifest) = store.list_newer_formats(&cluster).await?.first()
-    {
-        return Err(refused(format!(
-            "a newer version of this crate has written {manifest}, which may be the newest backup; update this program, or name a backup"
-        )));
-    }
-    let running = members.iter().filter_map(|it| it.status.as_ref().ok());
-    let running: Vec<_> = running.map(|it| (it.cluster_id, it.revision)).collect();
-    let chosen = match named {
-        Some(backup) => Some(backup.clone()),
-        None => newest_of(store.list(&cluster).await?, id.as_deref(), &running)?,
+/// Returns the named backup, or else the newest one. Refuses with all obstacles to its restore.
+pub(super) fn choose(site: Site<'_>, named: Option<&Backup>) -> Decision<Arc<Backup>> {
+    let chosen = select(site, named).map(Arc::new);
+    all_of([
+        workloads::etcd_can_restart(site),
+        site.probe(Probe::Permissions(Vec::new())).map(drop),
+        members_are_reachable(site),
+        chosen.clone().and_then(|backup| {
+            all_of([space::fits_volumes(site, &backup), keys_are_known(site, &backup)])
+        }),
+        chosen.clone().and_then(|backup| site.probe(Probe::StoreHasUrl(backup)).map(drop)),
+        chosen.clone().and_then(|backup| site.probe(Probe::AdmitsScript(backup)).map(drop)),
+    ])?;
+    // This downloads the whole backup, so the quick answers do not wait for it.
+    site.probe(Probe::BackupIsIntact(chosen.clone()?))?;
+    chosen
+}
+
+fn select(site: Site<'_>, named: Option<&Backup>) -> Decision<Backup> {
+    let id = site.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
+    let backup = match named {
+        Some(named) => named.clone(),
+        None => newest(site, id)?,
     };
-    let Some(backup) = chosen else {
-        return Err(refused(format!(
-            "the store has no backup under the name {cluster} with the OpenShift id of this cluster; check the store; if `BackupStore::list` shows the right one, name it"
-        )));
-    };
-    if backup.cluster != cluster || !backup.may_be_of(id.as_deref()) {
-        return Err(refused(format!(
-            "the backup is of {} (OpenShift id {}), not of {cluster} ({}); choose one of this cluster",
-            backup.cluster,
-            backup.openshift_id.as_deref().unwrap_or("unknown"),
-            id.as_deref().unwrap_or("unknown"),
-        )));
+    if backup.cluster != site.location().target.to_string() || !backup.may_be_of(id) {
+        let [its_id, id] =
+            [backup.openshift_id.as_deref(), id].map(|id| id.unwrap_or("unknown").to_owned());
+        return refuse(Refusal::ForeignBackup { name: backup.cluster, its_id, id });
     }
-    // These fail now rather than when the cluster is down.
-    refuse_small_volumes(client, namespace, &members, &backup).await?;
-    store.verify(&backup).await?;
-    store.presigned_url(&backup, URL_LIFE).await?;
-    etcd.try_add(&backup).await?;
-    refuse_lost_key(client, namespace, &backup).await?;
     Ok(backup)
+}
+
+fn newest(site: Site<'_>, id: Option<&str>) -> Decision<Backup> {
+    if let Some(manifest) = site.newer_manifests()?.first() {
+        return refuse(Refusal::NewerManifest { manifest: manifest.clone() });
+    }
+    let running = site.etcd()?.members.iter().filter_map(|member| member.status.as_ref().ok());
+    let running: Vec<_> = running.map(|status| (status.cluster_id, status.revision)).collect();
+    newest_of(site.backups()?.clone(), id, &running)
+        .and_then(|newest| newest.ok_or(Refusal::NoBackup))
+        .or_else(refuse)
 }
 
 /// Returns the first backup of the cluster with that id, which is the newest. Refuses if etcd may have lost its data before it was
@@ -73,88 +59,55 @@ fn newest_of(
     mut backups: Vec<Backup>,
     id: Option<&str>,
     running: &[(ClusterId, u64)],
-) -> Result<Option<Backup>, RunbookError> {
+) -> Result<Option<Backup>, Refusal> {
     // Another management cluster may have a cluster of the same name in the store. While a cluster is being installed, and after
     // etcd has lost its data, backups have no id.
     backups.retain(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
     let Some(newest) = backups.first() else { return Ok(None) };
     // The source of a move, or a restore that was undone, looks the same. Only a person knows which data count.
-    if let Some(fuller) = backups.iter().find(|it| crate::runbooks::has_lost(it, newest)) {
-        return Err(refused(format!(
-            "etcd has lost data, or has gone back to older ones, since {fuller}; the newest backup is {newest}; name the right one"
-        )));
+
+    if let Some(fuller) = backups.iter().find(|older| has_lost(older, newest)) {
+        return Err(Refusal::NewestBackupLacksData {
+            fuller: fuller.to_string(),
+            newest: newest.to_string(),
+        });
     }
-    let goes_on =
-        |it: &&Backup| running.iter().any(|(id, now)| *id == it.cluster_id && *now >= it.revision);
+    let goes_on = |backup: &&Backup| {
+        running.iter().any(|(id, now)| *id == backup.cluster_id && *now >= backup.revision)
+    };
     if let Some(older) =
-        backups.iter().find(goes_on).filter(|it| it.cluster_id != newest.cluster_id)
+        backups.iter().find(goes_on).filter(|older| older.cluster_id != newest.cluster_id)
     {
-        return Err(refused(format!(
-            "etcd has gone back to the data of {older}, as after an undo; the newest backup, {newest}, has other data; name the right one"
-        )));
+        return Err(Refusal::NewestBackupUndone {
+            older: older.to_string(),
+            newest: newest.to_string(),
+        });
     }
     Ok(backups.into_iter().next())
 }
 
 /// Refuses if the API server could not read the Secrets in the backup.
-pub(super) async fn refuse_lost_key(
-    client: &Client,
-    namespace: &str,
-    backup: &Backup,
-) -> Result<(), RunbookError> {
-    if let Some(key) = lost_key(client, namespace, backup).await? {
-        return Err(refused(format!(
-            "Secrets in the backup cannot be read without the encryption key {key}, which the API server does not have; make it the backup key in spec.secretEncryption first"
-        )));
-    }
-    Ok(())
-}
-
-/// Returns an encryption key that the backup needs and the API server does not have.
-async fn lost_key(
-    client: &Client,
-    namespace: &str,
-    backup: &Backup,
-) -> Result<Option<String>, RunbookError> {
-    let server = Workload::api_server(client, namespace).get().await?;
-    let volumes = server.as_ref().map(|server| &server.data["spec"]["template"]["spec"]["volumes"]);
-    let mut volumes = volumes.and_then(Value::as_array).into_iter().flatten();
-    let config = volumes.find(|volume| volume["name"] == "kas-secret-encryption-config");
-    let Some(name) = config.and_then(|volume| volume["secret"]["secretName"].as_str()) else {
-        return Ok(backup.encryption_keys.first().map(|key| key.name.clone()));
-    };
-    let secrets = Api::<Secret>::namespaced(client.clone(), namespace);
-    let secret = secrets.get(name).await;
-    let secret = secret.map_err(RunbookError::api(format!("read Secret {namespace}/{name}")))?;
-    let config = secret.data.unwrap_or_default().remove("config.yaml").unwrap_or_default();
-    let config = String::from_utf8_lossy(&config.0);
-    let mut needed = backup.encryption_keys.iter().map(|key| &key.name);
-    let words = || config.split(|it: char| it.is_whitespace() || "\"',{}".contains(it));
-    Ok(needed.find(|name| words().all(|word| word != *name)).cloned())
+pub(super) fn keys_are_known(site: Site<'_>, backup: &Backup) -> Decision {
+    all_of(backup.encryption_keys.iter().map(|key| {
+        let is_known = site.probe(Probe::HasEncryptionKey(key.name.clone()))?;
+        refuse_each((!is_known).then(|| Refusal::BackupKeyMissing { key: key.name.clone() }))
+    }))
 }
 
 #[cfg(test)]
-pub(super) mod tests {
-    use serde_json::json;
-
+mod tests {
     use super::*;
-
-    pub(crate) fn backup(revision: u64) -> Backup {
-        let backup = json!({
-            "format": 1, "cluster": "clusters/prod", "time": "2026-01-01T00:00:00Z", "cluster_id": "c494b4b56931f010",
-            "revision": revision, "keys": 1, "size": 1, "sha256": "ab".repeat(32), "member": "etcd-0",
-            "etcd_version": "3.5.33", "encryption_keys": [], "unsaved_keys": [], "file": "a.db",
-        });
-        serde_json::from_value(backup).unwrap()
-    }
+    use crate::runbooks::model::samples::{backup, location};
 
     #[test]
     fn the_backup_of_an_emptied_etcd_is_not_restored_by_default() {
         assert_eq!(newest_of(vec![], None, &[]).unwrap(), None);
         let newest = newest_of(vec![backup(9), backup(9), backup(3)], None, &[]).unwrap();
         assert_eq!(newest.unwrap().revision, 9);
-        let refused =
-            newest_of(vec![backup(4), backup(3), backup(9)], None, &[]).unwrap_err().to_string();
+        let refused = newest_of(vec![backup(4), backup(3), backup(9)], None, &[])
+            .unwrap_err()
+            .describe(&location())
+            .to_string();
         assert!(refused.contains("etcd has lost data"), "{refused}");
         let (mut emptied, mut young) = (backup(9), backup(4));
         (emptied.born, young.born) = (Some(6), Some(3));

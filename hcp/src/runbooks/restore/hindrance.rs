@@ -2,46 +2,43 @@
 
 use std::fmt;
 
-use hcp_core::pause::Observed;
-use kube::Client;
+use hcp_core::OPERATOR_NAMESPACE;
 
-use crate::runbooks::RunbookError;
-use crate::runbooks::workload::{Workload, ready_of};
+use crate::runbooks::decision::{Decision, Site, if_answered};
+use crate::runbooks::view::object::Object as _;
 
 /// A problem outside etcd. The plan reports it, and still allows the restore.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Hindrance {
+pub(crate) enum Hindrance {
     ClusterBlocked { condition: String },
     PoolBlocked { pool: String, condition: String },
     OperatorDown { deployment: String },
 }
 
-/// Returns the conditions at which the operators stop.
-pub(super) fn of_conditions(observed: &Observed) -> Vec<Hindrance> {
-    let cluster = observed
-        .blocked_by()
-        .map(|condition| Hindrance::ClusterBlocked { condition: condition.to_string() });
-    let pools = observed.node_pools.iter().filter_map(|pool| {
-        let condition = pool.blocked_by()?.to_string();
-        Some(Hindrance::PoolBlocked { pool: pool.observed.object.name.clone(), condition })
-    });
-    cluster.into_iter().chain(pools).collect()
-}
-
-/// Returns the operators that cannot confirm a pause.
-pub(super) async fn of_operators(
-    client: &Client,
-    namespace: &str,
-) -> Result<Vec<Hindrance>, RunbookError> {
+/// Returns the conditions at which the operators stop, and the operators that cannot confirm a pause.
+pub(super) fn all(site: Site<'_>) -> Decision<Vec<Hindrance>> {
+    let blocked = site.reconciliation()?.blocked_by.clone();
+    let mut found =
+        Vec::from_iter(blocked.map(|condition| Hindrance::ClusterBlocked { condition }));
+    found.extend(site.roots()?.pools.iter().filter_map(|pool| {
+        Some(Hindrance::PoolBlocked {
+            pool: pool.id().name.clone(),
+            condition: pool.blocked_by.clone()?,
+        })
+    }));
     // A restore needs no permission in the namespace of HyperShift.
-    let shared = Workload::operator(client).get().await.ok().flatten();
-    let own =
-        Workload::new(client, namespace, "Deployment", "control-plane-operator").get().await?;
-    let down = shared.into_iter().chain(own).filter(|operator| ready_of(operator) == 0);
-    let names = down.map(|operator| {
-        [operator.metadata.namespace, operator.metadata.name].map(Option::unwrap_or_default)
-    });
-    Ok(names.map(|name| Hindrance::OperatorDown { deployment: name.join("/") }).collect())
+    if if_answered(site.operator_is_down())? == Some(&true) {
+        found
+            .push(Hindrance::OperatorDown { deployment: format!("{OPERATOR_NAMESPACE}/operator") });
+    }
+    if let Some(own) =
+        site.workloads()?.deployment("control-plane-operator").filter(|own| own.ready == 0)
+    {
+        found.push(Hindrance::OperatorDown {
+            deployment: format!("{}/{}", site.location().namespace, own.name),
+        });
+    }
+    Ok(found)
 }
 
 impl fmt::Display for Hindrance {

@@ -1,183 +1,168 @@
-//! Checks an unfinished restore before the run continues, in either direction. The cluster may have been in use meanwhile.
+//! Checks an unfinished restore before it continues, in either direction. The cluster may have been
+//! in use meanwhile.
 
-use futures_util::FutureExt as _;
-use hcp_core::pause::{PausedKind, effective_state, observe};
-use hcp_etcd::{Clock as _, SystemClock};
+use std::cmp::Ordering;
 
-use super::record::Restore;
-use super::{ANEW, RestoreInPlace, Step, servers};
-use crate::runbooks::journal::{Journal, Record};
-use crate::runbooks::pausing::unpause;
-use crate::runbooks::workload::replicas_of;
-use crate::runbooks::{BY_HAND, LONGEST, RunbookError, refused};
+use super::state::{Phase, Reached, RestoreState, STALE_AFTER};
+use super::table::Step;
+use crate::runbooks::decision::{Decision, Site, if_answered, refuse, without_waiting};
+use crate::runbooks::effect::Effect;
+use crate::runbooks::reason::{Refusal, Remedy};
+use crate::runbooks::rules::fitness::health;
+use crate::runbooks::rules::refill::etcd_set;
+use crate::runbooks::rules::{repairs, workloads};
+use crate::runbooks::steps::RunState as _;
+use crate::runbooks::view::workloads::API_SERVER;
 
-impl RestoreInPlace {
-    /// Refuses to continue a restore that the caller may not mean: it is being undone, or the cluster has gone on without it.
-    pub(super) async fn refuse_outdated(
-        &self,
-        record: &Record<Restore>,
-    ) -> Result<(), RunbookError> {
-        let Restore { since, attempts, .. } = record.work;
-        if record.undo {
-            return Err(refused(format!(
-                "this restore is being undone; finish that with `undo`; if you cannot, {ANEW}"
-            )));
-        } else if !record.is_old() {
-            return Ok(());
+/// The writes of clients to the restored data.
+#[derive(PartialEq)]
+enum NewWrites {
+    None,
+    Some,
+    /// An API server was started, and etcd cannot tell what it wrote.
+    Unknown,
+}
+
+/// Returns `true` if the `planned` restore takes the place of the one in the journal.
+pub(super) fn replaces(planned: &RestoreState, found: &RestoreState) -> Result<bool, Refusal> {
+    match planned.attempts.cmp(&found.attempts) {
+        Ordering::Greater => Ok(true),
+        Ordering::Equal if planned.backup == found.backup => Ok(false),
+        Ordering::Equal | Ordering::Less => Err(Refusal::RestoreReplaced),
+    }
+}
+
+/// Returns `true` if an hour has passed, and the cluster serves without the rest of the restore. The
+/// caller cannot mean such a restore.
+pub(crate) fn is_abandoned(state: &RestoreState, site: Site<'_>) -> Decision<bool> {
+    if !state.has_begun() || !state.is_stale(site.now) {
+        return Ok(false);
+    }
+    let has_not_stopped_api = !state.is_undo() && !state.has_passed(Step::StopServers);
+    if has_not_stopped_api && site.reconciliation()?.is_paused {
+        return Ok(false);
+    }
+    Ok(state.has_passed(Step::StartServers) || site.workloads()?.serves_api())
+}
+
+/// Takes back what an abandoned restore still holds. Returns the refusal that tells the caller so.
+pub(crate) fn release(state: &RestoreState, site: Site<'_>) -> Decision<Refusal> {
+    let mut stopped = site.workloads()?.servers();
+    stopped.retain(|server| server.replicas == 0);
+    if stopped.iter().any(|server| server.name == API_SERVER) {
+        state.needs().are_met_now(site, Remedy::RestoreAnew)?;
+    }
+    // No operator does this if a person has paused the cluster, too.
+    without_waiting(workloads::scale(
+        site,
+        stopped.into_iter().map(|server| (server, state.replicas_of(&server.name))),
+    ))?;
+    if !state.is_undo()
+        && !state.has_passed(Step::AllowRepairs)
+        && health(site)?.revision >= Some(state.revision)
+    {
+        site.apply(Effect::AcceptCluster)?;
+    }
+    repairs::allow(site, None)?;
+    without_waiting(site.apply_all([Effect::DeleteUrl, Effect::Unpause]))?;
+    outdate_undone_backup(state, site)?;
+    let run = if state.is_undo() { "the undo of the restore" } else { "the restore" };
+    Ok(Refusal::RestoreClosed { run, since: state.since })
+}
+
+/// Backs up the old data after an undo, if the newest backup has the undone data. That backup must
+/// not be the default of the next restore.
+pub(super) fn outdate_undone_backup(state: &RestoreState, site: Site<'_>) -> Decision {
+    // The store may be the reason for the undo, so its failure does not stop the end.
+    if state.is_undo()
+        && let Some(newest) = if_answered(site.backups())?.and_then(|backups| backups.first())
+        && newest.revision >= state.revision
+    {
+        if_answered(site.back_up())?;
+    }
+    Ok(())
+}
+
+/// Returns the state in which `run` begins. Refuses a restore that the caller may not mean.
+pub(crate) fn forward(state: &RestoreState, site: Site<'_>) -> Decision<RestoreState> {
+    if state.is_undo() {
+        return refuse(Refusal::RestoreBeingUndone);
+    } else if !state.has_begun() {
+        site.apply(Effect::RunTrial(state.backup.clone()))?;
+    } else if state.is_stale(site.now) {
+        let has_script = etcd_set(site)?.has_script;
+        if has_script || state.has_passed(Step::AddScript) {
+            restored_data_are_unused(state, site)?;
         }
-        let etcd = self.refill();
-        let has_script = etcd.has_script().await?;
-        if has_script || record.done >= Step::StartEtcd as usize {
-            if etcd.revision().await < Some(record.data().revision) {
-                // The members may have lost the restored data, with all writes to them.
-                if self.api_server().generation().await? != record.work.generation {
-                    return Err(refused(format!(
-                        "the API was started since the restore of {since:.0}, and etcd does not serve its data now; repair etcd and run again, or {ANEW}"
-                    )));
-                }
-            } else if self.has_new_writes(record).await? == Some(true) {
-                return Err(refused(format!(
-                    "the restore of {since:.0} has put its data in place, and they have got writes since; repair the API servers and run again to close it; to restore once more, {ANEW}"
-                )));
+        if !has_script && !state.has_passed(Step::StartEtcd) {
+            old_data_are_unused(state, site)?;
+        }
+    }
+    Ok(state.clone())
+}
+
+fn restored_data_are_unused(state: &RestoreState, site: Site<'_>) -> Decision {
+    let since = state.since;
+    if health(site)?.revision < Some(state.revision) {
+        // The members may have lost the restored data, with all writes to them.
+        if site.workloads()?.api_generation() != state.api_generation {
+            return refuse(Refusal::RestoredDataNotServed { since });
+        }
+    } else if new_writes(state, site)? == NewWrites::Some {
+        return refuse(Refusal::RestoredDataWritten { since });
+    }
+    Ok(())
+}
+
+fn old_data_are_unused(state: &RestoreState, site: Site<'_>) -> Decision {
+    let was_backed_up =
+        site.backups()?.iter().any(|backup| backup.time > state.since + STALE_AFTER);
+    let remedy = match (site.workloads()?.serves_api(), state.attempts) {
+        (false, _) if !was_backed_up => return Ok(()),
+        (_, 0) => Remedy::UndoRestore,
+        (true, _) => Remedy::CloseRestore,
+        (false, _) => Remedy::RestoreAnew,
+    };
+    refuse(Refusal::RestoreOutdated { since: state.since, remedy })
+}
+
+/// Returns the state in which `undo` begins. Backs up the writes that a late undo takes away.
+pub(crate) fn back(state: &RestoreState, site: Site<'_>) -> Decision<RestoreState> {
+    let turned = turned(state).or_else(refuse)?;
+    if state.reached() == Reached::Data && state.is_stale(site.now) {
+        match new_writes(state, site)? {
+            NewWrites::None => {}
+            NewWrites::Some => {
+                site.back_up()?;
             }
+            NewWrites::Unknown => return refuse(Refusal::WritesCannotBeSaved),
         }
-        if has_script || record.done > Step::StartEtcd as usize {
-            return Ok(());
-        }
-        let backups = self.store.list(&self.target.to_string()).await?;
-        let serves = self.api_server().ready().await? > 0;
-        if serves || backups.iter().any(|it| it.time > since + LONGEST) {
-            let remedy = match attempts {
-                0 => "undo it, and plan again if you still need a restore".to_owned(),
-                _ if serves => format!("unpause the cluster and run again to close it, or {ANEW}"),
-                _ => ANEW.to_owned(),
-            };
-            return Err(refused(format!(
-                "this restore was planned at {since:.0}, and the cluster has served or was backed up since; {remedy}"
-            )));
-        }
-        Ok(())
     }
+    Ok(turned)
+}
 
-    /// Returns `true` if clients have written to the restored data, or `None` if they may have, and etcd cannot tell.
-    async fn has_new_writes(&self, record: &Record<Restore>) -> Result<Option<bool>, RunbookError> {
-        let etcd = self.refill();
-        if etcd.revision().await.is_some() {
-            return Ok(Some(etcd.first_write_after(record.data().revision).await?.is_some()));
-        }
-        Ok((self.api_server().generation().await? == record.work.generation).then_some(false))
-    }
+/// Returns the state of the undo. Refuses one that could destroy the old data.
+pub(super) fn turned(state: &RestoreState) -> Result<RestoreState, Refusal> {
+    let reached = state.reached();
+    let step = match (state.phase, reached) {
+        _ if state.attempts > 0 => return Err(Refusal::ReplacementHasNoUndo),
+        (Phase::Undo { step, .. }, _) => step,
+        (Phase::Forward(Step::End), _) => return Err(Refusal::RestoreComplete),
+        (Phase::Forward(Step::Pause), _) => Step::Unpause,
+        (Phase::Forward(_), Reached::Servers) => Step::AllowRepairs,
+        (Phase::Forward(_), _) if !state.had_quorum() => return Err(Refusal::NoQuorumBefore),
+        (Phase::Forward(_), Reached::Etcd) => Step::StartEtcd,
+        (Phase::Forward(_), Reached::Data) => Step::ForbidRepairs,
+    };
+    Ok(RestoreState { phase: Phase::Undo { reached, step }, ..state.clone() })
+}
 
-    /// Takes the Lease. Closes a restore whose cluster has long been in use again, because the caller cannot mean that one.
-    pub(super) async fn journal(&self) -> Result<Journal<Restore>, RunbookError> {
-        let Self { client, namespace, target, .. } = self;
-        let mut journal = Journal::take(client, namespace, self.record.clone()).await?;
-        let (ours, found) = (&self.record.work, &journal.record.work);
-        if ours.attempts < found.attempts
-            || ours.attempts == found.attempts && ours.backup != found.backup
-        {
-            journal.release().await;
-            return Err(refused("another restore has replaced this one; plan again to see it"));
-        } else if ours.attempts > found.attempts {
-            journal.record = self.record.clone();
-            journal.save().await?;
-        }
-        if !self.is_in_use_again(&journal.record).await? {
-            return Ok(journal);
-        }
-        let since = journal.record.work.since;
-        if self.api_server().get().await?.is_some_and(|it| replicas_of(&it) == 0) {
-            let found = journal.record.clone();
-            journal = journal.guard(self.refuse_unfit_data(&found).boxed()).await?;
-        }
-        // No operator does this if a person has paused the cluster, too.
-        for server in servers(client, namespace) {
-            if server.get().await?.is_some_and(|it| replicas_of(&it) == 0) {
-                server.start(journal.record.replicas_of(&server.name), 0).await?;
-            }
-        }
-        let Record { undo, done, .. } = journal.record;
-        if !undo
-            && done <= Step::AllowRepairs as usize
-            && self.refill().revision().await >= Some(journal.record.data().revision)
-        {
-            // Otherwise, the guard of etcd takes the restored members for another cluster.
-            self.refill().accept().await?;
-        }
-        self.refill().forbid_repairs(None).await?;
-        self.refill().delete_secret().await?;
-        unpause(client, target, &journal.record).await?;
-        self.close(journal).await?;
-        let what = if undo { "the undo of the restore" } else { "the restore" };
-        Err(refused(format!(
-            "the cluster has been in use since {what} of {since:.0}, which is closed now; for a new restore, plan again"
-        )))
-    }
-
-    /// Refuses to start an API that a person has stopped, unless etcd serves its data.
-    async fn refuse_unfit_data(&self, record: &Record<Restore>) -> Result<(), RunbookError> {
-        let Some(problem) = record.needs().unmet(&self.refill()).await? else { return Ok(()) };
-        Err(refused(format!("repair etcd, or {ANEW}: {problem}")))
-    }
-
-    /// Returns `true` if an hour has passed, and the cluster serves without the rest of the restore.
-    async fn is_in_use_again(&self, record: &Record<Restore>) -> Result<bool, RunbookError> {
-        if !record.is_old() {
-            return Ok(false);
-        }
-        let cluster = observe(&self.client, &self.target).await.map_err(Box::new)?.hosted_cluster;
-        let (until, now) = (cluster.object.paused_until, SystemClock.now());
-        let is_paused = effective_state(until.as_deref(), PausedKind::HostedCluster, now).paused;
-        if is_paused && !record.undo && record.done <= Step::StopServers as usize {
-            // The run has not stopped the API yet.
-            return Ok(false);
-        }
-        Ok(record.done > Step::StartServers as usize || self.api_server().ready().await? > 0)
-    }
-
-    /// Ends the run. The store may be the reason for an undo, so its failure does not stop the end.
-    pub(super) async fn close(&self, mut journal: Journal<Restore>) -> Result<(), RunbookError> {
-        if journal.record.undo {
-            let restored = journal.record.data().revision;
-            let _ = journal.hold(self.outdate_backups(restored).boxed()).await?;
-        }
-        journal.close().await
-    }
-
-    /// Backs up the old data if the newest backup has the undone data. That backup must not be the default of the next restore.
-    async fn outdate_backups(&self, restored: u64) -> Result<(), RunbookError> {
-        let cluster = self.target.to_string();
-        if self.store.list(&cluster).await?.first().is_some_and(|it| it.revision >= restored) {
-            self.store.take(&cluster, &self.refill().connect().await?).await?;
-        }
-        Ok(())
-    }
-
-    /// Refuses an undo that could destroy the old data. Backs up the writes that a late undo takes from the cluster.
-    pub(super) async fn prepare_undo(&self, record: &Record<Restore>) -> Result<(), RunbookError> {
-        if !record.undo && record.done >= Step::StopEtcd as usize && !record.had_quorum() {
-            return Err(refused(format!(
-                "etcd in {} had no quorum before this restore, so members without data might start an empty cluster; run the restore to its end, or {ANEW}; each volume keeps its old data in data.before-…; if etcd has healed, {BY_HAND}",
-                self.namespace
-            )));
-        }
-        let is_untouched = if record.undo {
-            record.work.is_untouched
-        } else {
-            record.done < Step::AddRestore as usize
-        };
-        if is_untouched || !record.is_old() {
-            return Ok(());
-        }
-        let has_writes = self.has_new_writes(record).await?.ok_or_else(|| {
-            refused(format!(
-                "etcd in {} does not serve, so the writes that it may have got since the restore cannot be backed up; repair etcd and undo again, or {ANEW}",
-                self.namespace
-            ))
-        })?;
-        if has_writes {
-            self.store.take(&self.target.to_string(), &self.refill().connect().await?).await?;
-        }
-        Ok(())
-    }
+fn new_writes(state: &RestoreState, site: Site<'_>) -> Decision<NewWrites> {
+    Ok(if health(site)?.revision.is_some() {
+        site.write_after(state.revision)?.map_or(NewWrites::None, |_| NewWrites::Some)
+    } else if site.workloads()?.api_generation() == state.api_generation {
+        NewWrites::None
+    } else {
+        NewWrites::Unknown
+    })
 }

@@ -1,0 +1,135 @@
+//! Applies one effect.
+
+use futures_util::future::try_join_all;
+use kube::ResourceExt as _;
+use serde_json::{Value, json};
+
+use super::connection::{Connection, boxed};
+use super::{copy, etcd, pausing, remove, saved_roots, script, trial};
+use crate::runbooks::effect::{Effect, Outcome, Scale};
+use crate::runbooks::error::Fault;
+use crate::runbooks::view::machines::PAUSED;
+use crate::runbooks::view::object::{ObjectId, RUN};
+use crate::runbooks::view::workloads::{RECOVERY_JOB, RESTORE, STOPPED_REPLICAS};
+
+/// The annotation of a Job that a runbook has suspended. Its value is the number of this format.
+const SUSPENDED: &str = "hcp/suspended";
+
+pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome, Fault> {
+    let change = match effect {
+        Effect::Pause(proof) => return boxed(|| pausing::pause(at, *proof)).await,
+        Effect::Unpause => return boxed(|| pausing::unpause(at)).await,
+        Effect::ResumeRecoveryJob => return boxed(|| resume_recovery_job(at)).await,
+        Effect::BackUp => return boxed(|| etcd::back_up(at)).await,
+        Effect::RunTrial(_) if at.all.skips_trial => return Ok(Outcome::Unchanged),
+        Effect::RunTrial(backup) => boxed(|| trial::run(at, backup)),
+        Effect::SetPausedUntil(root, until) => {
+            boxed(|| patch(at, root, json!({ "spec": { "pausedUntil": until } })))
+        }
+        Effect::SetMachinePause(objects, value) => {
+            boxed(|| set_machine_pause(at, objects, value.as_deref()))
+        }
+        Effect::Scale(workloads) => boxed(|| scale_all(at, workloads)),
+        Effect::DeletePod { name, uid } => boxed(|| delete_in_plane(at, "Pod", name, Some(uid))),
+        Effect::SuspendRecoveryJob => boxed(|| set_suspended(at, true)),
+        Effect::SetHandsOff(reason) => boxed(|| etcd::set_hands_off(at, reason.as_deref())),
+        Effect::AcceptCluster => boxed(|| etcd::accept_cluster(at)),
+        Effect::SetRepairHistory(history) => boxed(|| etcd::set_history(at, history)),
+        Effect::WriteBundle(backup, objects) => boxed(|| copy::bundle(at, backup, objects)),
+        Effect::WriteUrl(backup) => boxed(|| script::renew_url(at, backup)),
+        Effect::DeleteUrl => boxed(|| delete_in_plane(at, "Secret", RESTORE, None)),
+        Effect::AddScript(arguments) => boxed(|| script::set(at, Some(arguments))),
+        Effect::RemoveScript => boxed(|| script::set(at, None)),
+        Effect::DisarmAlarms => boxed(|| etcd::disarm(at)),
+        Effect::CreateNamespaces => boxed(|| copy::namespaces(at)),
+        Effect::CopyLease => boxed(|| copy::lease(at)),
+        Effect::CopyEtcd => boxed(|| copy::etcd(at)),
+        Effect::CopySettings(originals) => boxed(|| copy::settings(at, originals)),
+        Effect::CopyMissing(originals) => boxed(|| copy::missing(at, originals)),
+        Effect::CopyMachines(originals) => boxed(|| copy::machines(at, originals)),
+        Effect::CopyRoot(origin, root) => boxed(|| copy::root(at, *origin, root)),
+        Effect::CopyPoolStatus(origin, pool) => boxed(|| copy::pool_status(at, *origin, pool)),
+        Effect::Mark(object) => {
+            boxed(|| patch(at, object, json!({ "metadata": { "annotations": { RUN: at.run } } })))
+        }
+        Effect::MarkNamespace => boxed(|| remove::mark_namespace(at, RUN)),
+        Effect::SetOwners(object, owners) => {
+            boxed(|| patch(at, object, json!({ "metadata": { "ownerReferences": owners } })))
+        }
+        Effect::SaveRoots(roots) => boxed(|| saved_roots::save(at, roots)),
+        Effect::DeleteSavedRoots => boxed(|| saved_roots::delete(at)),
+        Effect::Delete(objects) => boxed(|| delete(at, objects)),
+        Effect::DeleteLease(lease) => boxed(|| delete(at, std::slice::from_ref(lease))),
+        Effect::RemoveRoots(removal) => boxed(|| remove::objects(at, removal)),
+        Effect::RemoveSide(removal) => boxed(|| remove::side(at, removal)),
+        Effect::DeleteNamespace(uid) => boxed(|| remove::namespace(at, uid)),
+    };
+    change.await.map(|()| Outcome::Changed)
+}
+
+/// Changes an object, unless another one has taken its name.
+async fn patch(at: Connection<'_>, object: &ObjectId, mut change: Value) -> Result<(), Fault> {
+    change["metadata"]["uid"] = object.uid.as_str().into();
+    at.collection_of(object).merge(&object.name, change).await
+}
+
+async fn set_machine_pause(
+    at: Connection<'_>,
+    objects: &[ObjectId],
+    value: Option<&str>,
+) -> Result<(), Fault> {
+    for object in objects {
+        patch(at, object, json!({ "metadata": { "annotations": { PAUSED: value } } })).await?;
+    }
+    Ok(())
+}
+
+async fn scale_all(at: Connection<'_>, workloads: &[Scale]) -> Result<(), Fault> {
+    let requests: Vec<_> = workloads.iter().map(|workload| scale(at, workload)).collect();
+    try_join_all(requests).await.map(drop)
+}
+
+async fn scale(at: Connection<'_>, Scale { kind, name, replicas }: &Scale) -> Result<(), Fault> {
+    let workloads = at.in_plane("apps/v1", kind);
+    let Some(workload) = workloads.get(name).await? else { return Ok(()) };
+    let before = &workload.data["spec"]["replicas"];
+    if before == replicas {
+        return Ok(());
+    }
+    let before = (*replicas == 0).then(|| before.to_string());
+    let metadata = json!({ "annotations": { STOPPED_REPLICAS: before } });
+    workloads
+        .update(&workload, json!({ "metadata": metadata, "spec": { "replicas": replicas } }))
+        .await
+}
+
+/// Lets the Job go on, if a runbook has suspended it.
+async fn resume_recovery_job(at: Connection<'_>) -> Result<Outcome, Fault> {
+    let job = at.in_plane("batch/v1", "Job").get(RECOVERY_JOB).await?;
+    if !job.is_some_and(|job| job.annotations().contains_key(SUSPENDED)) {
+        return Ok(Outcome::Unchanged);
+    }
+    set_suspended(at, false).await.map(|()| Outcome::Changed)
+}
+
+async fn set_suspended(at: Connection<'_>, suspend: bool) -> Result<(), Fault> {
+    let metadata = json!({ "annotations": { SUSPENDED: suspend.then_some("1") } });
+    let change = json!({ "metadata": metadata, "spec": { "suspend": suspend } });
+    at.in_plane("batch/v1", "Job").merge(RECOVERY_JOB, change).await
+}
+
+async fn delete(at: Connection<'_>, objects: &[ObjectId]) -> Result<(), Fault> {
+    for object in objects {
+        at.collection_of(object).delete(&object.name, Some(&object.uid)).await?;
+    }
+    Ok(())
+}
+
+async fn delete_in_plane(
+    at: Connection<'_>,
+    kind: &str,
+    name: &str,
+    uid: Option<&str>,
+) -> Result<(), Fault> {
+    at.in_plane("v1", kind).delete(name, uid).await
+}

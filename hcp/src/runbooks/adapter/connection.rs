@@ -1,0 +1,187 @@
+//! The clients of a run.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use futures_util::future::BoxFuture;
+use hcp_core::with_time_limit;
+use hcp_etcd::backup::BackupStore;
+use hcp_etcd::kube::{Access, HostedEtcd, LeaseLogbook};
+use k8s_openapi::NamespaceResourceScope;
+use k8s_openapi::api::core::v1::Namespace;
+use kube::api::DynamicObject;
+use kube::discovery::{ApiGroup, Discovery, Scope, verbs};
+use kube::{Api, Client, Resource};
+use tokio::sync::{Mutex, OnceCell};
+
+use super::objects::Objects;
+use crate::runbooks::bundle::Bundle;
+use crate::runbooks::error::Fault;
+use crate::runbooks::location::{Location, Side};
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::timing::REQUEST_TIMEOUT;
+use crate::runbooks::view::heartbeats::Heartbeats;
+use crate::runbooks::view::object::{Collection, ObjectId};
+use crate::runbooks::view::workloads::{ETCD, STATEFUL_SET};
+
+/// The API groups of machines.
+const MACHINE_GROUPS: [&str; 3] = [
+    "cluster.x-k8s.io",
+    "infrastructure.cluster.x-k8s.io",
+    "capi-provider.agent-install.openshift.io",
+];
+
+/// The servers and the settings of one process. The journal does not keep them.
+pub(crate) struct Connections {
+    pub(crate) location: Location,
+    pub(crate) store: BackupStore,
+    /// The certificate authority of the store, in PEM.
+    pub(crate) ca: Option<String>,
+    pub(crate) access: Access,
+    pub(crate) skips_trial: bool,
+    pub(crate) bundle: Option<Bundle>,
+    sides: Vec<(Client, Memory)>,
+}
+
+/// The values that a process keeps about one side.
+#[derive(Default)]
+pub(super) struct Memory {
+    machine_kinds: OnceCell<Vec<Arc<Collection>>>,
+    etcd: Mutex<Option<hcp_etcd::Client>>,
+    pub(super) heartbeats: Mutex<Heartbeats>,
+    pub(super) has_written_url: AtomicBool,
+}
+
+/// One side of one run.
+#[derive(Clone, Copy)]
+pub(crate) struct Connection<'a> {
+    pub(super) all: &'a Connections,
+    pub(super) side: Side,
+    pub(super) run: &'a str,
+    pub(super) client: &'a Client,
+    /// The namespace of the control plane.
+    pub(super) namespace: &'a str,
+    pub(super) memory: &'a Memory,
+}
+
+impl Connections {
+    /// Takes the client of a restore, or those of the source and the destination.
+    pub(crate) fn new(clients: &[&Client], location: Location, store: &BackupStore) -> Self {
+        let sides = clients
+            .iter()
+            .map(|client| (with_time_limit(client, REQUEST_TIMEOUT), Memory::default()));
+        Self {
+            location,
+            store: store.clone(),
+            ca: None,
+            access: Access::default(),
+            skips_trial: false,
+            bundle: None,
+            sides: sides.collect(),
+        }
+    }
+
+    /// Returns the client of the side that has the journal.
+    pub(crate) fn home(&self) -> &Client {
+        &self.sides[0].0
+    }
+
+    pub(crate) fn to<'a>(&'a self, side: Side, run: &'a str) -> Connection<'a> {
+        let (client, memory) = &self.sides[side.index()];
+        Connection { all: self, side, run, client, namespace: &self.location.namespace, memory }
+    }
+
+    /// Lets the next request to etcd find its pods and certificates anew.
+    pub(crate) async fn disconnect_etcd(&self) {
+        for (_, memory) in &self.sides {
+            *memory.etcd.lock().await = None;
+        }
+    }
+}
+
+impl<'a> Connection<'a> {
+    pub(super) fn other(self) -> Self {
+        self.all.to(self.side.other(), self.run)
+    }
+
+    /// Returns the objects of a kind in the control-plane namespace.
+    pub(super) fn in_plane(self, api_version: &str, kind: &str) -> Objects {
+        Objects::new(self.client, self.namespace, api_version, kind)
+    }
+
+    /// Returns the objects of a kind in the namespace of the `HostedCluster`.
+    pub(super) fn beside_roots(self, api_version: &str, kind: &str) -> Objects {
+        Objects::new(self.client, &self.all.location.target.namespace, api_version, kind)
+    }
+
+    pub(super) fn collection_of(self, id: &ObjectId) -> Objects {
+        Objects::of(self.client, &id.collection)
+    }
+
+    pub(super) fn typed<K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>>(
+        self,
+    ) -> Api<K> {
+        Api::namespaced(self.client.clone(), self.namespace)
+    }
+
+    pub(super) fn namespaces(self) -> Api<Namespace> {
+        Api::all(self.client.clone())
+    }
+
+    pub(super) fn leases(self) -> Objects {
+        self.in_plane("coordination.k8s.io/v1", "Lease")
+    }
+
+    pub(super) fn logbook(self) -> LeaseLogbook {
+        LeaseLogbook::new(self.client.clone(), self.namespace)
+    }
+
+    /// Returns the name of the cluster in the store.
+    pub(super) fn cluster_name(self) -> String {
+        self.all.location.target.to_string()
+    }
+
+    pub(super) async fn etcd_set(self) -> Result<DynamicObject, Fault> {
+        let set = self.in_plane("apps/v1", STATEFUL_SET).get(ETCD).await?;
+        Ok(set.ok_or(Refusal::EtcdGone { side: self.side })?)
+    }
+
+    pub(super) async fn hosted_etcd(self) -> Result<HostedEtcd, Fault> {
+        let etcd = HostedEtcd::of_namespace(self.client, self.namespace).await;
+        Ok(etcd.map_err(Fault::etcd)?.with_access(self.all.access))
+    }
+
+    pub(super) async fn etcd(self) -> Result<hcp_etcd::Client, Fault> {
+        let mut cached = self.memory.etcd.lock().await;
+        if let Some(client) = &*cached {
+            return Ok(client.clone());
+        }
+        Ok(cached.insert(self.hosted_etcd().await?.client().map_err(Fault::etcd)?).clone())
+    }
+
+    /// Returns the kinds of machines, and of everything that leads to them.
+    pub(super) async fn machine_kinds(self) -> Result<&'a Vec<Arc<Collection>>, Fault> {
+        let discover = || async move {
+            let found = Discovery::new(self.client.clone()).filter(&MACHINE_GROUPS).run().await;
+            let found = found.map_err(Fault::api("list the kinds of machines"))?;
+            let kinds = found.groups().flat_map(ApiGroup::resources_by_stability);
+            let kinds = kinds.filter(|(_, kind)| {
+                kind.scope == Scope::Namespaced && kind.supports_operation(verbs::LIST)
+            });
+            Ok(kinds
+                .map(|(resource, _)| {
+                    Arc::new(Collection { namespace: self.namespace.to_owned(), resource })
+                })
+                .collect())
+        };
+        self.memory.machine_kinds.get_or_try_init(discover).await
+    }
+}
+
+/// Creates a future in a stack frame of its own. Otherwise, an unoptimised build keeps the large
+/// futures of all arms of a `match` on the stack at once.
+pub(super) fn boxed<'a, F: Future + Send + 'a>(
+    create: impl FnOnce() -> F,
+) -> BoxFuture<'a, F::Output> {
+    Box::pin(create())
+}

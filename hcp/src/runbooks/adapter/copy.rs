@@ -1,0 +1,196 @@
+//! Copies objects from the other side.
+
+use std::collections::BTreeMap;
+use std::slice::from_ref;
+
+use hcp_etcd::backup::Backup;
+use k8s_openapi::api::core::v1::Namespace;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::ResourceExt as _;
+use kube::api::{DynamicObject, Patch, PatchParams, PostParams};
+use serde_json::json;
+
+use super::connection::Connection;
+use super::pool_status::{carry, copy_root};
+use super::saved_roots;
+use crate::runbooks::effect::Origin;
+use crate::runbooks::error::Fault;
+use crate::runbooks::location::JOURNAL_LEASE;
+use crate::runbooks::view::machines::{COPY_PAUSE, PAUSED};
+use crate::runbooks::view::object::{HYPERSHIFT, MANAGER, ObjectId, RUN, copy};
+use crate::runbooks::view::roots::COPY_PAUSED_UNTIL;
+use crate::runbooks::view::workloads::STATEFUL_SET;
+
+/// Creates the namespace of the roots and that of the control plane, unless they exist.
+pub(super) async fn namespaces(at: Connection<'_>) -> Result<(), Fault> {
+    for name in [&at.all.location.target.namespace, at.namespace] {
+        let failed = || Fault::api(format!("create namespace {name}"));
+        let original = at.other().namespaces().get(name).await.map_err(failed())?;
+        let mut copy = Namespace::default();
+        copy.metadata.name = Some(name.to_owned());
+        copy.metadata.labels = original.metadata.labels;
+        copy.annotations_mut().insert(RUN.to_owned(), at.run.to_owned());
+        match at.namespaces().create(&PostParams::default(), &copy).await {
+            Err(kube::Error::Api(status)) if status.code == 409 => {}
+            created => drop(created.map_err(failed())?),
+        }
+    }
+    Ok(())
+}
+
+pub(super) async fn lease(at: Connection<'_>) -> Result<(), Fault> {
+    let original = at.other().leases().require(JOURNAL_LEASE).await.map_err(on_other(at))?;
+    at.leases().create(at.run, copy(&original)).await.map(drop)
+}
+
+pub(super) async fn etcd(at: Connection<'_>) -> Result<(), Fault> {
+    // A single member has no account of its own, and pulls its image with the secret of this one.
+    let account = json!({
+        "apiVersion": "v1", "kind": "ServiceAccount",
+        "imagePullSecrets": [{ "name": "pull-secret" }],
+    });
+    let ours = PatchParams::apply(MANAGER).force();
+    let applied = at
+        .in_plane("v1", "ServiceAccount")
+        .api
+        .patch("default", &ours, &Patch::Apply(account))
+        .await;
+    applied.map_err(Fault::api("change ServiceAccount default"))?;
+    let mut set = copy(&at.other().etcd_set().await.map_err(on_other(at))?);
+    set.data["spec"]["replicas"] = 0.into();
+    at.in_plane("apps/v1", STATEFUL_SET).create(at.run, set).await.map(drop)
+}
+
+pub(super) async fn settings(at: Connection<'_>, originals: &[ObjectId]) -> Result<(), Fault> {
+    for (id, original) in fetch(at.other(), originals).await? {
+        at.collection_of(id).create(at.run, copy(&original)).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn missing(at: Connection<'_>, originals: &[ObjectId]) -> Result<(), Fault> {
+    for id in originals {
+        if at.collection_of(id).get(&id.name).await?.is_none() {
+            settings(at, from_ref(id)).await?;
+        }
+    }
+    Ok(())
+}
+
+pub(super) async fn machines(at: Connection<'_>, owners_first: &[ObjectId]) -> Result<(), Fault> {
+    let mut new_uids = BTreeMap::new();
+    for (id, original) in fetch(at.other(), owners_first).await? {
+        let mut copy = paused_copy(id, &original);
+        // The garbage collector deletes an object whose owner does not exist. The operators write
+        // the owners that are missing.
+        copy.metadata.owner_references = Some(
+            original
+                .owner_references()
+                .iter()
+                .filter_map(|owner| {
+                    Some(OwnerReference {
+                        uid: new_uids.get(&owner.uid).cloned()?,
+                        ..owner.clone()
+                    })
+                })
+                .collect(),
+        );
+        new_uids.insert(id.uid.clone(), at.collection_of(id).create(at.run, copy).await?);
+    }
+    Ok(())
+}
+
+pub(super) async fn root(at: Connection<'_>, origin: Origin, id: &ObjectId) -> Result<(), Fault> {
+    let Some(original) = original_root(at, origin, id).await? else { return Ok(()) };
+    at.collection_of(id).create(at.run, paused_copy(id, &original)).await.map(drop)
+}
+
+pub(super) async fn pool_status(
+    at: Connection<'_>,
+    origin: Origin,
+    id: &ObjectId,
+) -> Result<(), Fault> {
+    let Some(original) = original_root(at, origin, id).await? else { return Ok(()) };
+    carry(&original, &at.collection_of(id)).await
+}
+
+/// Asks the API server if it would create the copies. Changes nothing.
+pub(super) async fn try_copies(at: Connection<'_>, originals: &[ObjectId]) -> Result<(), Fault> {
+    for (id, original) in fetch(at.other(), originals).await? {
+        at.collection_of(id).try_create(&paused_copy(id, &original)).await?;
+    }
+    Ok(())
+}
+
+/// Writes copies of this side's objects into the bundle. They have no owners, because the garbage
+/// collector of another side would delete such a Machine, and so end its instance.
+pub(super) async fn bundle(
+    at: Connection<'_>,
+    backup: &Backup,
+    objects: &[ObjectId],
+) -> Result<(), Fault> {
+    let Some(bundle) = &at.all.bundle else { return Ok(()) };
+    let copies = fetch(at, objects)
+        .await?
+        .into_iter()
+        .map(|(id, original)| (id, paused_copy(id, &original)))
+        .collect();
+    Ok(bundle.write(backup, copies).await?)
+}
+
+async fn original_root(
+    at: Connection<'_>,
+    origin: Origin,
+    id: &ObjectId,
+) -> Result<Option<DynamicObject>, Fault> {
+    match origin {
+        Origin::Source => at.other().collection_of(id).get(&id.name).await.map_err(on_other(at)),
+        Origin::Saved => saved_roots::get(at, id).await,
+    }
+}
+
+/// Reads the objects that still exist, in the same order, with one request for each kind.
+async fn fetch<'a>(
+    at: Connection<'_>,
+    ids: &'a [ObjectId],
+) -> Result<Vec<(&'a ObjectId, DynamicObject)>, Fault> {
+    let mut lists = BTreeMap::new();
+    let mut found = Vec::new();
+    for id in ids {
+        let objects = at.collection_of(id);
+        let url = objects.api.resource_url();
+        if !lists.contains_key(url) {
+            let listed = if ids.len() == 1 {
+                objects.get(&id.name).await.map(Vec::from_iter)
+            } else {
+                objects.list().await
+            };
+            lists.insert(url.to_owned(), listed.map_err(|fault| fault.on(at.side))?);
+        }
+        let object =
+            lists[url].iter().find(|object| object.metadata.name.as_ref() == Some(&id.name));
+        found.extend(object.map(|object| (id, object.clone())));
+    }
+    Ok(found)
+}
+
+/// Returns a copy on which no controller acts yet.
+fn paused_copy(id: &ObjectId, original: &DynamicObject) -> DynamicObject {
+    match id.collection.resource.api_version.as_str() {
+        "v1" => copy(original),
+        HYPERSHIFT => {
+            let mut root = copy_root(original);
+            root.data["spec"]["pausedUntil"] = COPY_PAUSED_UNTIL.into();
+            root
+        }
+        _cluster_api => {
+            let mut machine = copy(original);
+            machine.annotations_mut().insert(PAUSED.to_owned(), COPY_PAUSE.to_owned());
+            machine
+        }
+    }
+}
+
+fn on_other(at: Connection<'_>) -> impl FnOnce(Fault) -> Fault {
+    move |fault| fault.on(at.side.other())
+}

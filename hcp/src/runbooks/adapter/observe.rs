@@ -1,0 +1,249 @@
+//! Reads one part of a side into the views. Changes nothing.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+
+use futures_util::future::{try_join, try_join_all};
+use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
+use hcp_etcd::recovery::Depth;
+use hcp_etcd::snapshot::Sha256Digest;
+use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
+use k8s_openapi::api::storage::v1::StorageClass;
+use kube::ResourceExt as _;
+use kube::api::{Api, ApiResource, ListParams};
+
+use super::connection::{Connection, boxed};
+use super::objects::Objects;
+use super::{copy, etcd, pausing, permissions, saved_roots, script};
+use crate::runbooks::decision::{Part, Probe, Seen, Views};
+use crate::runbooks::error::Fault;
+use crate::runbooks::failures::Failures;
+use crate::runbooks::location::JOURNAL_LEASE;
+use crate::runbooks::view::machines::CapiObject;
+use crate::runbooks::view::object::{
+    HYPERSHIFT, Namespace, Object, REMOVED, RUN, is_true, items, text,
+};
+use crate::runbooks::view::roots::Roots;
+use crate::runbooks::view::settings::{SIGNERS, hash};
+use crate::runbooks::view::workloads::{
+    API_SERVER, Claim, DEPLOYMENT, RECOVERY_JOB, RecoveryJob, STATEFUL_SET, Workload, Workloads,
+    runs,
+};
+
+/// Reads a part. If that fails, the view says so, and `failures` keeps the error.
+pub(crate) async fn read(
+    at: Connection<'_>,
+    part: Part,
+    views: &mut Views,
+    failures: &mut Failures,
+) {
+    macro_rules! seen {
+        ($request:expr) => {
+            failures.see(at.side, boxed(|| $request).await.map_err(Fault::from))
+        };
+    }
+    let view = &mut views.sites[at.side.index()];
+    let cluster = &at.cluster_name();
+    match part {
+        Part::Identity => view.identity = seen!(identity(at)),
+        Part::OperatorIsDown => view.operator_is_down = seen!(operator_is_down(at)),
+        Part::Operator => view.operator = seen!(operator(at)),
+        Part::Roots => view.roots = seen!(roots(at)),
+        Part::SavedRoots => view.saved_roots = seen!(saved_roots::view(at)),
+        Part::AllRoots => {
+            let kinds = ["HostedCluster", "NodePool"].map(|kind| at.beside_roots(HYPERSHIFT, kind));
+            view.all_roots = seen!(views_of(kinds.into()));
+        }
+        Part::Reconciliation => view.reconciliation = seen!(pausing::reconciliation(at)),
+        Part::SharedSettings => {
+            let kinds = ["Secret", "ConfigMap"].map(|kind| at.beside_roots("v1", kind));
+            view.shared_settings = seen!(views_of(kinds.into()));
+        }
+        Part::Namespace => view.namespace = seen!(namespace(at)),
+        Part::NestedClusters => {
+            view.nested_clusters = seen!(at.in_plane(HYPERSHIFT, "HostedCluster").views());
+        }
+        Part::Planes => view.planes = seen!(at.in_plane(HYPERSHIFT, "HostedControlPlane").views()),
+        Part::PlaneSettings => {
+            let kinds = ["Secret", "ConfigMap", "ServiceAccount", "Service"];
+            view.plane_settings = seen!(views_of(kinds.map(|kind| at.in_plane("v1", kind)).into()));
+        }
+        Part::Signers => view.signers = seen!(signers(at)),
+        Part::Lease => view.lease = seen!(at.leases().view(JOURNAL_LEASE)),
+        Part::Machines => view.machines = seen!(machines(at)),
+        Part::LoadBalancers => {
+            view.load_balancers =
+                seen!(at.in_plane("v1", "Service").views_with("type", "LoadBalancer"));
+        }
+        Part::Routes => view.routes = seen!(at.in_plane("route.openshift.io/v1", "Route").views()),
+        Part::Workloads => view.workloads = seen!(workloads(at)),
+        Part::Claims => view.claims = seen!(claims(at)),
+        Part::RecoveryJob => view.recovery_job = seen!(recovery_job(at)),
+        Part::Repairs => view.repairs = seen!(etcd::repairs(at)),
+        Part::Etcd => view.etcd = seen!(etcd::view(at, Depth::Status)),
+        Part::HashedEtcd => view.hashed_etcd = seen!(etcd::view(at, Depth::Everyone)),
+        Part::LastWrite => view.last_write = seen!(etcd::last_write(at)),
+        Part::LiveNodes => view.live_nodes = seen!(etcd::live_nodes(at)),
+        Part::UrlIsFresh => {
+            view.url_is_fresh = Seen::Known(at.memory.has_written_url.load(Ordering::Relaxed));
+        }
+        Part::WantsBundle => view.wants_bundle = Seen::Known(at.all.bundle.is_some()),
+        Part::Backups => view.backups = seen!(at.all.store.list(cluster)),
+        Part::NewerManifests => {
+            view.newer_manifests = seen!(at.all.store.list_newer_formats(cluster));
+        }
+        Part::Key(name) => view.keys.push((name.clone(), seen!(key(at, &name)))),
+        Part::WriteAfter(revision) => {
+            view.writes.push((revision, seen!(etcd::write_after(at, revision))));
+        }
+        Part::Probe(question) => {
+            let answer = seen!(probe(at, &question));
+            views.probes[at.side.index()].push((question, answer));
+        }
+    }
+}
+
+async fn probe(at: Connection<'_>, probe: &Probe) -> Result<bool, Fault> {
+    match probe {
+        Probe::HasEncryptionKey(name) => return has_encryption_key(at, name).await,
+        Probe::HasStorageClass(class) => {
+            let found = Api::<StorageClass>::all(at.client.clone()).get_opt(class).await;
+            return Ok(found.map_err(Fault::api(format!("read StorageClass {class}")))?.is_some());
+        }
+        Probe::Permissions(moved) => permissions::require(at, moved).await?,
+        Probe::ServesKind(kind) => {
+            let ApiResource { plural, api_version, .. } = &kind.resource;
+            let listed =
+                Objects::of(at.client, kind).api.list(&ListParams::default().limit(1)).await;
+            listed.map_err(Fault::api(format!(
+                "list {plural} of {api_version}, whose CRD must be"
+            )))?;
+        }
+        Probe::AdmitsCopies(originals) => copy::try_copies(at, originals).await?,
+        Probe::AdmitsScript(backup) => script::try_add(at, backup).await?,
+        Probe::StoreHasUrl(backup) => {
+            drop(at.all.store.presigned_url(backup, script::URL_LIFETIME).await?);
+        }
+        Probe::BackupIsIntact(backup) => {
+            at.all.store.verify(backup).await?;
+        }
+    }
+    Ok(true)
+}
+
+async fn views_of<T: Object>(kinds: Vec<Objects>) -> Result<Vec<T>, Fault> {
+    Ok(try_join_all(kinds.into_iter().map(Objects::views)).await?.into_iter().flatten().collect())
+}
+
+async fn identity(at: Connection<'_>) -> Result<String, Fault> {
+    let system = at.namespaces().get("kube-system").await;
+    Ok(system.map_err(Fault::api("read namespace kube-system"))?.uid().unwrap_or_default())
+}
+
+async fn operator_is_down(at: Connection<'_>) -> Result<bool, Fault> {
+    let found =
+        Objects::new(at.client, OPERATOR_NAMESPACE, "apps/v1", DEPLOYMENT).get("operator").await?;
+    Ok(found.is_some_and(|operator| Workload::read(DEPLOYMENT, &operator, &[]).ready == 0))
+}
+
+async fn operator(at: Connection<'_>) -> Result<Option<Result<Operator, String>>, Fault> {
+    let maps = Api::<ConfigMap>::namespaced(at.client.clone(), OPERATOR_NAMESPACE);
+    let failed = Fault::api(format!("read ConfigMap {OPERATOR_NAMESPACE}/{SUPPORTED_VERSIONS}"));
+    let found = maps.get_opt(SUPPORTED_VERSIONS).await.map_err(failed)?;
+    Ok(found.map(|map| {
+        Operator::from_config_map(&map.data.unwrap_or_default()).map_err(|error| error.to_string())
+    }))
+}
+
+async fn roots(at: Connection<'_>) -> Result<Roots, Fault> {
+    let name = &at.all.location.target.name;
+    let cluster = at.beside_roots(HYPERSHIFT, "HostedCluster").view(name);
+    let pools = at.beside_roots(HYPERSHIFT, "NodePool").views_with("clusterName", name);
+    let (cluster, pools) = try_join(cluster, pools).await?;
+    Ok(Roots { cluster, pools })
+}
+
+async fn namespace(at: Connection<'_>) -> Result<Option<Namespace>, Fault> {
+    let found = at.namespaces().get_opt(at.namespace).await;
+    let found = found.map_err(Fault::api(format!("read namespace {}", at.namespace)))?;
+    Ok(found.map(|found| Namespace {
+        uid: found.uid().unwrap_or_default(),
+        run: found.annotations().get(RUN).cloned(),
+        removed_by: found.annotations().get(REMOVED).cloned(),
+        is_deleted: found.metadata.deletion_timestamp.is_some(),
+    }))
+}
+
+async fn signers(at: Connection<'_>) -> Result<BTreeMap<String, Sha256Digest>, Fault> {
+    let secrets = at.in_plane("v1", "Secret");
+    let found = try_join_all(SIGNERS.map(|name| secrets.get(name))).await?;
+    Ok(found
+        .iter()
+        .flatten()
+        .map(|secret| (secret.name_any(), hash(&secret.data["data"])))
+        .collect())
+}
+
+async fn key(at: Connection<'_>, name: &str) -> Result<Option<Sha256Digest>, Fault> {
+    // HyperShift reads only this field.
+    Ok(at
+        .beside_roots("v1", "Secret")
+        .get(name)
+        .await?
+        .map(|secret| hash(&secret.data["data"]["key"])))
+}
+
+async fn has_encryption_key(at: Connection<'_>, key: &str) -> Result<bool, Fault> {
+    let Some(server) = at.in_plane("apps/v1", DEPLOYMENT).get(API_SERVER).await? else {
+        return Ok(false);
+    };
+    let volumes = items(&server.data["spec"]["template"]["spec"]["volumes"]);
+    let config = volumes.iter().find(|volume| volume["name"] == "kas-secret-encryption-config");
+    let Some(name) = config.and_then(|volume| volume["secret"]["secretName"].as_str()) else {
+        return Ok(false);
+    };
+    let secret = at.typed::<Secret>().get(name).await;
+    let secret = secret.map_err(Fault::api(format!("read Secret {}/{name}", at.namespace)))?;
+    let config = secret.data.unwrap_or_default().remove("config.yaml").unwrap_or_default();
+    let is_separator = |sign: char| sign.is_whitespace() || "\"',{}".contains(sign);
+    Ok(String::from_utf8_lossy(&config.0).split(is_separator).any(|word| word == key))
+}
+
+async fn machines(at: Connection<'_>) -> Result<Vec<CapiObject>, Fault> {
+    let kinds = at.machine_kinds().await?.iter().map(|kind| Objects::of(at.client, kind)).collect();
+    views_of(kinds).await
+}
+
+async fn workloads(at: Connection<'_>) -> Result<Workloads, Fault> {
+    let [deployments, sets] = [DEPLOYMENT, STATEFUL_SET].map(|kind| at.in_plane("apps/v1", kind));
+    let (deployments, sets) = try_join(deployments.list(), sets.list()).await?;
+    // The pods come last, so that a workload with no replicas and no pods has really stopped.
+    let pods = at.typed::<Pod>().list(&ListParams::default()).await;
+    let pods = pods.map_err(Fault::api(format!("list pods in {}", at.namespace)))?;
+    Ok(Workloads::read(&deployments, &sets, &pods.items))
+}
+
+async fn claims(at: Connection<'_>) -> Result<Vec<Claim>, Fault> {
+    let claims = at.in_plane("v1", "PersistentVolumeClaim").list().await?;
+    let claims = claims.iter().map(|claim| Claim {
+        name: claim.name_any(),
+        is_deleted: claim.metadata.deletion_timestamp.is_some(),
+        capacity: text(&claim.data["status"]["capacity"]["storage"]),
+    });
+    Ok(claims.filter(|claim| claim.name.starts_with("data-etcd-")).collect())
+}
+
+async fn recovery_job(at: Connection<'_>) -> Result<RecoveryJob, Fault> {
+    let job = at.in_plane("batch/v1", "Job").get(RECOVERY_JOB).await?;
+    if let Some(job) = job.filter(|job| !is_true(job, "Complete") && !is_true(job, "Failed")) {
+        if job.data["spec"]["suspend"] != true {
+            return Ok(RecoveryJob::Active);
+        } else if !is_true(&job, "Suspended") {
+            return Ok(RecoveryJob::Stopping);
+        }
+    }
+    let of_job = ListParams::default().labels(&format!("job-name={RECOVERY_JOB}"));
+    let pods = at.typed::<Pod>().list(&of_job).await;
+    let pods = pods.map_err(Fault::api(format!("list the pods of Job {RECOVERY_JOB}")))?;
+    Ok(if pods.iter().any(runs) { RecoveryJob::Stopping } else { RecoveryJob::Idle })
+}

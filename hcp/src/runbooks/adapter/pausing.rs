@@ -1,0 +1,122 @@
+//! The pause of a cluster during a run.
+
+use hcp_core::Finding;
+use hcp_core::pause::{
+    self, Observed, PauseGap, PauseOwner, PauseRequest, PausedKind, PausedUntil, effective_state,
+};
+use hcp_etcd::{Clock as _, SystemClock};
+use serde_json::json;
+
+use super::connection::Connection;
+use crate::run_id::OWNER_PREFIX;
+use crate::runbooks::effect::{Outcome, PauseProof};
+use crate::runbooks::error::Fault;
+use crate::runbooks::reason::{Refusal, Wait};
+use crate::runbooks::view::object::HYPERSHIFT;
+use crate::runbooks::view::roots::Reconciliation;
+
+pub(super) async fn reconciliation(at: Connection<'_>) -> Result<Reconciliation, Fault> {
+    let observed = pause::observe(at.client, &at.all.location.target).await?;
+    Ok(Reconciliation {
+        is_paused: is_paused(&observed),
+        blocked_by: observed.blocked_by().map(ToString::to_string),
+        uid: observed.hosted_cluster.object.uid,
+    })
+}
+
+/// Pauses the cluster for this run. Fails with a wait until the operators have confirmed that.
+pub(super) async fn pause(at: Connection<'_>, proof: PauseProof) -> Result<Outcome, Fault> {
+    let target = &at.all.location.target;
+    let mut request = PauseRequest::new(owner(at)?, PausedUntil::Indefinite);
+    request.skips_deleted_pools = true;
+    let paused = pause::pause(at.client, target, &request, || SystemClock.now()).await?;
+    report(at, "pause", &paused.written);
+    let mut observed = pause::observe(at.client, target).await?;
+    let is_blocked = observed.blocked_by().is_some();
+    observed.node_pools.retain(|pool| match proof {
+        _ if pool.observed.object.deleting => false,
+        PauseProof::AllPools => true,
+        PauseProof::UnblockedPools => !is_blocked && pool.blocked_by().is_none(),
+        PauseProof::ControlPlane | PauseProof::StoppedControlPlane => false,
+    });
+    let unproven = pause::prove(&observed, &paused.expectation(), SystemClock.now()).err();
+    let mut gaps = unproven.map(|missing| missing.gaps).unwrap_or_default();
+    if proof == PauseProof::StoppedControlPlane {
+        let plane = observed.control_plane.as_ref().map(|plane| plane.object.describe());
+        gaps.retain(|gap| {
+            let is_report =
+                matches!(gap.rule, PauseGap::NotObserved { .. } | PauseGap::StillActive { .. });
+            !(is_report && Some(&gap.object) == plane.as_ref())
+        });
+    }
+    if gaps.is_empty() {
+        return Ok(outcome(&paused.written));
+    }
+    let lines = gaps
+        .iter()
+        .map(Finding::row)
+        .map(|gap| format!("  {}: {}; {}", gap.object, gap.message, gap.remedy));
+    Err(Fault::Waiting(Wait::PauseUnconfirmed {
+        side: at.side,
+        gaps: lines.collect::<Vec<_>>().join("\n"),
+    }))
+}
+
+/// Ends the pause of this run. Fails with a wait until the operators have confirmed that.
+pub(super) async fn unpause(at: Connection<'_>) -> Result<Outcome, Fault> {
+    let target = &at.all.location.target;
+    let unpaused = pause::unpause(at.client, target, &owner(at)?).await?;
+    report(at, "unpause", &unpaused.written);
+    let mut observed = pause::observe(at.client, target).await?;
+    if observed.blocked_by().is_some() && !is_paused(&observed) {
+        pass_end_on(at, &observed).await?;
+        observed = pause::observe(at.client, target).await?;
+    }
+    match observed.still_paused(SystemClock.now()) {
+        Some(problem) => Err(Fault::Waiting(Wait::UnpauseUnconfirmed { side: at.side, problem })),
+        None => Ok(outcome(&unpaused.written)),
+    }
+}
+
+/// Unpauses the control plane and Cluster API. The operator of a blocked cluster passes a pause on
+/// to them, but not its end.
+async fn pass_end_on(at: Connection<'_>, observed: &Observed) -> Result<(), Fault> {
+    let Some(plane) = observed.control_plane.as_ref().map(|plane| &plane.object) else {
+        return Ok(());
+    };
+    let until = &observed.hosted_cluster.object.paused_until;
+    if plane.paused_until != *until {
+        let planes = at.in_plane(HYPERSHIFT, "HostedControlPlane");
+        planes.merge(&plane.name, json!({ "spec": { "pausedUntil": until } })).await?;
+        report(at, "unpause", &[plane.describe()]);
+    }
+    // An older operator never pauses the `Cluster`, so a person has.
+    let is_operators = observed.operator.is_none_or(|operator| operator.pauses_cluster_api());
+    let paused = observed.cluster.as_ref().filter(|cluster| cluster.paused && is_operators);
+    if let Some((_, name)) = paused.and_then(|cluster| cluster.name.split_once('/')) {
+        let clusters = at.in_plane("cluster.x-k8s.io/v1beta1", "Cluster");
+        clusters.merge(name, json!({ "spec": { "paused": false } })).await?;
+        report(at, "unpause", &[format!("Cluster {name}")]);
+    }
+    Ok(())
+}
+
+fn owner(at: Connection<'_>) -> Result<PauseOwner, Refusal> {
+    format!("{OWNER_PREFIX}{}", at.run).parse().map_err(|_| Refusal::OtherFormat)
+}
+
+fn is_paused(observed: &Observed) -> bool {
+    let until = observed.hosted_cluster.object.paused_until.as_deref();
+    effective_state(until, PausedKind::HostedCluster, SystemClock.now()).paused
+}
+
+const fn outcome(written: &[String]) -> Outcome {
+    if written.is_empty() { Outcome::Unchanged } else { Outcome::Changed }
+}
+
+/// Logs the writes here, because the engine learns only of the wait that usually follows them.
+fn report(at: Connection<'_>, verb: &str, written: &[String]) {
+    for object in written {
+        tracing::info!(side = %at.side, change = %format_args!("{verb} {object}"), "changed");
+    }
+}

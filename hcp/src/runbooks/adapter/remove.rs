@@ -1,0 +1,94 @@
+//! Removes objects without harm to what they stand for.
+
+use k8s_openapi::api::core::v1::Namespace;
+use kube::ResourceExt as _;
+use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::connection::Connection;
+use crate::runbooks::effect::Removal;
+use crate::runbooks::error::Fault;
+use crate::runbooks::reason::Wait;
+use crate::runbooks::timing::{POLL_INTERVAL, STALL_TIMEOUT};
+use crate::runbooks::view::object::{HYPERSHIFT, REMOVED};
+
+/// The finalizers of the operators in a control plane, which have been stopped.
+const OPERATOR_FINALIZERS: [&str; 2] = [
+    "hypershift.openshift.io/control-plane-operator-finalizer",
+    "hypershift.openshift.io/component-finalizer",
+];
+
+pub(super) async fn objects(at: Connection<'_>, removal: &Removal) -> Result<(), Fault> {
+    for id in &removal.kept {
+        let collection = at.collection_of(id);
+        let Some(kept) = collection.get(&id.name).await? else { continue };
+        let mut owners = kept.owner_references().to_vec();
+        owners.retain(|owner| removal.objects.iter().all(|removed| removed.uid != owner.uid));
+        collection.update(&kept, json!({ "metadata": { "ownerReferences": owners } })).await?;
+    }
+    for id in &removal.objects {
+        at.collection_of(id).forget(&id.name, &id.uid).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn side(at: Connection<'_>, removal: &Removal) -> Result<(), Fault> {
+    mark_namespace(at, REMOVED).await?;
+    objects(at, removal).await?;
+    // The operator on the other side replaces the endpoints in the network of the nodes. What
+    // belongs to this side goes with the namespace.
+    for (api_version, kind) in [(HYPERSHIFT, "AWSEndpointService"), ("apps/v1", "Deployment")] {
+        let collection = at.in_plane(api_version, kind);
+        for object in collection.list().await? {
+            let mut finalizers = object.finalizers().to_vec();
+            finalizers.retain(|finalizer| !OPERATOR_FINALIZERS.contains(&finalizer.as_str()));
+            if finalizers != object.finalizers() {
+                collection
+                    .update(&object, json!({ "metadata": { "finalizers": finalizers } }))
+                    .await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Writes the id of the run into an annotation of the control-plane namespace.
+pub(super) async fn mark_namespace(at: Connection<'_>, key: &str) -> Result<(), Fault> {
+    let ours = Patch::Merge(json!({ "metadata": { "annotations": { key: at.run } } }));
+    let marked = at.namespaces().patch(at.namespace, &PatchParams::default(), &ours).await;
+    marked.map(drop).map_err(Fault::api(format!("annotate namespace {}", at.namespace)))
+}
+
+/// Deletes the control-plane namespace, and waits until it is gone. Another one of its name stays.
+pub(super) async fn namespace(at: Connection<'_>, uid: &str) -> Result<(), Fault> {
+    let begun = Instant::now();
+    loop {
+        match delete_namespace(at, uid).await {
+            Ok(None) => return Ok(()),
+            _ if begun.elapsed() <= STALL_TIMEOUT => sleep(POLL_INTERVAL).await,
+            Err(error) => {
+                return Err(Fault::api(format!("delete namespace {}", at.namespace))(error));
+            }
+            Ok(Some(left)) => {
+                let conditions =
+                    left.status.and_then(|status| status.conditions).unwrap_or_default();
+                let open = conditions.into_iter().filter(|condition| condition.status == "True");
+                let conditions =
+                    open.filter_map(|condition| condition.message).collect::<Vec<_>>().join("; ");
+                let wait = Wait::NamespaceRemains { side: at.side, conditions };
+                return Err(Fault::Stuck("delete the old control-plane namespace", wait));
+            }
+        }
+    }
+}
+
+async fn delete_namespace(at: Connection<'_>, uid: &str) -> kube::Result<Option<Namespace>> {
+    let found = at.namespaces().get_opt(at.namespace).await?;
+    let found = found.filter(|found| found.metadata.uid.as_deref() == Some(uid));
+    if found.as_ref().is_some_and(|found| found.metadata.deletion_timestamp.is_none()) {
+        let this = Preconditions { uid: Some(uid.to_owned()), resource_version: None };
+        at.namespaces().delete(at.namespace, &DeleteParams::default().preconditions(this)).await?;
+    }
+    Ok(found)
+}

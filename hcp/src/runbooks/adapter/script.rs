@@ -1,0 +1,138 @@
+//! The init container that gives a member its data, and the Secret with the URL of the backup.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use hcp_etcd::backup::Backup;
+use k8s_openapi::api::core::v1::Secret;
+use kube::api::{DynamicObject, Patch, PatchParams};
+use serde_json::{Value, json};
+
+use super::connection::Connection;
+use crate::runbooks::effect::ScriptArguments;
+use crate::runbooks::error::Fault;
+use crate::runbooks::reason::{Refusal, Wait};
+use crate::runbooks::view::object::{MANAGER, items};
+use crate::runbooks::view::workloads::{ETCD, RESTORE, STATEFUL_SET};
+
+/// The time in which all members must have downloaded the backup.
+pub(super) const URL_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// Adds the script to the template of etcd, or removes it. etcd must still be stopped.
+pub(super) async fn set(
+    at: Connection<'_>,
+    arguments: Option<&ScriptArguments>,
+) -> Result<(), Fault> {
+    let side = at.side;
+    let set = at.etcd_set().await?;
+    if set.data["spec"]["replicas"] != 0 {
+        return Err(Fault::Waiting(Wait::ChangeReverted { side, change: "stop etcd".to_owned() }));
+    }
+    let template = match arguments {
+        Some(arguments) => {
+            with_restore(&set, arguments).ok_or(Refusal::NoEtcdContainer { side })?
+        }
+        None => without_restore(&set),
+    };
+    at.in_plane("apps/v1", STATEFUL_SET).update(&set, template).await
+}
+
+/// Asks the API server if it would accept the script. Changes nothing.
+pub(super) async fn try_add(at: Connection<'_>, backup: &Arc<Backup>) -> Result<(), Fault> {
+    let arguments = ScriptArguments {
+        directory: "trial".to_owned(),
+        backup: backup.clone(),
+        revision: backup.revision,
+        undo: false,
+    };
+    let template = with_restore(&at.etcd_set().await?, &arguments);
+    let template = Patch::Merge(template.ok_or(Refusal::NoEtcdContainer { side: at.side })?);
+    let sets = at.in_plane("apps/v1", STATEFUL_SET).api;
+    let tried = sets.patch(ETCD, &PatchParams::default().dry_run(), &template).await;
+    let what = format!("add an init container to StatefulSet {}/{ETCD}", at.namespace);
+    tried.map(drop).map_err(Fault::api(what))
+}
+
+/// Tells the pods where they get the backup.
+pub(super) async fn renew_url(at: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
+    write_url(at, json!({ "name": RESTORE }), backup, URL_LIFETIME).await?;
+    at.memory.has_written_url.store(true, Ordering::Relaxed);
+    Ok(())
+}
+
+/// Writes a Secret with the settings that `curl` needs for the backup.
+pub(super) async fn write_url(
+    at: Connection<'_>,
+    metadata: Value,
+    backup: &Backup,
+    lifetime: Duration,
+) -> Result<(), Fault> {
+    let url = at.all.store.presigned_url(backup, lifetime).await?;
+    let ca = at.all.ca.as_deref();
+    if ca.is_some_and(|ca| !ca.contains("-----BEGIN ")) {
+        return Err(Refusal::NotPem.into());
+    }
+    let trust = ca.map_or("", |_| "cacert = \"/etc/restore/ca.crt\"\n");
+    let config = format!("url = \"{}\"\n{trust}", url.reveal());
+    let secret = json!({
+        "apiVersion": "v1", "kind": "Secret", "metadata": metadata,
+        "stringData": { "curl": config, "ca.crt": ca.unwrap_or_default() },
+    });
+    let name = metadata["name"].as_str().unwrap_or_default();
+    let ours = PatchParams::apply(MANAGER).force();
+    let written = at.typed::<Secret>().patch(name, &ours, &Patch::Apply(secret)).await;
+    written.map(drop).map_err(Fault::api(format!("write Secret {name}")))
+}
+
+/// Returns a list of the pod template, without the entry that belongs to the script.
+fn list(set: &DynamicObject, name: &str) -> Vec<Value> {
+    let list = items(&set.data["spec"]["template"]["spec"][name]);
+    list.iter().filter(|item| item["name"] != RESTORE).cloned().collect()
+}
+
+fn template(init_containers: &[Value], volumes: &[Value]) -> Value {
+    let spec = json!({ "initContainers": init_containers, "volumes": volumes });
+    json!({ "spec": { "template": { "spec": spec } } })
+}
+
+fn without_restore(set: &DynamicObject) -> Value {
+    template(&list(set, "initContainers"), &list(set, "volumes"))
+}
+
+/// The restore comes first: `reset-member` must find the restored data.
+fn with_restore(set: &DynamicObject, data: &ScriptArguments) -> Option<Value> {
+    let mut restore = script_container(set, include_str!("restore_member.sh"))?;
+    restore["env"].as_array_mut()?.extend(
+        [
+            ("RESTORE_RUN", data.directory.clone()),
+            ("RESTORE_SHA256", data.backup.sha256.to_string()),
+            ("RESTORE_BUMP", (data.revision - data.backup.revision).to_string()),
+            ("RESTORE_UNDO", data.undo.to_string()),
+        ]
+        .map(|(name, value)| json!({ "name": name, "value": value })),
+    );
+    let init_containers = [vec![restore], list(set, "initContainers")].concat();
+    Some(template(&init_containers, &[list(set, "volumes"), vec![url_volume(RESTORE)]].concat()))
+}
+
+/// Returns a container like that of etcd, which runs a script and mounts the [`url_volume`].
+pub(crate) fn script_container(set: &DynamicObject, script: &str) -> Option<Value> {
+    let mut container =
+        list(set, "containers").into_iter().find(|container| container["name"] == ETCD)?;
+    let mut mounts = container["volumeMounts"].as_array().cloned().unwrap_or_default();
+    mounts.push(json!({ "name": RESTORE, "mountPath": "/etc/restore", "readOnly": true }));
+    container["name"] = RESTORE.into();
+    container["command"] = json!(["/bin/sh", "-c", script]);
+    container["volumeMounts"] = mounts.into();
+    container["terminationMessagePolicy"] = "FallbackToLogsOnError".into();
+    for unfit in ["args", "lifecycle", "livenessProbe", "ports", "readinessProbe", "startupProbe"] {
+        container.as_object_mut()?.remove(unfit);
+    }
+    Some(container)
+}
+
+/// Returns the volume for a Secret of [`write_url`].
+pub(crate) fn url_volume(secret: &str) -> Value {
+    json!({ "name": RESTORE, "secret": { "secretName": secret, "optional": true, "defaultMode": 0o440 } })
+}

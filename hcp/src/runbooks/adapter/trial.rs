@@ -1,0 +1,168 @@
+//! The trial: a pod like those of etcd shows that the backup will arrive, and that this process will reach the members.
+//!
+//! The members themselves cannot show this before an API is stopped. They may be broken, or may not exist yet.
+
+use std::time::Duration;
+
+use hcp_etcd::backup::Backup;
+use hcp_etcd::recovery::Depth;
+use hcp_etcd::{Topology, TopologyMember};
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams};
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
+use tokio::time::{Instant, sleep};
+
+use super::connection::Connection;
+use super::script::{script_container, url_volume, write_url};
+use crate::runbooks::error::Fault;
+use crate::runbooks::location::JOURNAL_LEASE;
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::timing::POLL_INTERVAL;
+use crate::runbooks::view::settings::TRIAL;
+use crate::runbooks::view::workloads::{ETCD, distrusts_store, failure};
+
+/// The annotation with a hash of the settings that a pod tries.
+const TRIES: &str = "hcp/tries";
+/// The time in which the pod must get a node and its image.
+const START_TIMEOUT: Duration = Duration::from_secs(5 * 60);
+/// The time in which a running pod must answer. It is longer than all attempts of `curl`.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+/// The life of the pod and of its URL, in case this process is killed.
+const LIFETIME: Duration = Duration::from_secs(15 * 60);
+
+/// Refuses if a pod of etcd could not download this backup, or if this process could not reach such a pod.
+pub(super) async fn run(at: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
+    let pods = at.typed::<Pod>();
+    let result = async {
+        start(at, &pods, backup).await?;
+        wait(at, &pods).await
+    };
+    let result = result.await;
+    let removed = at.in_plane("v1", "Secret").delete(TRIAL, None).await.and(delete(&pods).await);
+    result.and(removed)
+}
+
+/// Creates the pod, unless a killed process has left one that tries the same.
+async fn start(at: Connection<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<(), Fault> {
+    let failed = || Fault::api(format!("start pod {}/{TRIAL}", at.namespace));
+    let settings = format!("{} {:?} {:?}", backup.file, at.all.store, at.all.ca);
+    let settings = format!("{:x?}", &Sha256::digest(settings)[..8]);
+    match pods.get_opt(TRIAL).await.map_err(failed())? {
+        Some(pod)
+            if pod.annotations().get(TRIES) == Some(&settings) && phase(&pod) == "Running" =>
+        {
+            return Ok(());
+        }
+        Some(_) => delete(pods).await?,
+        None => {}
+    }
+    // The Lease owns the pod and the Secret. If this process is killed, Kubernetes deletes them with the Lease.
+    let lease = at.leases();
+    let owner = lease.get(JOURNAL_LEASE).await?.map(|found| {
+        json!({ "apiVersion": lease.collection.resource.api_version, "kind": "Lease", "name": JOURNAL_LEASE, "uid": found.uid() })
+    });
+    let metadata = json!({ "name": TRIAL, "ownerReferences": owner.as_slice(), "annotations": { TRIES: settings } });
+    write_url(at, metadata.clone(), backup, LIFETIME).await?;
+    let pod =
+        pod(&at.etcd_set().await?, metadata).ok_or(Refusal::NoEtcdContainer { side: at.side })?;
+    pods.patch(TRIAL, &PatchParams::apply("hcp"), &Patch::Apply(pod))
+        .await
+        .map(drop)
+        .map_err(failed())
+}
+
+/// Waits until the pod answers. Refuses if it does not.
+async fn wait(at: Connection<'_>, pods: &Api<Pod>) -> Result<(), Fault> {
+    let host = format!("https://{TRIAL}.etcd-discovery.{}.svc", at.namespace);
+    let member = TopologyMember::parse(TRIAL, &format!("{host}:2379"), &format!("{host}:2380"));
+    let topology = member.and_then(|member| Topology::new([member])).map_err(Fault::etcd)?;
+    let client = at.hosted_etcd().await?.client_of(topology).map_err(Fault::etcd)?;
+    let mut deadline = Instant::now() + START_TIMEOUT;
+    loop {
+        sleep(POLL_INTERVAL).await;
+        let pod = pods.get(TRIAL).await.map_err(Fault::api(format!("read pod {TRIAL}")))?;
+        let problem = match phase(&pod) {
+            "Failed" | "Succeeded" => return Err(why_ended(at, &pod).into()),
+            "Running" => {
+                deadline = deadline.min(Instant::now() + ANSWER_TIMEOUT);
+                let members = client.observe(Depth::Status).await.members;
+                let Some(error) = members.into_iter().find_map(|member| member.status.err()) else {
+                    return Ok(());
+                };
+                format!("cannot be reached from this program: {error}")
+            }
+            _ => failure(&pod).unwrap_or_else(|| "does not start; look at its events".to_owned()),
+        };
+        if Instant::now() > deadline {
+            return Err(Refusal::TrialFailed { side: at.side, problem }.into());
+        }
+    }
+}
+
+async fn delete(pods: &Api<Pod>) -> Result<(), Fault> {
+    match pods.delete(TRIAL, &DeleteParams::default().grace_period(0)).await {
+        Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
+        deleted => deleted.map(drop).map_err(Fault::api(format!("delete pod {TRIAL}"))),
+    }
+}
+
+fn phase(pod: &Pod) -> &str {
+    pod.status.as_ref().and_then(|status| status.phase.as_deref()).unwrap_or_default()
+}
+
+fn why_ended(at: Connection<'_>, pod: &Pod) -> Refusal {
+    let container =
+        pod.status.as_ref().and_then(|status| status.container_statuses.as_ref()?.first());
+    let exit = container.and_then(|container| container.state.as_ref()?.terminated.as_ref());
+    let mut lines =
+        exit.and_then(|exit| exit.message.as_deref()).unwrap_or_default().trim().lines();
+    // `curl` adds paragraphs of advice after the line with the cause.
+    let cause =
+        lines.clone().rfind(|line| line.starts_with("curl: (")).or_else(|| lines.next_back());
+    let output = cause.unwrap_or("it printed nothing").to_owned();
+    if exit.is_some_and(distrusts_store) {
+        return Refusal::StoreUntrusted { side: at.side, output };
+    }
+    Refusal::TrialFailed { side: at.side, problem: format!("cannot get the backup: {output}") }
+}
+
+/// Returns a pod with the image, the certificates and the nodes of etcd, but without its data and its place in the cluster.
+fn pod(set: &DynamicObject, mut metadata: Value) -> Option<Value> {
+    let template = &set.data["spec"]["template"];
+    // With the label of the members, the pod would join their Services and their disruption budget.
+    metadata["labels"] = template["metadata"]["labels"].clone();
+    metadata["labels"]["app"] = TRIAL.into();
+    // OpenShift would give the pod of an administrator other constraints than those of a StatefulSet.
+    metadata["annotations"]["openshift.io/required-scc"] = "restricted-v2".into();
+
+    let mut container = script_container(set, include_str!("trial.sh"))?;
+    container["name"] = ETCD.into();
+    container["resources"]["requests"] = json!({ "cpu": "10m", "memory": "50Mi" });
+    let variables = container["env"].as_array_mut()?;
+    variables.retain(|variable| {
+        variable["name"].as_str().is_some_and(|name| !name.starts_with("ETCD_"))
+    });
+    variables.push(json!({ "name": "TRIAL_ADDRESS", "valueFrom": { "fieldRef": { "fieldPath": "status.podIP" } } }));
+
+    let claims = set.data["spec"]["volumeClaimTemplates"].as_array().into_iter().flatten();
+    let scratch = claims.map(|claim| json!({ "name": claim["metadata"]["name"], "emptyDir": {} }));
+    let url = url_volume(TRIAL);
+    let others = template["spec"]["volumes"]
+        .as_array()?
+        .iter()
+        .filter(|volume| volume["name"] != url["name"]);
+
+    let mut spec = template["spec"].clone();
+    spec["volumes"] = others.cloned().chain(scratch).chain([url.clone()]).collect();
+    spec["containers"] = json!([container]);
+    spec["initContainers"] = json!([]);
+    spec["restartPolicy"] = "Never".into();
+    spec["activeDeadlineSeconds"] = LIFETIME.as_secs().into();
+    // Each zone has a member already.
+    if let Some(affinity) = spec.get_mut("affinity").and_then(Value::as_object_mut) {
+        affinity.remove("podAntiAffinity");
+    }
+    Some(json!({ "apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec }))
+}

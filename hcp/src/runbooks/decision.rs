@@ -1,0 +1,341 @@
+//! The input and the result of a pure decision.
+//!
+//! A decision is a function of the state, the [`Views`] and the time. If it needs a part that has
+//! not been read, it returns [`Next::Read`]; the engine reads the part and asks again. So a side is
+//! asked only if its answer matters, and in the order in which the decision needs the answers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use hcp_core::Operator;
+use hcp_core::jiff::Timestamp;
+use hcp_etcd::backup::Backup;
+use hcp_etcd::snapshot::Sha256Digest;
+
+use super::effect::{Effect, Outcome};
+use super::location::{Location, Side};
+use super::reason::{Refusal, Wait};
+use super::view::etcd::{Etcd, Repairs};
+use super::view::machines::CapiObject;
+use super::view::object::{Collection, Meta, Namespace, ObjectId};
+use super::view::roots::{Cluster, Reconciliation, Root, Roots};
+use super::view::settings::Setting;
+use super::view::workloads::{Claim, RecoveryJob, Workloads};
+
+/// `Ok` means done. Otherwise, [`Next`] says what must happen first.
+pub(crate) type Decision<T = ()> = Result<T, Next>;
+
+/// The result of a decision that is not done.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Next {
+    Read(Side, Part),
+    /// Apply these effects in their order, then decide again.
+    Act(Side, Vec<Effect>),
+    Wait(Wait),
+    Refuse(Vec<Refusal>),
+    /// The decision needs an answer that did not come.
+    Unreachable(Failure),
+}
+
+/// A request that has failed.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Failure {
+    /// The number under which the engine keeps the error.
+    pub(crate) serial: usize,
+    /// `true` if another attempt cannot help.
+    pub(crate) is_final: bool,
+    pub(crate) text: String,
+}
+
+/// The knowledge about one part of a side. An object that does not exist is `Known(None)`.
+#[derive(Clone, Debug, Default)]
+pub(crate) enum Seen<T> {
+    #[default]
+    Unread,
+    Known(T),
+    Unreachable(Failure),
+    /// The answer is itself a reason to refuse.
+    Refused(Vec<Refusal>),
+    /// The answer is itself a reason to wait.
+    Pending(Box<Wait>),
+}
+
+/// A question that a server answers by trying, without a change.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Probe {
+    /// Refuses if a permission is missing. A move names the kinds of its roots and machines.
+    Permissions(Vec<Arc<Collection>>),
+    ServesKind(Arc<Collection>),
+    HasStorageClass(String),
+    /// The API server of the hosted cluster has the encryption key of this name.
+    HasEncryptionKey(String),
+    /// Admission accepts copies of these objects of the other side, with all their fields.
+    AdmitsCopies(Vec<ObjectId>),
+    AdmitsScript(Arc<Backup>),
+    StoreHasUrl(Arc<Backup>),
+    BackupIsIntact(Arc<Backup>),
+}
+
+/// Defines a variant of [`Part`], a field of [`SiteView`] and a method of [`Site`] for each part.
+macro_rules! parts {
+    ($($(#[$meta:meta])* $variant:ident $field:ident: $type:ty,)*) => {
+        /// A part of a side that is read in one piece.
+        #[derive(Clone, Debug, PartialEq)]
+        pub(crate) enum Part {
+            $($variant,)*
+            Key(String),
+            WriteAfter(u64),
+            Probe(Probe),
+        }
+
+        /// The parts of one side that have been read since its last change.
+        #[derive(Clone, Debug, Default)]
+        pub(crate) struct SiteView {
+            $($(#[$meta])* pub(crate) $field: Seen<$type>,)*
+            pub(crate) keys: Vec<(String, Seen<Option<Sha256Digest>>)>,
+            pub(crate) writes: Vec<(u64, Seen<Option<String>>)>,
+        }
+
+        impl<'a> Site<'a> {
+            $($(#[$meta])* pub(crate) fn $field(self) -> Decision<&'a $type> {
+                self.view.$field.get(|| Next::Read(self.side, Part::$variant))
+            })*
+        }
+
+        #[cfg(test)]
+        impl SiteView {
+            pub(crate) fn empty() -> Self {
+                Self { $($field: Seen::Known(<$type>::default()),)* ..Self::default() }
+            }
+
+            pub(crate) fn unreachable() -> Self {
+                Self { $($field: Seen::Unreachable(Failure::default()),)* ..Self::default() }
+            }
+        }
+    };
+}
+
+parts! {
+    /// The UID of the namespace `kube-system`, which no other management cluster has.
+    Identity identity: String,
+    /// `true` if HyperShift's Deployment is in its usual namespace, and has no ready pod.
+    OperatorIsDown operator_is_down: bool,
+    /// The versions that HyperShift supports, or the fault in its ConfigMap.
+    Operator operator: Option<Result<Operator, String>>,
+    Roots roots: Roots,
+    /// The roots that an undo has removed from this side.
+    SavedRoots saved_roots: Roots,
+    /// The roots of all hosted clusters in the namespace of ours.
+    AllRoots all_roots: Vec<Root>,
+    Reconciliation reconciliation: Reconciliation,
+    /// The Secrets and ConfigMaps in the namespace of the roots.
+    SharedSettings shared_settings: Vec<Setting>,
+    Namespace namespace: Option<Namespace>,
+    /// The `HostedCluster`s in the control-plane namespace.
+    NestedClusters nested_clusters: Vec<Meta>,
+    /// The `HostedControlPlane`s.
+    Planes planes: Vec<Meta>,
+    PlaneSettings plane_settings: Vec<Setting>,
+    /// The hashes of the CAs and signing keys.
+    Signers signers: BTreeMap<String, Sha256Digest>,
+    /// The Lease of a run.
+    Lease lease: Option<Meta>,
+    Machines machines: Vec<CapiObject>,
+    LoadBalancers load_balancers: Vec<Meta>,
+    Routes routes: Vec<Meta>,
+    Workloads workloads: Workloads,
+    Claims claims: Vec<Claim>,
+    RecoveryJob recovery_job: RecoveryJob,
+    Repairs repairs: Repairs,
+    Etcd etcd: Etcd,
+    /// The same as `etcd`, but each member also hashes its data.
+    HashedEtcd hashed_etcd: Etcd,
+    /// The revision of the last write of a client, if it is among the last 50.
+    LastWrite last_write: Option<u64>,
+    /// The nodes that have lately renewed their Leases in the etcd of this side.
+    LiveNodes live_nodes: BTreeSet<String>,
+    /// `true` if this process has written the URL. An earlier one may have had wrong settings.
+    UrlIsFresh url_is_fresh: bool,
+    /// `true` if the caller has named a place for bundles.
+    WantsBundle wants_bundle: bool,
+    /// The backups of the cluster, the newest first.
+    Backups backups: Vec<Backup>,
+    /// The manifests in the store that this version cannot read.
+    NewerManifests newer_manifests: Vec<String>,
+}
+
+/// All that one attempt at a step has read and done.
+#[derive(Clone, Debug)]
+pub(crate) struct Views {
+    pub(crate) location: Location,
+    pub(crate) sites: [SiteView; 2],
+    pub(crate) probes: [Vec<(Probe, Seen<bool>)>; 2],
+    pub(crate) applied: [Vec<(Effect, Seen<Outcome>)>; 2],
+}
+
+/// One side, as a decision sees it.
+#[derive(Clone, Copy)]
+pub(crate) struct Site<'a> {
+    pub(crate) side: Side,
+    pub(crate) now: Timestamp,
+    view: &'a SiteView,
+    views: &'a Views,
+}
+
+impl<T> Seen<T> {
+    fn get(&self, if_unread: impl FnOnce() -> Next) -> Decision<&T> {
+        match self {
+            Self::Known(value) => Ok(value),
+            Self::Unread => Err(if_unread()),
+            Self::Unreachable(failure) => Err(Next::Unreachable(failure.clone())),
+            Self::Refused(refusals) => Err(Next::Refuse(refusals.clone())),
+            Self::Pending(pending) => wait(Wait::clone(pending)),
+        }
+    }
+}
+
+impl Views {
+    pub(crate) fn new(location: Location) -> Self {
+        Self {
+            location,
+            sites: Default::default(),
+            probes: Default::default(),
+            applied: Default::default(),
+        }
+    }
+
+    pub(crate) const fn site(&self, side: Side, now: Timestamp) -> Site<'_> {
+        Site { side, now, view: &self.sites[side.index()], views: self }
+    }
+}
+
+impl<'a> Site<'a> {
+    pub(crate) const fn location(self) -> &'a Location {
+        &self.views.location
+    }
+
+    pub(crate) fn cluster(self) -> Decision<Option<&'a Cluster>> {
+        Ok(self.roots()?.cluster.as_ref())
+    }
+
+    /// Returns the hash of the encryption key in this Secret, or `None` if the Secret is missing.
+    pub(crate) fn key(self, name: &str) -> Decision<Option<Sha256Digest>> {
+        find(&self.view.keys, name)
+            .get(|| Next::Read(self.side, Part::Key(name.to_owned())))
+            .copied()
+    }
+
+    /// Returns the first write of a client after this revision.
+    pub(crate) fn write_after(self, revision: u64) -> Decision<Option<&'a str>> {
+        let seen = find(&self.view.writes, &revision);
+        Ok(seen.get(|| Next::Read(self.side, Part::WriteAfter(revision)))?.as_deref())
+    }
+
+    pub(crate) fn probe(self, probe: Probe) -> Decision<bool> {
+        let seen = find(&self.views.probes[self.side.index()], &probe);
+        seen.get(|| Next::Read(self.side, Part::Probe(probe))).copied()
+    }
+
+    /// Asks for an effect, unless this attempt has applied it.
+    pub(crate) fn apply(self, effect: Effect) -> Decision {
+        self.apply_all([effect])
+    }
+
+    /// Asks for several effects, with no new look between them.
+    pub(crate) fn apply_all(self, effects: impl IntoIterator<Item = Effect>) -> Decision {
+        let mut effects = effects.into_iter().filter(|effect| !effect.is_empty());
+        while let Some(effect) = effects.next() {
+            self.outcome(&effect).get(|| {
+                let rest =
+                    effects.by_ref().filter(|later| matches!(self.outcome(later), Seen::Unread));
+                Next::Act(self.side, [effect].into_iter().chain(rest).collect())
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Asks for an effect whose result the view lacks. Waits if somebody has taken it back.
+    pub(crate) fn enforce(self, effect: &Effect) -> Decision {
+        if effect.is_empty() {
+            return Ok(());
+        }
+        self.apply(effect.clone())?;
+        wait(Wait::ChangeReverted { side: self.side, change: effect.to_string() })
+    }
+
+    /// Asks for a backup. Returns it when this attempt has taken it.
+    pub(crate) fn back_up(self) -> Decision<&'a Arc<Backup>> {
+        match self.outcome(&Effect::BackUp).get(|| Next::Act(self.side, vec![Effect::BackUp]))? {
+            Outcome::BackedUp(backup) => Ok(backup),
+            Outcome::Changed | Outcome::Unchanged => refuse(Refusal::NoBackupOnRecord),
+        }
+    }
+
+    fn outcome(self, effect: &Effect) -> &'a Seen<Outcome> {
+        find(&self.views.applied[self.side.index()], effect)
+    }
+}
+
+fn find<'a, K: PartialEq<Q>, Q: ?Sized, T>(
+    answers: &'a [(K, Seen<T>)],
+    question: &Q,
+) -> &'a Seen<T> {
+    answers.iter().find(|(asked, _)| asked == question).map_or(&Seen::Unread, |(_, seen)| seen)
+}
+
+pub(crate) fn refuse<T>(refusal: Refusal) -> Decision<T> {
+    Err(Next::Refuse(vec![refusal]))
+}
+
+/// Refuses with all these refusals, if there are any.
+pub(crate) fn refuse_each(refusals: impl IntoIterator<Item = Refusal>) -> Decision {
+    let refusals: Vec<_> = refusals.into_iter().collect();
+    if refusals.is_empty() { Ok(()) } else { Err(Next::Refuse(refusals)) }
+}
+
+pub(crate) const fn wait<T>(wait: Wait) -> Decision<T> {
+    Err(Next::Wait(wait))
+}
+
+/// Returns `None` if a side does not answer. Each caller says why it can go on without the answer.
+pub(crate) fn if_answered<T>(decision: Decision<T>) -> Decision<Option<T>> {
+    match decision {
+        Ok(value) => Ok(Some(value)),
+        Err(Next::Unreachable(_) | Next::Wait(Wait::HistoryHidden { .. })) => Ok(None),
+        Err(next) => Err(next),
+    }
+}
+
+/// Takes a wait for done. The effects and refusals of the decision still count.
+pub(crate) fn without_waiting(decision: Decision) -> Decision {
+    match decision {
+        Err(Next::Wait(_)) => Ok(()),
+        other => other,
+    }
+}
+
+/// Makes all checks, and refuses with the refusals of all.
+pub(crate) fn all_of(checks: impl IntoIterator<Item = Decision>) -> Decision {
+    let mut refusals = Vec::new();
+    let mut unanswered = None;
+    for check in checks {
+        match check {
+            Ok(()) => {}
+            Err(Next::Refuse(found)) => {
+                for refusal in found {
+                    if !refusals.contains(&refusal) {
+                        refusals.push(refusal);
+                    }
+                }
+            }
+            Err(Next::Unreachable(failure)) => unanswered = unanswered.or(Some(failure)),
+            Err(next) => return Err(next),
+        }
+    }
+    match unanswered {
+        Some(failure) if refusals.is_empty() => return Err(Next::Unreachable(failure)),
+        Some(failure) => refusals.push(Refusal::Unchecked { cause: failure.text }),
+        None => {}
+    }
+    refuse_each(refusals)
+}

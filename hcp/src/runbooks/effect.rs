@@ -1,0 +1,227 @@
+//! Everything that a runbook can change. Each effect can be applied again after a kill.
+
+use std::fmt;
+use std::sync::Arc;
+
+use hcp_etcd::History;
+use hcp_etcd::backup::Backup;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+
+use super::view::object::ObjectId;
+
+/// A change on one side. An effect that copies names the originals on the other side.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Effect {
+    /// Pauses the roots. Waits until the operators confirm that.
+    Pause(PauseProof),
+    /// Ends the pause of this run. Waits until the operators confirm that.
+    Unpause,
+    SetPausedUntil(ObjectId, Option<String>),
+    /// Sets or removes the pause annotation of objects of Cluster API.
+    SetMachinePause(Vec<ObjectId>, Option<String>),
+    Scale(Vec<Scale>),
+    DeletePod {
+        name: String,
+        uid: String,
+    },
+
+    SuspendRecoveryJob,
+    ResumeRecoveryJob,
+    /// Forbids automatic repairs of etcd for this reason, or allows them.
+    SetHandsOff(Option<String>),
+    /// Tells the automatic repairs that the members with the new data are the right cluster.
+    AcceptCluster,
+    SetRepairHistory(Box<History>),
+    BackUp,
+    WriteBundle(Arc<Backup>, Vec<ObjectId>),
+    RunTrial(Arc<Backup>),
+    WriteUrl(Arc<Backup>),
+    DeleteUrl,
+    AddScript(ScriptArguments),
+    RemoveScript,
+    DisarmAlarms,
+
+    CreateNamespaces,
+    /// Copies the Lease of the run, which keeps other runbooks away from the destination.
+    CopyLease,
+    /// Copies the StatefulSet of etcd, with no replicas.
+    CopyEtcd,
+    /// Creates copies, or brings those of this run up to date.
+    CopySettings(Vec<ObjectId>),
+    /// Creates copies, and leaves existing objects alone.
+    CopyMissing(Vec<ObjectId>),
+    /// Creates paused copies. Owners come first.
+    CopyMachines(Vec<ObjectId>),
+    /// Creates the paused copy of a root.
+    CopyRoot(Origin, ObjectId),
+    CopyPoolStatus(Origin, ObjectId),
+    /// Marks an object as one that this run has created.
+    Mark(ObjectId),
+    MarkNamespace,
+    SetOwners(ObjectId, Vec<OwnerReference>),
+
+    SaveRoots(Vec<ObjectId>),
+    DeleteSavedRoots,
+    /// Deletes objects in the ordinary way, with what they stand for.
+    Delete(Vec<ObjectId>),
+    RemoveRoots(Removal),
+    /// Removes a whole control plane. Instances, DNS names and all else outside of the side stay.
+    RemoveSide(Removal),
+    DeleteLease(ObjectId),
+    /// Deletes the control-plane namespace with this UID, and waits until it is gone.
+    DeleteNamespace(String),
+}
+
+/// The result of an effect that has succeeded.
+#[derive(Clone, Debug)]
+pub(crate) enum Outcome {
+    Changed,
+    Unchanged,
+    BackedUp(Arc<Backup>),
+}
+
+/// The operators that must confirm a pause.
+///
+/// Pools count only in the first step. Later, a broken pool must not keep the cluster down.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum PauseProof {
+    AllPools,
+    /// The operator cannot pause the machines of a blocked pool. That must not keep etcd down.
+    UnblockedPools,
+    ControlPlane,
+    /// The operator of the control plane does not run.
+    StoppedControlPlane,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Scale {
+    pub(crate) kind: &'static str,
+    pub(crate) name: String,
+    pub(crate) replicas: i32,
+}
+
+/// The arguments of `restore_member.sh`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ScriptArguments {
+    /// A name for the directories on the volumes.
+    pub(crate) directory: String,
+    pub(crate) backup: Arc<Backup>,
+    /// The revision at which the restored members start.
+    pub(crate) revision: u64,
+    /// `true` if the members get the data back that they had before.
+    pub(crate) undo: bool,
+}
+
+/// The place of a root's original.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Origin {
+    Source,
+    /// The ConfigMap in which an undo has saved the roots of the destination.
+    Saved,
+}
+
+/// Objects that must go so quickly that their controllers leave alone what they stand for.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Removal {
+    /// The objects, each before its owners.
+    pub(crate) objects: Vec<ObjectId>,
+    /// The Secrets and ConfigMaps that the garbage collector must not take with them.
+    pub(crate) kept: Vec<ObjectId>,
+}
+
+impl Effect {
+    /// Returns `true` if the effect has nothing to work on.
+    pub(crate) const fn is_empty(&self) -> bool {
+        match self {
+            Self::SetMachinePause(objects, _)
+            | Self::CopySettings(objects)
+            | Self::CopyMissing(objects)
+            | Self::CopyMachines(objects)
+            | Self::Delete(objects) => objects.is_empty(),
+            Self::Scale(workloads) => workloads.is_empty(),
+            _ => false,
+        }
+    }
+
+    /// Returns `true` if the engine does not read the side again after this effect.
+    ///
+    /// No guard reads the result of most of them. A step must note the generations from before its
+    /// backup. And the guards would misjudge a side that is half removed.
+    pub(crate) const fn keeps_views(&self) -> bool {
+        matches!(
+            self,
+            Self::ResumeRecoveryJob
+                | Self::SetHandsOff(_)
+                | Self::AcceptCluster
+                | Self::SetRepairHistory(_)
+                | Self::BackUp
+                | Self::WriteBundle(..)
+                | Self::RunTrial(_)
+                | Self::WriteUrl(_)
+                | Self::DeleteUrl
+                | Self::RemoveSide(_)
+                | Self::DeleteLease(_)
+        )
+    }
+}
+
+impl fmt::Display for Scale {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} to {}", self.name, self.replicas)
+    }
+}
+
+impl fmt::Display for Effect {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Pause(_) => f.write_str("pause the cluster"),
+            Self::Unpause => f.write_str("unpause the cluster"),
+            Self::SetPausedUntil(root, None) => write!(f, "unpause {root}"),
+            Self::SetPausedUntil(root, Some(until)) => {
+                write!(f, "set pausedUntil of {root} to {until}")
+            }
+            Self::SetMachinePause(objects, Some(_)) => write!(f, "pause {}", joined(objects)),
+            Self::SetMachinePause(objects, None) => write!(f, "unpause {}", joined(objects)),
+            Self::Scale(workloads) => write!(f, "scale {}", joined(workloads)),
+            Self::DeletePod { name, .. } => write!(f, "delete pod {name}"),
+            Self::SuspendRecoveryJob => f.write_str("suspend Job etcd-recovery"),
+            Self::ResumeRecoveryJob => f.write_str("resume Job etcd-recovery"),
+            Self::SetHandsOff(Some(_)) => f.write_str("forbid automatic repairs of etcd"),
+            Self::SetHandsOff(None) => f.write_str("allow automatic repairs of etcd"),
+            Self::AcceptCluster => f.write_str("accept the restored etcd in the logbook"),
+            Self::SetRepairHistory(_) => f.write_str("write the old history into the logbook"),
+            Self::BackUp => f.write_str("back up etcd"),
+            Self::WriteBundle(backup, _) => write!(f, "write the bundle for {}", backup.file),
+            Self::RunTrial(backup) => write!(f, "run the trial pod with {}", backup.file),
+            Self::WriteUrl(backup) => write!(f, "write the Secret with the URL of {}", backup.file),
+            Self::DeleteUrl => f.write_str("delete the Secret with the URL"),
+            Self::AddScript(_) => f.write_str("add the restore script to etcd"),
+            Self::RemoveScript => f.write_str("remove the restore script from etcd"),
+            Self::DisarmAlarms => f.write_str("disarm the alarms of etcd"),
+            Self::CreateNamespaces => f.write_str("create the namespaces"),
+            Self::CopyLease => f.write_str("copy Lease hcp-runbook"),
+            Self::CopyEtcd => f.write_str("copy StatefulSet etcd"),
+            Self::CopySettings(objects)
+            | Self::CopyMissing(objects)
+            | Self::CopyMachines(objects) => write!(f, "copy {}", joined(objects)),
+            Self::CopyRoot(_, root) => write!(f, "copy {root}"),
+            Self::CopyPoolStatus(_, pool) => write!(f, "copy the status of {pool}"),
+            Self::Mark(object) => write!(f, "mark {object} as a copy"),
+            Self::MarkNamespace => f.write_str("mark the namespace as a copy"),
+            Self::SetOwners(object, _) => write!(f, "set the owners of {object}"),
+            Self::SaveRoots(roots) => write!(f, "save {}", joined(roots)),
+            Self::DeleteSavedRoots => f.write_str("delete the saved cluster and pools"),
+            Self::Delete(objects) => write!(f, "delete {}", joined(objects)),
+            Self::RemoveRoots(removal) | Self::RemoveSide(removal) => {
+                write!(f, "remove without finalizers: {}", joined(&removal.objects))
+            }
+            Self::DeleteLease(lease) => write!(f, "delete {lease}"),
+            Self::DeleteNamespace(_) => f.write_str("delete the control-plane namespace"),
+        }
+    }
+}
+
+/// Returns the items with commas between them.
+pub(crate) fn joined(items: impl IntoIterator<Item = impl fmt::Display>) -> String {
+    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,195 @@
+//! The loop of every runbook: decide, then read or act, until a step is done.
+
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
+use hcp_core::jiff::Timestamp;
+use hcp_etcd::{Clock as _, SystemClock};
+use tokio::time::{Instant, sleep, timeout};
+use tracing::{Instrument as _, debug, info, info_span, warn};
+
+use super::adapter::connection::Connections;
+use super::adapter::{apply, observe};
+use super::decision::{Decision, Next, Seen, SiteView, Views};
+use super::effect::{Effect, Outcome, joined};
+use super::error::{Fault, Stopped};
+use super::failures::Failures;
+use super::journal::Journal;
+use super::journal::v8::Stored;
+use super::location::{Location, Side};
+use super::reason::Wait;
+use super::steps::{Progress, Row, RunState};
+use super::timing::{POLL_INTERVAL, STALL_TIMEOUT, STEP_TIMEOUT};
+use crate::causes::causes;
+
+/// The rounds of effects in one attempt. More mean that somebody works against the run.
+const MAX_ROUNDS: usize = 50;
+
+/// The caller's function for progress.
+pub(crate) type Listener<'a> = &'a mut (dyn FnMut(&Progress<'_>) + Send);
+
+/// Does the work of one process in the span of its run, and describes a fault for the caller.
+pub(crate) async fn report<S: RunState>(
+    location: &Location,
+    state: &S,
+    work: BoxFuture<'_, Result<(), Fault>>,
+) -> Result<(), Stopped> {
+    let span = info_span!("runbook", runbook = S::RUNBOOK, hosted_cluster = %location.target, run = state.run());
+    let result = work.instrument(span.clone()).await.map_err(|fault| fault.describe(location));
+    result.inspect_err(|stopped| {
+        let reasons = joined(stopped.reasons.iter().map(|reason| reason.id));
+        warn!(parent: &span, reasons, error = causes(stopped), "stopped");
+    })
+}
+
+/// Makes one attempt: reads and acts as `decide` asks, until it is done, waits or refuses.
+pub(crate) fn attempt<'a, T: Send + 'a>(
+    connections: &'a Connections,
+    run: &'a str,
+    decide: impl Fn(&Views, Timestamp) -> Decision<T> + Send + 'a,
+) -> BoxFuture<'a, Result<T, Fault>> {
+    async move {
+        connections.disconnect_etcd().await;
+        let mut views = Views::new(connections.location.clone());
+        let mut failures = Failures::default();
+        let mut rounds = 0;
+        loop {
+            match decide(&views, SystemClock.now()) {
+                Ok(done) => return Ok(done),
+                Err(Next::Read(side, part)) => {
+                    observe::read(connections.to(side, run), part, &mut views, &mut failures).await;
+                }
+                Err(Next::Act(side, effects)) if rounds == MAX_ROUNDS => {
+                    let change = joined(effects);
+                    return Err(Fault::Waiting(Wait::ChangeReverted { side, change }));
+                }
+                Err(Next::Act(side, effects)) => {
+                    rounds += 1;
+                    act(connections, run, side, effects, &mut views, &mut failures).await;
+                }
+                Err(Next::Wait(wait)) => return Err(Fault::Waiting(wait)),
+                Err(Next::Refuse(refusals)) => return Err(Fault::Refused(refusals)),
+                Err(Next::Unreachable(failure)) => return Err(failures.into_fault(&failure)),
+            }
+        }
+    }
+    .boxed()
+}
+
+/// Applies effects until one does not succeed. Forgets the view of a side that has changed.
+async fn act(
+    connections: &Connections,
+    run: &str,
+    side: Side,
+    effects: Vec<Effect>,
+    views: &mut Views,
+    failures: &mut Failures,
+) {
+    for effect in effects {
+        let outcome = failures.see(side, apply::apply(connections.to(side, run), &effect).await);
+        match &outcome {
+            Seen::Known(Outcome::Changed | Outcome::BackedUp(_)) => {
+                info!(%side, change = %effect, "changed");
+                if !effect.keeps_views() {
+                    views.sites[side.index()] = SiteView::default();
+                }
+            }
+            Seen::Unreachable(failure) => {
+                warn!(%side, change = %effect, error = failure.text, "a change has failed, and may be partly made");
+            }
+            Seen::Known(Outcome::Unchanged)
+            | Seen::Unread
+            | Seen::Refused(_)
+            | Seen::Pending(_) => {}
+        }
+        let has_succeeded = matches!(outcome, Seen::Known(_));
+        views.applied[side.index()].push((effect, outcome));
+        if !has_succeeded {
+            return;
+        }
+    }
+}
+
+/// Runs the steps that are not done yet.
+pub(crate) async fn run_steps<'f, S: Stored>(
+    location: &Location,
+    journal: &mut Journal<S>,
+    attempt: impl Fn(S) -> BoxFuture<'f, Result<S::Event, Fault>>,
+    progress: Listener<'_>,
+) -> Result<(), Fault> {
+    journal.state.reopen();
+    let mut runner = Runner { location, journal, progress, slowest: Duration::ZERO };
+    while let Some(row) = runner.journal.state.row() {
+        let state = &runner.journal.state;
+        let span =
+            info_span!("step", step = row.name, number = state.done() + 1, undo = state.is_undo());
+        runner.step(row, &attempt).instrument(span).await?;
+    }
+    Ok(())
+}
+
+struct Runner<'a, S> {
+    location: &'a Location,
+    journal: &'a mut Journal<S>,
+    progress: Listener<'a>,
+    /// The time that attempts get since one has needed more than its row allows.
+    slowest: Duration,
+}
+
+impl<S: Stored> Runner<'_, S> {
+    /// Repeats attempts until the step is done, and saves that.
+    async fn step<'f>(
+        &mut self,
+        row: &Row<S::Step, S::Guard>,
+        attempt: &impl Fn(S) -> BoxFuture<'f, Result<S::Event, Fault>>,
+    ) -> Result<(), Fault> {
+        let state = self.journal.state.clone();
+        let done = Progress {
+            step: row.name,
+            number: state.done() + 1,
+            of: state.rows().len(),
+            missing: None,
+            reason: None,
+        };
+        let begun = Instant::now();
+        let mut last_news = begun;
+        let mut last_wait = None;
+        let event = loop {
+            let limit = row.timeout.max(self.slowest);
+            let wait = match self.journal.hold(timeout(limit, attempt(state.clone()))).await? {
+                Ok(Ok(event)) => break event,
+                Ok(Err(Fault::Waiting(wait))) => wait,
+                Ok(Err(ref fault @ Fault::Failed(ref error, _))) if !fault.is_final() => {
+                    Wait::RequestFailed { cause: causes(&**error) }
+                }
+                Ok(Err(fault)) => return Err(fault),
+                Err(_elapsed) => {
+                    self.slowest = (2 * limit).min(STALL_TIMEOUT);
+                    Wait::SlowAnswers
+                }
+            };
+            let is_news = last_wait.as_ref() != Some(&wait);
+            if begun.elapsed() > STEP_TIMEOUT || (!is_news && last_news.elapsed() > STALL_TIMEOUT) {
+                return Err(Fault::Stuck(row.name, wait));
+            }
+            if is_news {
+                let reason = wait.describe(self.location);
+                debug!(reason = reason.id, place = reason.place, "waiting");
+                (self.progress)(&Progress {
+                    missing: Some(&reason.to_string()),
+                    reason: Some(&reason),
+                    ..done
+                });
+                last_news = Instant::now();
+                last_wait = Some(wait);
+            }
+            self.journal.hold(sleep(POLL_INTERVAL)).await?;
+        };
+        self.journal.state.finish_step(event);
+        self.journal.save().await?;
+        info!("done");
+        (self.progress)(&done);
+        Ok(())
+    }
+}

@@ -1,0 +1,203 @@
+//! Opens what the runbooks of version 0.1.0 have stored. Never change the files in `tests/data/released/`.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::process::Command;
+
+use hcp_core::pause::Marker;
+use hcp_etcd::backup::Backup;
+use kube::ResourceExt as _;
+use kube::api::DynamicObject;
+use serde_json::{Value, from_str, from_value, json};
+
+use super::v8::Stored;
+use crate::runbooks::model::process::{Direction, Modelled, Run};
+use crate::runbooks::model::world::{Data, SOURCE, World};
+use crate::runbooks::move_cluster::phase::{Phase, Route};
+use crate::runbooks::move_cluster::state::MoveState;
+use crate::runbooks::move_cluster::table::Step;
+use crate::runbooks::restore::state::{self as restore, RestoreState};
+use crate::runbooks::restore::table::Step as RestoreStep;
+use crate::runbooks::steps::RunState as _;
+use crate::runbooks::view::object::{Collection, HYPERSHIFT, Object as _, REMOVED};
+use crate::runbooks::view::roots::{COPY_PAUSED_UNTIL, Root};
+use crate::runbooks::view::settings::SAVED_ROOTS;
+use crate::runbooks::view::workloads::{API_SERVER, DEPLOYMENT, Workload};
+
+const FOLDER: &str = "tests/data/released";
+
+fn read(file: &str) -> String {
+    fs::read_to_string(format!("{FOLDER}/{file}")).unwrap()
+}
+
+/// Checks that each record opens whole, stands behind the step that the release has reported, and is
+/// written again as the release wrote it.
+fn open_journal<S: Stored>(name: &str) -> Vec<S> {
+    let mut states = Vec::new();
+    for line in read(&format!("journal/{name}.tsv")).lines() {
+        let (reported, text) = line.split_once('\t').unwrap();
+        let lease =
+            from_value(json!({ "metadata": { "annotations": { "hcp/runbook": text } } })).unwrap();
+        let state: S = super::record(&lease).unwrap().unwrap();
+        let [written, stored] =
+            [&state.encode().unwrap(), text].map(|text| from_str::<Value>(text).unwrap());
+        assert_eq!(written, stored, "{name}: {reported}");
+        let finished = state.done().checked_sub(1).map_or("-", |index| state.rows()[index].name);
+        assert_eq!(finished, reported, "{name}");
+        states.push(state);
+    }
+    let last = states.last().unwrap();
+    assert_eq!((last.done(), last.is_undo()), (last.rows().len(), name.contains("undo")), "{name}");
+    states
+}
+
+fn last_of<S: Stored>(name: &str) -> S {
+    open_journal(name).pop().unwrap()
+}
+
+#[test]
+fn every_record_of_format_8_continues_at_its_step() {
+    assert_eq!(
+        crate::run_id::run_of("hcp-2b1e0b62"),
+        Some(last_of::<RestoreState>("restore").run())
+    );
+    assert_eq!(last_of::<RestoreState>("restore-undo").replicas_of("kube-apiserver"), 3);
+    assert_eq!(last_of::<MoveState>("move").copies.machines.unwrap(), ["computer-0", "computer-1"]);
+    assert_eq!(last_of::<MoveState>("undo-early").phase.route(), Some(Route::Early));
+    assert_eq!(last_of::<MoveState>("undo-own").phase.route(), Some(Route::OwnData));
+    // The volumes have directories of this name, and etcd has started at this revision.
+    let script = last_of::<MoveState>("undo-refill").refill().unwrap().script;
+    assert_eq!(
+        (&*script.directory, script.revision),
+        ("e35f9ba6-back-1798442808758", 3_596_885_617_516)
+    );
+}
+
+/// Leads the model through a journal. From each record, one process resumes and another one undoes.
+/// Returns the number of records for which an undo came too late.
+fn resume_and_undo<S: Modelled>(mut run: Run<S>, name: &str, fit: fn(&mut Run<S>)) -> usize {
+    let mut too_late = 0;
+    for record in open_journal::<S>(name) {
+        while run.state.done() < record.done() {
+            run.step(&mut |_, _, _| false).unwrap();
+        }
+        run.state = record;
+        fit(&mut run);
+        for direction in [Direction::Undo, Direction::Run]
+            .into_iter()
+            .take(if run.state.is_undo() { 1 } else { 2 })
+        {
+            let mut process = run.clone();
+            let place = format!("{name}: {direction:?} after {} steps", run.state.done());
+            match process.finish(direction) {
+                Ok(()) => assert_eq!(process.state.check_end(&process.world), Ok(()), "{place}"),
+                Err(exit) => {
+                    assert!(
+                        ["too-late-to-undo", "restore-complete"].contains(&exit.reasons()[0].id),
+                        "{place}: {exit:?}"
+                    );
+                    too_late += 1;
+                }
+            }
+        }
+    }
+    too_late
+}
+
+#[test]
+fn every_record_of_a_move_resumes_and_undoes() {
+    for (name, too_late) in [("move", 2), ("undo-early", 0), ("undo-own", 0), ("undo-refill", 0)] {
+        let last: MoveState = last_of(name);
+        let mut run = Run::<MoveState>::at(Step::Pause);
+        run.world.now = last.backups.trial.as_ref().unwrap().time;
+        run.world.frozen = last.backups.clone();
+        run.source().cluster().root.meta.id.uid.clone_from(&last.uid);
+        (*run.destination().identity).clone_from(&last.copies.management_cluster);
+        run.state =
+            MoveState { uid: last.uid, ..MoveState::new(last.run, last.copies.management_cluster) };
+        if let Phase::Undo { route, turned_at, .. } = last.phase {
+            run = run.until(Direction::Run, turned_at);
+            run.world.settle();
+            run = run.until(Direction::Undo, route.rows()[0].step);
+        }
+        let found = resume_and_undo(run, name, |run| {
+            if let Some(generation) = run.state.stops.source
+                && !run.source().workloads.wants_api()
+            {
+                run.source().workload(API_SERVER).generation = generation;
+                run.source().workload(API_SERVER).observed_generation = generation;
+            }
+        });
+        assert_eq!(found, too_late, "{name}");
+    }
+}
+
+#[test]
+fn every_record_of_a_restore_resumes_and_undoes() {
+    for (name, too_late) in [("restore", 1), ("restore-undo", 0)] {
+        let last: RestoreState = last_of(name);
+        let mut run = Run::<RestoreState>::plan(World::new()).unwrap();
+        let revision = last.old.highest.unwrap();
+        run.world.now = last.since;
+        run.world.store[0].0 = last.backup.clone();
+        run.world.hidden[SOURCE].data =
+            Data { revision, last_write: revision, writes: run.world.acknowledged };
+        run.world.show_data(SOURCE);
+        run.source().backups[0] = Backup::clone(&last.backup);
+        run.source().reconciliation.uid.clone_from(&last.uid);
+        run.state =
+            RestoreState { phase: restore::Phase::Forward(RestoreStep::Pause), ..last.clone() };
+        if last.is_undo() {
+            run = run
+                .until(Direction::Run, RestoreStep::RemoveScript)
+                .until(Direction::Undo, RestoreStep::ForbidRepairs);
+        }
+        assert_eq!(resume_and_undo(run, name, |_| {}), too_late, "{name}");
+    }
+}
+
+#[test]
+fn the_marks_of_a_move_are_recognised() {
+    let run = last_of::<MoveState>("move").run;
+    let stored: BTreeMap<String, DynamicObject> = from_str(&read("objects.json")).unwrap();
+    let root = |name: &str| {
+        Root::read(&Collection::new("clusters", HYPERSHIFT, "NodePool"), &stored[name])
+    };
+    let text = &stored["paused cluster"].annotations()["hcp-core/pause"];
+    let marker = Marker::parse(text).unwrap();
+    assert_eq!((&marker.to_string(), marker.set.as_deref()), (text, Some("true")));
+    assert_eq!(root("paused cluster").pause_of(&run).unwrap().original, None);
+    assert_eq!(
+        Workload::read(DEPLOYMENT, &stored["stopped server"], &[]).stopped_replicas,
+        Some(3)
+    );
+    assert!(root("copied pool").is_of(&run) && root("copied pool").is_paused_copy());
+    assert_eq!(stored["removed namespace"].annotations()[REMOVED], run);
+    assert_eq!(stored["stopped roots"].name_any(), format!("{SAVED_ROOTS}e35f9ba6"));
+}
+
+#[test]
+fn a_bundle_opens_as_documented() {
+    let manifest: Value = from_str(&read("bundle/manifest.json")).unwrap();
+    let backup: Backup = from_value(manifest["backup"].clone()).unwrap();
+    assert_eq!(Some(backup.into()), last_of::<MoveState>("move").backups.moved);
+    let mut age = Command::new(hcp_testkit::find_asset("age", |_| Ok(())).unwrap());
+    age.current_dir(FOLDER).args([
+        "--decrypt",
+        "--identity",
+        "bundle/test-identity.txt",
+        "bundle/objects.json.age",
+    ]);
+    let list: Value = serde_json::from_slice(&age.output().unwrap().stdout).unwrap();
+    let items: Vec<DynamicObject> = from_value(list["items"].clone()).unwrap();
+    let name = |item: &DynamicObject| {
+        format!(
+            "{} {}/{}",
+            item.types.as_ref().unwrap().kind,
+            item.namespace().unwrap(),
+            item.name_any()
+        )
+    };
+    assert_eq!(items.iter().map(name).collect::<Value>(), manifest["objects"]);
+    assert_eq!(items.last().unwrap().data["spec"]["pausedUntil"], COPY_PAUSED_UNTIL);
+}

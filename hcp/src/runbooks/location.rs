@@ -1,0 +1,64 @@
+//! The place of a hosted cluster.
+
+use std::fmt;
+
+use hcp_core::pause::Target;
+
+/// The name of the Lease with the journal, in the control-plane namespace.
+pub(crate) const JOURNAL_LEASE: &str = "hcp-runbook";
+
+/// The role of a management cluster in a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Side {
+    Source,
+    Destination,
+    /// The management cluster of a restore.
+    Only,
+}
+
+impl Side {
+    pub(crate) const fn other(self) -> Self {
+        match self {
+            Self::Source => Self::Destination,
+            Self::Destination => Self::Source,
+            Self::Only => Self::Only,
+        }
+    }
+
+    /// Returns the position in a list with one entry for each side of the run.
+    pub(crate) const fn index(self) -> usize {
+        match self {
+            Self::Source | Self::Only => 0,
+            Self::Destination => 1,
+        }
+    }
+}
+
+impl fmt::Display for Side {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Source => "source",
+            Self::Destination => "destination",
+            Self::Only => "management cluster",
+        })
+    }
+}
+
+/// The names of a hosted cluster, which are the same on each side.
+#[derive(Clone, Debug)]
+pub(crate) struct Location {
+    pub(crate) target: Target,
+    /// The namespace of the control plane.
+    pub(crate) namespace: String,
+}
+
+impl Location {
+    /// Reads a name such as `clusters/prod`.
+    pub(crate) fn parse(cluster: &str) -> Result<Self, String> {
+        let (shared, name) =
+            cluster.split_once('/').ok_or_else(|| format!("\"{cluster}\" is no cluster"))?;
+        let namespace =
+            hcp_core::control_plane_namespace(shared, name).map_err(|error| error.to_string())?;
+        Ok(Self { target: Target::new(shared, name), namespace })
+    }
+}

@@ -1,0 +1,197 @@
+//! Everything that acts besides the runbook. Each controller is late now and then.
+
+use std::sync::LazyLock;
+
+use hcp_core::jiff::SignedDuration;
+use serde_json::json;
+
+use super::samples::{self, CLUSTER_API, DEPLOYMENTS, MACHINES};
+use super::world::{Broken, DESTINATION, Data, SOURCE, World};
+use crate::runbooks::view::object::{Meta, Object as _};
+use crate::runbooks::view::roots::Availability;
+use crate::runbooks::view::workloads::{Claim, DEPLOYMENT, PodView, Script, Workload};
+
+impl World {
+    pub(crate) fn settle(&mut self) {
+        for _ in 0..12 {
+            self.tick();
+        }
+    }
+
+    /// Lets half a minute pass.
+    pub(super) fn tick(&mut self) {
+        self.now += SignedDuration::from_secs(30);
+        if self.is_still {
+            return;
+        }
+        for side in [SOURCE, DESTINATION] {
+            self.hidden[side].outage = self.hidden[side].outage.saturating_sub(1);
+            if self.views.sites[side].namespace.is_none() {
+                continue;
+            }
+            // A pod that is ending still takes writes.
+            if self.serves(side) && self.rng.bool() {
+                self.write(side);
+            }
+            for controller in [Self::operators, Self::kubelets, Self::nodes, Self::cluster_api] {
+                if self.rng.u8(..5) > 0 {
+                    controller(self, side);
+                }
+            }
+        }
+        let both = |is_active: fn(&Self, usize) -> bool| {
+            is_active(self, SOURCE) && is_active(self, DESTINATION)
+        };
+        if both(Self::serves) || both(Self::manages_machines) {
+            self.break_promise(Broken::TwoOwners);
+        }
+    }
+
+    fn serves(&self, side: usize) -> bool {
+        let view = &self.views.sites[side];
+        view.etcd.health.revision.is_some() && view.workloads.serves_api()
+    }
+
+    fn manages_machines(&self, side: usize) -> bool {
+        let view = &self.views.sites[side];
+        !view.reconciliation.is_paused
+            && view.workloads.deployment(CLUSTER_API).is_some_and(|manager| manager.ready > 0)
+            && view.machines.iter().any(|object| object.paused_by.is_none())
+    }
+
+    fn operators(&mut self, side: usize) {
+        static PLANE: LazyLock<Meta> =
+            LazyLock::new(|| samples::read("HostedControlPlane", "prod", json!({})));
+        static ROUTER: LazyLock<Meta> =
+            LazyLock::new(|| samples::read("Service", "router", json!({})));
+        let serves = self.serves(side);
+        let view = &mut self.views.sites[side];
+        let Some(cluster) = &mut view.roots.cluster else { return };
+        view.reconciliation.is_paused = cluster.root.paused_until.is_some();
+        if view.reconciliation.is_paused {
+            return;
+        }
+        cluster.availability =
+            if serves { Availability::Available } else { Availability::Unreported };
+        for (list, object) in [(&mut view.planes, &PLANE), (&mut view.load_balancers, &ROUTER)] {
+            if list.is_empty() {
+                list.push(Meta::clone(object));
+            }
+        }
+        if view.workloads.others.is_empty() {
+            view.workloads.others = DEPLOYMENTS
+                .map(|(name, replicas)| samples::workload(DEPLOYMENT, name, replicas))
+                .into();
+        }
+        for (workload, (_, replicas)) in view.workloads.others.iter_mut().zip(DEPLOYMENTS) {
+            workload.scale(replicas);
+        }
+        let etcd = view.workloads.etcd.get_or_insert_with(|| samples::etcd_set(3));
+        etcd.workload.scale(3);
+        etcd.has_script = false;
+        self.hidden[side].script = None;
+        // The operator takes a pool without a version or without machines for a new one.
+        let is_new = |pool: &crate::runbooks::view::roots::Pool| {
+            !pool.has_version || view.machines.is_empty()
+        };
+        if view.roots.pools.iter().any(|pool| pool.root.paused_until.is_none() && is_new(pool)) {
+            self.break_promise(Broken::MachineCreated);
+        }
+    }
+
+    fn kubelets(&mut self, side: usize) {
+        let etcd = self.views.sites[side].workloads.etcd_workload();
+        if let Some(etcd) = etcd.filter(|etcd| etcd.observed_generation < etcd.generation) {
+            let starts = etcd.pods.is_empty() && etcd.replicas > 0;
+            if !starts || self.run_script(side) {
+                let view = &mut self.views.sites[side];
+                view.etcd_set().workload.converge();
+                if starts && view.claims.is_empty() {
+                    view.claims.push(Claim { name: "data-etcd-0".to_owned(), ..Claim::default() });
+                }
+                self.show_data(side);
+            }
+        }
+        for workload in &mut self.views.sites[side].workloads.others {
+            if workload.observed_generation < workload.generation {
+                workload.converge();
+            }
+        }
+    }
+
+    /// Plays `restore_member.sh`. Returns `false` if the download fails.
+    fn run_script(&mut self, side: usize) -> bool {
+        let hidden = &mut self.hidden[side];
+        let Some(script) = &hidden.script else { return true };
+        if script.undo {
+            hidden.data = hidden.replaced.remove(&script.directory).unwrap_or(hidden.data);
+        } else if !hidden.replaced.contains_key(&script.directory) {
+            if hidden.url.as_ref() != Some(&script.backup) {
+                return false;
+            }
+            let (_, saved) =
+                self.store.iter().rfind(|(backup, _)| *backup == script.backup).unwrap();
+            hidden.replaced.insert(script.directory.clone(), hidden.data);
+            hidden.data = Data { revision: script.revision, ..*saved };
+        }
+        true
+    }
+
+    /// DNS changes only when the side that it leads to has no load balancer.
+    fn nodes(&mut self, side: usize) {
+        if self.views.sites[self.dns].load_balancers.is_empty()
+            && !self.views.sites[side].load_balancers.is_empty()
+        {
+            self.dns = side;
+        }
+        let arrive = self.dns == side && self.serves(side);
+        let view = &mut self.views.sites[side];
+        if !arrive {
+            view.live_nodes.clear();
+        } else if view.live_nodes.is_empty() {
+            view.live_nodes.extend(MACHINES.map(str::to_owned));
+        }
+        // The restored data show ready nodes, whether or not they reach this side.
+        let reporting = view
+            .machines
+            .iter()
+            .filter(|object| object.paused_by.is_none() && object.node.is_some());
+        for pool in view.roots.pools.iter_mut().filter(|pool| pool.root.paused_until.is_none()) {
+            pool.ready_nodes = reporting.clone().count().try_into().unwrap();
+        }
+    }
+
+    fn cluster_api(&mut self, side: usize) {
+        if !self.manages_machines(side) {
+            return;
+        }
+        let nodes_look_dead = self.dns != side && self.serves(side);
+        let objects = &self.views.sites[side].machines;
+        let count = objects.iter().filter(|object| object.node.is_some()).count();
+        let mut active = objects.iter().filter(|object| object.paused_by.is_none());
+        let broken = active.find_map(|object| match object.id().kind() {
+            "Machine" if object.meta.is_deleted => Some(Broken::MachineDeleted),
+            "MachineHealthCheck" if nodes_look_dead => Some(Broken::MachineDeleted),
+            "MachineSet" if count < MACHINES.len() => Some(Broken::MachineCreated),
+            _ => None,
+        });
+        self.broken = self.broken.or(broken);
+    }
+}
+
+impl Workload {
+    pub(crate) fn scale(&mut self, replicas: i32) {
+        if self.replicas != replicas {
+            self.stopped_replicas = (replicas == 0).then_some(self.replicas);
+            self.replicas = replicas;
+            self.generation += 1;
+        }
+    }
+
+    fn converge(&mut self) {
+        self.observed_generation = self.generation;
+        [self.existing, self.updated, self.ready] = [self.replicas; 3];
+        let pod = PodView { is_ready: true, script: Script::Succeeded, ..PodView::default() };
+        self.pods.resize(self.replicas.try_into().unwrap(), pod);
+    }
+}

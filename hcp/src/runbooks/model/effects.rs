@@ -1,0 +1,225 @@
+//! Applies effects to the world, as the adapter does to real servers.
+
+use std::mem::take;
+use std::sync::LazyLock;
+
+use hcp_core::jiff::SignedDuration;
+use serde_json::json;
+
+use super::samples;
+use super::world::{Broken, Hidden, World};
+use crate::runbooks::decision::{Failure, Seen, SiteView};
+use crate::runbooks::effect::{Effect, Origin, Outcome};
+use crate::runbooks::location::Side;
+use crate::runbooks::reason::Wait;
+use crate::runbooks::view::machines::COPY_PAUSE;
+use crate::runbooks::view::object::{Meta, Namespace, Object, ObjectId};
+use crate::runbooks::view::roots::{Availability, COPY_PAUSED_UNTIL, Root, RunPause};
+use crate::runbooks::view::workloads::RecoveryJob;
+
+impl World {
+    pub(super) fn apply(&mut self, side: Side, effect: &Effect, run: &str) -> Seen<Outcome> {
+        let index = side.index();
+        self.now += SignedDuration::from_secs(1);
+        let [view, other] = self.views.sites.get_disjoint_mut([index, 1 - index]).unwrap();
+        let hidden = &mut self.hidden[index];
+        match effect {
+            _ if hidden.outage > 0 => return Seen::Unreachable(Failure::default()),
+            Effect::BackUp if view.etcd.health.revision.is_none() => {
+                return Seen::Unreachable(Failure::default());
+            }
+            Effect::BackUp => return Seen::Known(Outcome::BackedUp(self.back_up(index))),
+            Effect::Pause(_) => return pause(view, side, Some(run)),
+            Effect::Unpause => return pause(view, side, None),
+            Effect::SetPausedUntil(id, until) => {
+                roots(view).find(|root| root.id() == id).unwrap().paused_until.clone_from(until);
+            }
+            Effect::SetMachinePause(ids, value) => {
+                for object in view.machines.iter_mut().filter(|object| ids.contains(object.id())) {
+                    object.paused_by.clone_from(value);
+                }
+            }
+            Effect::Scale(changes) => {
+                for change in changes {
+                    view.workload(&change.name).scale(change.replicas);
+                }
+            }
+            Effect::SuspendRecoveryJob => *view.recovery_job = RecoveryJob::Idle,
+            Effect::SetHandsOff(reason) => view.repairs.hands_off.clone_from(reason),
+            Effect::WriteUrl(backup) => {
+                hidden.url = Some(backup.clone());
+                *view.url_is_fresh = true;
+            }
+            Effect::DeleteUrl => hidden.url = None,
+            Effect::AddScript(_) | Effect::RemoveScript => {
+                hidden.script = if let Effect::AddScript(script) = effect {
+                    Some(script.clone())
+                } else {
+                    None
+                };
+                view.etcd_set().has_script = hidden.script.is_some();
+            }
+            Effect::CreateNamespaces | Effect::MarkNamespace => {
+                view.namespace.get_or_insert_with(Namespace::default).run = Some(run.to_owned());
+            }
+            Effect::CopyLease => {
+                static LEASE: LazyLock<Meta> =
+                    LazyLock::new(|| samples::read("Lease", "hcp-runbook", json!({})));
+                mark(view.lease.insert(LEASE.clone()), run);
+            }
+            Effect::CopyEtcd => {
+                view.workloads.etcd.get_or_insert_with(|| samples::etcd_set(0));
+            }
+            Effect::CopySettings(ids) | Effect::CopyMissing(ids) => {
+                copy_settings(view, other, ids, run);
+            }
+            Effect::CopyMachines(ids) => copy_machines(view, other, ids, run),
+            Effect::CopyRoot(origin, id) => copy_root(view, other, *origin, id, run),
+            Effect::CopyPoolStatus(..) => view.roots.pools[0].has_version = true,
+            Effect::Mark(_) => mark(&mut view.cluster().root.meta, run),
+            Effect::SaveRoots(_) => {
+                view.saved_roots.cluster.clone_from(&view.roots.cluster);
+                if !view.roots.pools.is_empty() {
+                    view.saved_roots.pools.clone_from(&view.roots.pools);
+                }
+            }
+            Effect::DeleteSavedRoots => drop(take(&mut *view.saved_roots)),
+            Effect::Delete(ids) => {
+                view.load_balancers.retain(|service| !ids.contains(&service.id));
+                view.shared_settings.retain(|setting| !ids.contains(setting.id()));
+            }
+            Effect::RemoveRoots(removal) => remove(view, &removal.objects),
+            Effect::RemoveSide(removal) => {
+                view.namespace.as_mut().unwrap().removed_by = Some(run.to_owned());
+                remove(view, &removal.objects);
+            }
+            Effect::DeleteLease(_) => *view.lease = None,
+            Effect::DeleteNamespace(_) => self.delete_namespace(index),
+            // Only the tests on real servers cover these effects.
+            Effect::DeletePod { .. }
+            | Effect::ResumeRecoveryJob
+            | Effect::AcceptCluster
+            | Effect::SetRepairHistory(_)
+            | Effect::WriteBundle(..)
+            | Effect::RunTrial(_)
+            | Effect::DisarmAlarms
+            | Effect::SetOwners(..) => {}
+        }
+        Seen::Known(Outcome::Changed)
+    }
+
+    fn delete_namespace(&mut self, side: usize) {
+        let SiteView { identity, roots, shared_settings, keys, machines, .. } =
+            take(&mut self.views.sites[side]);
+        self.views.sites[side] =
+            SiteView { identity, roots, shared_settings, keys, ..SiteView::empty() };
+        self.hidden[side] = Hidden::default();
+        if !machines.is_empty() {
+            self.break_promise(Broken::MachineDeleted);
+        }
+    }
+
+    /// Returns the part of an effect that a process has applied when it dies, if any.
+    pub(super) fn cut_short(&mut self, effect: &Effect) -> Option<Effect> {
+        let mut part = effect.clone();
+        let count = self.rng.usize(..8);
+        match &mut part {
+            Effect::SetMachinePause(ids, _)
+            | Effect::CopySettings(ids)
+            | Effect::CopyMachines(ids)
+            | Effect::Delete(ids) => ids.truncate(count),
+            Effect::RemoveRoots(removal) | Effect::RemoveSide(removal) => {
+                removal.objects.truncate(count);
+            }
+            Effect::Scale(changes) => {
+                self.rng.shuffle(changes);
+                changes.truncate(count);
+            }
+            _ => {}
+        }
+        (self.rng.u8(..3) > 0).then_some(part)
+    }
+}
+
+fn roots(view: &mut SiteView) -> impl Iterator<Item = &mut Root> {
+    let roots = &mut *view.roots;
+    roots
+        .pools
+        .iter_mut()
+        .map(|pool| &mut pool.root)
+        .chain(roots.cluster.as_mut().map(|cluster| &mut cluster.root))
+}
+
+fn pause(view: &mut SiteView, side: Side, run: Option<&str>) -> Seen<Outcome> {
+    for root in roots(view).filter(|root| root.paused_until.is_some() != run.is_some()) {
+        root.paused_until = run.map(|_| "true".to_owned());
+        root.run_pause = run.map(|run| RunPause { run: run.to_owned(), original: None });
+    }
+    if view.reconciliation.is_paused == run.is_some() {
+        return Seen::Known(Outcome::Unchanged);
+    }
+    Seen::Pending(Wait::PauseUnconfirmed { side, gaps: String::new() }.into())
+}
+
+fn mark(meta: &mut Meta, run: &str) {
+    meta.run = Some(run.to_owned());
+}
+
+fn copy_settings(view: &mut SiteView, other: &SiteView, ids: &[ObjectId], run: &str) {
+    for (copies, originals) in [
+        (&mut view.shared_settings, &other.shared_settings),
+        (&mut view.plane_settings, &other.plane_settings),
+    ] {
+        for mut copy in originals.iter().filter(|original| ids.contains(original.id())).cloned() {
+            let name = &copy.id().name;
+            view.signers.extend(other.signers.get(name).map(|hash| (name.clone(), *hash)));
+            if name == "key" {
+                view.keys.clone_from(&other.keys);
+            }
+            mark(&mut copy.meta, run);
+            copy.has_foreign_data = false;
+            copies.retain(|old| old.id() != copy.id());
+            copies.push(copy);
+        }
+    }
+}
+
+fn copy_machines(view: &mut SiteView, other: &SiteView, ids: &[ObjectId], run: &str) {
+    for mut copy in other.machines.iter().filter(|original| ids.contains(original.id())).cloned() {
+        if copy.counterpart(view.machines.iter()).is_none() {
+            mark(&mut copy.meta, run);
+            copy.meta.is_deleted = false;
+            copy.paused_by = Some(COPY_PAUSE.to_owned());
+            view.machines.push(copy);
+        }
+    }
+}
+
+fn copy_root(view: &mut SiteView, other: &SiteView, origin: Origin, id: &ObjectId, run: &str) {
+    if view.roots.all().any(|root| root.id().is(id.kind(), &id.name)) {
+        return;
+    }
+    let originals = if origin == Origin::Saved { &view.saved_roots } else { &other.roots };
+    let root = if id.kind() == "NodePool" {
+        view.roots.pools.clone_from(&originals.pools);
+        let pool = &mut view.roots.pools[0];
+        pool.has_version = false;
+        pool.ready_nodes = 0;
+        &mut pool.root
+    } else {
+        let cluster = view.roots.cluster.insert(originals.cluster.clone().unwrap());
+        cluster.availability = Availability::Unreported;
+        &mut cluster.root
+    };
+    mark(&mut root.meta, run);
+    root.meta.is_deleted = false;
+    root.paused_until = Some(COPY_PAUSED_UNTIL.to_owned());
+    root.run_pause = None;
+}
+
+fn remove(view: &mut SiteView, ids: &[ObjectId]) {
+    view.machines.retain(|object| !ids.contains(object.id()));
+    view.planes.retain(|plane| !ids.contains(&plane.id));
+    view.roots.pools.retain(|pool| !ids.contains(pool.id()));
+    view.roots.cluster.take_if(|cluster| ids.contains(cluster.id()));
+}

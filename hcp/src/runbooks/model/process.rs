@@ -1,0 +1,313 @@
+//! Plays the engine: one process that turns in a direction, and runs the steps.
+
+use hcp_core::jiff::Timestamp;
+
+use super::samples::{RUN, location};
+use super::world::{Broken, DESTINATION, SOURCE, World};
+use crate::runbooks::decision::{Decision, Next, Seen, SiteView, Views, refuse};
+use crate::runbooks::effect::Effect;
+use crate::runbooks::journal::v8::Stored;
+use crate::runbooks::location::Side;
+use crate::runbooks::move_cluster as moving;
+use crate::runbooks::move_cluster::look::{Look, Overrides};
+use crate::runbooks::move_cluster::state::MoveState;
+use crate::runbooks::move_cluster::table::Guard;
+use crate::runbooks::reason::Reason;
+use crate::runbooks::restore::plan::Unfinished;
+use crate::runbooks::restore::state::RestoreState;
+use crate::runbooks::restore::{self, resume};
+use crate::runbooks::steps::RunState as _;
+
+/// The number of attempts after which a step is stuck.
+const MAX_ATTEMPTS: usize = 40;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Direction {
+    Run,
+    Undo,
+}
+
+/// The reason why a process has not reached the end.
+#[derive(Debug)]
+pub(crate) enum Exit {
+    Killed,
+    Stopped(Next),
+}
+
+/// The settings of a process.
+#[derive(Clone, Default)]
+pub(crate) struct Options {
+    pub(crate) overrides: Overrides,
+    /// A guard that is taken out of the table.
+    pub(crate) without: Option<Guard>,
+}
+
+/// A function that is called before each effect. It returns `true` to kill the process.
+pub(crate) type Hook<'a, S> = &'a mut dyn FnMut(&mut World, &S, &Effect) -> bool;
+
+/// The decisions of a runbook.
+pub(crate) trait Modelled: Stored {
+    fn plan(views: &Views, now: Timestamp) -> Decision<Self>;
+    fn turn(
+        &self,
+        direction: Direction,
+        options: &Options,
+        views: &Views,
+        now: Timestamp,
+    ) -> Decision<Self>;
+    fn decide(&self, options: &Options, views: &Views, now: Timestamp) -> Decision<Self::Event>;
+    fn clean_up(&self, views: &Views, now: Timestamp) -> Decision;
+    fn check_end(&self, world: &World) -> Result<(), Broken>;
+}
+
+impl Modelled for MoveState {
+    fn plan(views: &Views, now: Timestamp) -> Decision<Self> {
+        moving::plan::plan(None, RUN, views, now).map(Option::unwrap)
+    }
+
+    fn turn(
+        &self,
+        direction: Direction,
+        options: &Options,
+        views: &Views,
+        now: Timestamp,
+    ) -> Decision<Self> {
+        let planned = moving::plan::plan(Some(self), &self.run, views, now)?.unwrap();
+        let look = Look::new(&planned, &options.overrides, views, now);
+        match direction {
+            Direction::Run => moving::turn::forward(look),
+            Direction::Undo => moving::turn::back(look),
+        }
+    }
+
+    fn decide(&self, options: &Options, views: &Views, now: Timestamp) -> Decision<Self::Event> {
+        let look = Look::new(self, &options.overrides, views, now);
+        let Some(removed) = options.without else { return moving::decide::decide(look) };
+        let mut guards = self.row().unwrap().guards.to_vec();
+        guards.retain(|guard| *guard != removed);
+        moving::decide::decide_with(look, &guards)
+    }
+
+    fn clean_up(&self, views: &Views, now: Timestamp) -> Decision {
+        if self.is_undo() {
+            Ok(())
+        } else {
+            moving::forward::remove_namespace(views.site(Side::Source, now), "old")
+        }
+    }
+
+    fn check_end(&self, world: &World) -> Result<(), Broken> {
+        let side = if self.is_undo() { SOURCE } else { DESTINATION };
+        if world.hidden[side].data.writes != world.acknowledged {
+            return Err(Broken::WriteLost);
+        }
+        world.check_end(side)
+    }
+}
+
+impl Modelled for RestoreState {
+    fn plan(views: &Views, now: Timestamp) -> Decision<Self> {
+        restore::plan::plan(None, Unfinished::Continue, None, RUN, views.site(Side::Only, now))
+    }
+
+    fn turn(
+        &self,
+        direction: Direction,
+        _: &Options,
+        views: &Views,
+        now: Timestamp,
+    ) -> Decision<Self> {
+        let site = views.site(Side::Only, now);
+        let planned = restore::plan::plan(Some(self), Unfinished::Continue, None, &self.run, site)?;
+        match direction {
+            _ if resume::is_abandoned(&planned, site)? => refuse(resume::release(&planned, site)?),
+            Direction::Run => resume::forward(&planned, site),
+            Direction::Undo => resume::back(&planned, site),
+        }
+    }
+
+    fn decide(&self, _: &Options, views: &Views, now: Timestamp) -> Decision<Self::Event> {
+        restore::decide::decide(self, views.site(Side::Only, now))
+    }
+
+    fn clean_up(&self, _: &Views, _: Timestamp) -> Decision {
+        Ok(())
+    }
+
+    /// A restore drops writes on purpose. It must serve the right data, and keep the old ones whole.
+    fn check_end(&self, world: &World) -> Result<(), Broken> {
+        let hidden = &world.hidden[SOURCE];
+        let is_right = if self.is_undo() {
+            hidden.replaced.is_empty()
+                && hidden.data.revision < self.revision
+                && Some(hidden.data.revision) >= self.old.highest
+        } else {
+            let (_, saved) = world.store.iter().find(|(backup, _)| *backup == self.backup).unwrap();
+            let old: u32 = hidden.replaced.values().map(|data| data.writes).sum();
+            hidden.data.revision >= self.revision
+                && old + hidden.data.writes == world.acknowledged + saved.writes
+        };
+        if is_right { world.check_end(SOURCE) } else { Err(Broken::WriteLost) }
+    }
+}
+
+/// A run in its world.
+#[derive(Clone)]
+pub(crate) struct Run<S> {
+    pub(crate) world: World,
+    /// The state in the journal.
+    pub(crate) state: S,
+    pub(crate) options: Options,
+}
+
+impl<S: Modelled> Run<S> {
+    pub(crate) fn plan(mut world: World) -> Result<Self, Exit> {
+        let state = attempt(&mut world, RUN, S::plan, &mut |_, effect| {
+            unreachable!("a plan wants to {effect}")
+        })?;
+        Ok(Self { world, state, options: Options::default() })
+    }
+
+    /// Returns a run that has come to this step.
+    pub(crate) fn at(step: S::Step) -> Self {
+        Self::plan(World::new()).unwrap().until(Direction::Run, step)
+    }
+
+    pub(crate) fn until(mut self, direction: Direction, step: S::Step) -> Self {
+        self.start(direction, &mut |_, _, _| false).unwrap();
+        while self.state.step() != step {
+            self.step(&mut |_, _, _| false).unwrap();
+        }
+        self
+    }
+
+    pub(crate) fn source(&mut self) -> &mut SiteView {
+        &mut self.world.views.sites[SOURCE]
+    }
+
+    pub(crate) fn destination(&mut self) -> &mut SiteView {
+        &mut self.world.views.sites[DESTINATION]
+    }
+
+    /// Runs a process that nothing disturbs.
+    pub(crate) fn finish(&mut self, direction: Direction) -> Result<(), Exit> {
+        self.process(direction, &mut |_, _, _| false)
+    }
+
+    pub(crate) fn process(&mut self, direction: Direction, hook: Hook<'_, S>) -> Result<(), Exit> {
+        self.start(direction, hook)?;
+        self.steps(hook)
+    }
+
+    pub(crate) fn steps(&mut self, hook: Hook<'_, S>) -> Result<(), Exit> {
+        while self.state.row().is_some() {
+            self.step(hook)?;
+        }
+        self.repeat(|state, _, views, now| state.clean_up(views, now), hook)
+    }
+
+    /// Begins a process.
+    fn start(&mut self, direction: Direction, hook: Hook<'_, S>) -> Result<(), Exit> {
+        for view in &mut self.world.views.sites {
+            *view.url_is_fresh = false;
+        }
+        self.state = self.repeat(
+            |state, options, views, now| state.turn(direction, options, views, now),
+            hook,
+        )?;
+        self.state.reopen();
+        Ok(())
+    }
+
+    pub(crate) fn step(&mut self, hook: Hook<'_, S>) -> Result<(), Exit> {
+        let event = self.repeat(S::decide, hook)?;
+        self.state.finish_step(event);
+        Ok(())
+    }
+
+    fn repeat<T>(
+        &mut self,
+        decide: impl Fn(&S, &Options, &Views, Timestamp) -> Decision<T>,
+        hook: Hook<'_, S>,
+    ) -> Result<T, Exit> {
+        let Self { world, state, options } = self;
+        let mut attempts = 0;
+        loop {
+            let decide = |views: &Views, now| decide(state, options, views, now);
+            match attempt(world, state.run(), decide, &mut |world, effect| {
+                hook(world, state, effect)
+            }) {
+                Err(Exit::Stopped(Next::Wait(_) | Next::Unreachable(_)))
+                    if attempts < MAX_ATTEMPTS =>
+                {
+                    world.tick();
+                }
+                ended => return ended,
+            }
+            attempts += 1;
+        }
+    }
+}
+
+pub(crate) fn attempt<T>(
+    world: &mut World,
+    run: &str,
+    decide: impl Fn(&Views, Timestamp) -> Decision<T>,
+    hook: &mut dyn FnMut(&mut World, &Effect) -> bool,
+) -> Result<T, Exit> {
+    world.views.applied.iter_mut().for_each(Vec::clear);
+    loop {
+        let (side, effects) = match world.show(&decide) {
+            Ok(done) => return Ok(done),
+            Err(Next::Act(side, effects)) => (side, effects),
+            Err(Next::Read(side, part)) => {
+                world.answer(side, part);
+                continue;
+            }
+            Err(next) => return Err(Exit::Stopped(next)),
+        };
+        for effect in effects {
+            if hook(world, &effect) {
+                if let Some(part) = world.cut_short(&effect) {
+                    world.apply(side, &part, run);
+                }
+                return Err(Exit::Killed);
+            }
+            let outcome = world.apply(side, &effect, run);
+            let has_succeeded = matches!(outcome, Seen::Known(_));
+            world.views.applied[side.index()].push((effect, outcome));
+            if !has_succeeded {
+                break;
+            }
+        }
+    }
+}
+
+impl Exit {
+    pub(crate) fn reasons(&self) -> Vec<Reason> {
+        match self {
+            Self::Stopped(Next::Refuse(refusals)) => {
+                refusals.iter().map(|refusal| refusal.describe(&location())).collect()
+            }
+            Self::Stopped(Next::Wait(wait)) => vec![wait.describe(&location())],
+            _ => Vec::new(),
+        }
+    }
+}
+
+/// Checks the rows of a table. Each has the ids of its reasons, then a colon and a part of their
+/// text if the id is not enough. A row without an id must succeed.
+pub(crate) fn assert_rows<'a>(rows: impl Iterator<Item = (&'a str, Option<Exit>)>) {
+    let wrong = rows.enumerate().filter_map(|(number, (expected, exit))| {
+        let (ids, text) = expected.split_once(": ").unwrap_or((expected, ""));
+        let reasons = exit.as_ref().map(Exit::reasons).unwrap_or_default();
+        let has_ids = reasons.iter().map(|reason| reason.id).eq(ids.split_whitespace())
+            && exit.is_none() == ids.is_empty();
+        let has_text =
+            text.is_empty() || reasons.iter().any(|reason| reason.to_string().contains(text));
+        (!has_ids || !has_text)
+            .then(|| format!("row {number}: expected {expected:?}, found {exit:?}"))
+    });
+    let wrong: Vec<_> = wrong.collect();
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}

@@ -1,0 +1,165 @@
+//! One row for each way in which a restore must refuse or wait: the place, the change, the reason.
+
+use hcp_core::jiff::SignedDuration;
+use serde_json::{from_value, json};
+
+use super::process::Direction::{self, Undo};
+use super::process::{Run, assert_rows};
+use super::world::SOURCE;
+use crate::runbooks::decision::{Probe, Seen};
+use crate::runbooks::restore::state::{OldData, RestoreState};
+use crate::runbooks::restore::table::Step::{
+    self, AddScript, AllowRepairs, End, ForbidRepairs, Pause, RemoveScript, StartEtcd, StopEtcd,
+    StopServers, Unpause,
+};
+use crate::runbooks::view::etcd::Member;
+use crate::runbooks::view::workloads::{API_SERVER, ETCD, RecoveryJob, Script};
+
+type Restore = Run<RestoreState>;
+type Change = fn(&mut Restore);
+
+const RUN: Direction = Direction::Run;
+
+fn age(run: &mut Restore) {
+    run.world.now += SignedDuration::from_hours(2);
+}
+
+/// A person has started the API, and now etcd is down.
+fn use_and_break(run: &mut Restore) {
+    age(run);
+    run.source().workload(API_SERVER).generation += 2;
+    run.source().workload(ETCD).scale(1);
+    run.world.settle();
+}
+
+fn lose_member(run: &mut Restore) {
+    run.source().workload(ETCD).ready = 2;
+    run.world.show_data(SOURCE);
+}
+
+#[rustfmt::skip]
+const OBSTACLES: &[(&str, Change)] = &[
+    ("no-backup", |run| run.source().backups.clear()),
+    ("newer-manifest", |run| run.source().newer_manifests.push("a.json".into())),
+    ("foreign-backup", |run| run.source().backups[0].cluster = "clusters/other".into()),
+    ("no-replicas", |run| run.source().workload(API_SERVER).replicas = 0),
+    ("no-replicas", |run| run.source().workload(ETCD).replicas = 0),
+    ("etcd-scaled", |run| run.source().workload(ETCD).replicas = 2),
+    ("workload-rolls-out", |run| run.source().workload(ETCD).updated = 1),
+    ("", |run| [run.source().workload(ETCD).updated, run.source().workload(ETCD).ready] = [1, 1]),
+    ("small-volume: has 10 MB", |run| {
+        let member = Member { name: "etcd-0".into(), status: Err("down".into()) };
+        run.source().etcd.members.push(member);
+        run.source().workload(ETCD).ready = 0;
+        run.source().claims[0].capacity = Some("10Mi".into());
+    }),
+    ("backup-key-missing", |run| {
+        let keys = json!([{ "provider": "aescbc", "name": "key-1" }]);
+        run.source().backups[0].encryption_keys = from_value(keys).unwrap();
+        let probe = Probe::HasEncryptionKey("key-1".into());
+        run.world.views.probes[SOURCE].push((probe, Seen::Known(false)));
+    }),
+    ("claim-deleted no-backup no-replicas", |run| {
+        run.source().claims[0].is_deleted = true;
+        run.source().backups.clear();
+        run.source().workload(API_SERVER).replicas = 0;
+    }),
+];
+
+#[rustfmt::skip]
+const DURING_RESTORE: &[(Step, Direction, &str, Change)] = &[
+    (Pause, RUN, "restore-forgotten", |run| {
+        run.state.is_named = true;
+        age(run);
+    }),
+    (ForbidRepairs, RUN, "cluster-recreated", |run| run.source().reconciliation.uid = "new".into()),
+    (ForbidRepairs, RUN, "claim-deleted", |run| run.source().claims[0].is_deleted = true),
+    (ForbidRepairs, RUN, "", |run| *run.source().recovery_job = RecoveryJob::Active),
+    (ForbidRepairs, RUN, "recovery-job-runs",
+        |run| *run.source().recovery_job = RecoveryJob::Stopping),
+    (StopServers, RUN, "restore-outdated: undo it", age),
+    (StopServers, RUN, "restore-outdated: unpause", |run| {
+        run.state.attempts = 1;
+        age(run);
+    }),
+    (StopServers, RUN, "restore-closed", |run| {
+        run.source().reconciliation.is_paused = false;
+        age(run);
+    }),
+    (StopServers, Undo, "data-lost", |run| run.world.wipe(SOURCE)),
+    (StopServers, Undo, "", lose_member),
+    (StopEtcd, RUN, "pods-do-not-end: --force", |run| {
+        run.source().workload(ETCD).pods[0].deleted = Some(run.world.now);
+        run.world.is_still = true;
+    }),
+    (StopEtcd, Undo, "no-quorum-before", |run| run.state.old = OldData::default()),
+    (AddScript, RUN, "", age),
+    (AddScript, RUN, "", |run| run.source().workload(ETCD).scale(3)),
+    (AddScript, Undo, "replacement-has-no-undo", |run| run.state.attempts = 1),
+    (StartEtcd, RUN, "", |run| run.world.hidden[SOURCE].url = None),
+    (StartEtcd, RUN, "", |run| {
+        run.source().cluster().root.paused_until = None;
+        run.world.settle();
+    }),
+    (StartEtcd, RUN, "download-untrusted: with_ca", |run| {
+        run.source().workload(ETCD).pods.resize_with(1, Default::default);
+        run.source().workload(ETCD).pods[0].script = Script::DistrustsStore;
+        run.world.is_still = true;
+    }),
+    (StartEtcd, Undo, "data-lost: save the volume", |run| run.world.wipe(SOURCE)),
+    (RemoveScript, RUN, "script-runs",
+        |run| run.source().workload(ETCD).pods[0].script = Script::Pending),
+    (RemoveScript, Undo, "old-data-gone", |run| {
+        run.world.write(SOURCE);
+        run.world.hidden[SOURCE].replaced.clear();
+    }),
+    (RemoveScript, Undo, "last-writes-missing", |run| run.state.old.last_write = Some(1_000)),
+    (AllowRepairs, RUN, "restored-data-written", |run| {
+        run.world.write(SOURCE);
+        age(run);
+    }),
+    (AllowRepairs, RUN, "restored-data-not-served", use_and_break),
+    (AllowRepairs, Undo, "writes-cannot-be-saved", use_and_break),
+    (AllowRepairs, RUN, "data-lost: plan_anew", |run| run.world.wipe(SOURCE)),
+    (Unpause, Undo, "restore-closed", age),
+    (End, Undo, "restore-complete", |_| {}),
+    (End, RUN, "etcd-alarm", |run| run.source().etcd.health.has_alarm = true),
+    (End, RUN, "members-unhealthy: 2 of 3", lose_member),
+    (End, RUN, "deployment-down", |run| run.source().workload("openshift-apiserver").ready = 0),
+];
+
+#[test]
+fn a_plan_reports_all_obstacles() {
+    assert_rows(OBSTACLES.iter().map(|(expected, change)| {
+        let mut run = Restore::at(Pause);
+        change(&mut run);
+        (*expected, Restore::plan(run.world).err())
+    }));
+}
+
+#[test]
+fn a_restore_or_its_undo_stops_for_these_changes() {
+    assert_rows(DURING_RESTORE.iter().map(|(step, direction, expected, change)| {
+        let mut run = Restore::at(*step);
+        change(&mut run);
+        (*expected, run.finish(*direction).err())
+    }));
+}
+
+#[test]
+fn a_late_undo_backs_up_the_writes_to_the_restored_data() {
+    let mut run = Restore::at(AllowRepairs);
+    run.world.write(SOURCE);
+    age(&mut run);
+    let writes = run.world.hidden[SOURCE].data.writes;
+    run.finish(Undo).unwrap();
+    assert_eq!(run.world.store[1].1.writes, writes);
+}
+
+#[test]
+fn the_ban_of_a_person_on_repairs_outlasts_the_run() {
+    let mut run = Restore::at(StopServers);
+    run.source().repairs.hands_off = Some("do not touch".into());
+    run.finish(RUN).unwrap();
+    assert_eq!(run.source().repairs.hands_off.as_deref(), Some("do not touch"));
+}

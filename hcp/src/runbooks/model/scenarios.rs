@@ -1,0 +1,320 @@
+//! Seeded scenarios: kills, outages and turns at the effects of a run, and people who meddle.
+
+use std::collections::HashSet;
+use std::mem::{Discriminant, discriminant};
+
+use fastrand::Rng;
+
+use super::process::{Direction, Exit, Modelled, Run};
+use super::world::{Broken, DESTINATION, SOURCE, World};
+use crate::runbooks::decision::Next;
+use crate::runbooks::effect::Effect;
+use crate::runbooks::move_cluster::phase::{Phase, Route};
+use crate::runbooks::move_cluster::state::MoveState;
+use crate::runbooks::move_cluster::table::{Guard, Step};
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::restore::state::RestoreState;
+use crate::runbooks::restore::table::Step as RestoreStep;
+use crate::runbooks::view::workloads::API_SERVER;
+
+const SCENARIOS: u64 = 10_000;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Fault {
+    Kill,
+    Outage(usize),
+    /// A kill, after which the next process goes in the other direction.
+    Turn,
+}
+
+const FAULTS: [Fault; 4] =
+    [Fault::Kill, Fault::Outage(SOURCE), Fault::Outage(DESTINATION), Fault::Turn];
+
+/// An effect in a step: the direction, the name of the step, and the kind of effect.
+type Point = (bool, &'static str, Discriminant<Effect>);
+
+fn point<S: Modelled>(state: &S, effect: &Effect) -> Point {
+    (state.is_undo(), state.row().map_or("end", |row| row.name), discriminant(effect))
+}
+
+/// Does something that people must not do, if this phase allows a way out that loses nothing.
+/// Returns `true` if it has.
+type Meddler<S> = fn(&mut World, &S) -> bool;
+
+fn meddle_with_move(world: &mut World, state: &MoveState) -> bool {
+    let is_filling = matches!(
+        state.phase,
+        Phase::Forward(Step::AddScript | Step::StartEtcd | Step::RemoveScript | Step::CopyMachines)
+    );
+    let is_refilling = matches!(
+        state.phase,
+        Phase::Undo {
+            route: Route::Refill,
+            step: Step::StopEtcd | Step::AddScript | Step::StartEtcd,
+            ..
+        }
+    );
+    let [source, destination] = &mut world.views.sites;
+    match world.rng.u8(..4) {
+        // An API server has outlived its pod.
+        0 if is_filling => world.write(SOURCE),
+        0 if is_refilling => world.write(DESTINATION),
+        1 if is_filling => source.cluster().root.paused_until = None,
+        // The state of etcd there is healthy, so only its revision shows the loss.
+        2 if state.phase == Phase::Forward(Step::CopyMachines) => world.wipe(DESTINATION),
+        2 if is_refilling => source.machines[0].meta.is_deleted = true,
+        // Argo CD creates the cluster again, paused.
+        3 if is_refilling => {
+            destination.roots.cluster.clone_from(&source.roots.cluster);
+            destination.cluster().root.paused_until =
+                Some(crate::runbooks::view::roots::COPY_PAUSED_UNTIL.to_owned());
+            destination.cluster().root.run_pause = None;
+        }
+        _ => return false,
+    }
+    true
+}
+
+/// The faults of one scenario.
+struct Schedule<'a, S> {
+    direction: Direction,
+    faults_left: u8,
+    /// The number of effects before the next fault.
+    countdown: u32,
+    meddler: Option<Meddler<S>>,
+    has_meddled: bool,
+    has_restarted_source: bool,
+    struck: &'a mut HashSet<(Point, Fault)>,
+    log: Vec<String>,
+}
+
+impl<S: Modelled> Schedule<'_, S> {
+    fn before_effect(&mut self, world: &mut World, state: &S, effect: &Effect) -> bool {
+        self.has_restarted_source |= state.is_undo()
+            && matches!(effect, Effect::Scale(changes) if changes.iter().any(|change| change.name == API_SERVER && change.replicas > 0));
+        // The world does not stand still between a decision and its effect.
+        if world.rng.u8(..8) == 0 {
+            world.tick();
+        }
+        if let Some(meddle) = self.meddler
+            && !self.has_meddled
+            && world.rng.u8(..12) == 0
+            && meddle(world, state)
+        {
+            self.has_meddled = true;
+            // Together with an outage, a hidden write is a conflict that only a person can settle.
+            self.faults_left = 0;
+            world.hidden.iter_mut().for_each(|side| side.outage = 0);
+            self.log.push(format!("meddling at {:?}", point(state, effect).1));
+        }
+        self.countdown = self.countdown.saturating_sub(1);
+        if self.countdown > 0 || self.faults_left == 0 {
+            return false;
+        }
+        self.faults_left -= 1;
+        let span = if world.rng.bool() { 12 } else { 48 };
+        self.countdown = world.rng.u32(1..span);
+        let fault = FAULTS[world.rng.usize(..6).min(3)];
+        self.struck.insert((point(state, effect), fault));
+        self.log.push(format!("{fault:?} at {:?}: {effect}", point(state, effect).1));
+        match fault {
+            Fault::Kill => {}
+            Fault::Turn => self.turn(),
+            Fault::Outage(side) => {
+                world.hidden[1 - side].outage = 0;
+                world.hidden[side].outage = world.rng.u32(1..12);
+                if world.rng.bool() {
+                    return false;
+                }
+                // An outage is the usual reason for a turn.
+                self.turn();
+            }
+        }
+        true
+    }
+
+    const fn turn(&mut self) {
+        self.direction = match self.direction {
+            Direction::Run => Direction::Undo,
+            Direction::Undo => Direction::Run,
+        };
+    }
+
+    /// Starts processes until one ends. After a refusal, this follows its remedy.
+    fn play(&mut self, run: &mut Run<S>) -> Result<(), Broken> {
+        for _ in 0..12 {
+            let result = run.process(self.direction, &mut |world, state, effect| {
+                self.before_effect(world, state, effect)
+            });
+            run.world.broken.map_or(Ok(()), Err)?;
+            match result {
+                Ok(()) => return run.state.check_end(&run.world),
+                // The journal has gone with the namespace, so the next plan finds a finished move.
+                Err(Exit::Killed) if run.source().namespace.is_none() => {
+                    return run.state.check_end(&run.world);
+                }
+                Err(Exit::Killed) => {}
+                Err(Exit::Stopped(next)) => {
+                    self.log.push(format!("{:?} stops with {next:?}", self.direction));
+                    let refusal =
+                        if let Next::Refuse(refusals) = &next { refusals.first() } else { None };
+                    match refusal {
+                        Some(Refusal::WritesDuringUndo) => {}
+                        Some(
+                            Refusal::TooLateToUndo
+                            | Refusal::MustFinishUndo
+                            | Refusal::RestoreBeingUndone
+                            | Refusal::RestoreComplete,
+                        ) => self.turn(),
+                        // The source has served again, so an undo can no longer be abandoned.
+                        Some(Refusal::WritesOnBothSides { .. })
+                            if run.state.is_undo() && self.direction == Direction::Run =>
+                        {
+                            self.turn();
+                        }
+                        // The pods that an abandoned undo had started took writes before their next stop.
+                        Some(Refusal::LateWrites { .. }) if self.has_restarted_source => {
+                            self.turn();
+                        }
+                        _ if self.has_meddled => self.turn(),
+                        _ => return Err(Broken::Detour),
+                    }
+                }
+            }
+            // The next process knows only the stored journal.
+            run.state = S::decode(&run.state.encode().unwrap()).unwrap();
+            for _ in 0..run.world.rng.u8(..3) {
+                run.world.tick();
+            }
+        }
+        Err(Broken::NoWayOut)
+    }
+}
+
+/// Plays the scenario of a seed. Fails with the broken promise and what has led to it.
+fn scenario<S: Modelled>(
+    start: &Run<S>,
+    seed: u64,
+    meddler: Option<Meddler<S>>,
+    struck: &mut HashSet<(Point, Fault)>,
+) -> Result<(), (Broken, String)> {
+    let mut run = start.clone();
+    run.options.overrides.abandons_undo = true;
+    run.world.rng = Rng::with_seed(seed);
+    let countdown = run.world.rng.u32(1..8);
+    let faults_left = run.world.rng.u8(1..5);
+    let meddler = meddler.filter(|_| run.world.rng.u8(..4) == 0);
+    let mut schedule = Schedule {
+        direction: Direction::Run,
+        faults_left,
+        countdown,
+        meddler,
+        has_meddled: false,
+        has_restarted_source: false,
+        struck,
+        log: Vec::new(),
+    };
+    schedule.play(&mut run).map_err(|broken| {
+        (broken, format!("seed {seed}: {broken:?}\n  {}", schedule.log.join("\n  ")))
+    })
+}
+
+/// Returns an undisturbed run at the begin of each of its steps. Scenarios start from these.
+fn starts<S: Modelled>() -> Vec<Run<S>> {
+    let planned = Run::<S>::plan(World::new()).unwrap();
+    planned.state.rows().iter().map(|row| Run::at(row.step)).collect()
+}
+
+fn assert_promises<S: Modelled>(count: u64, meddler: Option<Meddler<S>>) {
+    let starts = starts::<S>();
+    let mut struck = HashSet::new();
+    let scenarios = (0..count).zip(starts.iter().cycle());
+    let mut failures: Vec<_> = scenarios
+        .filter_map(|(seed, start)| Some(scenario(start, seed, meddler, &mut struck).err()?.1))
+        .collect();
+    failures.sort_by_key(String::len);
+    assert!(
+        failures.is_empty(),
+        "{} failures:\n{}",
+        failures.len(),
+        failures[..failures.len().min(25)].join("\n")
+    );
+
+    // Each fault has met each effect of the run, and of the undo from each of its steps.
+    for start in &starts {
+        for direction in [Direction::Run, Direction::Undo] {
+            let result = start.clone().process(direction, &mut |_, state, effect| {
+                for fault in FAULTS {
+                    let point = point(state, effect);
+                    assert!(
+                        struck.contains(&(point, fault)),
+                        "no {fault:?} at {point:?}: {effect}"
+                    );
+                }
+                false
+            });
+            assert!(result.is_ok() || result.unwrap_err().reasons()[0].id == "too-late-to-undo");
+        }
+    }
+}
+
+#[test]
+fn a_move_keeps_its_promises_with_faults_at_every_effect() {
+    assert_promises::<MoveState>(SCENARIOS, Some(meddle_with_move));
+}
+
+#[test]
+fn a_restore_keeps_its_promises_with_faults_at_every_effect() {
+    assert_promises::<RestoreState>(SCENARIOS / 2, None);
+}
+
+#[test]
+fn the_model_fails_without_any_one_of_these_guards() {
+    for (guard, promise) in [
+        (Guard::NoLateWrites, Broken::WriteLost),
+        (Guard::RouteHolds, Broken::WriteLost),
+        (Guard::Fit, Broken::WriteLost),
+        (Guard::AsExpected, Broken::MachineDeleted),
+        (Guard::SourceStopped, Broken::TwoOwners),
+        (Guard::SourcePaused, Broken::Detour),
+        (Guard::SourceUnpublished, Broken::Detour),
+    ] {
+        let mut starts = starts::<MoveState>();
+        for start in &mut starts {
+            start.options.without = Some(guard);
+        }
+        let mut failures = (0..SCENARIOS).zip(starts.iter().cycle()).filter_map(|(seed, start)| {
+            scenario(start, seed, Some(meddle_with_move), &mut HashSet::new()).err()
+        });
+        let failure = failures.find(|(broken, _)| *broken == promise);
+        println!(
+            "without {guard:?}: {}",
+            failure.unwrap_or_else(|| panic!("no {promise:?} without {guard:?}")).1
+        );
+    }
+}
+
+#[test]
+fn an_early_undo_starts_the_source_while_the_destination_is_down() {
+    let mut run = Run::<MoveState>::at(Step::CopyMachines);
+    run.world.hidden[DESTINATION].outage = u32::MAX;
+    let mut run = run.until(Direction::Undo, Step::RemoveDestination);
+    assert!(run.source().workloads.serves_api() && !run.source().reconciliation.is_paused);
+    assert!(matches!(run.finish(Direction::Undo), Err(Exit::Stopped(Next::Unreachable(_)))));
+}
+
+#[test]
+fn a_late_undo_does_not_start_the_source_while_the_destination_is_down() {
+    let mut run = Run::<MoveState>::at(Step::StartCluster);
+    run.world.hidden[DESTINATION].outage = u32::MAX;
+    assert!(matches!(run.finish(Direction::Undo), Err(Exit::Stopped(Next::Unreachable(_)))));
+    assert!(!run.source().workloads.wants_api());
+}
+
+#[test]
+fn the_revision_rises_though_an_earlier_restore_had_a_fast_clock() {
+    let mut state = Run::<RestoreState>::at(RestoreStep::Pause).state;
+    state.old.highest = Some(4_000_000_000_000);
+    state.stamp(state.since);
+    assert!(Some(state.revision) > state.old.highest);
+}

@@ -1,0 +1,92 @@
+//! Tables for the rules and the reasons that all runbooks share.
+
+use std::collections::BTreeSet;
+
+use serde_json::{from_value, json};
+
+use super::process::Exit;
+use super::samples::workload;
+use super::world::{SOURCE, World};
+use crate::runbooks::decision::{Decision, Site, SiteView};
+use crate::runbooks::location::Side;
+use crate::runbooks::reason::{Refusal, Remedy, Wait};
+use crate::runbooks::rules::fitness::Needs;
+use crate::runbooks::rules::workloads::etcd_can_restart;
+use crate::runbooks::view::etcd::Health;
+use crate::runbooks::view::workloads::{API_SERVER, DEPLOYMENT, Workload, Workloads};
+
+/// Returns the id of the reason, or nothing if the rule is met.
+fn verdict(
+    change: impl FnOnce(&mut SiteView),
+    rule: impl FnOnce(Site<'_>) -> Decision,
+) -> &'static str {
+    let mut world = World::new();
+    change(&mut world.views.sites[SOURCE]);
+    rule(world.views.site(Side::Only, world.now))
+        .err()
+        .map_or("", |next| Exit::Stopped(next).reasons()[0].id)
+}
+
+#[test]
+fn each_fault_of_etcd_stops_the_steps_that_cannot_bear_it() {
+    let fine = Health { revision: Some(7), has_alarm: false, healthy: 3 };
+    // The results: if etcd was broken before, for the start of an API, and for success.
+    for (health, expected) in [
+        (fine, ["", "", ""]),
+        (Health { revision: Some(6), ..fine }, ["data-lost"; 3]),
+        (Health::default(), ["", "etcd-down", "etcd-down"]),
+        (Health { has_alarm: true, healthy: 0, ..fine }, ["", "", "etcd-alarm"]),
+        (Health { healthy: 2, ..fine }, ["", "", "members-unhealthy"]),
+    ] {
+        let found = [(0, false), (1, false), (3, true)].map(|(members, writes)| {
+            let needs = Needs { members, writes, ..Needs::data(7, Remedy::UndoMove) };
+            verdict(|view| view.etcd.health = health, |site| needs.are_met(site))
+        });
+        assert_eq!(found, expected, "{health:?}");
+    }
+}
+
+#[test]
+fn only_a_deployment_that_is_not_essential_may_be_stopped_or_removed() {
+    // The replicas and the ready pods, then the results for `kube-apiserver` and for another Deployment.
+    for (pods, expected) in [
+        (Some((2, 1)), [false, false]),
+        (Some((2, 0)), [true, true]),
+        (Some((0, 2)), [true, false]),
+        (None, [true, false]),
+    ] {
+        let is_down = [API_SERVER, "ignition-server"].map(|name| {
+            let found = pods.map(|(replicas, ready)| Workload {
+                ready,
+                ..workload(DEPLOYMENT, name, replicas)
+            });
+            let needs = Needs { deployments: vec![name], ..Needs::default() };
+            verdict(
+                |view| view.workloads.others = Vec::from_iter(found),
+                |site| needs.are_met(site),
+            ) == "deployment-down"
+        });
+        assert_eq!(is_down, expected, "{pods:?}");
+    }
+}
+
+#[test]
+fn an_etcd_that_was_scaled_is_refused() {
+    let env = json!([{ "name": "ETCD_INITIAL_CLUSTER", "value": "a=a,b=b,c=c" }]);
+    for (replicas, expected) in [(0, ""), (2, "etcd-scaled"), (3, ""), (4, "etcd-scaled")] {
+        let spec = json!({ "replicas": replicas, "template": { "spec": { "containers": [{ "env": env }] } } });
+        let set = from_value(json!({ "metadata": { "name": "etcd" }, "spec": spec })).unwrap();
+        assert_eq!(
+            verdict(|view| *view.workloads = Workloads::read(&[], &[set], &[]), etcd_can_restart),
+            expected
+        );
+    }
+}
+
+#[test]
+fn every_id_is_unique_and_none_is_taken_away() {
+    let ids: BTreeSet<_> = Refusal::IDS.iter().chain(Wait::IDS).copied().collect();
+    assert_eq!(ids.len(), Refusal::IDS.len() + Wait::IDS.len());
+    let listed = std::fs::read_to_string("tests/data/reason-ids.txt").unwrap();
+    assert_eq!(ids, listed.lines().collect(), "add new ids to the file, and never remove one");
+}

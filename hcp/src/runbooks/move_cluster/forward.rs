@@ -1,0 +1,263 @@
+//! The work of each step of a move. An undo shares the three steps that fill etcd.
+
+use std::sync::Arc;
+
+use hcp_etcd::backup::Backup;
+
+use super::configuration::{self, roots_of};
+use super::guards::{expected, nodes, ownership, signers};
+use super::look::Look;
+use super::machines;
+use super::state::Event;
+use crate::runbooks::decision::{Decision, Probe, Site, refuse};
+use crate::runbooks::effect::{Effect, Origin};
+use crate::runbooks::reason::{Refusal, Remedy};
+use crate::runbooks::rules::fitness::has_lost;
+use crate::runbooks::rules::refill::Refill;
+use crate::runbooks::rules::workloads::{no_claim_is_deleted, resume_stopped};
+use crate::runbooks::rules::{repairs, space};
+use crate::runbooks::view::machines::COPY_PAUSE;
+use crate::runbooks::view::object::{Object as _, ObjectId, ids, leaves_first};
+use crate::runbooks::view::roots::Pool;
+
+pub(super) fn try_store(look: Look<'_>) -> Decision<Event> {
+    let backup = back_up_with_bundle(look)?;
+    look.source.probe(Probe::StoreHasUrl(backup.clone()))?;
+    space::fits_template(look.source, &backup)?;
+    Ok(Event::StoreTried(backup))
+}
+
+/// Copies what the destination needs to start etcd. A webhook, a quota or an older CRD must refuse
+/// the rest now, and not when the API is down.
+pub(super) fn copy_configuration(look: Look<'_>) -> Decision<Event> {
+    let Look { source, destination, .. } = look;
+    if destination.namespace()?.is_none() {
+        destination.enforce(&Effect::CreateNamespaces)?;
+    }
+    let Some(namespace) = ownership::own_namespace(look)? else {
+        return refuse(Refusal::NamespaceTaken);
+    };
+    configuration::copy(look)?;
+    destination.apply(Effect::CopyEtcd)?;
+    destination.probe(Probe::AdmitsCopies(machines_and_roots(source)?))?;
+    repairs::forbid(destination, "moves the cluster here")?;
+    if let Some(backup) = &look.state.backups.trial {
+        destination.probe(Probe::AdmitsScript(backup.clone()))?;
+        destination.apply(Effect::RunTrial(backup.clone()))?;
+    }
+    Ok(Event::ConfigurationCopied {
+        namespace: namespace.uid.clone(),
+        signers: destination.signers()?.clone(),
+        working: source.workloads()?.working(),
+    })
+}
+
+/// Backs up the stopped source. The move may have stood still for days, so this notes its state again.
+pub(super) fn back_up(look: Look<'_>) -> Decision<Event> {
+    let Look { state, source, .. } = look;
+    let generation = source.workloads()?.api_generation();
+    let roots = source.roots()?;
+    let hands_off = source.repairs()?.hands_off.clone();
+    let backup = back_up_with_bundle(look)?;
+    if let Some(trial) = state.backups.trial.as_ref().filter(|trial| has_lost(trial, &backup)) {
+        return refuse(Refusal::SourceLostData { remedy: Remedy::RestoreTrial(trial.clone()) });
+    }
+    let mut before = state.before.clone();
+    before.hands_off = hands_off;
+    // A pool that is gone by now may have left its machines behind.
+    before.nodes.retain(|_, nodes| *nodes > 0);
+    for pool in &roots.pools {
+        // The nodes may not have come back yet from an earlier stop of the API.
+        let nodes = before.nodes.entry(pool.id().name.clone()).or_default();
+        *nodes = pool.ready_nodes.max(*nodes);
+    }
+    if let Some(cluster) = &roots.cluster
+        && let Some(installed) = cluster.history.first().and_then(|newest| newest.image.as_ref())
+        && before.releases.as_ref().is_some_and(|planned| !planned.starts_with(installed))
+        && cluster.releases.starts_with(installed)
+    {
+        // The cluster was upgraded while the move stood still.
+        before.releases = Some(cluster.releases.clone());
+    }
+    Ok(Event::SourceBackedUp { backup, before, generation })
+}
+
+pub(super) fn add_script(look: Look<'_>) -> Decision<Event> {
+    refill(look)?.add_script(look.staying())?;
+    Ok(Event::ScriptAdded)
+}
+
+pub(super) fn start_etcd(look: Look<'_>) -> Decision<Event> {
+    refill(look)?.start_with_script(look.staying())?;
+    Ok(Event::Done)
+}
+
+pub(super) fn remove_script(look: Look<'_>) -> Decision<Event> {
+    let site = look.staying();
+    refill(look)?.remove_script(site)?;
+    site.apply(Effect::AcceptCluster)?;
+    repairs::allow(site, look.state.before.hands_off.as_deref())?;
+    Ok(Event::Done)
+}
+
+pub(super) fn copy_machines(look: Look<'_>) -> Decision<Event> {
+    // A certificate may have been renewed since the first copy, but no CA.
+    signers::can_be_copied(look)?;
+    configuration::copy(look)?;
+    let originals = look.source.machines()?;
+    look.destination
+        .apply(Effect::CopyMachines(leaves_first(originals).into_iter().rev().collect()))?;
+    let machines = originals
+        .iter()
+        .filter(|object| object.is_machine())
+        .map(|machine| machine.id().name.clone());
+    Ok(Event::MachinesCopied {
+        machines: machines.collect(),
+        signers: look.destination.signers()?.clone(),
+    })
+}
+
+/// Creates the cluster on the destination, with paused pools, and waits until the API serves.
+pub(super) fn start_cluster(look: Look<'_>) -> Decision<Event> {
+    let destination = look.destination;
+    let saved = destination.saved_roots()?;
+    let Some(copy) = ownership::own_copy(look)? else {
+        copy_roots(look)?;
+        // The copy exists now, unless somebody has deleted it or its original.
+        return expected::has_cluster(look, destination).and_then(|()| refuse(Refusal::TakenOver));
+    };
+    if !saved.is_empty() {
+        // An undo may have been killed after it had removed some pools.
+        let present = &destination.roots()?.pools;
+        let removed = saved.pools.iter().filter(|pool| pool.counterpart(present).is_none());
+        destination
+            .apply_all(removed.map(|pool| Effect::CopyRoot(Origin::Saved, pool.id().clone())))?;
+        copy_missing_status(destination, Origin::Saved, &saved.pools)?;
+        destination.apply(Effect::DeleteSavedRoots)?;
+    }
+    resume_stopped(destination)?;
+    if copy.root.is_paused_copy() {
+        destination.apply(Effect::SetPausedUntil(copy.id().clone(), None))?;
+    }
+    nodes::api_is_available(look, destination)?;
+    Ok(Event::Done)
+}
+
+/// Creates the pools and then the cluster, paused. Those that an undo has saved come back as they were.
+fn copy_roots(look: Look<'_>) -> Decision {
+    let Look { source, destination, .. } = look;
+    // An undo that was abandoned has removed the routes.
+    machines::set_pause(destination, machines::health_checks(destination)?, Some(COPY_PAUSE))?;
+    let saved = destination.saved_roots()?;
+    let unsaved = source.roots()?.all().filter(|root| root.counterpart(saved.all()).is_none());
+    let originals: Vec<_> = unsaved
+        .map(|root| (Origin::Source, root))
+        .chain(saved.all().map(|root| (Origin::Saved, root)))
+        .collect();
+    let mut effects = Vec::new();
+    if saved.is_empty() {
+        configuration::none_is_overwritten(look)?;
+        effects.push(configuration::lost_by_plane(look)?);
+    }
+    let roots: Vec<_> = originals.iter().map(|(_, root)| *root).collect();
+    effects.push(configuration::lost_by_roots(look, &roots)?);
+    // The operator looks at the pools as soon as their cluster exists.
+    let (pools, cluster): (Vec<_>, Vec<_>) =
+        originals.into_iter().partition(|(_, root)| root.id().kind() == "NodePool");
+    for (origin, pool) in pools {
+        effects.extend([
+            Effect::CopyRoot(origin, pool.id().clone()),
+            Effect::CopyPoolStatus(origin, pool.id().clone()),
+        ]);
+    }
+    effects.extend(
+        cluster.into_iter().map(|(origin, cluster)| Effect::CopyRoot(origin, cluster.id().clone())),
+    );
+    destination.apply_all(effects)
+}
+
+/// Releases the machines and the pools, and the health checks when the nodes have arrived.
+pub(super) fn start_pools(look: Look<'_>) -> Decision<Event> {
+    let destination = look.destination;
+    // A person may have copied a stopped Deployment from the source.
+    resume_stopped(destination)?;
+    machines::copies_are_unchanged(look)?;
+    let originals = look.source.machines()?;
+    let copies = destination
+        .machines()?
+        .iter()
+        .filter(|copy| !machines::is_held(copy, originals, look.run()));
+    let (checks, others): (Vec<_>, Vec<_>) = copies.partition(|copy| copy.is_health_check());
+    machines::set_pause(destination, others, None)?;
+    release_pools(look)?;
+    nodes::are_served(look)?;
+    machines::set_pause(destination, checks, None)?;
+    Ok(Event::Done)
+}
+
+pub(super) fn remove_source(look: Look<'_>) -> Decision<Event> {
+    let Look { source, destination, .. } = look;
+    destination.apply(configuration::lost_by_roots(look, &roots_of(destination)?)?)?;
+    release_pools(look)?;
+    nodes::are_served(look)?;
+    machines::none_is_left_behind(look)?;
+    no_claim_is_deleted(destination)?;
+    configuration::rebuild_owners(look)?;
+    source
+        .apply(Effect::RemoveSide(configuration::removal_of_side(source, &roots_of(source)?)?))?;
+    // From now on, other runbooks can work on the cluster.
+    if let Some(lease) = destination.lease()?.as_ref().filter(|lease| lease.is_of(look.run())) {
+        destination.apply(Effect::DeleteLease(lease.id.clone()))?;
+    }
+    Ok(Event::Done)
+}
+
+/// Deletes the old namespace after the last step. The journal goes with it.
+pub(crate) fn remove_namespace(source: Site<'_>, uid: &str) -> Decision {
+    if source.namespace()?.as_ref().is_none_or(|found| found.uid != uid) {
+        return Ok(());
+    }
+    ownership::hosts_only(source, None)?;
+    source.apply(Effect::DeleteNamespace(uid.to_owned()))
+}
+
+/// Ends our pause of the pools on the destination.
+fn release_pools(look: Look<'_>) -> Decision {
+    let originals = &look.source.roots()?.pools;
+    // Version 0.1.0 has copied pools without their status.
+    copy_missing_status(look.destination, Origin::Source, originals)?;
+    let paused = look.destination.roots()?.pools.iter().filter(|copy| copy.root.is_paused_copy());
+    look.destination.apply_all(paused.map(|copy| {
+        // Somebody may have deleted the pool on the source.
+        let before = copy
+            .counterpart(originals)
+            .and_then(|original| original.root.paused_before(look.run()));
+        Effect::SetPausedUntil(copy.id().clone(), before.map(str::to_owned))
+    }))
+}
+
+fn copy_missing_status(destination: Site<'_>, origin: Origin, originals: &[Pool]) -> Decision {
+    let copies = &destination.roots()?.pools;
+    let lacking = originals.iter().filter(|original| {
+        original.has_version && original.counterpart(copies).is_some_and(|copy| !copy.has_version)
+    });
+    destination
+        .apply_all(lacking.map(|original| Effect::CopyPoolStatus(origin, original.id().clone())))
+}
+
+fn back_up_with_bundle(look: Look<'_>) -> Decision<Arc<Backup>> {
+    let backup = look.source.back_up()?;
+    if *look.source.wants_bundle()? {
+        let objects = [configuration::moving(look)?, machines_and_roots(look.source)?].concat();
+        look.source.apply(Effect::WriteBundle(backup.clone(), objects))?;
+    }
+    Ok(backup.clone())
+}
+
+fn machines_and_roots(site: Site<'_>) -> Decision<Vec<ObjectId>> {
+    Ok([ids(site.machines()?), ids(site.roots()?.all())].concat())
+}
+
+fn refill(look: Look<'_>) -> Decision<Refill> {
+    look.state.refill().map_or_else(|| refuse(Refusal::NoBackupOnRecord), Ok)
+}

@@ -1,0 +1,9 @@
+//! The conditions of the steps. `table.rs` says which step has which.
+
+pub(super) mod expected;
+pub(super) mod holds;
+pub(super) mod needs;
+pub(super) mod nodes;
+pub(super) mod ownership;
+pub(super) mod signers;
+pub(super) mod writes;

@@ -1,0 +1,102 @@
+//! [`Look`]: the input of every decision of a move.
+
+use std::collections::BTreeMap;
+
+use hcp_core::jiff::Timestamp;
+
+use super::state::MoveState;
+use super::table::Step;
+use crate::runbooks::decision::{Decision, Site, Views};
+use crate::runbooks::location::Side;
+use crate::runbooks::reason::Remedy;
+use crate::runbooks::steps::RunState as _;
+
+/// The choices of a person. They hold for one call.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Overrides {
+    pub(crate) gives_up_source: bool,
+    pub(crate) gives_up_destination: bool,
+    pub(crate) abandons_undo: bool,
+    /// The number of ready nodes that is enough for a pool.
+    pub(crate) expected_nodes: BTreeMap<String, i64>,
+}
+
+impl Overrides {
+    /// Returns the number of ready nodes that each pool must get back.
+    pub(crate) fn wanted_nodes<'a>(&self, state: &'a MoveState) -> BTreeMap<&'a str, i64> {
+        let pools = state.before.nodes.iter();
+        pools
+            .map(|(pool, before)| (pool.as_str(), *self.expected_nodes.get(pool).unwrap_or(before)))
+            .collect()
+    }
+}
+
+/// The state, the views of both sides and the time.
+#[derive(Clone, Copy)]
+pub(crate) struct Look<'a> {
+    pub(crate) state: &'a MoveState,
+    pub(crate) overrides: &'a Overrides,
+    pub(crate) source: Site<'a>,
+    pub(crate) destination: Site<'a>,
+}
+
+impl<'a> Look<'a> {
+    pub(crate) const fn new(
+        state: &'a MoveState,
+        overrides: &'a Overrides,
+        views: &'a Views,
+        now: Timestamp,
+    ) -> Self {
+        Self {
+            state,
+            overrides,
+            source: views.site(Side::Source, now),
+            destination: views.site(Side::Destination, now),
+        }
+    }
+
+    pub(super) fn run(self) -> &'a str {
+        &self.state.run
+    }
+
+    /// Returns the side that keeps the cluster.
+    pub(super) fn staying(self) -> Site<'a> {
+        if self.state.is_undo() { self.source } else { self.destination }
+    }
+
+    /// Returns the side that the cluster leaves.
+    pub(super) fn leaving(self) -> Site<'a> {
+        if self.state.is_undo() { self.destination } else { self.source }
+    }
+
+    /// Returns the advice to go in the other direction.
+    pub(super) fn other_way(self) -> &'static Remedy {
+        if self.state.is_undo() {
+            &Remedy::OrByHand(&Remedy::AbandonUndo)
+        } else {
+            &Remedy::OrByHand(&Remedy::UndoMove)
+        }
+    }
+
+    /// Returns `true` if this run has begun to remove a side.
+    pub(super) fn is_being_removed(self, site: Site<'_>) -> Decision<bool> {
+        Ok(site
+            .namespace()?
+            .as_ref()
+            .is_some_and(|namespace| namespace.removed_by.as_deref() == Some(self.run())))
+    }
+
+    /// Returns `true` if the last step of the move has removed parts of the source.
+    pub(super) fn source_is_partial(self) -> Decision<bool> {
+        Ok(self.state.step() == Step::RemoveSource && self.is_being_removed(self.source)?)
+    }
+
+    /// Returns `true` if the move has stopped the API on the source, and it has not started since.
+    /// After a start, the operators there may delete objects for good reasons.
+    pub(super) fn source_is_frozen(self) -> Decision<bool> {
+        let phase = self.state.phase;
+        Ok(phase.has_reached(Step::StopSource)
+            && !phase.has_undone(Step::StartSource)
+            && !self.source.workloads()?.wants_api())
+    }
+}

@@ -1,0 +1,241 @@
+//! Finds all obstacles to a move.
+
+use std::collections::BTreeSet;
+
+use hcp_core::Operator;
+use hcp_core::platform::PlatformType;
+use hcp_core::version::ReleaseVersion;
+
+use super::configuration;
+use super::guards::{holds, ownership};
+use super::look::Look;
+use crate::runbooks::decision::{Decision, Probe, Site, all_of, if_answered, refuse, refuse_each};
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::rules::{fitness, workloads};
+use crate::runbooks::view::machines::CapiObject;
+use crate::runbooks::view::object::Object;
+use crate::runbooks::view::roots::{Cluster, Pool};
+
+/// Refuses with every obstacle to the begin of a move.
+pub(super) fn none(look: Look<'_>) -> Decision {
+    // This one comes alone, because the remedies of the others could start a second control plane.
+    no_lost_run(look)?;
+    all_of([
+        can_start_again(look),
+        none_is_paused(look),
+        kinds_are_usable(look),
+        destination_is_free(look),
+        configuration::names_are_free(look),
+        etcd_can_move(look),
+        keys_exist(look),
+    ])
+}
+
+/// Refuses if the control plane might not start again on the destination.
+pub(super) fn can_start_again(look: Look<'_>) -> Decision {
+    let Look { source, destination, .. } = look;
+    let cluster = original(look)?;
+    all_of([
+        refuse_each(of_cluster(cluster)),
+        is_supported(look, cluster),
+        is_unblocked(source),
+        // Step 11 needs the Route API of the source, and the new control plane needs its own.
+        holds::is_published(source).map(drop),
+        holds::is_published(destination).map(drop),
+        operator_is_up(destination),
+        workloads::etcd_can_restart(source),
+        source.workloads().and_then(|found| workloads::none_rolls_out(source, found.deployments())),
+        ownership::hosts_only(source, Some(&cluster.id().uid)),
+        machines_are_settled(source),
+    ])
+}
+
+/// Returns the cluster on the source.
+pub(super) fn original(look: Look<'_>) -> Decision<&Cluster> {
+    match look.source.cluster()? {
+        Some(cluster) => Ok(cluster),
+        None if look.destination.cluster()?.is_some() => refuse(Refusal::OnlyOnDestination),
+        None => refuse(Refusal::NoSuchCluster),
+    }
+}
+
+/// Refuses to stop one side if no operator would start the cluster on this one.
+pub(super) fn operator_is_up(site: Site<'_>) -> Decision {
+    refuse_each(site.operator_is_down()?.then_some(Refusal::OperatorDown { side: site.side }))
+}
+
+/// Refuses if a condition keeps the operator from starting the control plane, here or elsewhere.
+pub(super) fn is_unblocked(source: Site<'_>) -> Decision {
+    refuse_each(
+        source
+            .reconciliation()?
+            .blocked_by
+            .clone()
+            .map(|condition| Refusal::ClusterBlocked { condition }),
+    )
+}
+
+/// Refuses if the cluster shows signs of a run without a journal.
+fn no_lost_run(look: Look<'_>) -> Decision {
+    let original = original(look)?;
+    if look
+        .destination
+        .cluster()?
+        .is_some_and(|found| found.infra_id.is_some() && found.infra_id == original.infra_id)
+    {
+        return refuse(Refusal::OnBothSides);
+    }
+    let has_other_run =
+        original.root.run_pause.as_ref().is_some_and(|pause| pause.run != look.run());
+    if has_other_run && original.root.is_paused_by_other(look.run(), look.source.now) {
+        return refuse(Refusal::PausedByLostRun);
+    }
+    Ok(())
+}
+
+fn of_cluster(cluster: &Cluster) -> Vec<Refusal> {
+    let platform = match cluster.platform.as_str() {
+        "KubeVirt" if !cluster.has_external_infra => Some(Refusal::NodesOnSource),
+        "Agent" => Some(Refusal::AgentsOnSource),
+        _ => None,
+    };
+    let release = match cluster.history.first().filter(|newest| newest.is_complete) {
+        None => Some(Refusal::ReleaseInstalling),
+        Some(installed) => cluster
+            .wanted_version
+            .clone()
+            .filter(|wanted| *wanted != installed.version)
+            .map(|wanted| Refusal::ReleasePending { wanted }),
+    };
+    // Only the status names the old key then, and the copy has no status.
+    let rotation = cluster.is_rotating.then_some(Refusal::KeyRotating);
+    let services = cluster
+        .unnamed_services
+        .iter()
+        .map(|service| Refusal::NoHostName { service: service.clone() });
+    [platform, release, rotation].into_iter().flatten().chain(services).collect()
+}
+
+fn is_supported(look: Look<'_>, cluster: &Cluster) -> Decision {
+    // The version of the source matters only for a comparison.
+    let source = if_answered(look.source.operator())?.and_then(|found| found.clone()?.ok());
+    match look.destination.operator()? {
+        None => refuse(Refusal::NoSupportedVersions),
+        Some(Err(error)) => refuse(Refusal::BadSupportedVersions { error: error.clone() }),
+        Some(Ok(destination)) => refuse_each(unsupported(cluster, source, *destination)),
+    }
+}
+
+/// Returns the reason why the operator of the destination cannot look after the cluster.
+fn unsupported(
+    cluster: &Cluster,
+    source: Option<Operator>,
+    destination: Operator,
+) -> Option<Refusal> {
+    let version = match cluster.history.first()?.version.parse::<ReleaseVersion>() {
+        Ok(version) => version,
+        Err(error) => return Some(Refusal::UnknownVersion { error: error.to_string() }),
+    };
+    let oldest = destination.oldest(&PlatformType::from(cluster.platform.as_str()));
+    let newest = destination.newest();
+    if !(oldest..=newest).contains(&version.minor()) {
+        return Some(Refusal::UnsupportedVersion {
+            version: version.to_string(),
+            oldest: oldest.to_string(),
+            newest: newest.to_string(),
+        });
+    }
+    let source = source?.newest();
+    (source > newest).then(|| Refusal::OlderOperator {
+        source: source.to_string(),
+        destination: newest.to_string(),
+    })
+}
+
+/// Refuses while machines come or go. The destination would create or delete other ones instead.
+fn machines_are_settled(source: Site<'_>) -> Decision {
+    let roots = source.roots()?;
+    let machines = source.machines()?;
+    let rolling = rolling_pools(&roots.pools, machines)
+        .into_iter()
+        .map(|pool| Refusal::PoolRollsOut { pool: pool.to_owned() });
+    let changing = machines.iter().filter(|object| {
+        object.meta.is_deleted || (object.is_machine() && object.provider_id.is_none())
+    });
+    let deleted = roots.all().filter(|root| root.meta.is_deleted);
+    let unsettled = changing.map(Object::id).chain(deleted.map(Object::id));
+    refuse_each(
+        rolling.chain(unsettled.map(|object| Refusal::Unsettled { object: object.to_string() })),
+    )
+}
+
+fn rolling_pools<'a>(pools: &'a [Pool], machines: &'a [CapiObject]) -> BTreeSet<&'a str> {
+    let reported = pools.iter().filter(|pool| pool.is_updating && pool.replicas != Some(0));
+    // No condition reports a rollout for a new proxy or registry. But the `MachineDeployment`, which
+    // has the name of its pool, then uses two sets.
+    let sets =
+        machines.iter().filter(|object| object.replicas > 0 && object.id().kind() == "MachineSet");
+    let mut seen = BTreeSet::new();
+    let with_two_sets = sets
+        .flat_map(|set| &set.meta.owners)
+        .filter(|owner| owner.kind == "MachineDeployment" && !seen.insert(&owner.name));
+    reported
+        .map(|pool| pool.id().name.as_str())
+        .chain(with_two_sets.map(|owner| owner.name.as_str()))
+        .collect()
+}
+
+fn none_is_paused(look: Look<'_>) -> Decision {
+    let paused = look
+        .source
+        .roots()?
+        .all()
+        .filter(|root| root.is_paused_by_other(look.run(), look.source.now));
+    refuse_each(paused.map(|root| Refusal::AlreadyPaused { object: root.id().to_string() }))
+}
+
+/// Checks that the destination knows each kind that moves, and that both sides allow the run.
+fn kinds_are_usable(look: Look<'_>) -> Decision {
+    let Look { source, destination, .. } = look;
+    let objects =
+        source.roots()?.all().map(Object::id).chain(source.machines()?.iter().map(Object::id));
+    let mut kinds: Vec<_> = objects.map(|object| object.collection.clone()).collect();
+    kinds.dedup();
+    let served = kinds.iter().map(|kind| destination.probe(Probe::ServesKind(kind.clone())));
+    let allowed = [source, destination].map(|site| site.probe(Probe::Permissions(kinds.clone())));
+    all_of(served.chain(allowed).map(|answer| answer.map(drop)))
+}
+
+fn destination_is_free(look: Look<'_>) -> Decision {
+    let destination = look.destination;
+    // A pool of another name would join the cluster.
+    let ours = look.source.roots()?.all().chain(destination.roots()?.all());
+    let taken =
+        destination.all_roots()?.iter().filter(|found| found.counterpart(ours.clone()).is_some());
+    let taken = taken.map(|found| Refusal::RootNameTaken { object: format!("{:#}", found.id()) });
+    refuse_each(taken.chain(destination.namespace()?.as_ref().map(|_| Refusal::NamespaceTaken)))
+}
+
+fn etcd_can_move(look: Look<'_>) -> Decision {
+    let etcd = look.source.workloads()?.etcd.as_ref().filter(|set| set.workload.replicas > 0);
+    let Some(etcd) = etcd else { return refuse(Refusal::NoMembers) };
+    let classes = etcd.storage_classes.iter().map(|class| {
+        let exists = look.destination.probe(Probe::HasStorageClass(class.clone()))?;
+        refuse_each((!exists).then(|| Refusal::NoStorageClass { class: class.clone() }))
+    });
+    all_of(classes.chain([fitness::members_are_reachable(look.source)]))
+}
+
+fn keys_exist(look: Look<'_>) -> Decision {
+    let namespace = &look.source.location().target.namespace;
+    all_of(original(look)?.key_names.iter().map(|name| {
+        let is_missing = look.source.key(name)?.is_none();
+        refuse_each(
+            is_missing
+                .then(|| Refusal::KeyMissing { secret: format!("Secret {namespace}/{name}") }),
+        )
+    }))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,613 @@
+//! Every cause for which a run must not begin or go on. Programs rely on the ids.
+
+use hcp_core::jiff::Timestamp;
+
+use super::remedy::{ANEW, BY_HAND, Change, GIVE_UP, Remedy, TOUCH_NOTHING};
+use super::text::reasons;
+use crate::runbooks::location::Side;
+
+reasons! {
+    /// A cause that waiting does not remove.
+    Refusal(cluster, namespace):
+
+    // Arguments
+    NotPem = "not-pem" {
+        place: "the option `with_ca`",
+        problem: "`with_ca` takes the text of a certificate in PEM, not the name of its file",
+        remedy: "read the file, and give its text",
+    }
+    UnknownPool { pool: String, known: String } = "unknown-pool" {
+        place: "the option `expecting_nodes`",
+        problem: "{cluster} has no NodePool {pool}",
+        remedy: "give `expecting_nodes` one of {known}",
+    }
+    BundleFailed { directory: String, program: String, error: String } = "bundle-failed" {
+        place: "{directory}",
+        problem: "cannot write a bundle to {directory}: {error}",
+        remedy: "check the directory, the recipient and the program {program}, and run again or \
+            undo; the cluster is paused",
+    }
+
+    // The journal
+    ClusterRecreated = "cluster-recreated" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "a run on a deleted HostedCluster of this name is not finished",
+        remedy: "delete Lease {namespace}/hcp-runbook to give it up",
+    }
+    AnotherRun = "another-run" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "another run has begun in {namespace}",
+        remedy: "plan again to see it",
+    }
+    RunEnded = "run-ended" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "this run in {namespace} has ended since it was planned",
+        remedy: "plan again to see the state of the cluster",
+    }
+    JournalGone = "journal-gone" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "Lease {namespace}/hcp-runbook with the record of this run is gone",
+        remedy: "unless another process has ended the run, {BY_HAND}",
+    }
+    JournalLeft { error: String } = "journal-left" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "the run is complete, so do not run it again",
+        remedy: "delete Lease {namespace}/hcp-runbook if it is left ({error})",
+    }
+    OtherFormat = "other-format" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "Lease {namespace}/hcp-runbook has an unfinished run of another version of this \
+            crate",
+        remedy: "finish or undo the run with the program that began it, or {BY_HAND}",
+    }
+    OtherRunbook = "other-runbook" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "Lease {namespace}/hcp-runbook has an unfinished run of another runbook (a move \
+            or a restore)",
+        remedy: "finish or undo the run with the program that began it, or {BY_HAND}",
+    }
+    NothingToUndo { runbook: &'static str } = "nothing-to-undo" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "no {runbook} of {cluster} is unfinished",
+        remedy: "there is nothing to undo",
+    }
+    Unchecked { cause: String } = "unchecked" {
+        place: "HostedCluster {cluster}",
+        problem: "one check could not be made: {cause}",
+        remedy: "plan again when this works",
+    }
+
+    // Workloads and etcd
+    Permissions { side: Side, denied: String, namespaces: String } = "permissions" {
+        place: "RBAC on the {side}",
+        problem: "permissions are missing on the {side}: you must not {denied}",
+        remedy: "ask for them in {namespaces}",
+    }
+    VolatileVolumes { side: Side, name: String } = "volatile-volumes" {
+        place: "StatefulSet {namespace}/{name} on the {side}",
+        problem: "StatefulSet {namespace}/{name} deletes its volumes when it is stopped",
+        remedy: "set spec.persistentVolumeClaimRetentionPolicy.whenScaled to Retain",
+    }
+    WorkloadRollsOut { side: Side, kind: &'static str, name: String } = "workload-rolls-out" {
+        place: "{kind} {namespace}/{name} on the {side}",
+        problem: "{kind} {namespace}/{name} is being rolled out, and might not start again after a \
+            stop",
+        remedy: "wait for the end, or take the change back",
+    }
+    EtcdScaled { side: Side, replicas: i32, members: i32 } = "etcd-scaled" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "StatefulSet {namespace}/etcd has {replicas} replicas for {members} members",
+        remedy: "scale it to {members} first, even if the pods do not get ready",
+    }
+    EtcdSharded { side: Side, name: String } = "etcd-sharded" {
+        place: "StatefulSet {namespace}/{name} on the {side}",
+        problem: "StatefulSet {namespace}/{name} is a shard of etcd, which backups do not contain",
+        remedy: "use the procedure of HyperShift for this cluster",
+    }
+    EtcdGone { side: Side } = "etcd-gone" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "StatefulSet {namespace}/etcd is gone, and only the operator can create it",
+        remedy: "{BY_HAND}",
+    }
+    NoEtcdContainer { side: Side } = "no-etcd-container" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "StatefulSet {namespace}/etcd has no container etcd",
+        remedy: "use the procedure of HyperShift for this cluster",
+    }
+    EtcdUnreachable { side: Side, error: String } = "etcd-unreachable" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "pods of etcd in {namespace} are ready, but none answers this program: {error}",
+        remedy: "repair the way to the members",
+    }
+    DataLost { side: Side, remedy: Remedy } = "data-lost" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "etcd in {namespace} has lost its data during this run",
+        remedy: "{remedy}",
+    }
+    EtcdUnfit { side: Side, problem: String, remedy: Remedy } = "etcd-unfit" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "etcd on the {side} cannot carry the API ({problem})",
+        remedy: "repair etcd on the {side} first, or {remedy}",
+    }
+    ClaimDeleted { side: Side, claim: String } = "claim-deleted" {
+        place: "PersistentVolumeClaim {namespace}/{claim} on the {side}",
+        problem: "claim {claim} is being deleted, so a stop of etcd would destroy its data",
+        remedy: "take a backup if etcd serves, then delete the pod that uses the claim",
+    }
+    SmallVolume { side: Side, claim: String, capacity: u64, used: u64, needed: u64 }
+    = "small-volume" {
+        place: "PersistentVolumeClaim {namespace}/{claim} on the {side}",
+        problem: "claim {namespace}/{claim} has {capacity} MB, of which etcd uses {used} MB, and \
+            the backup needs {needed} MB more",
+        remedy: "enlarge it",
+    }
+    TrialFailed { side: Side, problem: String } = "trial-failed" {
+        place: "Pod {namespace}/hcp-trial on the {side}",
+        problem: "the trial pod {namespace}/hcp-trial {problem}; no API was stopped for this",
+        remedy: "repair the cause and try again, or use `skipping_trial` if the members are not \
+            affected",
+    }
+    StoreUntrusted { side: Side, output: String } = "store-untrusted" {
+        place: "Pod {namespace}/hcp-trial on the {side}",
+        problem: "the trial pod {namespace}/hcp-trial cannot get the backup: {output}; no API was \
+            stopped for this",
+        remedy: "etcd does not trust the store, so continue with `with_ca`",
+    }
+
+    // Obstacles to a move
+    SameSides = "same-sides" {
+        place: "the two clients",
+        problem: "the source and the destination are the same management cluster",
+        remedy: "check the two clients",
+    }
+    OtherSides = "other-sides" {
+        place: "the two clients",
+        problem: "{cluster} is being moved between other sides",
+        remedy: "to continue or undo that move, name the same source and destination as at its \
+            begin",
+    }
+    OnlyOnDestination = "only-on-destination" {
+        place: "HostedCluster {cluster}",
+        problem: "only the destination has {cluster}",
+        remedy: "its move has ended, or the sides are swapped",
+    }
+    NoSuchCluster = "no-such-cluster" {
+        place: "HostedCluster {cluster}",
+        problem: "neither side has {cluster}",
+        remedy: "check the name and the two clients",
+    }
+    OnBothSides = "on-both-sides" {
+        place: "Lease {namespace}/hcp-runbook on the source",
+        problem: "both sides have {cluster} with the same spec.infraID, and no move is on record \
+            (Lease {namespace}/hcp-runbook on the source)",
+        remedy: "{TOUCH_NOTHING}; {BY_HAND}",
+    }
+    PausedByLostRun = "paused-by-lost-run" {
+        place: "Lease {namespace}/hcp-runbook on the source",
+        problem: "a move or a restore has paused {cluster}, and its record is gone (Lease \
+            {namespace}/hcp-runbook on the source)",
+        remedy: "{TOUCH_NOTHING}; {BY_HAND}",
+    }
+    NodesOnSource = "nodes-on-source" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{cluster} cannot move: its nodes are virtual machines on the source, and would \
+            be deleted with the old control plane",
+        remedy: "create a new cluster on the destination instead",
+    }
+    AgentsOnSource = "agents-on-source" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{cluster} cannot move: its nodes belong to Agents on the source; the destination \
+            would install other hosts",
+        remedy: "create a new cluster on the destination instead",
+    }
+    ReleaseInstalling = "release-installing" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{cluster} cannot move: a release is being installed",
+        remedy: "wait for the end",
+    }
+    ReleasePending { wanted: String } = "release-pending" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{cluster} cannot move: its spec asks for {wanted}, which is not installed",
+        remedy: "wait for that, or take the change back",
+    }
+    KeyRotating = "key-rotating" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{cluster} cannot move: its encryption key is being rotated",
+        remedy: "wait for the end",
+    }
+    NoHostName { service: String } = "no-host-name" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{cluster} cannot move: {service} in spec.services has no host name of its own; \
+            after the move, nodes and users would still look for {service} on the source",
+        remedy: "create a new cluster on the destination instead",
+    }
+    UnknownVersion { error: String } = "unknown-version" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{cluster} cannot move: {error}",
+        remedy: "wait until its status has a version",
+    }
+    UnsupportedVersion { version: String, oldest: String, newest: String }
+    = "unsupported-version" {
+        place: "the HyperShift operator on the destination",
+        problem: "{cluster} cannot move: it has version {version}, and the operator of the \
+            destination only supports {oldest} to {newest}",
+        remedy: "update one of them first",
+    }
+    OlderOperator { source: String, destination: String } = "older-operator" {
+        place: "the HyperShift operator on the destination",
+        problem: "{cluster} cannot move: the operator of the destination ({destination}) is older \
+            than that of the source ({source}), and may drop fields that it does not know",
+        remedy: "update it first",
+    }
+    NoSupportedVersions = "no-supported-versions" {
+        place: "ConfigMap hypershift/supported-versions on the destination",
+        problem: "the destination has no ConfigMap hypershift/supported-versions, which says what \
+            its HyperShift operator supports",
+        remedy: "install the operator, or copy the ConfigMap there if the operator runs in \
+            another namespace",
+    }
+    BadSupportedVersions { error: String } = "bad-supported-versions" {
+        place: "ConfigMap hypershift/supported-versions on the destination",
+        problem: "ConfigMap hypershift/supported-versions on the destination: {error}",
+        remedy: "restart the operator, which writes it",
+    }
+    OperatorDown { side: Side } = "operator-down" {
+        place: "Deployment hypershift/operator on the {side}",
+        problem: "Deployment hypershift/operator on the {side} has no ready pod, so the cluster \
+            could not start there",
+        remedy: "repair the operator first",
+    }
+    ClusterBlocked { condition: String } = "cluster-blocked" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "no operator starts the control plane of {cluster} while {condition}",
+        remedy: "remove this cause first",
+    }
+    PoolRollsOut { pool: String } = "pool-rolls-out" {
+        place: "NodePool {pool} on the source",
+        problem: "NodePool {pool} is rolling out a change",
+        remedy: "wait for the end; if the rollout is stuck, repair or delete the Machine that is \
+            not ready",
+    }
+    Unsettled { object: String } = "unsettled" {
+        place: "{object} on the source",
+        problem: "{object} is being created or deleted",
+        remedy: "wait for the end, or repair it",
+    }
+    AlreadyPaused { object: String } = "already-paused" {
+        place: "{object} on the source",
+        problem: "somebody has paused {object}",
+        remedy: "unpause it first",
+    }
+    RootNameTaken { object: String } = "root-name-taken" {
+        place: "{object} on the destination",
+        problem: "the destination has another {object}",
+        remedy: "choose another destination",
+    }
+    NamespaceTaken = "namespace-taken" {
+        place: "Namespace {namespace} on the destination",
+        problem: "the destination has a namespace {namespace} already",
+        remedy: "if it has the Lease hcp-runbook, another move uses it; otherwise, look what it \
+            holds, and delete it",
+    }
+    NameTaken { object: String } = "name-taken" {
+        place: "{object} on the destination",
+        problem: "the destination has another {object}",
+        remedy: "look whose it is, then give both the same data, or rename or remove it; if a \
+            tool writes its data, stop that first; one with the annotation hcp/run may be \
+            left from an earlier move",
+    }
+    OwnedByNeighbour { object: String, owner: String } = "owned-by-neighbour" {
+        place: "{object} on the destination",
+        problem: "{object} on the destination would be deleted with {owner}, and {cluster} needs \
+            it, too",
+        remedy: "remove its ownerReferences",
+    }
+    NoStorageClass { class: String } = "no-storage-class" {
+        place: "StorageClass {class} on the destination",
+        problem: "the destination has no StorageClass {class}, which the volumes of etcd need",
+        remedy: "create it",
+    }
+    NoMembers = "no-members" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "{namespace} on the source has no members of etcd",
+        remedy: "scale StatefulSet {namespace}/etcd up",
+    }
+    KeyMissing { secret: String } = "key-missing" {
+        place: "{secret} on the source",
+        problem: "the source lacks {secret}, which spec.secretEncryption names",
+        remedy: "create it again, with the same key",
+    }
+    NestedCluster { side: Side, name: String } = "nested-cluster" {
+        place: "HostedCluster {namespace}/{name} on the {side}",
+        problem: "the move would delete namespace {namespace}, which contains HostedCluster {name}",
+        remedy: "take that cluster away first",
+    }
+
+    // During a move
+    PlanOutdated = "plan-outdated" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "the release or the encryption of {cluster} has changed since the plan",
+        remedy: "plan again",
+    }
+    NoLongerMovable = "no-longer-movable" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{cluster} has changed since the move began",
+        remedy: "undo the move first",
+    }
+    ObjectDiffers { side: Side, change: Change, object: String, remedy: Remedy }
+    = "object-differs" {
+        place: "{object} on the {side}",
+        problem: "somebody has {change} {object} on the {side}",
+        remedy: "{remedy}",
+    }
+    TakenOver = "taken-over" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "somebody has taken {cluster} over on the destination, so this move must touch \
+            neither side",
+        remedy: "{BY_HAND}",
+    }
+    AnotherCluster { side: Side, uid: String } = "another-cluster" {
+        place: "HostedCluster {cluster} on the {side}",
+        problem: "somebody has created another {cluster} (UID {uid}) in namespace {namespace}, \
+            which this run would remove",
+        remedy: "take that cluster away to continue; if its spec.infraID is that of the cluster \
+            that moves, pause it and remove its finalizers first, or its operator deletes \
+            what the running cluster needs",
+    }
+    SmallTemplate { size: String, needed: u64 } = "small-template" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "the volumes of etcd on the destination would have {size}, and the backup needs \
+            {needed} MB",
+        remedy: "undo the move, then compact and defragment etcd",
+    }
+    FieldsDropped { object: String, answer: String } = "fields-dropped" {
+        place: "{object} on the destination",
+        problem: "the destination would drop fields of {object} ({answer})",
+        remedy: "undo the move, and give the destination the same CRDs and feature gates as the \
+            source",
+    }
+    SourceLostData { remedy: Remedy } = "source-lost-data" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "etcd on the source has lost data during this move",
+        remedy: "{remedy}",
+    }
+    NoBackupOnRecord = "no-backup-on-record" {
+        place: "Lease {namespace}/hcp-runbook on the source",
+        problem: "the run has no backup",
+        remedy: "{BY_HAND}",
+    }
+    LateWrites { write: String } = "late-writes" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "{cluster} has new writes on the source ({write}): somebody has started an API \
+            server there, or one runs without a pod",
+        remedy: "undo the move, which keeps all writes, and begin again",
+    }
+    WritesOnBothSides { write: String, remedy: Remedy } = "writes-on-both-sides" {
+        place: "StatefulSet {namespace}/etcd on both sides",
+        problem: "{cluster} has served on the destination, and since its backup also on the source \
+            ({write}), so both sides may have new writes",
+        remedy: "two control planes may be running now, so choose at once, which stops one of \
+            them: {remedy}",
+    }
+    SignerLost { side: Side, name: String } = "signer-lost" {
+        place: "Secret {namespace}/{name} on the {side}",
+        problem: "Secret {namespace}/{name} is missing or has a new key on the {side}, so \
+            certificates or tokens of the cluster may be invalid there",
+        remedy: "copy its data from the other side, and restart the pods that use it; if you have \
+            replaced the key on purpose, delete the Secret on the other side",
+    }
+    MachinesDiffer { machines: String } = "machines-differ" {
+        place: "Namespace {namespace} on the destination",
+        problem: "the destination has created, changed or deleted machines or their owners \
+            ({machines}); the machines are paused now",
+        remedy: "find out why, then undo the move; if that is refused, {BY_HAND}",
+    }
+    MachineLeftBehind { side: Side, name: String, provider_id: String } = "machine-left-behind" {
+        place: "Machine {namespace}/{name} on the {side}",
+        problem: "the cluster works without the {side}, but only the {side} knows Machine \
+            {namespace}/{name}",
+        remedy: "drain and end its computer ({provider_id}), remove the finalizers of the \
+            Machine, delete it, and try again",
+    }
+    FinalizersKept { object: String, finalizers: String } = "finalizers-kept" {
+        place: "{object}",
+        problem: "a webhook keeps the finalizers {finalizers} on {object}, so its controller would \
+            end what the cluster still needs",
+        remedy: "exempt this object from the webhook, and try again",
+    }
+    ObjectContended { object: String } = "object-contended" {
+        place: "{object}",
+        problem: "a controller changes {object} all the time, so that it cannot be deleted without \
+            harm",
+        remedy: "stop that controller",
+    }
+    SavedRootDamaged { map: String, key: String, error: String } = "saved-root-damaged" {
+        place: "ConfigMap {namespace}/{map} on the destination",
+        problem: "{key} in ConfigMap {namespace}/{map} on the destination is damaged ({error})",
+        remedy: "repair or remove this key",
+    }
+
+    // The undo of a move
+    MustFinishUndo = "must-finish-undo" {
+        place: "Lease {namespace}/hcp-runbook on the source",
+        problem: "this move is being undone",
+        remedy: "finish that with `undo`",
+    }
+    MoveBeingUndone = "move-being-undone" {
+        place: "Lease {namespace}/hcp-runbook on the source",
+        problem: "this move is being undone",
+        remedy: "finish that with `undo`; if you cannot, run it with `abandoning_undo`",
+    }
+    TooLateToUndo = "too-late-to-undo" {
+        place: "Lease {namespace}/hcp-runbook on the source",
+        problem: "the last step has begun, and may have removed parts of the source",
+        remedy: "run the move to its end, then move the cluster back",
+    }
+    MembersNotReady { ready: i32 } = "members-not-ready" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "only {ready} pods of etcd in {namespace} on the source are ready, and all must \
+            get the data back",
+        remedy: "repair the others first, or continue the move",
+    }
+    TooLateToGiveUp = "too-late-to-give-up" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "the source already gets the data of the destination",
+        remedy: "undo without `giving_up_destination`, or run with `abandoning_undo`; if neither \
+            can end, {BY_HAND}",
+    }
+    BackupUnreadable { backup: String, error: String } = "backup-unreadable" {
+        place: "the store",
+        problem: "the undo needs {backup}, and cannot take a new backup of the destination: \
+            {error}",
+        remedy: "repair the store or etcd on the destination, and undo again; only if both are \
+            lost, {GIVE_UP}",
+    }
+    WritesDuringUndo = "writes-during-undo" {
+        place: "StatefulSet {namespace}/etcd on the destination",
+        problem: "the data of {cluster} have changed during the undo",
+        remedy: "if an API server runs without a pod, end it; then undo again",
+    }
+    DestinationLacksData = "destination-lacks-data" {
+        place: "StatefulSet {namespace}/etcd on the destination",
+        problem: "etcd on the destination lacks data that the source has",
+        remedy: "to go back to the data of the source, {GIVE_UP}",
+    }
+    OnlyVolumesLeft = "only-volumes-left" {
+        place: "StatefulSet {namespace}/etcd on the destination",
+        problem: "etcd on the destination is gone, but its volumes have the newest writes",
+        remedy: "unpause the cluster there, so that etcd starts again; or {GIVE_UP}",
+    }
+    SettingChanged { setting: &'static str, remedy: Remedy } = "setting-changed" {
+        place: "HostedCluster {cluster}",
+        problem: "{setting} has changed during the move, so the source might not read its data",
+        remedy: "{remedy}, and then move the cluster back",
+    }
+
+    // Obstacles to a restore
+    NewerManifest { manifest: String } = "newer-manifest" {
+        place: "the store",
+        problem: "a newer version of this crate has written {manifest}, which may be the newest \
+            backup",
+        remedy: "update this program, or name a backup",
+    }
+    NoBackup = "no-backup" {
+        place: "the store",
+        problem: "the store has no backup under the name {cluster} with the OpenShift id of this \
+            cluster",
+        remedy: "check the store; if `BackupStore::list` shows the right one, name it",
+    }
+    ForeignBackup { name: String, its_id: String, id: String } = "foreign-backup" {
+        place: "the store",
+        problem: "the backup is of {name} (OpenShift id {its_id}), not of {cluster} ({id})",
+        remedy: "choose one of this cluster",
+    }
+    NewestBackupLacksData { fuller: String, newest: String } = "newest-backup-lacks-data" {
+        place: "the store",
+        problem: "etcd has lost data, or has gone back to older ones, since {fuller}; the newest \
+            backup is {newest}",
+        remedy: "name the right one",
+    }
+    NewestBackupUndone { older: String, newest: String } = "newest-backup-undone" {
+        place: "the store",
+        problem: "etcd has gone back to the data of {older}, as after an undo; the newest backup, \
+            {newest}, has other data",
+        remedy: "name the right one",
+    }
+    BackupKeyMissing { key: String } = "backup-key-missing" {
+        place: "Deployment {namespace}/kube-apiserver",
+        problem: "Secrets in the backup cannot be read without the encryption key {key}, which the \
+            API server does not have",
+        remedy: "make it the backup key in spec.secretEncryption first",
+    }
+    NoReplicas { name: &'static str } = "no-replicas" {
+        place: "{namespace}/{name}",
+        problem: "{name} in {namespace} has no replicas, so it is unknown how many it must have \
+            afterwards",
+        remedy: "scale it up first",
+    }
+    RestoreUnfinished { backup: String } = "restore-unfinished" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "a restore of {cluster} from {backup} is not finished",
+        remedy: "continue it without naming a backup, undo it, or {ANEW}",
+    }
+    RestoreForgotten { backup: String, since: Timestamp } = "restore-forgotten" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "a restore from {backup} was begun at {since:.0}, and is still in its first step",
+        remedy: "name the right backup, or undo that restore",
+    }
+    EtcdChanged = "etcd-changed" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "etcd of {cluster} was changed since this plan, for example by another restore",
+        remedy: "look at the cluster, and plan again if you still need a restore",
+    }
+
+    // During a restore and its undo
+    RestoreReplaced = "restore-replaced" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "another restore has replaced this one",
+        remedy: "plan again to see it",
+    }
+    RestoreBeingUndone = "restore-being-undone" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "this restore is being undone",
+        remedy: "finish that with `undo`; if you cannot, {ANEW}",
+    }
+    RestoredDataNotServed { since: Timestamp } = "restored-data-not-served" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "the API was started since the restore of {since:.0}, and etcd does not serve its \
+            data now",
+        remedy: "repair etcd and run again, or {ANEW}",
+    }
+    RestoredDataWritten { since: Timestamp } = "restored-data-written" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "the restore of {since:.0} has put its data in place, and they have got writes \
+            since",
+        remedy: "repair the API servers and run again to close it; to restore once more, {ANEW}",
+    }
+    RestoreOutdated { since: Timestamp, remedy: Remedy } = "restore-outdated" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "this restore was planned at {since:.0}, and the cluster has served or was backed \
+            up since",
+        remedy: "{remedy}",
+    }
+    RestoreClosed { run: &'static str, since: Timestamp } = "restore-closed" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "the cluster has been in use since {run} of {since:.0}, which is closed now",
+        remedy: "for a new restore, plan again",
+    }
+    ReplacementHasNoUndo = "replacement-has-no-undo" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "this restore replaces another one, and cannot be undone",
+        remedy: "run it to its end, or {ANEW}",
+    }
+    RestoreComplete = "restore-complete" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "the restore is complete, and cannot be undone",
+        remedy: "restore another backup instead",
+    }
+    NoQuorumBefore = "no-quorum-before" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "etcd in {namespace} had no quorum before this restore, so members without data \
+            might start an empty cluster",
+        remedy: "run the restore to its end, or {ANEW}; each volume keeps its old data in \
+            data.before-…; if etcd has healed, {BY_HAND}",
+    }
+    WritesCannotBeSaved = "writes-cannot-be-saved" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "etcd in {namespace} does not serve, so the writes that it may have got since the \
+            restore cannot be backed up",
+        remedy: "repair etcd and undo again, or {ANEW}",
+    }
+    LastWritesMissing = "last-writes-missing" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "the members of etcd in {namespace} that serve lack the last writes, which the \
+            volume of another member may have",
+        remedy: "{ANEW}; each volume keeps its data in data.before-…",
+    }
+    OldDataGone = "old-data-gone" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "etcd in {namespace} still has the restored data, because the directories \
+            data.before-… are gone from its volumes",
+        remedy: "{ANEW}",
+    }
+}

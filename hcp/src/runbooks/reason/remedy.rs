@@ -1,0 +1,128 @@
+//! Remedies that several reasons share, or that depend on the phase of the run.
+
+use std::fmt;
+use std::sync::Arc;
+
+use hcp_etcd::backup::Backup;
+
+pub(super) const BY_HAND: &str = "see \"Rescue by hand\" in docs/MOVE.md";
+pub(super) const ANEW: &str = "begin a new restore with `plan_anew`, and name its backup";
+pub(super) const GIVE_UP: &str =
+    "undo with `giving_up_destination`, which loses all writes on the destination";
+pub(super) const TOUCH_NOTHING: &str = "do not unpause, start or delete anything yet, because \
+    another management cluster may serve the same nodes";
+const GIVE_UP_SOURCE: &str =
+    "go on with `giving_up_source`, which loses the writes on the source since step 5";
+
+/// The way in which an object differs from what a run expects.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Change {
+    Created,
+    Changed,
+    Replaced,
+    Deleted,
+}
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Created => "created",
+            Self::Changed => "changed",
+            Self::Replaced => "replaced",
+            Self::Deleted => "deleted",
+        })
+    }
+}
+
+/// A way out.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Remedy {
+    UndoMove,
+    ContinueMove,
+    AbandonUndo,
+    OrByHand(&'static Self),
+    RecreatePoolOr(&'static Self),
+    NoWayBack(&'static Self),
+    GiveUpDestination,
+    GiveUpSource,
+    GiveUpEither,
+    SaveAndGiveUpDestination,
+    SaveAndGiveUpSource,
+    FinishUndoOrGiveUpSource,
+    WriteReleaseBack(String),
+    WriteEncryptionBack,
+    WriteKeyBack,
+    RestoreTrial(Arc<Backup>),
+    RestoreOnDestination,
+    RestoreOnSource,
+    RestoreAnew,
+    SaveVolumesAndRestoreAnew,
+    UndoRestore,
+    CloseRestore,
+}
+
+impl fmt::Display for Remedy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::UndoMove => f.write_str("undo the move"),
+            Self::ContinueMove => f.write_str("continue the move"),
+            Self::AbandonUndo => f.write_str("continue the move with `abandoning_undo`"),
+            Self::OrByHand(first) => write!(f, "{first}; if that is refused, {BY_HAND}"),
+            Self::RecreatePoolOr(other) => write!(
+                f,
+                "create the pool again there, with 0 replicas if you do not need it; or {other}"
+            ),
+            Self::NoWayBack(forward) => write!(
+                f,
+                "a start of the source would end or forget machines, so there is no way back; \
+                 {forward}, or {BY_HAND}"
+            ),
+            Self::GiveUpDestination => f.write_str(GIVE_UP),
+            Self::GiveUpSource => f.write_str(GIVE_UP_SOURCE),
+            Self::GiveUpEither => write!(f, "either {GIVE_UP}; or {GIVE_UP_SOURCE}"),
+            Self::SaveAndGiveUpDestination => {
+                write!(f, "save what you need from etcd on the destination, then {GIVE_UP}")
+            }
+            Self::SaveAndGiveUpSource => {
+                write!(f, "save what you need from etcd on the source, then {GIVE_UP_SOURCE}")
+            }
+            Self::FinishUndoOrGiveUpSource => write!(f, "finish the undo; or {GIVE_UP_SOURCE}"),
+            Self::WriteReleaseBack(images) => {
+                write!(f, "write {images} back, and upgrade after the move")
+            }
+            Self::WriteEncryptionBack => f.write_str(
+                "undo the move, and begin again when the new key is in use; if the cluster was \
+                 paused all the time, you can also write the old value back",
+            ),
+            Self::WriteKeyBack => f.write_str(
+                "etcd is encrypted with this key, so find out who needs the new value, then write \
+                 the old one back; the other side, a bundle or Secret \
+                 kas-secret-encryption-config of the control plane may still have it",
+            ),
+            Self::RestoreTrial(backup) => write!(
+                f,
+                "delete the Lease hcp-runbook on the source, restore {backup} there, and only \
+                 then release the cluster: {BY_HAND}"
+            ),
+            Self::RestoreOnDestination => f.write_str(
+                "delete the Lease hcp-runbook on the destination, restore the newest backup \
+                 there, and continue the move",
+            ),
+            Self::RestoreOnSource => write!(
+                f,
+                "delete the Lease hcp-runbook on the source, scale kube-apiserver up there, \
+                 restore the newest backup, and release the cluster: {BY_HAND}"
+            ),
+            Self::RestoreAnew => f.write_str(ANEW),
+            Self::SaveVolumesAndRestoreAnew => write!(
+                f,
+                "save the volume of each member that does not answer, which may still have the \
+                 data; then {ANEW}"
+            ),
+            Self::UndoRestore => f.write_str("undo it, and plan again if you still need a restore"),
+            Self::CloseRestore => {
+                write!(f, "unpause the cluster and run again to close it, or {ANEW}")
+            }
+        }
+    }
+}

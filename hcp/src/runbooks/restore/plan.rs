@@ -1,0 +1,103 @@
+//! Plans a restore: continues or replaces one that has begun, or else notes the cluster as it is.
+
+use hcp_etcd::backup::Backup;
+
+use super::choice::choose;
+use super::state::{OldData, Phase, RestoreState};
+use super::table::Step;
+use crate::runbooks::decision::{Decision, Site, all_of, refuse, refuse_each};
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::rules::fitness::ESSENTIAL;
+use crate::runbooks::steps::RunState as _;
+use crate::runbooks::view::workloads::{API_SERVER, ETCD, SERVERS};
+
+/// The caller's wish for a restore that has begun.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Unfinished {
+    Continue,
+    Replace,
+}
+
+/// Returns the state in which the restore begins or continues.
+pub(crate) fn plan(
+    found: Option<&RestoreState>,
+    unfinished: Unfinished,
+    named: Option<&Backup>,
+    run: &str,
+    site: Site<'_>,
+) -> Decision<RestoreState> {
+    let uid = &site.reconciliation()?.uid;
+    match found {
+        Some(begun) if begun.has_begun() => {
+            if begun.uid != *uid {
+                refuse(Refusal::ClusterRecreated)
+            } else if unfinished == Unfinished::Replace {
+                let mut state = RestoreState {
+                    backup: choose(site, named)?,
+                    phase: Phase::Forward(Step::ForbidRepairs),
+                    attempts: begun.attempts + 1,
+                    ..begun.clone()
+                };
+                state.stamp(site.now);
+                Ok(state)
+            } else if named.is_some_and(|named| *named != *begun.backup) {
+                refuse(Refusal::RestoreUnfinished { backup: begun.backup.to_string() })
+            } else {
+                Ok(begun.clone())
+            }
+        }
+        Some(earlier) if earlier.is_named && named.is_none() => {
+            if earlier.is_stale(site.now) {
+                // The caller may have forgotten the old run, so no default is safe.
+                return refuse(Refusal::RestoreForgotten {
+                    backup: earlier.backup.to_string(),
+                    since: earlier.since,
+                });
+            }
+            survey(Some(&earlier.backup), run, site)
+        }
+        Some(_) | None => survey(named, run, site),
+    }
+}
+
+fn survey(named: Option<&Backup>, run: &str, site: Site<'_>) -> Decision<RestoreState> {
+    let chosen = choose(site, named);
+    all_of([chosen.clone().map(drop), replicas_are_known(site)])?;
+    let workloads = site.workloads()?;
+    let essential = ESSENTIAL
+        .iter()
+        .filter_map(|name| workloads.deployment(name))
+        .chain(workloads.etcd_workload());
+    let mut state = RestoreState {
+        run: run.to_owned(),
+        uid: site.reconciliation()?.uid.clone(),
+        phase: Phase::Forward(Step::Pause),
+        backup: chosen?,
+        is_named: named.is_some(),
+        since: site.now,
+        revision: 0,
+        replicas: essential.map(|workload| (workload.name.clone(), workload.replicas)).collect(),
+        working: workloads.working(),
+        old: OldData { ready: workloads.ready_members(), ..OldData::default() },
+        api_generation: None,
+        attempts: 0,
+    };
+    state.stamp(site.now);
+    Ok(state)
+}
+
+fn replicas_are_known(site: Site<'_>) -> Decision {
+    let workloads = site.workloads()?;
+    let servers = SERVERS.map(|name| (name, workloads.deployment(name)));
+    let unknown =
+        servers.into_iter().chain([(ETCD, workloads.etcd_workload())]).filter(|(name, found)| {
+            // Some clusters have no API server for OAuth.
+            found.map_or([API_SERVER, ETCD].contains(name), |workload| workload.replicas == 0)
+        });
+    refuse_each(unknown.map(|(name, _)| Refusal::NoReplicas { name }))
+}
+
+/// Returns the generation of etcd's StatefulSet. Every restore changes it.
+pub(super) fn etcd_generation(site: Site<'_>) -> Decision<Option<i64>> {
+    Ok(site.workloads()?.etcd_workload().map(|etcd| etcd.generation))
+}

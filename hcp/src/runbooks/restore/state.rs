@@ -1,0 +1,227 @@
+//! [`RestoreState`]: all that a later process needs, and cannot read from the cluster.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use hcp_core::jiff::{SignedDuration, Timestamp};
+use hcp_etcd::History;
+use hcp_etcd::backup::Backup;
+use hcp_etcd::snapshot::raised_revision;
+
+use super::table::{Guard, RESTORE, Row, Step, UNDO};
+use crate::runbooks::effect::ScriptArguments;
+use crate::runbooks::reason::Remedy;
+use crate::runbooks::rules::fitness::{ESSENTIAL, Needs};
+use crate::runbooks::rules::refill::Refill;
+use crate::runbooks::steps::{RunState, position};
+use crate::runbooks::view::etcd::Health;
+use crate::runbooks::view::workloads::ETCD;
+
+/// The age from which a cluster may have gone on without its unfinished restore.
+pub(super) const STALE_AFTER: SignedDuration = SignedDuration::from_hours(1);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Phase {
+    Forward(Step),
+    Undo { reached: Reached, step: Step },
+}
+
+/// The deepest part of the cluster that a restore may have touched.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reached {
+    /// etcd has run all the time.
+    Servers,
+    /// etcd may have stopped, but has its old data.
+    Etcd,
+    /// Members may have got the data of the backup.
+    Data,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct RestoreState {
+    pub(crate) run: String,
+    /// The UID of the `HostedCluster`.
+    pub(crate) uid: String,
+    pub(crate) phase: Phase,
+    pub(crate) backup: Arc<Backup>,
+    /// `true` if a person has chosen the backup.
+    pub(crate) is_named: bool,
+    /// The time of the plan, and later that of etcd's stop.
+    pub(crate) since: Timestamp,
+    /// The revision at which the restored members start.
+    pub(crate) revision: u64,
+    /// The replicas of each workload before the run.
+    pub(crate) replicas: BTreeMap<String, i32>,
+    /// The Deployments that had a ready pod before the run.
+    pub(crate) working: Vec<String>,
+    pub(crate) old: OldData,
+    /// The generation of `kube-apiserver` after its last stop.
+    pub(crate) api_generation: Option<i64>,
+    /// The number of earlier restores that this one has replaced.
+    pub(crate) attempts: u32,
+}
+
+/// etcd before its stop.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OldData {
+    pub(crate) health: Health,
+    /// The number of ready pods.
+    pub(crate) ready: i32,
+    /// The highest revision that the run has seen.
+    pub(crate) highest: Option<u64>,
+    /// The revision of the last write of a client, if it is known.
+    pub(crate) last_write: Option<u64>,
+    /// The history in the logbook of the automatic repairs.
+    pub(crate) history: History,
+}
+
+/// The end of a step.
+#[derive(Debug)]
+pub(crate) enum Event {
+    /// The step has no values for the journal.
+    Done,
+    OldDataSeen(OldData),
+    ServersStopped {
+        generation: Option<i64>,
+        old: OldData,
+    },
+    EtcdStopped(Timestamp),
+}
+
+impl OldData {
+    pub(super) fn with_health(&self, health: Health) -> Self {
+        Self { health, highest: self.highest.max(health.revision), ..self.clone() }
+    }
+}
+
+impl RestoreState {
+    pub(crate) fn replicas_of(&self, workload: &str) -> i32 {
+        self.replicas.get(workload).copied().unwrap_or(0)
+    }
+
+    /// Returns `true` if the run is past this step, in its present direction.
+    pub(super) fn has_passed(&self, step: Step) -> bool {
+        position(RESTORE, &step) < self.done()
+    }
+
+    pub(super) fn reached(&self) -> Reached {
+        match self.phase {
+            Phase::Undo { reached, .. } => reached,
+            Phase::Forward(_) if self.has_passed(Step::StopEtcd) => Reached::Data,
+            Phase::Forward(Step::StopEtcd) => Reached::Etcd,
+            Phase::Forward(_) => Reached::Servers,
+        }
+    }
+
+    /// Sets the time of the restore, and the revision that follows from it.
+    pub(crate) fn stamp(&mut self, now: Timestamp) {
+        // An earlier restore may have had a clock that was ahead.
+        let latest = self.backup.revision.max(self.revision).max(self.old.highest.unwrap_or(0));
+        self.revision = raised_revision(latest, now);
+        self.since = now;
+    }
+
+    pub(super) fn is_stale(&self, now: Timestamp) -> bool {
+        now.duration_since(self.since).abs() > STALE_AFTER
+    }
+
+    /// Returns `true` if the old data could serve when the API servers were stopped.
+    pub(super) fn had_quorum(&self) -> bool {
+        self.old.health.revision.is_some() || self.old.ready > self.replicas_of(ETCD) / 2
+    }
+
+    /// Returns the state that etcd must have before the API starts.
+    pub(super) fn needs(&self) -> Needs<'_> {
+        match (self.phase, self.old.highest) {
+            (Phase::Forward(_), _) => {
+                Needs { writes: true, ..Needs::data(self.revision, Remedy::RestoreAnew) }
+            }
+            // The undo began before step 3, or etcd did not serve before the run.
+            (Phase::Undo { reached: Reached::Servers, .. }, None) => Needs::default(),
+            (Phase::Undo { .. }, highest) => Needs::data(
+                highest.unwrap_or(self.backup.revision),
+                Remedy::SaveVolumesAndRestoreAnew,
+            ),
+        }
+    }
+
+    /// Returns the state in which the run may end. An undo cannot cure what was broken before.
+    pub(super) fn goal(&self) -> Needs<'_> {
+        let mut goal = self.needs();
+        if !self.is_undo() {
+            goal.members = self.replicas_of(ETCD);
+            goal.deployments
+                .extend(ESSENTIAL.into_iter().filter(|name| self.replicas_of(name) > 0));
+        }
+        if !self.is_undo() || self.had_quorum() {
+            goal.deployments.extend(self.working.iter().map(String::as_str));
+        }
+        goal.writes |= self.old.health.revision.is_some() && !self.old.health.has_alarm;
+        goal
+    }
+
+    pub(super) fn refill(&self) -> Refill {
+        let undo = self.is_undo();
+        let replicas = self.replicas_of(ETCD);
+        // With its old data, a majority can serve, though another member may have lost its volume.
+        let ready = if undo { self.old.ready.min(replicas / 2 + 1) } else { replicas };
+        let directory = format!("{}-{}", self.run, self.attempts);
+        let script = ScriptArguments {
+            directory,
+            backup: self.backup.clone(),
+            revision: self.revision,
+            undo,
+        };
+        Refill { script, replicas, ready }
+    }
+
+    const fn go_to(&mut self, next: Step) {
+        let (Phase::Forward(step) | Phase::Undo { step, .. }) = &mut self.phase;
+        *step = next;
+    }
+}
+
+impl RunState for RestoreState {
+    type Step = Step;
+    type Guard = Guard;
+    type Event = Event;
+
+    const RUNBOOK: &'static str = "restore";
+
+    fn run(&self) -> &str {
+        &self.run
+    }
+
+    fn is_undo(&self) -> bool {
+        matches!(self.phase, Phase::Undo { .. })
+    }
+
+    fn rows(&self) -> &'static [Row] {
+        if self.is_undo() { UNDO } else { RESTORE }
+    }
+
+    fn step(&self) -> Step {
+        let (Phase::Forward(step) | Phase::Undo { step, .. }) = self.phase;
+        step
+    }
+
+    fn finish_step(&mut self, event: Event) {
+        match event {
+            Event::Done => {}
+            Event::OldDataSeen(old) => self.old = old,
+            Event::ServersStopped { generation, old } => {
+                self.api_generation = generation;
+                self.old = old;
+            }
+            // Another restore may have ended since the plan.
+            Event::EtcdStopped(now) => self.stamp(now),
+        }
+        self.go_to(self.rows().get(self.done() + 1).map_or(Step::End, |row| row.step));
+    }
+
+    fn reopen(&mut self) {
+        if self.step() == Step::End {
+            self.go_to(Step::Unpause);
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! The steps of a restore and of its undo, each with its guards.
+
+use self::Guard::{HasData, Paused, RecoveryJobSuspended, ServersStopped};
+use crate::runbooks::steps::{self, row};
+
+pub(crate) type Row = steps::Row<Step, Guard>;
+
+/// A step. An undo takes the same steps, with the old data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    Pause,
+    ForbidRepairs,
+    StopServers,
+    StopEtcd,
+    AddScript,
+    StartEtcd,
+    RemoveScript,
+    AllowRepairs,
+    StartServers,
+    Unpause,
+    /// All steps are done.
+    End,
+}
+
+/// A condition of a step. Somebody may have undone an earlier step, so each attempt checks again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Guard {
+    Paused,
+    RecoveryJobSuspended,
+    ServersStopped,
+    /// etcd serves the data that the API must get.
+    HasData,
+}
+
+const API_DOWN: &[Guard] = &[Paused, RecoveryJobSuspended, ServersStopped];
+
+pub(crate) const RESTORE: &[Row] = &rows("add the restore to etcd's pods", &[Paused, HasData]);
+/// An undo starts the API without the operators, which may be the reason for it.
+pub(super) const UNDO: &[Row] = &rows("give the members their old data back", &[HasData]);
+
+const fn rows(add_script: &'static str, starting: &'static [Guard]) -> [Row; 10] {
+    [
+        row(Step::Pause, "pause the cluster", &[Paused]).until("the operators confirm the pause"),
+        row(
+            Step::ForbidRepairs,
+            "forbid automatic repairs of etcd",
+            &[Paused, RecoveryJobSuspended],
+        )
+        .until("no pod of HyperShift's Job etcd-recovery runs"),
+        row(Step::StopServers, "stop the API servers", API_DOWN).until("all pods have ended"),
+        row(Step::StopEtcd, "stop etcd", API_DOWN).until("all pods have ended"),
+        row(Step::AddScript, add_script, API_DOWN),
+        row(Step::StartEtcd, "start etcd", API_DOWN)
+            .until("every member has put its data in place"),
+        row(Step::RemoveScript, "remove the restore from etcd's pods", API_DOWN)
+            .until("the members serve, and their hashes are equal")
+            .slow(),
+        row(Step::AllowRepairs, "allow automatic repairs of etcd", starting),
+        row(Step::StartServers, "start the API servers", starting)
+            .until("each has its replicas again, and a pod that is ready"),
+        row(Step::Unpause, "unpause the cluster", &[HasData])
+            .until("the operators confirm the end of the pause, and etcd and the Deployments work"),
+    ]
+}

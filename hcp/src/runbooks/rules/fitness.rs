@@ -1,0 +1,107 @@
+//! The one check of a control plane. Runbooks make it in both directions: before they start an API,
+//! remove a side, or report success.
+
+use hcp_etcd::backup::Backup;
+
+use crate::runbooks::decision::{Decision, Next, Site, if_answered, refuse, wait};
+use crate::runbooks::reason::{Refusal, Remedy, Wait};
+use crate::runbooks::view::etcd::Health;
+use crate::runbooks::view::workloads::API_SERVER;
+
+/// The Deployments without which a cluster does not work. The operator reports `Available` before it creates most of them.
+pub(crate) const ESSENTIAL: [&str; 7] = [
+    "kube-controller-manager",
+    "kube-scheduler",
+    "openshift-apiserver",
+    "openshift-oauth-apiserver",
+    "cluster-api",
+    "capi-provider",
+    API_SERVER,
+];
+
+/// The state that a step needs. The default needs nothing.
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct Needs<'a> {
+    /// The lowest revision of etcd, and the remedy if etcd has a lower one.
+    pub(crate) data: Option<(u64, Remedy)>,
+    /// The number of members that must be healthy. Any number but 0 also needs a quorum.
+    pub(crate) members: i32,
+    /// `true` if etcd must have no alarm.
+    pub(crate) writes: bool,
+    /// The Deployments that need a ready pod. The operator may remove or stop those that are not [`ESSENTIAL`].
+    pub(crate) deployments: Vec<&'a str>,
+}
+
+impl Needs<'_> {
+    /// Returns the needs of an API that starts: etcd serves, and has this revision.
+    pub(crate) fn data(revision: u64, remedy: Remedy) -> Self {
+        Self { data: Some((revision, remedy)), members: 1, ..Self::default() }
+    }
+
+    /// Waits for the first need that is not met. Refuses if etcd has lost data.
+    pub(crate) fn are_met(&self, site: Site<'_>) -> Decision {
+        self.are_met_by_etcd(site)?;
+        for name in &self.deployments {
+            let is_down = match site.workloads()?.deployment(name) {
+                Some(deployment) if deployment.replicas > 0 => deployment.ready == 0,
+                _ => ESSENTIAL.contains(name),
+            };
+            if is_down {
+                return wait(Wait::DeploymentDown { side: site.side, name: (*name).to_owned() });
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses where [`are_met`](Self::are_met) would wait.
+    pub(crate) fn are_met_now(&self, site: Site<'_>, remedy: Remedy) -> Decision {
+        match self.are_met(site) {
+            Err(Next::Wait(unmet)) => {
+                let problem = unmet.describe(site.location()).problem;
+                refuse(Refusal::EtcdUnfit { side: site.side, problem, remedy })
+            }
+            other => other,
+        }
+    }
+
+    fn are_met_by_etcd(&self, site: Site<'_>) -> Decision {
+        let Some((least, remedy)) = &self.data else { return Ok(()) };
+        let etcd = site.etcd()?;
+        let Health { revision, has_alarm, healthy } = etcd.health;
+        let table = etcd.table.clone();
+        if revision.is_some_and(|revision| revision < *least) {
+            refuse(Refusal::DataLost { side: site.side, remedy: remedy.clone() })
+        } else if self.writes && has_alarm {
+            wait(Wait::EtcdAlarm { side: site.side, table })
+        } else if revision.is_none() && self.members > 0 {
+            wait(Wait::EtcdDown { side: site.side, table })
+        } else if self.members > healthy.max(1) {
+            // A quorum is enough for 1, whatever else is wrong with its members.
+            wait(Wait::MembersUnhealthy { side: site.side, healthy, members: self.members, table })
+        } else {
+            Ok(())
+        }
+    }
+}
+
+/// Returns the state of etcd. An etcd that cannot be asked counts as one that does not serve.
+pub(crate) fn health(site: Site<'_>) -> Decision<Health> {
+    Ok(if_answered(site.etcd())?.map(|etcd| etcd.health).unwrap_or_default())
+}
+
+/// Refuses if pods are ready, but none answers: this process could not check the data either.
+pub(crate) fn members_are_reachable(site: Site<'_>) -> Decision {
+    let errors: Option<Vec<_>> =
+        site.etcd()?.members.iter().map(|member| member.status.as_ref().err()).collect();
+    match errors.as_deref() {
+        Some([error, ..]) if site.workloads()?.ready_members() > 0 => {
+            refuse(Refusal::EtcdUnreachable { side: site.side, error: String::clone(error) })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns `true` if etcd has lost data between two backups, or has gone back to older ones.
+pub(crate) fn has_lost(older: &Backup, newer: &Backup) -> bool {
+    older.revision > newer.revision || (older.born.is_some() && older.born != newer.born)
+}

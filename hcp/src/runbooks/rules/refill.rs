@@ -1,0 +1,137 @@
+//! Gives all members of an etcd the data of one backup, or their old data back.
+
+use super::fitness::health;
+use super::workloads::{has_ready_pods, scale, states_of, stop_etcd};
+use crate::runbooks::decision::{Decision, Site, refuse, wait};
+use crate::runbooks::effect::{Effect, ScriptArguments};
+use crate::runbooks::reason::{Refusal, Wait};
+use crate::runbooks::view::workloads::{EtcdSet, PodView, Script};
+
+/// The minutes that a pod gets for the script when enough others have run it.
+const STRAGGLER_MINUTES: i64 = 5;
+
+/// The data that the members get.
+pub(crate) struct Refill {
+    pub(crate) script: ScriptArguments,
+    pub(crate) replicas: i32,
+    /// The number of members that must become ready.
+    pub(crate) ready: i32,
+}
+
+impl Refill {
+    /// Stops the pods, and lets each run `restore_member.sh` before it starts its member.
+    pub(crate) fn add_script(&self, site: Site<'_>) -> Decision {
+        let set = etcd_set(site)?;
+        // A member that somebody has started since would keep its data.
+        stop_etcd(site)?;
+        if !self.script.undo {
+            site.apply(Effect::WriteUrl(self.script.backup.clone()))?;
+        }
+        let effect = Effect::AddScript(self.script.clone());
+        // A script that is there may have the arguments of the other direction.
+        if set.has_script { site.apply(effect) } else { site.enforce(&effect) }
+    }
+
+    /// Starts all members with the script. The operator removes it if somebody unpauses the cluster.
+    pub(crate) fn start_with_script(&self, site: Site<'_>) -> Decision {
+        if !etcd_set(site)?.has_script {
+            // One of the members may have joined later, and the script would replace its data.
+            let etcd = health(site)?;
+            let all_serve_new_data = !self.script.undo
+                && etcd.healthy >= self.replicas
+                && etcd.revision >= Some(self.script.revision);
+            if !all_serve_new_data {
+                self.add_script(site)?;
+            }
+        }
+        self.start(site)
+    }
+
+    /// Starts all members, and waits until they hold the same data. With their old data, only the
+    /// pods must be ready.
+    pub(crate) fn start(&self, site: Site<'_>) -> Decision {
+        let set = etcd_set(site)?;
+        self.renew_url(site)?;
+        scale(site, [(&set.workload, self.replicas)])?;
+        has_ready_pods(site, &set.workload, self.ready)?;
+        if self.script.undo {
+            return if set.has_script { self.script_has_run(site) } else { Ok(()) };
+        }
+        let etcd = site.hashed_etcd()?;
+        let table = etcd.table.clone();
+        if let Some(silent) = etcd.members.iter().find(|member| member.status.is_err()) {
+            return wait(Wait::MemberSilent {
+                side: site.side,
+                member: silent.name.clone(),
+                table,
+            });
+        }
+        if !etcd.stores_agree || etcd.health.revision < Some(self.script.revision) {
+            return wait(Wait::StoresDiffer { side: site.side, table });
+        }
+        // When the pods start without the script, etcd has removed the history.
+        if etcd.health.has_alarm && !set.has_script {
+            site.apply(Effect::DisarmAlarms)?;
+            return wait(Wait::AlarmInBackup { side: site.side });
+        }
+        Ok(())
+    }
+
+    /// Starts the pods once more, without the script.
+    pub(crate) fn remove_script(&self, site: Site<'_>) -> Decision {
+        let set = etcd_set(site)?;
+        if set.has_script {
+            // While the script is there, a new pod fills a member that has lost its data since. Such
+            // a member can join only when all start anew: the leader believes that it has more.
+            if set.workload.replicas > 0 {
+                self.renew_url(site)?;
+                self.script_has_run(site)?;
+            }
+            // A rolling update would wait for members that were broken before the run.
+            stop_etcd(site)?;
+            site.enforce(&Effect::RemoveScript)?;
+        }
+        self.start(site)?;
+        site.apply(Effect::DeleteUrl)
+    }
+
+    /// Replaces the URL that an earlier process has given to the script.
+    fn renew_url(&self, site: Site<'_>) -> Decision {
+        if self.script.undo || !etcd_set(site)?.has_script || *site.url_is_fresh()? {
+            return Ok(());
+        }
+        site.apply(Effect::WriteUrl(self.script.backup.clone()))
+    }
+
+    /// Waits for the script in each pod. Pods that are left behind must never be a majority.
+    fn script_has_run(&self, site: Site<'_>) -> Decision {
+        let etcd = &etcd_set(site)?.workload;
+        let count = i32::try_from(etcd.pods.len()).unwrap_or(i32::MAX);
+        if count < etcd.replicas {
+            return wait(Wait::PodsMissing { side: site.side, count, replicas: etcd.replicas });
+        }
+        let (ended, pending): (Vec<_>, Vec<_>) = etcd
+            .pods
+            .iter()
+            .partition(|pod| pod.script == Script::Succeeded && pod.deleted.is_none());
+        let enough = self.ready.max(self.replicas / 2 + 1);
+        let are_enough = i32::try_from(ended.len()).is_ok_and(|ended| ended >= enough);
+        let is_overdue = |pod: &&PodView| {
+            pod.created.is_some_and(|created| {
+                site.now.duration_since(created).as_mins() >= STRAGGLER_MINUTES
+            })
+        };
+        if pending.is_empty() || (are_enough && pending.iter().all(is_overdue)) {
+            return Ok(());
+        }
+        wait(Wait::ScriptRuns { side: site.side, problems: states_of(pending.into_iter()) })
+    }
+}
+
+/// Returns the StatefulSet of etcd. Refuses if it is gone.
+pub(crate) fn etcd_set(site: Site<'_>) -> Decision<&EtcdSet> {
+    site.workloads()?
+        .etcd
+        .as_ref()
+        .map_or_else(|| refuse(Refusal::EtcdGone { side: site.side }), Ok)
+}

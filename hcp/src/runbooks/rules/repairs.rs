@@ -1,0 +1,41 @@
+//! Keeps automatic repairs away from an etcd that a runbook works on.
+
+use crate::runbooks::decision::{Decision, Site, wait};
+use crate::runbooks::effect::Effect;
+use crate::runbooks::reason::Wait;
+use crate::runbooks::view::workloads::RecoveryJob;
+
+/// The beginning of each hands-off annotation that a runbook writes. This is a stored format.
+const RUNBOOK_PREFIX: &str = "a runbook";
+
+/// Suspends HyperShift's Job `etcd-recovery`, which deletes the volumes of members that seem to fail.
+///
+/// A pause does not stop the Job, but keeps the operator from creating another one. The Job is not
+/// deleted, because the operator clears `EtcdRecoveryActive` only when it sees the Job end.
+pub(crate) fn suspend_recovery_job(site: Site<'_>) -> Decision {
+    match site.recovery_job()? {
+        RecoveryJob::Idle => Ok(()),
+        RecoveryJob::Stopping => wait(Wait::RecoveryJobRuns { side: site.side }),
+        RecoveryJob::Active => site.enforce(&Effect::SuspendRecoveryJob),
+    }
+}
+
+/// Forbids automatic repairs. `activity` ends the sentence "a runbook …".
+pub(crate) fn forbid(site: Site<'_>, activity: &str) -> Decision {
+    set_hands_off(site, Some(format!("{RUNBOOK_PREFIX} {activity}")))
+}
+
+/// Allows automatic repairs, unless a person had forbidden them `before` the run.
+pub(crate) fn allow(site: Site<'_>, before: Option<&str>) -> Decision {
+    site.apply(Effect::ResumeRecoveryJob)?;
+    set_hands_off(site, before.map(str::to_owned))
+}
+
+fn set_hands_off(site: Site<'_>, wanted: Option<String>) -> Decision {
+    let found = &site.repairs()?.hands_off;
+    let is_of_person = found.as_ref().is_some_and(|reason| !reason.starts_with(RUNBOOK_PREFIX));
+    if is_of_person || *found == wanted {
+        return Ok(());
+    }
+    site.apply(Effect::SetHandsOff(wanted))
+}

@@ -1,0 +1,85 @@
+//! Checks that a backup fits on the volumes of etcd, before anything is stopped.
+
+use hcp_etcd::backup::Backup;
+
+use crate::runbooks::decision::{Decision, Site, if_answered, refuse, refuse_each};
+use crate::runbooks::reason::Refusal;
+
+/// The size of the write-ahead log with which a restored member starts, in bytes.
+const LOG: u64 = 64_000_000;
+
+/// Returns the free space that a restore needs on each volume, in bytes: for the download, and for the data that are made of it.
+pub(crate) const fn needed_space(backup: &Backup) -> u64 {
+    backup.size.saturating_mul(2).saturating_add(LOG)
+}
+
+/// Refuses if a volume is certainly too small, so a size that cannot be read passes. Data of earlier
+/// restores may also take space there, but cannot be seen from here.
+pub(crate) fn fits_volumes(site: Site<'_>, backup: &Backup) -> Decision {
+    let Some(etcd) = if_answered(site.etcd())? else { return Ok(()) };
+    let Some(claims) = if_answered(site.claims())? else { return Ok(()) };
+    let needed = needed_space(backup);
+    refuse_each(etcd.members.iter().filter_map(|member| {
+        let claim =
+            claims.iter().find(|claim| claim.name.strip_prefix("data-") == Some(&member.name))?;
+        let used = member.status.as_ref().map_or(0, |status| status.db_size);
+        let capacity = bytes(claim.capacity.as_ref()?)
+            .filter(|capacity| *capacity < used.saturating_add(needed))?;
+        let [capacity, used, needed] = [capacity, used, needed].map(|bytes| bytes / 1_000_000);
+        Some(Refusal::SmallVolume {
+            side: site.side,
+            claim: claim.name.clone(),
+            capacity,
+            used,
+            needed,
+        })
+    }))
+}
+
+/// Refuses if the new volumes that a copy of this side's etcd asks for are too small.
+pub(crate) fn fits_template(site: Site<'_>, backup: &Backup) -> Decision {
+    let needed = needed_space(backup);
+    match site.workloads()?.etcd.as_ref().and_then(|set| set.volume_size.as_ref()) {
+        Some(request) if bytes(request).is_some_and(|capacity| capacity < needed) => {
+            refuse(Refusal::SmallTemplate { size: request.clone(), needed: needed / 1_000_000 })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns the number of bytes in a quantity such as `8Gi`, or `None` if it is written in an unusual way.
+fn bytes(quantity: &str) -> Option<u64> {
+    let number = quantity.trim_end_matches(|c: char| c.is_ascii_alphabetic());
+    let unit = match quantity.strip_prefix(number)? {
+        "" => 1,
+        "Ki" => 1 << 10,
+        "Mi" => 1 << 20,
+        "Gi" => 1 << 30,
+        "Ti" => 1 << 40,
+        "k" => 1_000,
+        "M" => 1_000_000,
+        "G" => 1_000_000_000,
+        "T" => 1_000_000_000_000,
+        _ => return None,
+    };
+    number.parse::<u64>().ok()?.checked_mul(unit)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes_of_volumes_are_read_as_kubernetes_writes_them() {
+        for (quantity, expected) in [
+            ("8Gi", Some(8 << 30)),
+            ("8589934592", Some(8 << 30)),
+            ("10G", Some(10_000_000_000)),
+            ("1.5Gi", None),
+            ("8e9", None),
+            ("99999999999Gi", None),
+        ] {
+            assert_eq!(bytes(quantity), expected, "{quantity}");
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Stops and starts Deployments and stateful sets.
+
+use crate::runbooks::decision::{Decision, Site, all_of, refuse_each, wait};
+use crate::runbooks::effect::{Effect, Scale, joined};
+use crate::runbooks::reason::{Refusal, Wait};
+use crate::runbooks::view::workloads::{ETCD, PodView, STATEFUL_SET, Script, Workload};
+
+/// Stops these workloads, and waits until their pods have ended.
+pub(crate) fn stop<'a>(
+    site: Site<'_>,
+    workloads: impl Iterator<Item = &'a Workload> + Clone,
+) -> Decision {
+    keeps_volumes(site, workloads.clone())?;
+    scale(site, workloads.clone().map(|workload| (workload, 0)))?;
+    let running: Vec<_> =
+        workloads.flat_map(|workload| &workload.pods).filter(|pod| !pod.has_ended).collect();
+    if running.is_empty() {
+        return Ok(());
+    }
+    let pods = joined(running.iter().map(|pod| &pod.name));
+    let mut deletions = running.iter().filter_map(|pod| pod.deleted);
+    if deletions.any(|deleted| site.now.duration_since(deleted).as_mins() > 0) {
+        return wait(Wait::PodsDoNotEnd { side: site.side, pods });
+    }
+    wait(Wait::PodsMustEnd { side: site.side, pods })
+}
+
+/// Stops everything in a control plane except for etcd.
+pub(crate) fn stop_control_plane(site: Site<'_>) -> Decision {
+    let workloads = site.workloads()?;
+    stop(site, workloads.others.iter())?;
+    if workloads.server_pods.is_empty() {
+        return Ok(());
+    }
+    wait(Wait::PodsMustEnd { side: site.side, pods: joined(&workloads.server_pods) })
+}
+
+pub(crate) fn stop_etcd(site: Site<'_>) -> Decision {
+    let etcd = site.workloads()?.etcd_workload();
+    if etcd.is_some_and(|etcd| etcd.replicas > 0) {
+        no_claim_is_deleted(site)?;
+    }
+    stop(site, etcd.into_iter())
+}
+
+/// Gives each workload its number of replicas.
+pub(crate) fn scale<'a>(
+    site: Site<'_>,
+    wanted: impl IntoIterator<Item = (&'a Workload, i32)>,
+) -> Decision {
+    let wrong = wanted.into_iter().filter(|(workload, replicas)| workload.replicas != *replicas);
+    let changes = wrong.map(|(workload, replicas)| Scale {
+        kind: workload.kind,
+        name: workload.name.clone(),
+        replicas,
+    });
+    site.enforce(&Effect::Scale(changes.collect()))
+}
+
+/// Starts each workload besides etcd that a runbook has stopped. No operator does this for a
+/// workload that a person has created.
+pub(crate) fn resume_stopped(site: Site<'_>) -> Decision {
+    let workloads = site.workloads()?.others.iter();
+    scale(site, workloads.filter_map(|workload| Some((workload, workload.stopped_replicas?))))
+}
+
+/// Waits until the controller has seen the workload's spec, and `needed` pods are ready.
+pub(crate) fn has_ready_pods(site: Site<'_>, workload: &Workload, needed: i32) -> Decision {
+    let Workload { replicas, ready, .. } = *workload;
+    if workload.observed_generation >= workload.generation {
+        if ready >= needed {
+            // Runbooks change only the pods of etcd. Another rollout may have been stuck before.
+            // If a majority is enough, the pod on a dead node must not count.
+            let needs_update =
+                workload.name == ETCD && needed >= replicas && workload.updated < replicas;
+            return if needs_update {
+                wait(Wait::PodsOutdated { side: site.side })
+            } else {
+                Ok(())
+            };
+        }
+        // A StatefulSet replaces one pod after the other, and none gets ready without a quorum.
+        // So a repaired template would never reach the pods.
+        let stuck = workload
+            .pods
+            .iter()
+            .filter(|pod| pod.is_outdated && pod.deleted.is_none() && pod.failure.is_some());
+        site.apply_all(
+            stuck.map(|pod| Effect::DeletePod { name: pod.name.clone(), uid: pod.uid.clone() }),
+        )?;
+    }
+    if let Some(pod) = workload.pods.iter().find(|pod| pod.script == Script::DistrustsStore) {
+        return wait(Wait::DownloadUntrusted { side: site.side, pod: pod.name.clone() });
+    }
+    let problems = states_of(workload.pods.iter().filter(|pod| !pod.is_ready));
+    wait(Wait::PodsNotReady {
+        side: site.side,
+        name: workload.name.clone(),
+        ready,
+        replicas,
+        problems,
+    })
+}
+
+/// Describes pods, as the end of a sentence.
+pub(crate) fn states_of<'a>(pods: impl Iterator<Item = &'a PodView>) -> String {
+    let describe = |pod: &PodView| {
+        let state = if pod.is_ready { "is ready" } else { "is not ready" };
+        format!("{} {}", pod.name, pod.failure.as_deref().unwrap_or(state))
+    };
+    let states: Vec<_> = pods.map(describe).collect();
+    if states.is_empty() { String::new() } else { format!(": {}", states.join("; ")) }
+}
+
+/// Refuses if a backup lacks a part of the data, if a stop would delete volumes, or if some members
+/// would not start again.
+pub(crate) fn etcd_can_restart(site: Site<'_>) -> Decision {
+    let workloads = site.workloads()?;
+    let shards = workloads
+        .others
+        .iter()
+        .filter(|set| set.kind == STATEFUL_SET && set.name.starts_with("etcd-"));
+    // The new cluster has the members of the template, and needs one pod for each.
+    let scaled = workloads.etcd.as_ref().and_then(|set| {
+        let replicas = set.workload.replicas;
+        let members = set.members.filter(|members| replicas > 0 && replicas != *members)?;
+        Some(Refusal::EtcdScaled { side: site.side, replicas, members })
+    });
+    all_of([
+        keeps_volumes(site, workloads.others.iter().chain(workloads.etcd_workload())),
+        refuse_each(scaled),
+        // Without a quorum, the rollout cannot end, and a stop loses nothing.
+        none_rolls_out(
+            site,
+            workloads.etcd_workload().filter(|etcd| etcd.ready > etcd.replicas / 2),
+        ),
+        no_claim_is_deleted(site),
+        refuse_each(
+            shards.map(|shard| Refusal::EtcdSharded { side: site.side, name: shard.name.clone() }),
+        ),
+    ])
+}
+
+/// Refuses if a workload that works has pods of an earlier template. After a stop, only new pods
+/// would start, and they may not work.
+pub(crate) fn none_rolls_out<'a>(
+    site: Site<'_>,
+    workloads: impl IntoIterator<Item = &'a Workload>,
+) -> Decision {
+    let rolling = workloads
+        .into_iter()
+        .filter(|workload| workload.ready > 0 && workload.updated < workload.existing);
+    refuse_each(rolling.map(|workload| Refusal::WorkloadRollsOut {
+        side: site.side,
+        kind: workload.kind,
+        name: workload.name.clone(),
+    }))
+}
+
+/// Refuses if Kubernetes would delete the volumes of a workload when its pods are stopped.
+pub(crate) fn keeps_volumes<'a>(
+    site: Site<'_>,
+    workloads: impl Iterator<Item = &'a Workload>,
+) -> Decision {
+    let volatile = workloads.filter(|workload| workload.deletes_volumes);
+    refuse_each(
+        volatile.map(|set| Refusal::VolatileVolumes { side: site.side, name: set.name.clone() }),
+    )
+}
+
+/// Refuses if a claim of etcd is being deleted. Kubernetes removes the volume when its pod stops.
+pub(crate) fn no_claim_is_deleted(site: Site<'_>) -> Decision {
+    let deleted = site.claims()?.iter().filter(|claim| claim.is_deleted);
+    refuse_each(
+        deleted.map(|claim| Refusal::ClaimDeleted { side: site.side, claim: claim.name.clone() }),
+    )
+}

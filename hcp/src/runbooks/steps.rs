@@ -1,0 +1,153 @@
+//! The table of a runbook's steps, and the position of a run in it.
+
+use std::fmt;
+use std::time::Duration;
+
+use serde::Serialize;
+
+use super::reason::Reason;
+use super::timing::{ATTEMPT_TIMEOUT, STEP_TIMEOUT};
+
+/// One step in the table of a runbook.
+pub(crate) struct Row<Step, Guard: 'static> {
+    pub(crate) step: Step,
+    pub(crate) name: &'static str,
+    /// The check that ends the step, as the plan shows it.
+    pub(crate) goal: Option<&'static str>,
+    /// The conditions that each attempt checks or brings about first, in this order.
+    pub(crate) guards: &'static [Guard],
+    /// The time for one attempt.
+    pub(crate) timeout: Duration,
+}
+
+pub(crate) const fn row<Step, Guard>(
+    step: Step,
+    name: &'static str,
+    guards: &'static [Guard],
+) -> Row<Step, Guard> {
+    Row { step, name, goal: None, guards, timeout: ATTEMPT_TIMEOUT }
+}
+
+impl<Step, Guard> Row<Step, Guard> {
+    pub(crate) const fn until(mut self, goal: &'static str) -> Self {
+        self.goal = Some(goal);
+        self
+    }
+
+    /// Marks a step that reads or writes everything at once, or may defragment etcd.
+    pub(crate) const fn slow(mut self) -> Self {
+        self.timeout = STEP_TIMEOUT;
+        self
+    }
+}
+
+/// The state of a run, as the engine and the journal need it.
+pub(crate) trait RunState: Clone + Send + Sync {
+    type Step: Copy + PartialEq + Sync + 'static;
+    type Guard: Sync + 'static;
+    /// The end of a step, with the values that it has found.
+    type Event: Send;
+
+    /// The name of the runbook, such as `move`.
+    const RUNBOOK: &'static str;
+
+    /// Returns the id that marks everything that the run makes.
+    fn run(&self) -> &str;
+    fn is_undo(&self) -> bool;
+    /// Returns the steps in the present direction.
+    fn rows(&self) -> &'static [Row<Self::Step, Self::Guard>];
+    /// Returns the step that comes next. At the end of the run, this step has no row.
+    fn step(&self) -> Self::Step;
+    /// Notes the values of a finished step, and goes to the next one.
+    fn finish_step(&mut self, event: Self::Event);
+    /// Goes from the end back to the last step, because success needs a new look at the cluster.
+    fn reopen(&mut self);
+
+    /// Returns the number of finished steps.
+    fn done(&self) -> usize {
+        position(self.rows(), &self.step())
+    }
+
+    fn row(&self) -> Option<&'static Row<Self::Step, Self::Guard>> {
+        self.rows().get(self.done())
+    }
+
+    /// Returns `true` if the run may have done more than pause the cluster.
+    fn has_begun(&self) -> bool {
+        self.is_undo() || self.done() > 0
+    }
+
+    fn listing(&self) -> Steps {
+        let done = self.done();
+        let steps = self.rows().iter().enumerate().map(|(index, row)| PlannedStep {
+            number: index + 1,
+            name: row.name,
+            goal: row.goal,
+            is_done: index < done,
+        });
+        Steps { steps: steps.collect() }
+    }
+}
+
+/// Returns the index of a step, or the number of rows if it has none.
+pub(crate) fn position<Step: PartialEq, Guard>(rows: &[Row<Step, Guard>], step: &Step) -> usize {
+    rows.iter().position(|row| row.step == *step).unwrap_or(rows.len())
+}
+
+/// The steps of a run or of its undo. Prints as a numbered list.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Steps {
+    /// The steps in their order.
+    pub steps: Vec<PlannedStep>,
+}
+
+/// One of the [`Steps`].
+#[non_exhaustive]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct PlannedStep {
+    /// The number that [`Progress`] reports, from 1.
+    pub number: usize,
+    /// The name that [`Progress`] reports.
+    pub name: &'static str,
+    /// The check that ends the step.
+    pub goal: Option<&'static str>,
+    /// `true` if the run is past this step.
+    pub is_done: bool,
+}
+
+impl fmt::Display for Steps {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for PlannedStep { number, name, goal, is_done } in &self.steps {
+            writeln!(f, "  {number}. {name}{}", if *is_done { " (done)" } else { "" })?;
+            if let Some(goal) = goal {
+                writeln!(f, "       until {goal}")?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The state of a step.
+#[non_exhaustive]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Progress<'a> {
+    /// The step, such as "stop the API servers".
+    pub step: &'static str,
+    /// The number of the step, from 1.
+    pub number: usize,
+    /// The number of steps.
+    pub of: usize,
+    /// The part of the goal that is missing, or `None` once the step is done.
+    pub missing: Option<&'a str>,
+
+    /// The same as `missing`, as a value.
+    pub reason: Option<&'a Reason>,
+}
+
+impl fmt::Display for Progress<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { step, number, of, missing, .. } = self;
+        write!(f, "[{number}/{of}] {step}: {}", missing.unwrap_or("done"))
+    }
+}

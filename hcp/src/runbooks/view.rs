@@ -1,0 +1,9 @@
+//! The objects of a management cluster as plain data. A view has no client and no secret value.
+
+pub(crate) mod etcd;
+pub(crate) mod heartbeats;
+pub(crate) mod machines;
+pub(crate) mod object;
+pub(crate) mod roots;
+pub(crate) mod settings;
+pub(crate) mod workloads;

@@ -1,0 +1,294 @@
+//! The roots of a hosted cluster: its `HostedCluster` and its node pools.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use hcp_core::conditions::names::hosted_cluster_conditions::AVAILABLE;
+use hcp_core::conditions::names::node_pool_conditions::{
+    UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE, UPDATING_VERSION,
+};
+use hcp_core::jiff::Timestamp;
+use hcp_core::pause::{MARKER_ANNOTATION, Marker, ObservedNodePool};
+use hcp_core::version::ReleaseVersion;
+use kube::ResourceExt as _;
+use kube::api::DynamicObject;
+use serde_json::{Value, json};
+
+use super::object::{Collection, Meta, Object, condition, is_true, items, text};
+use crate::run_id::run_of;
+
+/// The pause of the copies on the destination. No person sets such a time, so a run can tell the
+/// pause of a person from its own.
+pub(crate) const COPY_PAUSED_UNTIL: &str = "2100-01-01T00:00:00Z";
+/// The fields of a `HostedCluster` and a node pool that refer to `ConfigMaps`.
+const MAP_FIELDS: [&str; 9] = [
+    "additionalTrustBundle",
+    "additionalTrustedCA",
+    "ca",
+    "clientCA",
+    "config",
+    "issuerCertificateAuthority",
+    "oauthMetadata",
+    "trustedCA",
+    "tuningConfig",
+];
+
+/// The roots on one side.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Roots {
+    pub(crate) cluster: Option<Cluster>,
+    pub(crate) pools: Vec<Pool>,
+}
+
+/// The values that a `HostedCluster` and a node pool both have.
+#[derive(Clone, Debug)]
+pub(crate) struct Root {
+    pub(crate) meta: Meta,
+    pub(crate) paused_until: Option<String>,
+    pub(crate) run_pause: Option<RunPause>,
+    /// The kinds and names of the Secrets and ConfigMaps that the spec may refer to.
+    pub(crate) named_in_spec: Vec<(&'static str, String)>,
+    /// The same for the status. The operator writes these objects.
+    pub(crate) named_in_status: Vec<(&'static str, String)>,
+}
+
+/// The marker of a runbook's pause.
+#[derive(Clone, Debug)]
+pub(crate) struct RunPause {
+    pub(crate) run: String,
+    /// `pausedUntil` before the run.
+    pub(crate) original: Option<String>,
+}
+
+/// A `HostedCluster`.
+#[derive(Clone, Debug)]
+pub(crate) struct Cluster {
+    pub(crate) root: Root,
+    /// `spec.infraID`, which only this cluster and its copy have.
+    pub(crate) infra_id: Option<String>,
+    pub(crate) openshift_id: Option<String>,
+    pub(crate) platform: String,
+    /// `true` if virtual machines of KubeVirt run on a third cluster.
+    pub(crate) has_external_infra: bool,
+    /// The published services whose address depends on the management cluster.
+    pub(crate) unnamed_services: Vec<String>,
+    /// The release images in the spec, joined with ` and `.
+    pub(crate) releases: String,
+    /// The version in the tag of the release image.
+    pub(crate) wanted_version: Option<String>,
+    /// The installed releases, the newest first.
+    pub(crate) history: Vec<Installation>,
+    /// `spec.secretEncryption`.
+    pub(crate) encryption: Value,
+    /// The Secrets with the encryption keys.
+    pub(crate) key_names: BTreeSet<String>,
+    /// `true` if etcd may hold data under a key that the spec does not name.
+    pub(crate) is_rotating: bool,
+    pub(crate) availability: Availability,
+}
+
+/// An entry in the history of a cluster's versions.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Installation {
+    /// Empty until the operator has read the image.
+    pub(crate) version: String,
+    pub(crate) image: Option<String>,
+    pub(crate) is_complete: bool,
+}
+
+/// The condition `Available`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Availability {
+    Unreported,
+    Unavailable(String),
+    Available,
+}
+
+/// A `NodePool`.
+#[derive(Clone, Debug)]
+pub(crate) struct Pool {
+    pub(crate) root: Root,
+    pub(crate) replicas: Option<i64>,
+    pub(crate) autoscaling_min: Option<i64>,
+    pub(crate) ready_nodes: i64,
+    pub(crate) has_version: bool,
+    pub(crate) is_updating: bool,
+    /// The condition at which the operator stops.
+    pub(crate) blocked_by: Option<String>,
+}
+
+/// The state of the operators' work on a cluster.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Reconciliation {
+    /// The UID of the `HostedCluster`.
+    pub(crate) uid: String,
+    pub(crate) is_paused: bool,
+    /// The condition at which the operator stops.
+    pub(crate) blocked_by: Option<String>,
+}
+
+impl Roots {
+    /// Returns the pools, then the cluster.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Root> + Clone {
+        let pools = self.pools.iter().map(|pool| &pool.root);
+        pools.chain(self.cluster.as_ref().map(|cluster| &cluster.root))
+    }
+
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.cluster.is_none() && self.pools.is_empty()
+    }
+}
+
+impl Root {
+    pub(crate) fn pause_of(&self, run: &str) -> Option<&RunPause> {
+        self.run_pause.as_ref().filter(|pause| pause.run == run)
+    }
+
+    /// Returns `pausedUntil` as it is without the pause of this run.
+    pub(crate) fn paused_before(&self, run: &str) -> Option<&str> {
+        self.pause_of(run).map_or(&self.paused_until, |pause| &pause.original).as_deref()
+    }
+
+    /// Returns `true` if anybody but this run has paused the object.
+    pub(crate) fn is_paused_by_other(&self, run: &str, now: Timestamp) -> bool {
+        self.paused_before(run).is_some_and(|until| {
+            until != "false" && !until.parse().is_ok_and(|end: Timestamp| end <= now)
+        })
+    }
+
+    pub(crate) fn is_paused_copy(&self) -> bool {
+        self.paused_until.as_deref() == Some(COPY_PAUSED_UNTIL)
+    }
+}
+
+impl Object for Root {
+    fn read(collection: &Arc<Collection>, object: &DynamicObject) -> Self {
+        let named_in = |part| {
+            let of_kind = |kind| {
+                references(&object.data[part], kind).into_iter().map(move |name| (kind, name))
+            };
+            of_kind("Secret").chain(of_kind("ConfigMap")).collect()
+        };
+        let run_pause = object.annotations().get(MARKER_ANNOTATION).and_then(|marker| {
+            let marker = Marker::parse(marker).ok()?;
+            Some(RunPause {
+                run: run_of(marker.owner.as_str())?.to_owned(),
+                original: marker.original,
+            })
+        });
+        Self {
+            meta: Meta::read(collection, object),
+            paused_until: text(&object.data["spec"]["pausedUntil"]),
+            run_pause,
+            named_in_spec: named_in("spec"),
+            named_in_status: named_in("status"),
+        }
+    }
+
+    fn meta(&self) -> &Meta {
+        &self.meta
+    }
+}
+
+impl Object for Cluster {
+    fn read(collection: &Arc<Collection>, object: &DynamicObject) -> Self {
+        let spec = &object.data["spec"];
+        let status = &object.data["status"];
+        let images = ["release", "controlPlaneRelease"].map(|field| spec[field]["image"].as_str());
+        let history = items(&status["version"]["history"]).iter().map(|entry| Installation {
+            version: text(&entry["version"]).unwrap_or_default(),
+            image: text(&entry["image"]),
+            is_complete: entry["state"] == "Completed",
+        });
+        let encryption = &spec["secretEncryption"];
+        let active_key = references(&status["secretEncryption"]["activeKey"], "Secret");
+        Self {
+            root: Root::read(collection, object),
+            infra_id: text(&spec["infraID"]),
+            openshift_id: text(&spec["clusterID"]),
+            platform: text(&spec["platform"]["type"]).unwrap_or_default(),
+            has_external_infra:
+                spec["platform"]["kubevirt"]["credentials"]["infraKubeConfigSecret"].is_object(),
+            unnamed_services: unnamed_services(spec),
+            releases: images.into_iter().flatten().collect::<Vec<_>>().join(" and "),
+            wanted_version: images[0]
+                .and_then(ReleaseVersion::of_image)
+                .map(|version| version.to_string()),
+            history: history.collect(),
+            encryption: encryption.clone(),
+            key_names: references(&encryption["aescbc"], "Secret"),
+            is_rotating: status["secretEncryption"]["targetKey"].is_object()
+                || !active_key.is_subset(&references(encryption, "Secret")),
+            availability: match condition(object, AVAILABLE) {
+                None => Availability::Unreported,
+                Some(found) if found["status"] == "True" => Availability::Available,
+                Some(found) => {
+                    Availability::Unavailable(text(&found["message"]).unwrap_or_default())
+                }
+            },
+        }
+    }
+
+    fn meta(&self) -> &Meta {
+        &self.root.meta
+    }
+}
+
+impl Object for Pool {
+    fn read(collection: &Arc<Collection>, object: &DynamicObject) -> Self {
+        let updates = [UPDATING_VERSION, UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE];
+        let observed = ObservedNodePool::from_json(&json!(object)).ok();
+        Self {
+            root: Root::read(collection, object),
+            replicas: object.data["spec"]["replicas"].as_i64(),
+            autoscaling_min: object.data["spec"]["autoScaling"]["min"].as_i64(),
+            ready_nodes: object.data["status"]["replicas"].as_i64().unwrap_or(0),
+            has_version: object.data["status"]["version"].is_string(),
+            is_updating: updates.iter().any(|kind| is_true(object, kind)),
+            blocked_by: observed.and_then(|pool| Some(pool.blocked_by()?.to_string())),
+        }
+    }
+
+    fn meta(&self) -> &Meta {
+        &self.root.meta
+    }
+}
+
+fn unnamed_services(spec: &Value) -> Vec<String> {
+    let access = spec["platform"]["aws"]["endpointAccess"].as_str();
+    let is_private = matches!(access, Some("Private" | "PublicAndPrivate"));
+    let unnamed = items(&spec["services"]).iter().filter(|service| {
+        let strategy = &service["servicePublishingStrategy"];
+        let is_for_users = matches!(service["service"].as_str(), Some("APIServer" | "OAuthServer"));
+        match strategy["type"].as_str() {
+            // HyperShift ignores these services, and spec.services cannot be changed.
+            _ if matches!(service["service"].as_str(), Some("OVNSbDb" | "OIDC")) => false,
+            // Nodes find these routes under `NAME.hypershift.local`, on any management cluster.
+            Some("Route") if is_private && !is_for_users => false,
+            Some("Route") => !strategy["route"]["hostname"].is_string(),
+            Some("LoadBalancer") => !strategy["loadBalancer"]["hostname"].is_string(),
+            Some("NodePort") => true,
+            _ => false,
+        }
+    });
+    unnamed.map(|service| text(&service["service"]).unwrap_or_default()).collect()
+}
+
+/// Returns the names of the Secrets or `ConfigMaps` that a spec may refer to, as in `pullSecret: {name: …}`. An unknown field counts for both kinds.
+pub(crate) fn references(spec: &Value, kind: &str) -> BTreeSet<String> {
+    let may_refer = |field: &str| match kind {
+        "Secret" => !MAP_FIELDS.contains(&field),
+        _ => !field.ends_with("Secret") && !field.ends_with("Key"),
+    };
+    match spec {
+        Value::Object(members) => {
+            // An object with a type, such as an identity provider, has a name of its own.
+            let name = members.get("name").filter(|_| !members.contains_key("type"));
+            let name = name.and_then(Value::as_str).map(str::to_owned);
+            let fields = members.iter().filter(|(field, _)| may_refer(field));
+            fields.flat_map(|(_, value)| references(value, kind)).chain(name).collect()
+        }
+        Value::Array(items) => items.iter().flat_map(|item| references(item, kind)).collect(),
+        _ => BTreeSet::new(),
+    }
+}

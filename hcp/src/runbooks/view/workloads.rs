@@ -1,0 +1,297 @@
+//! The Deployments and stateful sets of a control plane, with their pods and claims.
+
+use hcp_core::jiff::Timestamp;
+use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Pod};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use kube::ResourceExt as _;
+use kube::api::DynamicObject;
+use kube::core::{Selector, SelectorExt as _};
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::object::{items, text};
+
+pub(crate) const DEPLOYMENT: &str = "Deployment";
+pub(crate) const STATEFUL_SET: &str = "StatefulSet";
+pub(crate) const ETCD: &str = "etcd";
+pub(crate) const RECOVERY_JOB: &str = "etcd-recovery";
+/// The Deployment through which all writes of clients come.
+pub(crate) const API_SERVER: &str = "kube-apiserver";
+/// Everything that writes to etcd.
+pub(crate) const SERVERS: [&str; 3] =
+    [API_SERVER, "openshift-apiserver", "openshift-oauth-apiserver"];
+/// The name of the Secret, the volume and the init container that give a member its data.
+pub(crate) const RESTORE: &str = "hcp-restore";
+/// The annotation with the number of replicas that a workload had before a runbook stopped it.
+pub(crate) const STOPPED_REPLICAS: &str = "hcp/stopped-replicas";
+
+/// Everything that runs in a control plane.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Workloads {
+    pub(crate) etcd: Option<EtcdSet>,
+    pub(crate) others: Vec<Workload>,
+    /// The running pods of API servers. They may outlive their Deployment.
+    pub(crate) server_pods: Vec<String>,
+}
+
+/// A Deployment or a StatefulSet.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Workload {
+    pub(crate) kind: &'static str,
+    pub(crate) name: String,
+    pub(crate) is_deleted: bool,
+    /// A number that changes with each start and stop.
+    pub(crate) generation: i64,
+    pub(crate) observed_generation: i64,
+    pub(crate) replicas: i32,
+    /// The number of pods in the status, of any template.
+    pub(crate) existing: i32,
+    pub(crate) updated: i32,
+    pub(crate) ready: i32,
+    /// The earlier number of replicas, if a runbook has stopped the workload.
+    pub(crate) stopped_replicas: Option<i32>,
+    /// `true` if Kubernetes deletes the volumes when the pods are stopped.
+    pub(crate) deletes_volumes: bool,
+    pub(crate) pods: Vec<PodView>,
+}
+
+/// The StatefulSet of etcd.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct EtcdSet {
+    pub(crate) workload: Workload,
+    /// `true` if the template has the restore script.
+    pub(crate) has_script: bool,
+    /// The number of members in the template's initial cluster.
+    pub(crate) members: Option<i32>,
+    pub(crate) volume_size: Option<String>,
+    pub(crate) storage_classes: Vec<String>,
+}
+
+/// A pod of a workload.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PodView {
+    pub(crate) name: String,
+    pub(crate) uid: String,
+    pub(crate) created: Option<Timestamp>,
+    pub(crate) deleted: Option<Timestamp>,
+    /// `true` for an evicted pod, which nobody deletes.
+    pub(crate) has_ended: bool,
+    pub(crate) is_ready: bool,
+    /// The reason that Kubernetes gives for a pod that is not ready.
+    pub(crate) failure: Option<String>,
+    /// `true` if a new pod of the StatefulSet would get another template.
+    pub(crate) is_outdated: bool,
+    pub(crate) script: Script,
+}
+
+/// The state of the restore script in a pod.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) enum Script {
+    #[default]
+    Pending,
+    DistrustsStore,
+    Succeeded,
+}
+
+/// The claim of a member of etcd.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Claim {
+    pub(crate) name: String,
+    pub(crate) is_deleted: bool,
+    pub(crate) capacity: Option<String>,
+}
+
+/// The state of HyperShift's Job `etcd-recovery`.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) enum RecoveryJob {
+    /// The Job is missing, has ended or is suspended, and has no pod.
+    #[default]
+    Idle,
+    Stopping,
+    Active,
+}
+
+impl Workloads {
+    pub(crate) fn read(
+        deployments: &[DynamicObject],
+        sets: &[DynamicObject],
+        pods: &[Pod],
+    ) -> Self {
+        let (etcd, sets): (Vec<_>, Vec<_>) = sets.iter().partition(|set| set.name_any() == ETCD);
+        let sets = sets.into_iter().map(|set| Workload::read(STATEFUL_SET, set, pods));
+        let deployments = deployments.iter().map(|object| Workload::read(DEPLOYMENT, object, pods));
+        let is_server = |pod: &&Pod| {
+            runs(pod) && pod.labels().get("app").is_some_and(|app| SERVERS.contains(&app.as_str()))
+        };
+        Self {
+            etcd: etcd.first().map(|set| EtcdSet::read(set, pods)),
+            others: deployments.chain(sets).collect(),
+            server_pods: pods.iter().filter(is_server).map(Pod::name_any).collect(),
+        }
+    }
+
+    pub(crate) fn deployments(&self) -> impl Iterator<Item = &Workload> {
+        self.others.iter().filter(|workload| workload.kind == DEPLOYMENT)
+    }
+
+    pub(crate) fn deployment(&self, name: &str) -> Option<&Workload> {
+        self.others.iter().find(|workload| workload.name == name && workload.kind == DEPLOYMENT)
+    }
+
+    pub(crate) fn servers(&self) -> Vec<&Workload> {
+        SERVERS.iter().filter_map(|name| self.deployment(name)).collect()
+    }
+
+    /// Returns the names of the Deployments that have a ready pod.
+    pub(crate) fn working(&self) -> Vec<String> {
+        let working = self.deployments().filter(|deployment| deployment.ready > 0);
+        working.map(|deployment| deployment.name.clone()).collect()
+    }
+
+    /// Returns `true` if the Deployment of the API server asks for pods.
+    pub(crate) fn wants_api(&self) -> bool {
+        self.deployment(API_SERVER).is_some_and(|server| server.replicas > 0)
+    }
+
+    pub(crate) fn serves_api(&self) -> bool {
+        self.deployment(API_SERVER).is_some_and(|server| server.ready > 0)
+    }
+
+    /// Returns the generation of the API server, or `None` if its Deployment is missing.
+    pub(crate) fn api_generation(&self) -> Option<i64> {
+        self.deployment(API_SERVER).map(|server| server.generation)
+    }
+
+    pub(crate) fn etcd_workload(&self) -> Option<&Workload> {
+        self.etcd.as_ref().map(|set| &set.workload)
+    }
+
+    pub(crate) fn ready_members(&self) -> i32 {
+        self.etcd_workload().map_or(0, |etcd| etcd.ready)
+    }
+}
+
+impl Workload {
+    /// Reads a workload, and finds its own among all `pods` of the namespace.
+    pub(crate) fn read(kind: &'static str, object: &DynamicObject, pods: &[Pod]) -> Self {
+        let spec = &object.data["spec"];
+        let status = &object.data["status"];
+        let count = |value: &Value| value.as_i64().and_then(|count| i32::try_from(count).ok());
+        let replicas = count(&spec["replicas"]).unwrap_or(1);
+        let stopped = object.annotations().get(STOPPED_REPLICAS).filter(|_| replicas == 0);
+        let selector = LabelSelector::deserialize(&spec["selector"]).ok();
+        let selector =
+            selector.and_then(|labels| Selector::try_from(labels).ok()).unwrap_or_default();
+        let pods = pods.iter().filter(|pod| selector.matches(pod.labels()));
+        let partition = count(&spec["updateStrategy"]["rollingUpdate"]["partition"]).unwrap_or(0);
+        let newest = status["updateRevision"].as_str().filter(|_| partition == 0);
+        Self {
+            kind,
+            name: object.name_any(),
+            is_deleted: object.metadata.deletion_timestamp.is_some(),
+            generation: object.metadata.generation.unwrap_or(0),
+            observed_generation: status["observedGeneration"].as_i64().unwrap_or(0),
+            replicas,
+            existing: count(&status["replicas"]).unwrap_or(0),
+            updated: count(&status["updatedReplicas"]).unwrap_or(0),
+            ready: count(&status["readyReplicas"]).unwrap_or(0),
+            stopped_replicas: stopped.and_then(|before| before.parse().ok()),
+            deletes_volumes: spec["persistentVolumeClaimRetentionPolicy"]["whenScaled"] == "Delete",
+            pods: pods.map(|pod| PodView::read(pod, newest)).collect(),
+        }
+    }
+}
+
+impl EtcdSet {
+    fn read(set: &DynamicObject, pods: &[Pod]) -> Self {
+        let template = &set.data["spec"]["template"]["spec"];
+        let mut variables =
+            items(&template["containers"]).iter().flat_map(|container| items(&container["env"]));
+        let members = variables.find(|variable| {
+            variable["name"].as_str().is_some_and(|name| name.ends_with("INITIAL_CLUSTER"))
+        });
+        let claims = &set.data["spec"]["volumeClaimTemplates"];
+        Self {
+            workload: Workload::read(STATEFUL_SET, set, pods),
+            has_script: items(&template["initContainers"])
+                .iter()
+                .any(|container| container["name"] == RESTORE),
+            members: members
+                .and_then(|list| list["value"].as_str()?.split(',').count().try_into().ok()),
+            volume_size: text(&claims[0]["spec"]["resources"]["requests"]["storage"]),
+            storage_classes: items(claims)
+                .iter()
+                .filter_map(|claim| text(&claim["spec"]["storageClassName"]))
+                .collect(),
+        }
+    }
+}
+
+impl PodView {
+    fn read(pod: &Pod, newest_template: Option<&str>) -> Self {
+        let template = pod.labels().get("controller-revision-hash");
+        let script = containers(pod).find(|container| container.name == RESTORE);
+        let exit = script.and_then(|script| script.state.as_ref()?.terminated.as_ref());
+        let earlier_exit =
+            script.and_then(|script| script.last_state.as_ref()?.terminated.as_ref());
+        Self {
+            name: pod.name_any(),
+            uid: pod.uid().unwrap_or_default(),
+            created: pod.creation_timestamp().map(|time| time.0),
+            deleted: pod.metadata.deletion_timestamp.as_ref().map(|time| time.0),
+            has_ended: !runs(pod),
+            is_ready: is_ready(pod),
+            failure: failure(pod),
+            is_outdated: template.zip(newest_template).is_some_and(|(own, newest)| own != newest),
+            script: if exit.is_some_and(|exit| exit.exit_code == 0) {
+                Script::Succeeded
+            } else if exit.or(earlier_exit).is_some_and(distrusts_store) {
+                Script::DistrustsStore
+            } else {
+                Script::Pending
+            },
+        }
+    }
+}
+
+/// Returns `true` for the exit codes with which `curl` rejects a certificate authority.
+pub(crate) const fn distrusts_store(exit: &ContainerStateTerminated) -> bool {
+    matches!(exit.exit_code, 60 | 77)
+}
+
+/// Returns the reason that Kubernetes gives for a pod that is not ready.
+pub(crate) fn failure(pod: &Pod) -> Option<String> {
+    let status = pod.status.as_ref().filter(|_| !is_ready(pod))?;
+    let failed = containers(pod).find_map(|container| {
+        let last = container.last_state.as_ref()?.terminated.as_ref()?;
+        let message = last.message.as_deref().unwrap_or_default().trim_end();
+        let message = message.lines().last().unwrap_or("no message");
+        Some(format!("container {} failed: {message}", container.name))
+    });
+    // Kubernetes says here why it cannot pull an image, or find a node.
+    failed.or_else(|| {
+        let waiting = containers(pod)
+            .find_map(|container| container.state.as_ref()?.waiting.as_ref()?.message.as_ref());
+        let unplaced =
+            status.conditions.iter().flatten().find(|condition| condition.type_ == "PodScheduled");
+        Some(format!("waits: {}", waiting.or_else(|| unplaced?.message.as_ref())?))
+    })
+}
+
+/// Returns `false` for a pod that has ended.
+pub(crate) fn runs(pod: &Pod) -> bool {
+    let phase = pod.status.as_ref().and_then(|status| status.phase.as_deref());
+    !matches!(phase, Some("Failed" | "Succeeded"))
+}
+
+fn is_ready(pod: &Pod) -> bool {
+    let mut conditions = pod.status.iter().flat_map(|status| &status.conditions).flatten();
+    conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
+}
+
+fn containers(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
+    pod.status
+        .iter()
+        .flat_map(|status| status.init_container_statuses.iter().chain(&status.container_statuses))
+        .flatten()
+}

@@ -1,0 +1,94 @@
+//! One journey through the effects of an undo, as a program with a log sees it.
+
+use std::fs;
+
+use hcp::runbooks::MoveCluster;
+use kube::api::{Patch, PatchParams};
+use serde_json::{Value, json};
+
+use super::{World, checks_machines, put};
+use crate::keys;
+
+const START: &str = "start the control plane on the destination";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
+    let Some(world) = World::new().await else { return };
+    let source = world.source.env.client();
+    let destination = world.destination.env.client();
+    let plan = async || world.plan(&source, &destination).await.unwrap();
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let _logging = tracing::subscriber::set_default(
+        tracing_subscriber::fmt().with_ansi(false).with_writer(log.reopen().unwrap()).finish(),
+    );
+    let test = async {
+        world.is_ready().await;
+        reports_two_obstacles_at_once(&world).await;
+        assert!(plan().await.undo_steps().await.unwrap_err().has("nothing-to-undo"));
+
+        // An API server without a pod writes after the last backup.
+        world.killed_at("back up etcd", true).await;
+        assert_eq!(plan().await.undo_steps().await.unwrap().steps.len(), 3);
+        put(&world.old, "early").await;
+        let stopped = plan().await.try_run(|_| {}).await.unwrap_err();
+        assert!(stopped.has("late-writes") && stopped.to_string().contains("early"), "{stopped}");
+        plan().await.undo(|_| {}).await.unwrap();
+
+        world.killed_at(START, true).await;
+        put(&world.new, "first").await;
+        assert_eq!(plan().await.undo_steps().await.unwrap().steps.len(), 10);
+        world.killed_in(MoveCluster::undo, "back up the destination's etcd", true).await;
+        assert!(plan().await.try_run(|_| {}).await.unwrap_err().has("move-being-undone"));
+        world.killed_in(|plan, listener| plan.abandoning_undo().run(listener), START, true).await;
+        assert!(!checks_machines(&world.destination).await);
+        put(&world.new, "second").await;
+        world.undo_without_waiting().await.unwrap();
+    };
+    let ((), written) = world.with_operators(test).await;
+    let keys = keys(&world.old).await;
+    let mut acknowledged =
+        written.into_iter().chain(["early", "first", "second"].map(str::to_owned));
+    assert_eq!(acknowledged.find(|key| !keys.contains(key)), None);
+    world.is_on(&world.source, &world.destination).await;
+
+    let log = fs::read_to_string(log.path()).unwrap();
+    let parts = [
+        "hosted_cluster=clusters/prod",
+        "number=4 undo=false",
+        "changed side=source",
+        "kube-apiserver to 0",
+    ];
+    assert!(log.lines().any(|line| parts.iter().all(|part| line.contains(part))), "{log}");
+    assert!(!log.contains("Signature") && !log.contains("c3NoLWtleQ=="), "{log}");
+}
+
+async fn reports_two_obstacles_at_once(world: &World) {
+    let pause = async |until: Value| {
+        let patch = Patch::Merge(json!({ "spec": { "pausedUntil": until } }));
+        world
+            .source
+            .operator
+            .api("NodePool")
+            .patch("workers", &PatchParams::default(), &patch)
+            .await
+            .unwrap();
+    };
+    pause("true".into()).await;
+    let planned = MoveCluster::try_plan(
+        &world.source.env.client(),
+        &world.reader().await,
+        "clusters/prod",
+        &world.store,
+    )
+    .await;
+    let reasons = planned.unwrap_err().reasons;
+    let found: Vec<_> = reasons.iter().map(|reason| (reason.id, reason.place.as_str())).collect();
+    assert_eq!(
+        found,
+        [
+            ("already-paused", "NodePool workers on the source"),
+            ("permissions", "RBAC on the destination")
+        ]
+    );
+    pause(Value::Null).await;
+}
