@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::fmt;
+use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -74,7 +75,7 @@ impl Backups {
             client,
             schedule: Schedule::default(),
             retention: Retention::default(),
-            replica: format!("{:016x}", fastrand::u64(..)),
+            replica: format!("{:016x}", RandomState::new().hash_one(())),
             claim: None,
             reached: None,
             unpruned: None,

@@ -5,6 +5,7 @@ mod objects;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, Permissions};
+use std::hash::{BuildHasher as _, RandomState};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path as FilePath, PathBuf};
 use std::sync::Arc;
@@ -231,7 +232,7 @@ impl BackupStore {
             etcd_version: status.map(|status| status.version.clone()).unwrap_or_default(),
             unsaved_keys: self.unsaved(&snapshot.encryption_keys),
             encryption_keys: snapshot.contents.encryption_keys,
-            file: format!("{}-{:016x}.db", stem(slot), fastrand::u64(..)),
+            file: format!("{}-{:016x}.db", stem(slot), RandomState::new().hash_one(())),
         };
         if let Err(error) = self.put(&backup, content).await {
             let _ = self.delete_object(&backup.path()).await;

@@ -1,5 +1,6 @@
 //! The lease that keeps two replicas from rolling out the same hosted cluster.
 
+use std::hash::{BuildHasher as _, RandomState};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -44,7 +45,7 @@ struct Seen {
 
 impl Leadership {
     pub(super) fn new(client: Client, namespace: &str, cluster: &str) -> Self {
-        let replica = format!("hcp-nodepool-{:016x}", fastrand::u64(..));
+        let replica = format!("hcp-nodepool-{:016x}", RandomState::new().hash_one(()));
         let (leases, name) =
             (Api::namespaced(client, namespace), format!("hcp-nodepool-{cluster}"));
         Self { leases, name, replica, seen: Mutex::default() }

@@ -1,5 +1,6 @@
 //! [`LogbookSession`]: this replica's copy of the logbook, and its right to act.
 
+use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -38,7 +39,7 @@ impl LogbookSession {
     pub(super) fn new() -> Self {
         Self {
             store: None,
-            replica: format!("{}-{:016x}", std::process::id(), fastrand::u64(..)),
+            replica: format!("{}-{:016x}", std::process::id(), RandomState::new().hash_one(())),
             logbook: Logbook::default(),
             held_since: Instant::now(),
             read_at: None,
