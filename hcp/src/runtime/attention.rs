@@ -175,11 +175,8 @@ fn pause_marker(cluster: &HostedCluster) -> Option<Marker> {
 /// Returns `true` if a runbook has paused the cluster.
 pub(super) fn is_in_runbook(cluster: &HostedCluster) -> bool {
     cluster.spec.paused_until.is_some()
-        && pause_marker(cluster).is_some_and(|marker| is_runbook_owner(marker.owner.as_str()))
-}
-
-fn is_runbook_owner(owner: &str) -> bool {
-    owner.strip_prefix("hcp-").is_some_and(|run| u32::from_str_radix(run, 16).is_ok())
+        && pause_marker(cluster)
+            .is_some_and(|marker| crate::run_id::run_of(marker.owner.as_str()).is_some())
 }
 
 /// Returns the problems in the report of a monitor. `rival` is another program that repairs this etcd.

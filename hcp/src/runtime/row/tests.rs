@@ -190,7 +190,11 @@ fn no_repair_of_etcd_is_advised_during_a_runbook() {
     let fleet = Fleet::from_yaml(SAMPLE).unwrap();
     let mut prod = json!(fleet.clusters().next().unwrap().hosted_cluster.unwrap());
     prod["spec"]["pausedUntil"] = "true".into();
-    for (owner, expected) in [("hcp-1", "a restore or a move"), ("sre", "replace etcd-1")] {
+    for (owner, expected) in [
+        ("hcp-0000abcd", "a restore or a move"),
+        ("hcp-1", "replace etcd-1"),
+        ("sre", "replace etcd-1"),
+    ] {
         let marker = json!({ "owner": owner, "since": "2026-03-01T11:00:00Z" });
         prod["metadata"]["annotations"][MARKER_ANNOTATION] = marker.to_string().into();
         let row = Row::new(&serde_json::from_value(prod.clone()).unwrap(), &[], Timestamp::MAX);
