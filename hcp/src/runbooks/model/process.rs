@@ -207,7 +207,7 @@ impl<S: Modelled> Run<S> {
     }
 
     /// Begins a process.
-    fn start(&mut self, direction: Direction, hook: Hook<'_, S>) -> Result<(), Exit> {
+    pub(crate) fn start(&mut self, direction: Direction, hook: Hook<'_, S>) -> Result<(), Exit> {
         for view in &mut self.world.views.sites {
             *view.url_is_fresh = false;
         }

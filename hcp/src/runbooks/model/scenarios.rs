@@ -205,7 +205,7 @@ fn scenario<S: Modelled>(
     let faults_left = run.world.rng.u8(1..5);
     let meddler = meddler.filter(|_| run.world.rng.u8(..4) == 0);
     let mut schedule = Schedule {
-        direction: Direction::Run,
+        direction: if start.state.is_undo() { Direction::Undo } else { Direction::Run },
         faults_left,
         countdown,
         meddler,
@@ -219,10 +219,19 @@ fn scenario<S: Modelled>(
     })
 }
 
-/// Returns an undisturbed run at the begin of each of its steps. Scenarios start from these.
+/// Returns an undisturbed run at the begin of each step, also of those of a late undo.
 fn starts<S: Modelled>() -> Vec<Run<S>> {
     let planned = Run::<S>::plan(World::new()).unwrap();
-    planned.state.rows().iter().map(|row| Run::at(row.step)).collect()
+    let mut starts: Vec<Run<S>> =
+        planned.state.rows().iter().map(|row| Run::at(row.step)).collect();
+    let mut undo = starts[starts.len() - 2].clone();
+    undo.world.settle();
+    undo.start(Direction::Undo, &mut |_, _, _| false).unwrap();
+    while undo.state.row().is_some() {
+        starts.push(undo.clone());
+        undo.step(&mut |_, _, _| false).unwrap();
+    }
+    starts
 }
 
 fn assert_promises<S: Modelled>(count: u64, meddler: Option<Meddler<S>>) {
@@ -241,7 +250,7 @@ fn assert_promises<S: Modelled>(count: u64, meddler: Option<Meddler<S>>) {
     );
 
     // Each fault has met each effect of the run, and of the undo from each of its steps.
-    for start in &starts {
+    for start in starts.iter().filter(|start| !start.state.is_undo()) {
         for direction in [Direction::Run, Direction::Undo] {
             let result = start.clone().process(direction, &mut |_, state, effect| {
                 for fault in FAULTS {

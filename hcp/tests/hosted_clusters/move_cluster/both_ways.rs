@@ -18,9 +18,9 @@ async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
     let destination = world.destination.env.client();
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let log = tempfile::NamedTempFile::new().unwrap();
-    let _logging = tracing::subscriber::set_default(
-        tracing_subscriber::fmt().with_ansi(false).with_writer(log.reopen().unwrap()).finish(),
-    );
+    let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(log.reopen().unwrap());
+    // With a subscriber for this thread alone, `tracing` drops the events that another test hits first.
+    tracing::subscriber::set_global_default(subscriber.finish()).unwrap();
     let test = async {
         world.is_ready().await;
         reports_two_obstacles_at_once(&world).await;
