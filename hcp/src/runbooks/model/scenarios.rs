@@ -201,7 +201,7 @@ fn scenario<S: Modelled>(
     let mut run = start.clone();
     run.options.overrides.abandons_undo = true;
     run.world.rng = Rng::with_seed(seed);
-    let countdown = run.world.rng.u32(1..8);
+    let countdown = run.world.rng.u32(1..14);
     let faults_left = run.world.rng.u8(1..5);
     let meddler = meddler.filter(|_| run.world.rng.u8(..4) == 0);
     let mut schedule = Schedule {
@@ -234,10 +234,10 @@ fn starts<S: Modelled>() -> Vec<Run<S>> {
     starts
 }
 
-fn assert_promises<S: Modelled>(count: u64, meddler: Option<Meddler<S>>) {
+fn assert_promises<S: Modelled>(meddler: Option<Meddler<S>>) {
     let starts = starts::<S>();
     let mut struck = HashSet::new();
-    let scenarios = (0..count).zip(starts.iter().cycle());
+    let scenarios = (0..SCENARIOS).zip(starts.iter().cycle());
     let mut failures: Vec<_> = scenarios
         .filter_map(|(seed, start)| Some(scenario(start, seed, meddler, &mut struck).err()?.1))
         .collect();
@@ -269,12 +269,12 @@ fn assert_promises<S: Modelled>(count: u64, meddler: Option<Meddler<S>>) {
 
 #[test]
 fn a_move_keeps_its_promises_with_faults_at_every_effect() {
-    assert_promises::<MoveState>(SCENARIOS, Some(meddle_with_move));
+    assert_promises::<MoveState>(Some(meddle_with_move));
 }
 
 #[test]
 fn a_restore_keeps_its_promises_with_faults_at_every_effect() {
-    assert_promises::<RestoreState>(SCENARIOS / 2, None);
+    assert_promises::<RestoreState>(None);
 }
 
 #[test]
