@@ -255,6 +255,13 @@ fn assert_promises<S: Modelled>(meddler: Option<Meddler<S>>) {
             let result = start.clone().process(direction, &mut |_, state, effect| {
                 for fault in FAULTS {
                     let point = point(state, effect);
+                    // A rare pair gets more scenarios, which begin near it.
+                    for seed in SCENARIOS..2 * SCENARIOS {
+                        if struck.contains(&(point, fault)) {
+                            break;
+                        }
+                        scenario(start, seed, meddler, &mut struck).unwrap();
+                    }
                     assert!(
                         struck.contains(&(point, fault)),
                         "no {fault:?} at {point:?}: {effect}"
