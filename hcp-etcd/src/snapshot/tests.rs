@@ -371,8 +371,7 @@ fn position(length: usize) -> impl Strategy<Value = usize> {
 
 /// Runs all `cases` if `HCP_TEST_ALL` is set, and a twentieth of them otherwise.
 fn sized(cases: u32) -> ProptestConfig {
-    let runs_all = std::env::var_os("HCP_TEST_ALL").is_some();
-    ProptestConfig::with_cases(if runs_all { cases } else { cases / 20 })
+    ProptestConfig::with_cases(hcp_testkit::repeats(cases / 20, cases))
 }
 
 proptest! {

@@ -20,6 +20,7 @@ use crate::runbooks::error::Fault;
 use crate::runbooks::location::JOURNAL_LEASE;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::timing::POLL_INTERVAL;
+use crate::runbooks::view::object::MANAGER;
 use crate::runbooks::view::settings::TRIAL;
 use crate::runbooks::view::workloads::{ETCD, distrusts_store, failure};
 
@@ -67,7 +68,7 @@ async fn start(at: Connection<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<(
     write_url(at, metadata.clone(), backup, LIFETIME).await?;
     let pod =
         pod(&at.etcd_set().await?, metadata).ok_or(Refusal::NoEtcdContainer { side: at.side })?;
-    pods.patch(TRIAL, &PatchParams::apply("hcp"), &Patch::Apply(pod))
+    pods.patch(TRIAL, &PatchParams::apply(MANAGER), &Patch::Apply(pod))
         .await
         .map(drop)
         .map_err(failed())
