@@ -153,3 +153,17 @@ impl LogbookSession {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::LogbookSession;
+
+    #[test]
+    fn replicas_differ_though_the_host_seeds_fastrand() {
+        let [first, second] = [7, 7].map(|seed| {
+            fastrand::seed(seed);
+            LogbookSession::new().replica
+        });
+        assert_ne!(first, second);
+    }
+}
