@@ -1,4 +1,4 @@
-//! How much a test run covers. `cargo xtask test` sets `HCP_TEST_ALL` for `--all`, and `HCP_TEST_QUICK` for `--quick`.
+//! The extent of a test run. `cargo xtask test` sets `HCP_TEST_ALL` for `--all`, and `HCP_TEST_QUICK` for `--quick`.
 
 use std::io::Write as _;
 

@@ -24,7 +24,7 @@ pub(crate) struct Stage {
     pub(crate) run: fn(&Context) -> Result<Verdict>,
 }
 
-/// When a stage runs.
+/// The place of a stage in the schedule.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Track {
     /// First, and at the same time as the other stages of this track.
@@ -35,7 +35,7 @@ pub(crate) enum Track {
     Background,
 }
 
-/// What the stages of a run share.
+/// The tools, test programs and notes that all stages share.
 pub(crate) struct Context {
     extent: Extent,
     tools: Tools,

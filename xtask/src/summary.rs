@@ -20,7 +20,7 @@ pub(crate) struct Outcome {
     pub(crate) result: Result<Verdict>,
 }
 
-/// What the stages collect for the summary.
+/// The notes that the stages collect for the summary.
 #[derive(Debug, Default)]
 pub(crate) struct Notes {
     programs: Mutex<Vec<String>>,

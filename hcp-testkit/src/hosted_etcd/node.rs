@@ -1,4 +1,4 @@
-//! What the kubelet shares with its pods and containers.
+//! The state that the kubelet shares with its pods and containers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;

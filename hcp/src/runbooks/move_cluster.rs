@@ -60,7 +60,7 @@ pub struct MoveCluster {
 pub enum MovePlan {
     /// The move can begin or continue.
     Ready(Box<MoveCluster>),
-    /// A move has brought the cluster to the destination, and nothing is left to do.
+    /// A move has brought the cluster to the destination, and has removed it from the source.
     Finished,
 }
 

@@ -21,9 +21,9 @@ enum StoreTrust {
     Outvoted,
     /// A majority has found that this member differs, but not all of its own contents were compared.
     PartlyOutvoted,
-    /// There is no majority, and this member differs.
+    /// This member's store differs, and no majority agrees on one store.
     Disputed,
-    /// There is no majority, and other members differ.
+    /// The stores of other members differ, and no majority agrees on one store.
     OthersDisputed,
     /// The comparison is incomplete, so earlier doubts remain.
     Unproved,

@@ -82,7 +82,7 @@ impl Turn {
         }
     }
 
-    /// Returns `true` if nothing is left to do, and all members have the same data.
+    /// Returns `true` if the plan has no action, and all members have the same data.
     pub(super) fn proves_health(&self) -> bool {
         let mut reports = self.diagnosis.members.iter().flat_map(|member| &member.process);
         let is_healthy = reports.all(|process| process.data != DataState::Absent)
