@@ -1,10 +1,12 @@
 //! [`BackupError`]: the errors of backups. They contain no secrets from the answers of servers.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use crate::recovery::ApiError;
 use crate::snapshot::RestoreError;
+
+use super::imported::ImportProblem;
 
 /// An error of a backup, a restore or a drill.
 #[non_exhaustive]
@@ -85,4 +87,58 @@ pub enum BackupError {
         /// Its format.
         format: u32,
     },
+    /// A file is encrypted, and the store has no identity that opens it.
+    #[error(
+        "{object} is encrypted to {}, but {}; give the matching private key to `BackupStore::with_identities`",
+        keys(recipients),
+        if offered.is_empty() { "no identity was given".to_owned() } else { format!("the given identity is that of {}", keys(offered)) }
+    )]
+    #[non_exhaustive]
+    Key {
+        /// The file.
+        object: String,
+        /// The public keys to which the file is encrypted.
+        recipients: Vec<String>,
+        /// The public keys of the store's identities.
+        offered: Vec<String>,
+    },
+    /// The destination of a copy has failed.
+    #[error(
+        "cannot write the copy of {object}; check that its destination is there, and has space"
+    )]
+    #[non_exhaustive]
+    Output {
+        /// The file in the store.
+        object: String,
+        /// The error of the destination.
+        source: io::Error,
+    },
+    /// A scheduled backup has its snapshot, but no attachment.
+    #[error("the snapshot of {cluster} is stored, but its attachment could not be made")]
+    #[non_exhaustive]
+    Attachment {
+        /// The cluster.
+        cluster: String,
+        /// The error of the function that makes attachments.
+        source: Box<dyn std::error::Error + Send + Sync>,
+    },
+    /// A file cannot be imported.
+    #[error("cannot import {}: {problem}", path.display())]
+    #[non_exhaustive]
+    Import {
+        /// The file.
+        path: PathBuf,
+        /// The problem. Its text has the remedy.
+        problem: ImportProblem,
+    },
+}
+
+/// Lists public keys. Post-quantum keys have 2,000 characters, so they are cut.
+fn keys(keys: &[String]) -> String {
+    keys.iter().map(|key| format!("{key:.62}")).collect::<Vec<_>>().join(", ")
+}
+
+pub(super) fn unusable_file(path: &Path) -> impl Fn(io::Error) -> BackupError + use<> {
+    let path = path.to_owned();
+    move |source| BackupError::File { path: path.clone(), source }
 }

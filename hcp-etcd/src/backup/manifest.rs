@@ -1,6 +1,7 @@
 //! [`Backup`]: the manifest of a backup, and the names of its files.
 
 use std::fmt;
+use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -12,9 +13,15 @@ use crate::time::{after, whole_seconds};
 use crate::topology::{ClusterId, MemberName};
 
 use super::BackupError;
+use super::codec::Encoding;
+use super::imported::Imported;
 
-/// The format that this version writes. Raise it if an older version would misread a manifest.
-pub(super) const FORMAT: u32 = 1;
+/// The highest format that this version knows. Raise it if an older version would misread a manifest.
+const FORMAT: u32 = 2;
+/// The format of a plain snapshot without additions. Every version reads it.
+pub(super) const PLAIN_FORMAT: u32 = 1;
+/// The extensions of an attachment's file.
+const ATTACHMENT: &str = "json.age";
 /// The greatest difference between two clocks that count as right, as for S3.
 const CLOCKS_DIFFER: Duration = Duration::from_secs(15 * 60);
 
@@ -25,9 +32,10 @@ pub struct Backup {
     pub(super) format: u32,
     /// The name of the cluster in the store.
     pub cluster: String,
-    /// The backup contains every write that was acknowledged before this time.
+    /// The backup contains every write that was acknowledged before this time. For an imported backup, this is
+    /// the time that the importer has stated, or else the Unix epoch: see [`has_time`](Self::has_time).
     pub time: Timestamp,
-    /// The id of the etcd cluster.
+    /// The id of the etcd cluster. 0 for an imported backup, unless the importer has stated it.
     pub cluster_id: ClusterId,
     /// The id that OpenShift gave the cluster: `spec.clusterID` of its `HostedCluster`. `None` if the cluster has no id
     /// yet, or if etcd belongs to something else.
@@ -41,9 +49,9 @@ pub struct Backup {
     pub revision: u64,
     /// The number of keys.
     pub keys: u64,
-    /// The size of the file in bytes.
+    /// The size of the plain snapshot in bytes.
     pub size: u64,
-    /// The SHA-256 of the file, as `sha256sum` prints it.
+    /// The SHA-256 of the plain snapshot, as `sha256sum` prints it.
     pub sha256: Sha256Digest,
     /// The member that the snapshot was taken from.
     pub member: MemberName,
@@ -55,9 +63,65 @@ pub struct Backup {
     pub unsaved_keys: Vec<EncryptionKey>,
     /// The name of the snapshot file, beside the manifest.
     pub file: String,
+    /// The origin of a backup that was made from a file, and the checks that were possible.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub imported: Option<Imported>,
+    /// The snapshot file, unless it is plain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) encoded: Option<Box<Encoded>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) attachment: Option<Box<Attached>>,
+}
+
+/// The entry of a manifest for a compressed or encrypted file. Size and digest are those of the stored bytes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Encoded {
+    pub(super) size: u64,
+    pub(super) sha256: Sha256Digest,
+    #[serde(flatten)]
+    pub(super) encoding: Encoding,
+}
+
+/// The entry of a manifest for an attachment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Attached {
+    #[serde(flatten)]
+    pub(super) encoded: Encoded,
+    pub(super) saved_keys: Vec<String>,
+}
+
+/// A file as it must be in the store.
+pub(super) struct StoredFile {
+    pub(super) path: Path,
+    pub(super) size: u64,
+    pub(super) sha256: Sha256Digest,
 }
 
 impl Backup {
+    /// Returns `true` if the stored file is the snapshot itself, neither compressed nor encrypted.
+    #[must_use]
+    pub const fn is_plain(&self) -> bool {
+        self.encoded.is_none()
+    }
+
+    /// Returns `true` if an [`Attachment`](super::Attachment) is stored beside the snapshot.
+    #[must_use]
+    pub const fn has_attachment(&self) -> bool {
+        self.attachment.is_some()
+    }
+
+    /// Returns `false` if the backup was imported without a time. It then counts as older than all others.
+    #[must_use]
+    pub fn has_time(&self) -> bool {
+        self.imported.is_none() || self.time != Timestamp::UNIX_EPOCH
+    }
+
+    /// Returns the size of the snapshot file in the store, in bytes.
+    #[must_use]
+    pub fn stored_size(&self) -> u64 {
+        self.encoded.as_ref().map_or(self.size, |encoded| encoded.size)
+    }
+
     /// Returns `false` if the backup belongs to another OpenShift cluster than the one with this id.
     #[must_use]
     pub fn may_be_of(&self, openshift_id: Option<&str>) -> bool {
@@ -71,6 +135,29 @@ impl Backup {
 
     pub(super) fn path(&self) -> Path {
         directory(&self.cluster).join(self.file.as_str())
+    }
+
+    pub(super) fn attachment_path(&self) -> Path {
+        let name = self.file.split(".db").next().unwrap_or_default();
+        directory(&self.cluster).join(format!("{name}.{ATTACHMENT}"))
+    }
+
+    pub(super) fn snapshot_file(&self) -> StoredFile {
+        let sha256 = self.encoded.as_ref().map_or(self.sha256, |encoded| encoded.sha256);
+        StoredFile { path: self.path(), size: self.stored_size(), sha256 }
+    }
+
+    pub(super) fn attachment_file(&self) -> Option<StoredFile> {
+        let Encoded { size, sha256, .. } = self.attachment.as_ref()?.encoded;
+        Some(StoredFile { path: self.attachment_path(), size, sha256 })
+    }
+
+    /// Returns the oldest format that can describe this backup.
+    pub(super) const fn lowest_format(&self) -> u32 {
+        match (&self.encoded, &self.attachment, &self.imported) {
+            (None, None, None) => PLAIN_FORMAT,
+            _ => FORMAT,
+        }
     }
 
     pub(super) fn manifest_path(&self) -> Path {
@@ -101,6 +188,19 @@ pub(super) fn directory(cluster: &str) -> Path {
     Path::from(cluster)
 }
 
+/// Refuses a cluster that would have no directory of its own.
+pub(super) fn check_name(cluster: &str) -> Result<(), BackupError> {
+    if directory(cluster).as_ref().is_empty() {
+        return Err(BackupError::Config("the cluster has no name; give it one".to_owned()));
+    }
+    Ok(())
+}
+
+/// Returns a name for a plain snapshot that no other process chooses.
+pub(super) fn new_file(slot: Timestamp) -> String {
+    format!("{}-{:016x}.db", stem(slot), RandomState::new().hash_one(()))
+}
+
 /// Returns the beginning of the names of a backup's files. `slot` is the time at which the backup was due.
 pub(super) fn stem(slot: Timestamp) -> String {
     slot.strftime("%Y%m%dT%H%M%S%.3fZ").to_string()
@@ -113,23 +213,40 @@ pub(super) fn stem_of(file: &Path) -> Option<&str> {
     let fits = |(byte, expected): (u8, &u8)| {
         byte == *expected || (*expected == b'0' && byte.is_ascii_digit())
     };
-    let is_known = match file.extension()? {
-        ending @ ("json" | "claim") => rest.strip_prefix('.') == Some(ending),
-        "db" => u64::from_str_radix(rest.strip_prefix('-')?.strip_suffix(".db")?, 16).is_ok(),
+    let is_known = match rest.split_once('.')? {
+        ("", "json" | "claim") => true,
+        (random, "db" | "db.zst" | "db.age" | "db.zst.age" | ATTACHMENT) => {
+            u64::from_str_radix(random.strip_prefix('-')?, 16).is_ok()
+        }
         _ => false,
     };
     (is_known && stem.bytes().zip(pattern).all(fits)).then_some(stem)
 }
 
+/// Rounds up to tenths, so that a small backup does not have 0.0 MB.
+fn megabytes(bytes: u64) -> String {
+    let tenths = bytes.div_ceil(100_000);
+    format!("{}.{} MB", tenths / 10, tenths % 10)
+}
+
 impl fmt::Display for Backup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { cluster, revision, keys, size, .. } = self;
-        let time = whole_seconds(self.time);
-        // Tenths of a megabyte are rounded up, so that a small backup does not have 0.0 MB.
-        let tenths = size.div_ceil(100_000);
-        write!(f, "{cluster} at {time}: revision {revision}, {keys} keys, ")?;
-        write!(f, "{}.{} MB, verified by reading it back", tenths / 10, tenths % 10)?;
+        if self.has_time() {
+            write!(f, "{cluster} at {}", whole_seconds(self.time))?;
+        } else {
+            write!(f, "{cluster} at an unknown time")?;
+        }
+        write!(f, ": revision {revision}, {keys} keys, {}", megabytes(*size))?;
+        if let Some(encoded) = &self.encoded {
+            write!(f, " ({} {})", megabytes(encoded.size), encoded.encoding)?;
+        }
+        if self.has_attachment() {
+            f.write_str(", with an encrypted attachment")?;
+        }
+        f.write_str(", verified by reading it back")?;
         self.openshift_id.iter().try_for_each(|id| write!(f, ", of OpenShift cluster {id}"))?;
+        self.imported.iter().try_for_each(|imported| write!(f, "\n  {imported}"))?;
         if self.unsaved_keys.is_empty() {
             return Ok(());
         }

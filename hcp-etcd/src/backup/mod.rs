@@ -48,19 +48,32 @@
 //! Give the bucket a lifecycle rule that aborts incomplete multipart uploads after a day. [`BackupStore::prune`] cannot
 //! see the parts that a killed process has sent.
 
+mod attachment;
+mod codec;
 mod drill;
 mod error;
+mod imported;
+#[cfg(feature = "age")]
+mod keys;
 mod manifest;
 #[cfg(feature = "metrics")]
 pub(crate) mod metrics;
+mod pipe;
 mod retention;
 mod s3;
 mod schedule;
 mod scheduler;
+mod scratch;
+mod source;
 mod store;
+mod unpack;
 
+pub use attachment::Attachment;
 pub use drill::Drill;
 pub use error::BackupError;
+pub use imported::{Archive, ImportOptions, ImportProblem, Imported, ImportedKind};
+#[cfg(feature = "age")]
+pub use keys::{Identities, Recipients};
 pub use manifest::Backup;
 pub use retention::Retention;
 pub use s3::S3Config;

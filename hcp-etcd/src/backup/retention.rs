@@ -21,6 +21,8 @@ const DAY: i64 = 24 * HOUR;
 /// the next one has a lower revision or another history. So if etcd loses its data and starts again, the backups of the
 /// empty cluster do not replace the last one of the old cluster. A backup from the future is kept, but does not count,
 /// because a clock was wrong.
+///
+/// The newest backup with an attachment is kept, too. Imported backups are kept, and do not count.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -47,10 +49,12 @@ impl Retention {
     /// Returns the backups of one cluster that no rule keeps.
     #[must_use]
     pub fn expired<'a>(&self, backups: &'a [Backup], now: Timestamp) -> Vec<&'a Backup> {
-        let mut newest_first: Vec<_> =
-            backups.iter().filter(|backup| !backup.is_from_future(now)).collect();
+        let mut newest_first: Vec<_> = backups
+            .iter()
+            .filter(|backup| !backup.is_from_future(now) && backup.imported.is_none())
+            .collect();
         newest_first.sort_by_key(|backup| Reverse(backup.time));
-        let mut spared = BTreeSet::new();
+        let (mut spared, mut attached) = (BTreeSet::new(), BTreeSet::new());
         let mut periods = [self.hourly, self.daily, self.weekly, self.monthly]
             .map(|wanted| (wanted, BTreeSet::new()));
         // If etcd starts again without data, it may get the id of the old cluster. Its revision is then lower, unless nobody
@@ -68,6 +72,7 @@ impl Retention {
                 .is_some_and(|newer| newer.cluster_id != backup.cluster_id);
             born = backup.born.or(born);
             kept |= spared.insert((backup.cluster_id, born, backup.unsaved_keys.is_empty()));
+            kept |= backup.has_attachment() && attached.insert((backup.cluster_id, born));
             for ((wanted, seen), period) in periods.iter_mut().zip(periods_of(backup)) {
                 kept |= seen.len() < *wanted && seen.insert(period);
             }
@@ -118,6 +123,9 @@ pub(super) mod tests {
             encryption_keys: Vec::new(),
             unsaved_keys: if is_complete { Vec::new() } else { vec![key] },
             file: format!("{hours_ago}.db"),
+            imported: None,
+            encoded: None,
+            attachment: None,
         }
     }
 

@@ -6,6 +6,8 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use jiff::Timestamp;
 use object_store::path::Path;
 use tokio::sync::watch;
@@ -20,8 +22,8 @@ use crate::recovery::Depth;
 use super::manifest::stem;
 #[cfg(feature = "metrics")]
 use super::metrics::OfCluster;
-use super::store::openshift_id;
-use super::{Backup, BackupError, BackupStore, Retention, Schedule};
+use super::source::openshift_id;
+use super::{Attachment, Backup, BackupError, BackupStore, Retention, Schedule};
 
 /// The pause after a failure, and while another replica takes the backup.
 const RETRY: Duration = Duration::from_secs(5 * 60);
@@ -29,6 +31,11 @@ const RETRY: Duration = Duration::from_secs(5 * 60);
 const GOODBYE: Duration = Duration::from_secs(5);
 /// The longest time between two checks of the store. A backup that somebody takes by hand counts, too.
 const LOOK: Duration = Duration::from_secs(60 * 60);
+/// The time limit for making an attachment. The snapshot waits meanwhile.
+const ATTACHMENT_TIMEOUT: Duration = Duration::from_secs(5 * 60);
+
+type BoxError = Box<dyn Error + Send + Sync>;
+type Attach = Box<dyn Fn() -> BoxFuture<'static, Result<Attachment, BoxError>> + Send + Sync>;
 
 /// Takes backups of one cluster on a schedule, and deletes old ones.
 ///
@@ -53,6 +60,7 @@ pub struct Backups {
     client: Client,
     schedule: Schedule,
     retention: Retention,
+    attach: Option<Attach>,
     replica: String,
     claim: Option<Path>,
     /// A revision that etcd had reached at this time. A later backup with a lower one is of another etcd.
@@ -77,6 +85,7 @@ impl Backups {
             retention: Retention::default(),
             replica: format!("{:016x}", RandomState::new().hash_one(())),
             claim: None,
+            attach: None,
             reached: None,
             unpruned: None,
             newest: watch::Sender::new(None),
@@ -97,6 +106,19 @@ impl Backups {
     #[must_use]
     pub fn with_retention(mut self, retention: Retention) -> Self {
         self.retention = retention;
+        self
+    }
+
+    /// Calls `attach` before each backup, and stores its result beside the snapshot. The store needs recipients.
+    ///
+    /// If `attach` fails, or takes more than five minutes, the snapshot is stored alone, and [`problem`](Self::problem) has
+    /// [`BackupError::Attachment`]. It is then called every five minutes, and its first success leads to another backup.
+    #[must_use]
+    pub fn with_attachment<F>(mut self, attach: impl Fn() -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<Attachment, Box<dyn Error + Send + Sync>>> + Send + 'static,
+    {
+        self.attach = Some(Box::new(move || attach().boxed()));
         self
     }
 
@@ -180,18 +202,25 @@ impl Backups {
         };
         // A machine with a wrong clock has taken a backup from the future. It must not prevent all others.
         let counts = |backup: &&Backup| {
-            backup.time <= now && id.as_ref().is_none_or(|id| backup.openshift_id == *id)
+            backup.time <= now
+                && backup.imported.is_none()
+                && id.as_ref().is_none_or(|id| backup.openshift_id == *id)
         };
         // After a migration, the old etcd has the same name and ids, and somebody may still back it up.
         let is_outdated = |backup: &Backup| {
             self.reached
                 .is_some_and(|(at, revision)| backup.time > at && backup.revision < revision)
         };
-        let newest = found.backups.iter().filter(|it| !is_outdated(it)).find(counts).cloned();
+        let own: Vec<_> =
+            found.backups.iter().filter(|backup| !is_outdated(backup)).filter(counts).collect();
+        let newest = own.first().copied().cloned();
         #[cfg(feature = "metrics")]
         self.metrics.iter().for_each(|metrics| metrics.found(newest.as_ref()));
         // If etcd does not answer, the backup may belong to another cluster.
-        let is_taken = id.is_some() && newest.as_ref().is_some_and(|newest| newest.time >= slot);
+        let of_slot: Vec<_> =
+            own.into_iter().filter(|backup| id.is_some() && backup.time >= slot).collect();
+        let is_taken =
+            of_slot.iter().any(|backup| self.attach.is_none() || backup.has_attachment());
         self.newest.send_if_modified(|known| {
             let is_new = *known != newest;
             *known = newest;
@@ -201,18 +230,64 @@ impl Backups {
             self.prune().await?;
             return Ok(next);
         }
-        self.claim = store.claim(slot, &self.cluster, &self.replica).await?;
-        if self.claim.is_none() {
-            return Ok(None);
-        }
-        let began = Instant::now();
         // An unusable backup keeps its name, so this one needs another.
-        let slot = if found.has_manifest(&stem(slot)) { now } else { slot };
-        let taking = Box::pin(store.take_for(slot, &self.cluster, &self.client));
-        let backup = match taking.await {
-            Err(BackupError::AlreadyTaken { .. }) => return Ok(None),
-            taken => taken?,
-        };
+        let name = if found.has_manifest(&stem(slot)) { now } else { slot };
+        match (self.claim_and_take(slot, name, !of_slot.is_empty()).await, id) {
+            (Ok(true), _) => Ok(next),
+            (Ok(false) | Err(BackupError::AlreadyTaken { .. }), _) => Ok(None),
+            // The scratch directory may be on the same disk as the store, so a snapshot can fail for the same reason.
+            (
+                Err(
+                    error @ (BackupError::Store { .. }
+                    | BackupError::File { .. }
+                    | BackupError::Snapshot(_)),
+                ),
+                Some(id),
+            ) => {
+                self.make_room(id.as_deref()).await;
+                Err(error)
+            }
+            (Err(error), _) => Err(error),
+        }
+    }
+
+    /// Returns `false` if another replica has the claim. `has_snapshot` is `true` if the slot only lacks an attachment.
+    async fn claim_and_take(
+        &mut self,
+        slot: Timestamp,
+        name: Timestamp,
+        has_snapshot: bool,
+    ) -> Result<bool, BackupError> {
+        self.claim = self.store.claim(slot, &self.cluster, &self.replica).await?;
+        if self.claim.is_none() {
+            return Ok(false);
+        }
+        match self.attachment().await {
+            Ok(attachment) => self.take(name, attachment).await.map(|()| true),
+            Err(source) => {
+                if !has_snapshot {
+                    self.take(name, None).await?;
+                }
+                Err(BackupError::Attachment { cluster: self.cluster.clone(), source })
+            }
+        }
+    }
+
+    async fn attachment(&self) -> Result<Option<Attachment>, BoxError> {
+        let Some(attach) = &self.attach else { return Ok(None) };
+        self.store.codec.for_attachments()?;
+        let made = tokio::time::timeout(ATTACHMENT_TIMEOUT, attach()).await;
+        made.map_err(|_| format!("no result within {ATTACHMENT_TIMEOUT:?}"))?.map(Some)
+    }
+
+    async fn take(
+        &mut self,
+        name: Timestamp,
+        attachment: Option<Attachment>,
+    ) -> Result<(), BackupError> {
+        let began = Instant::now();
+        let backup =
+            Box::pin(self.store.take_for(name, &self.cluster, &self.client, attachment)).await?;
         let (hosted_cluster, took) = (self.client.topology().name(), began.elapsed());
         let Backup { member, revision, size, .. } = &backup;
         info!(hosted_cluster, %member, revision, size, ?took, "backup taken");
@@ -220,8 +295,20 @@ impl Backups {
         #[cfg(feature = "metrics")]
         self.metrics.iter().for_each(|metrics| metrics.took(&backup, took));
         self.unpruned = Some(backup);
-        self.prune().await?;
-        Ok(next)
+        self.prune().await
+    }
+
+    /// Deletes what has expired. Otherwise, a full store would wait for a success that cannot come.
+    async fn make_room(&self, openshift_id: Option<&str>) {
+        let hosted_cluster = self.client.topology().name();
+        match self.store.make_room(&self.cluster, openshift_id, &self.retention).await {
+            Ok(deleted) => {
+                for expired in deleted {
+                    info!(hosted_cluster, time = %expired.time, "old backup deleted");
+                }
+            }
+            Err(error) => warn!(hosted_cluster, %error, "old backups stay"),
+        }
     }
 
     async fn prune(&mut self) -> Result<(), BackupError> {

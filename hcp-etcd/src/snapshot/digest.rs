@@ -12,7 +12,7 @@ use super::source::{ReadAt, WINDOW};
 /// The length of the digest in bytes.
 pub(super) const TRAILER: u64 = 32;
 /// A database consists of whole pages, and each page size is a multiple of this many bytes.
-const SECTOR: u64 = 512;
+pub(super) const SECTOR: u64 = 512;
 
 /// A SHA-256 digest. Its text has 64 lowercase hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]

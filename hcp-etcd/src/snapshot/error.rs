@@ -121,8 +121,14 @@ impl SnapshotError {
             Self::Io { .. } => "fix the file system or its permissions and try again",
             Self::NotAFile { .. } => "give the path of a file saved from a member",
             Self::NoTrailer { .. } => {
-                "do not restore from this file: it is cut, extended or a raw copy; fetch it again \
-                 from where it is stored or take a new snapshot from a healthy member"
+                "if this is a copy of member/snap/db, or a gzip, zip or zstd file, make a backup of it \
+                 with `BackupStore::import`; otherwise it is cut or extended: fetch it again from \
+                 where it is stored or take a new snapshot from a healthy member"
+            }
+            _ if self.is_no_database() => {
+                "if this is a gzip, zip or zstd file, unpack it, or make a backup of it with \
+                 `BackupStore::import`; otherwise fetch it again or take a new snapshot from a \
+                 healthy member"
             }
             Self::DigestMismatch { .. } => {
                 "do not restore from this file: it changed after the member sent it; fetch it \
@@ -154,6 +160,15 @@ impl SnapshotError {
                 | Self::StreamBroken { .. }
                 | Self::StreamCut { .. }
         )
+    }
+
+    /// Returns `true` if the file does not even begin as a database does.
+    pub(crate) fn is_no_database(&self) -> bool {
+        match self {
+            Self::Damaged { rule, .. } => *rule == Rule::MetaInvalid,
+            Self::DigestMismatch { damage: Some(damage), .. } => damage.is_no_database(),
+            _ => false,
+        }
     }
 
     pub(super) fn io(path: &Path, operation: &'static str, source: io::Error) -> Self {

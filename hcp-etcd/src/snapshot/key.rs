@@ -14,6 +14,7 @@ const TOMBSTONE: usize = 18;
 const VARINT: usize = 10;
 /// Field numbers of `mvccpb.KeyValue`.
 const KEY: u64 = 1;
+const CREATE_REVISION: u64 = 2;
 const MOD_REVISION: u64 = 3;
 const VALUE: u64 = 5;
 
@@ -47,6 +48,7 @@ impl StoreKey {
 /// The places of the key and the value in a valid `mvccpb.KeyValue`.
 #[derive(Debug, Clone, Default)]
 pub(super) struct KeyValue {
+    pub(super) create_revision: u64,
     mod_revision: u64,
     pub(super) key: Range<u64>,
     pub(super) value: Range<u64>,
@@ -90,6 +92,7 @@ fn parse<R: ReadAt + ?Sized>(
         at = content.end;
         match number {
             KEY => found.key = content,
+            CREATE_REVISION => found.create_revision = scalar,
             MOD_REVISION => found.mod_revision = scalar,
             VALUE => found.value = content,
             _ => {}

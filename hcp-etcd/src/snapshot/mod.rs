@@ -24,6 +24,8 @@ mod error;
 mod etcdutl;
 #[cfg(test)]
 mod forge;
+#[cfg(feature = "backup")]
+pub(crate) mod import;
 mod incoming;
 mod key;
 mod member;

@@ -46,20 +46,31 @@ pub(super) fn read_source<R: ReadAt + ?Sized>(
     length: u64,
     prefix: &[u8],
 ) -> Result<Entries, Fault> {
-    let mut found = Entries::new();
+    read_as(source, length, prefix, |_, value| value)
+}
+
+/// Reads the keys that begin with `prefix`. `keep` gets the create revision and the value of each.
+pub(super) fn read_as<R: ReadAt + ?Sized, T>(
+    source: &R,
+    length: u64,
+    prefix: &[u8],
+    keep: fn(u64, Vec<u8>) -> T,
+) -> Result<BTreeMap<Vec<u8>, T>, Fault> {
+    let mut found = BTreeMap::new();
     let mut leaves = Leaves::open(source, length, b"key")?;
     while let Some(leaf) = leaves.next()? {
-        read_leaf(source, leaf, prefix, &mut found)?;
+        read_leaf(source, leaf, prefix, keep, &mut found)?;
     }
     Ok(found)
 }
 
 /// Adds the entries of a page. Each revision of a key replaces the one before it.
-fn read_leaf<R: ReadAt + ?Sized>(
+fn read_leaf<R: ReadAt + ?Sized, T>(
     source: &R,
     mut leaf: Page,
     prefix: &[u8],
-    found: &mut Entries,
+    keep: fn(u64, Vec<u8>) -> T,
+    found: &mut BTreeMap<Vec<u8>, T>,
 ) -> Result<(), Fault> {
     while let Some(element) = leaf.next_element(source)? {
         let revision =
@@ -77,7 +88,7 @@ fn read_leaf<R: ReadAt + ?Sized>(
         if revision.tombstone {
             found.remove(&key);
         } else {
-            found.insert(key, whole(entry.value)?);
+            found.insert(key, keep(entry.create_revision, whole(entry.value)?));
         }
     }
     Ok(())

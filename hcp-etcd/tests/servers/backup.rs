@@ -4,6 +4,10 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[cfg(all(feature = "age", feature = "compression"))]
+mod encoded;
+mod import;
+
 use std::fs;
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
@@ -13,7 +17,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use hcp_etcd::backup::{Backup, BackupError, BackupStore, Backups, Retention, Schedule};
+use hcp_etcd::backup::{
+    Backup, BackupError, BackupStore, Backups, ImportOptions, Retention, Schedule,
+};
 use hcp_etcd::snapshot::RestoreMember;
 use hcp_etcd::{Client, EtcdMetrics, snapshot};
 use hcp_testkit::KubeFault::{After, Before};
@@ -56,6 +62,10 @@ fn the_futures_can_be_sent_to_another_thread() {
     sent(|(store, _, backup), _| store.fetch(backup, Path::new("")));
     sent(|(store, _, backup), _| store.restore(backup, &[]));
     sent(|(store, _, backup), _| store.drill(backup));
+    sent(|(store, _, backup), _| store.attachment(backup));
+    sent(|(store, ..), _| async {
+        store.import(PROD, Path::new(""), &ImportOptions::default()).await
+    });
     sent(|(store, ..), _| async { store.prune(PROD, &Retention::default()).await });
 }
 
@@ -889,4 +899,67 @@ async fn the_address_of_a_bucket_adds_nothing_to_its_keys() {
     BackupStore::s3(&config).unwrap_err();
     (config.endpoint, config.bucket) = (None, "arn:aws:s3:::backups".to_owned());
     BackupStore::s3(&config).unwrap_err();
+}
+
+/// Returns rules that keep only what must never be deleted.
+fn keep_least() -> Retention {
+    serde_json::from_str(r#"{"last": 0, "hourly": 0, "daily": 0, "weekly": 0, "monthly": 0}"#)
+        .unwrap()
+}
+
+/// A schedule with one slot, whose turns the test starts one by one.
+struct Turns {
+    run: futures_util::future::BoxFuture<'static, ()>,
+    problem: tokio::sync::watch::Receiver<Option<Arc<BackupError>>>,
+}
+
+impl Turns {
+    fn of(backups: Backups) -> Self {
+        let backups =
+            backups.with_schedule(Schedule::every(Duration::from_secs(50 * 365 * 24 * 60 * 60)));
+        Self { problem: backups.problem(), run: Box::pin(backups.run(CancellationToken::new())) }
+    }
+
+    /// Skips the pause, and returns the problem of the next turn.
+    async fn next(&mut self) -> Option<Arc<BackupError>> {
+        tokio::time::pause();
+        tokio::time::advance(Duration::from_secs(60 * 60)).await;
+        tokio::time::resume();
+        tokio::select! {
+            () = &mut self.run => unreachable!("nobody stops the backups"),
+            ended = tokio::time::timeout(PATIENCE, self.problem.changed()) => ended.unwrap().unwrap(),
+        }
+        self.problem.borrow().clone()
+    }
+}
+
+#[tokio::test]
+async fn a_full_store_is_pruned_and_takes_backups_again() {
+    let ((_cluster, client), server) = (single().await, S3Server::start().await.unwrap());
+    let (store, bucket) = (BackupStore::s3(server.config()).unwrap(), server.bucket());
+    for _ in 0..3 {
+        store.take(PROD, &client).await.unwrap();
+    }
+    for manifest in manifests(&bucket) {
+        let json = fs::read_to_string(&manifest).unwrap();
+        fs::write(manifest, json.replace("\"time\": \"20", "\"time\": \"19")).unwrap();
+    }
+    // The snapshot that filled the store has no manifest, and no file is newer.
+    fs::write(bucket.join(PROD).join("20260101T000000.000Z-1.db"), "abandoned").unwrap();
+    for file in files(&bucket) {
+        make_old(&file);
+    }
+    let newest = store.list(PROD).await.unwrap().remove(0);
+    server.harm(move |call| {
+        (call.method == Method::PUT && files(&bucket).len() > 4)
+            .then_some(Before(Harm::Status(403)))
+    });
+
+    let mut turns =
+        Turns::of(Backups::new(store.clone(), PROD, client).with_retention(keep_least()));
+    let problem = turns.next().await.unwrap();
+    assert!(matches!(*problem, BackupError::Store { action: "write", .. }), "{problem}");
+    assert_eq!(store.list(PROD).await.unwrap(), std::slice::from_ref(&newest));
+    assert!(turns.next().await.is_none());
+    assert!(store.list(PROD).await.unwrap()[0].time > newest.time);
 }

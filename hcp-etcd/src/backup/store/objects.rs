@@ -2,53 +2,31 @@
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path as FilePath;
 use std::time::Duration;
 
 use futures_util::TryStreamExt;
 use jiff::Timestamp;
 use object_store::path::Path;
-use object_store::{Error, ObjectMeta, ObjectStoreExt, PutMode, WriteMultipart};
-use sha2::{Digest, Sha256};
-use tokio::fs::File;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use object_store::{Error, ObjectMeta, ObjectStoreExt, PutMode};
 
 use crate::clock::{Clock, SystemClock};
-use crate::snapshot::Sha256Digest;
 use crate::time::after;
 
-use super::{BackupStore, make_private, unusable_file};
+use super::{BackupStore, make_private};
+use crate::backup::error::unusable_file;
 use crate::backup::manifest::{directory, stem, stem_of};
 use crate::backup::{Backup, BackupError};
 
-/// The number of bytes that are read and hashed at once.
-const PIECE: usize = 256 << 10;
 /// The greatest length of a manifest in bytes. The rest of a longer file is not read.
 const MANIFEST: usize = 1 << 20;
-/// The number of bytes in one request. S3 accepts 10,000 such parts.
-const PART: usize = 8 << 20;
-/// The number of parts that are sent at the same time.
-const PARTS: usize = 4;
 /// The time limit for a request. The store itself tries again for three minutes.
 const PATIENCE: Duration = Duration::from_secs(5 * 60);
 /// The age at which a claim counts as abandoned, because its replica was killed.
 const CLAIM: Duration = Duration::from_secs(60 * 60);
 
 impl BackupStore {
-    /// Sends the snapshot, and reads it back.
-    pub(super) async fn put(&self, backup: &Backup, content: File) -> Result<(), BackupError> {
-        let path = backup.path();
-        self.hide(&backup.cluster)?;
-        let sent = self.send(content, &path).await;
-        match self.download(backup, None).await {
-            // The backup is complete, even if the last answer was lost.
-            Ok(()) => Ok(()),
-            Err(error) => Err(sent.err().unwrap_or(error)),
-        }
-    }
-
     /// Closes the directory of a cluster to other users. The store itself creates files that everybody can read.
-    fn hide(&self, cluster: &str) -> Result<(), BackupError> {
+    pub(super) fn hide(&self, cluster: &str) -> Result<(), BackupError> {
         let Some(local) = &self.local else { return Ok(()) };
         let path = directory(cluster);
         let path = local.path_to_filesystem(&path).map_err(|e| failed("write", &path, &e))?;
@@ -63,67 +41,6 @@ impl BackupStore {
         hidden.map_err(unusable_file(&path))
     }
 
-    async fn send(&self, mut content: File, to: &Path) -> Result<(), BackupError> {
-        let upload = self.ask("write", to, self.objects.put_multipart(to)).await?;
-        let mut upload = WriteMultipart::new_with_chunk_size(upload, PART);
-        let mut piece = vec![0; PIECE];
-        let sending = async {
-            loop {
-                let read = content.read(&mut piece).await;
-                let read = read.map_err(unusable_file(&self.scratch))?;
-                let Some(read) = piece.get(..read).filter(|read| !read.is_empty()) else {
-                    return Ok(());
-                };
-                upload.wait_for_capacity(PARTS).await.map_err(|e| failed("write", to, &e))?;
-                upload.write(read);
-            }
-        };
-        match sending.await {
-            Ok(()) => self.ask("write", to, upload.finish()).await.map(drop),
-            Err(error) => {
-                // Uploaded parts cost money until somebody aborts the upload.
-                let _ = self.ask("abort", to, upload.abort()).await;
-                Err(error)
-            }
-        }
-    }
-
-    /// Reads a snapshot to its end, and compares it with its manifest. Writes it to the file in `to`, if there is one.
-    pub(super) async fn download(
-        &self,
-        backup: &Backup,
-        mut to: Option<(File, &FilePath)>,
-    ) -> Result<(), BackupError> {
-        let path = backup.path();
-        let mut pieces = self.ask("read", &path, self.objects.get(&path)).await?.into_stream();
-        let (mut hasher, mut size) = (Sha256::new(), 0);
-        while let Some(piece) = self.ask("read", &path, pieces.try_next()).await? {
-            hasher.update(&piece);
-            size += piece.len() as u64;
-            if size > backup.size {
-                let problem = format!("has more than its {} bytes", backup.size);
-                return Err(BackupError::Damaged { object: path.to_string(), problem });
-            }
-            if let Some((file, name)) = &mut to {
-                file.write_all(&piece).await.map_err(unusable_file(name))?;
-            }
-        }
-        if let Some((file, name)) = &mut to {
-            // `sync_all` alone does not report that the last write has failed.
-            file.flush().await.map_err(unusable_file(name))?;
-            file.sync_all().await.map_err(unusable_file(name))?;
-        }
-        let sha256 = digest(hasher);
-        if (size, sha256) == (backup.size, backup.sha256) {
-            return Ok(());
-        }
-        let problem = format!(
-            "has {size} bytes with SHA-256 {sha256}, not {} with {}",
-            backup.size, backup.sha256
-        );
-        Err(BackupError::Damaged { object: path.to_string(), problem })
-    }
-
     /// Writes the manifest. The backup exists from then on.
     pub(super) async fn publish(&self, backup: &Backup) -> Result<(), BackupError> {
         let path = backup.manifest_path();
@@ -135,7 +52,7 @@ impl BackupStore {
         match (self.manifest(path.clone()).await, created) {
             (Ok(Some(found)), _) if found == *backup => Ok(()),
             (Ok(Some(_)), _) => {
-                let _ = self.delete_object(&backup.path()).await;
+                let _ = self.delete_files(backup).await;
                 Err(BackupError::AlreadyTaken { object: path.to_string() })
             }
             // The manifest may still arrive. So the snapshot stays, and `prune` decides tomorrow.
@@ -156,7 +73,7 @@ impl BackupStore {
             return Err(BackupError::Manifest { object: path.to_string(), problem });
         }
         // Somebody may have saved the keys since the backup.
-        backup.unsaved_keys = self.unsaved(&backup.encryption_keys);
+        backup.unsaved_keys = self.unsaved(&backup);
         Ok(Some(backup))
     }
 
@@ -201,6 +118,14 @@ impl BackupStore {
                 let _ = fs::remove_file(entry.path());
             }
         }
+    }
+
+    /// Deletes the snapshot and the attachment of a backup.
+    pub(super) async fn delete_files(&self, backup: &Backup) -> Result<(), BackupError> {
+        if backup.has_attachment() {
+            self.delete_object(&backup.attachment_path()).await?;
+        }
+        self.delete_object(&backup.path()).await
     }
 
     /// Deletes an object, if it is there.
@@ -259,11 +184,7 @@ pub(super) fn written_at(object: &ObjectMeta) -> Timestamp {
     Timestamp::from_second(object.last_modified.timestamp()).unwrap_or(Timestamp::MAX)
 }
 
-fn digest(hasher: Sha256) -> Sha256Digest {
-    <[u8; 32]>::from(hasher.finalize()).into()
-}
-
-fn failed(action: &'static str, object: &Path, error: &Error) -> BackupError {
+pub(super) fn failed(action: &'static str, object: &Path, error: &Error) -> BackupError {
     BackupError::Store { action, object: object.to_string(), reason: reason(&error.to_string()) }
 }
 
@@ -283,30 +204,7 @@ fn reason(answer: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::io::ErrorKind;
-
-    use object_store::memory::InMemory;
-
     use super::*;
-    use crate::backup::retention::tests::backup;
-
-    #[tokio::test]
-    async fn a_copy_on_a_full_disk_is_no_copy() {
-        let store = BackupStore::new(std::sync::Arc::new(InMemory::new()));
-        let content = b"a snapshot";
-        let mut backup = backup(0, 1, true);
-        backup.size = content.len() as u64;
-        backup.sha256 = digest(Sha256::new_with_prefix(content));
-        store.objects.put(&backup.path(), content.to_vec().into()).await.unwrap();
-        let full = FilePath::new("/dev/full");
-        let file = File::options().write(true).open(full).await.unwrap();
-        match store.download(&backup, Some((file, full))).await.unwrap_err() {
-            BackupError::File { path, source } => {
-                assert_eq!((path.as_path(), source.kind()), (full, ErrorKind::StorageFull));
-            }
-            other => panic!("{other}"),
-        }
-    }
 
     #[test]
     fn an_answer_is_shown_without_what_it_repeats_of_the_request() {

@@ -1,0 +1,179 @@
+//! [`Codec`]: compresses and encrypts streams, as `zstd | age` does, and reverses that.
+
+use std::fmt;
+use std::io::{self, Read, Write};
+
+use serde::{Deserialize, Serialize};
+
+use super::BackupError;
+#[cfg(feature = "age")]
+use super::keys::{Identities, Recipients};
+use super::pipe::{Tally, copy};
+
+/// The settings of a store for compression and encryption.
+#[derive(Clone, Default)]
+pub(super) struct Codec {
+    pub(super) compresses: bool,
+    pub(super) plain_snapshots: bool,
+    #[cfg(feature = "age")]
+    pub(super) recipients: Option<Recipients>,
+    #[cfg(feature = "age")]
+    pub(super) identities: Option<Identities>,
+}
+
+/// The compression and encryption of one file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Encoding {
+    zstd: bool,
+    /// The public keys. Empty if the file is not encrypted.
+    age_recipients: Vec<String>,
+}
+
+#[cfg_attr(not(feature = "age"), expect(clippy::unused_self, reason = "only the feature has keys"))]
+impl Codec {
+    pub(super) fn for_snapshots(&self) -> Encoding {
+        let age_recipients = if self.plain_snapshots { Vec::new() } else { self.public_keys() };
+        Encoding { zstd: self.compresses, age_recipients }
+    }
+
+    /// Fails if attachments cannot be encrypted.
+    pub(super) fn for_attachments(&self) -> Result<Encoding, BackupError> {
+        let encoding = Encoding { zstd: false, age_recipients: self.public_keys() };
+        let problem = "attachments are stored only encrypted; enable the feature `age`, and call `BackupStore::with_recipients`";
+        if encoding.is_encrypted() {
+            Ok(encoding)
+        } else {
+            Err(BackupError::Config(problem.to_owned()))
+        }
+    }
+
+    fn public_keys(&self) -> Vec<String> {
+        #[cfg(feature = "age")]
+        if let Some(recipients) = &self.recipients {
+            return recipients.public_keys();
+        }
+        Vec::new()
+    }
+
+    /// Writes the encoded `input`, and returns the tally of the plain bytes. Blocks.
+    pub(super) fn encode(
+        &self,
+        encoding: &Encoding,
+        input: impl Read,
+        output: impl Write,
+    ) -> io::Result<Tally> {
+        #[cfg(feature = "age")]
+        if encoding.is_encrypted() {
+            let recipients = self.recipients.as_ref().ok_or(io::ErrorKind::InvalidInput)?;
+            let mut output = recipients.encrypt(output)?;
+            let plain = compress(encoding, input, &mut output)?;
+            return output.finish().map(|_| plain);
+        }
+        compress(encoding, input, output)
+    }
+
+    /// Refuses a file for which a feature or a key is missing. After this check, only damage makes decoding fail.
+    pub(super) fn check_readable(
+        &self,
+        encoding: &Encoding,
+        object: &str,
+    ) -> Result<(), BackupError> {
+        for (feature, is_needed, is_enabled) in [
+            ("compression", encoding.zstd, cfg!(feature = "compression")),
+            ("age", encoding.is_encrypted(), cfg!(feature = "age")),
+        ] {
+            if is_needed && !is_enabled {
+                return Err(BackupError::Config(format!(
+                    "{object} is {encoding}; build this program with the feature `{feature}`"
+                )));
+            }
+        }
+        #[cfg(feature = "age")]
+        if encoding.is_encrypted() {
+            let offered = self.identities.as_ref().map(|keys| keys.recipients().public_keys());
+            let (offered, recipients) =
+                (offered.unwrap_or_default(), encoding.age_recipients.clone());
+            if !offered.iter().any(|key| recipients.contains(key)) {
+                return Err(BackupError::Key { object: object.to_owned(), recipients, offered });
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the decoded `input`, but no more than `limit` bytes, and returns their tally. Blocks.
+    pub(super) fn decode(
+        &self,
+        encoding: &Encoding,
+        input: impl Read,
+        limit: u64,
+        output: impl Write,
+    ) -> io::Result<Tally> {
+        #[cfg(feature = "age")]
+        if encoding.is_encrypted() {
+            let identities = self.identities.as_ref().ok_or(io::ErrorKind::InvalidInput)?;
+            return decompress(encoding, identities.decrypt(input)?, limit, output);
+        }
+        decompress(encoding, input, limit, output)
+    }
+}
+
+fn compress(encoding: &Encoding, input: impl Read, output: impl Write) -> io::Result<Tally> {
+    match encoding {
+        #[cfg(feature = "compression")]
+        Encoding { zstd: true, .. } => {
+            let mut output = zstd::Encoder::new(output, zstd::DEFAULT_COMPRESSION_LEVEL)?;
+            // `zstd -d` has no manifest to compare with.
+            output.include_checksum(true)?;
+            let plain = copy(input, &mut output)?;
+            output.finish().map(|_| plain)
+        }
+        _ => copy(input, output),
+    }
+}
+
+fn decompress(
+    encoding: &Encoding,
+    input: impl Read,
+    limit: u64,
+    output: impl Write,
+) -> io::Result<Tally> {
+    let mut plain: Box<dyn Read> = match encoding {
+        #[cfg(feature = "compression")]
+        Encoding { zstd: true, .. } => Box::new(zstd::Decoder::new(input)?),
+        _ => Box::new(input),
+    };
+    let tally = copy(plain.by_ref().take(limit), output)?;
+    if plain.read(&mut [0])? > 0 {
+        return Err(io::Error::other(format!("it has more than its {limit} bytes")));
+    }
+    Ok(tally)
+}
+
+impl Encoding {
+    pub(super) const fn is_plain(&self) -> bool {
+        !self.zstd && !self.is_encrypted()
+    }
+
+    const fn is_encrypted(&self) -> bool {
+        !self.age_recipients.is_empty()
+    }
+
+    /// Returns what `zstd` and `age` would add to the name of the file.
+    pub(super) fn extensions(&self) -> String {
+        [self.zstd.then_some(".zst"), self.is_encrypted().then_some(".age")]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+}
+
+impl fmt::Display for Encoding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match (self.zstd, self.is_encrypted()) {
+            (true, true) => "compressed and encrypted",
+            (true, false) => "compressed",
+            (false, true) => "encrypted",
+            (false, false) => "plain",
+        })
+    }
+}

@@ -1,0 +1,146 @@
+//! The options, the result and the problems of an import.
+
+use std::{fmt, io};
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::snapshot::SnapshotError;
+use crate::time::whole_seconds;
+use crate::topology::{ClusterId, MemberName};
+
+/// The facts that an imported file does not contain, and the limit for its size.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ImportOptions {
+    /// The time at which the data were current. With `None`, the backup counts as older than all others. The date of the
+    /// file is never used, because copying changes it.
+    pub time: Option<Timestamp>,
+    /// The id of the etcd cluster. `None` becomes 0.
+    pub cluster_id: Option<ClusterId>,
+    /// The member that the file comes from. `None` becomes `unknown`.
+    pub member: Option<MemberName>,
+    /// The member's version of etcd. `None` takes the cluster's version from the file, such as `3.5.0`.
+    pub etcd_version: Option<String>,
+    /// The greatest size after unpacking, in bytes. The default is 16 GiB, twice the size that etcd recommends at most.
+    pub size_limit: u64,
+}
+
+/// The origin of an imported backup.
+///
+/// Every import checks all pages and revisions. No import can compare the data with those of other members.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Imported {
+    /// The time of the import.
+    pub at: Timestamp,
+    /// The kind of file, which decides the checks that were possible.
+    pub kind: ImportedKind,
+    /// The format from which the file was unpacked.
+    pub archive: Option<Archive>,
+}
+
+/// The kind of an imported file.
+#[non_exhaustive]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ImportedKind {
+    /// A snapshot. Its digest has proved that it is what the member sent.
+    Snapshot,
+    /// A copy of `member/snap/db`. It has no digest, so a changed value goes unnoticed. It can lack writes that are only in
+    /// the WAL.
+    RawDatabase,
+}
+
+/// A format of compressed files.
+#[non_exhaustive]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Archive {
+    /// A `.gz` file.
+    Gzip,
+    /// A `.zip` file.
+    Zip,
+    /// A `.zst` file.
+    Zstd,
+}
+
+/// The reason why a file cannot be imported.
+#[non_exhaustive]
+#[derive(Debug, thiserror::Error)]
+pub enum ImportProblem {
+    /// The operating system cannot read the file.
+    #[error("{0}; check its path and its permissions")]
+    Unreadable(io::Error),
+    /// The path leads to a directory, device, pipe or socket.
+    #[error("it is not a regular file; name a snapshot, or member/snap/db in a data directory")]
+    NotAFile,
+    /// The program was built without the feature `compression`.
+    #[error("it is a {0} file; unpack it, or build this program with the feature `compression`")]
+    NeedsCompression(Archive),
+    /// The archive is cut or damaged, or uses an unknown method.
+    #[error(
+        "this {0} file cannot be unpacked ({1}); if it is cut or damaged, fetch it again, or else unpack it by hand"
+    )]
+    BrokenArchive(Archive, io::Error),
+    /// A zip file has this number of files, and not exactly one database among them.
+    #[error(
+        "it has {0} files, and not exactly one is named db or *.db; unpack the right one, and import that"
+    )]
+    NoSingleDatabase(usize),
+    /// The content has more than this number of bytes.
+    #[error(
+        "its content is larger than the limit of {0} bytes; if that is right, raise `ImportOptions::size_limit`"
+    )]
+    TooLarge(u64),
+    /// The content does not begin as a database does.
+    #[error(
+        "its content is neither a snapshot nor a database of etcd; if it is a tar or age file, open it first"
+    )]
+    NoDatabase,
+    /// The snapshot or database is cut or damaged.
+    #[error(
+        "it is cut or damaged ({0}); fetch it again, and copy a database only while its member is stopped"
+    )]
+    Damaged(Box<SnapshotError>),
+    /// The stated time has not come yet.
+    #[error("its time {0} is in the future; correct `ImportOptions::time`")]
+    FromFuture(Timestamp),
+}
+
+impl Default for ImportOptions {
+    fn default() -> Self {
+        Self {
+            time: None,
+            cluster_id: None,
+            member: None,
+            etcd_version: None,
+            size_limit: 16 << 30,
+        }
+    }
+}
+
+impl fmt::Display for Imported {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (kind, checks) = match self.kind {
+            ImportedKind::Snapshot => ("snapshot", "digest and structure checked"),
+            ImportedKind::RawDatabase => (
+                "raw database",
+                "structure checked, but it has no digest, and can lack writes that are only in the WAL",
+            ),
+        };
+        write!(f, "imported at {} from a {kind}", whole_seconds(self.at))?;
+        self.archive.iter().try_for_each(|archive| write!(f, " in a {archive} file"))?;
+        write!(f, ": {checks}; not compared with other members")
+    }
+}
+
+impl fmt::Display for Archive {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Gzip => "gzip",
+            Self::Zip => "zip",
+            Self::Zstd => "zstd",
+        })
+    }
+}

@@ -1,0 +1,102 @@
+//! Moves bytes between async code and a blocking thread, and counts them. The thread ends when the async side is dropped.
+
+use std::io::{self, Cursor, Read, Write};
+
+use hyper::body::Bytes;
+use object_store::path::Path;
+use sha2::{Digest, Sha256};
+use tokio::sync::mpsc::{Receiver, Sender, channel};
+
+use crate::snapshot::Sha256Digest;
+
+use super::BackupError;
+
+/// The number of bytes that are read and hashed at once.
+pub(super) const PIECE: usize = 256 << 10;
+/// The number of pieces that may wait in a pipe.
+const WAITING: usize = 8;
+
+/// The length and the SHA-256 of a stream so far.
+#[derive(Clone, Default)]
+pub(super) struct Tally {
+    pub(super) size: u64,
+    hasher: Sha256,
+}
+
+struct Writer(Sender<Vec<u8>>);
+
+struct Reader {
+    pieces: Receiver<Bytes>,
+    current: Cursor<Bytes>,
+}
+
+impl Tally {
+    pub(super) fn add(&mut self, piece: &[u8]) {
+        self.size += piece.len() as u64;
+        self.hasher.update(piece);
+    }
+
+    pub(super) fn sha256(&self) -> Sha256Digest {
+        <[u8; 32]>::from(self.hasher.clone().finalize()).into()
+    }
+
+    /// Compares the stream of `object` with what it must be.
+    pub(super) fn check(
+        &self,
+        object: &Path,
+        size: u64,
+        sha256: Sha256Digest,
+    ) -> Result<(), BackupError> {
+        let found = self.sha256();
+        if (self.size, found) == (size, sha256) {
+            return Ok(());
+        }
+        let problem =
+            format!("has {} bytes with SHA-256 {found}, not {size} with {sha256}", self.size);
+        Err(BackupError::Damaged { object: object.to_string(), problem })
+    }
+}
+
+/// Creates a pipe to which a thread writes.
+pub(super) fn from_thread() -> (impl Write + Send, Receiver<Vec<u8>>) {
+    let (sender, receiver) = channel(WAITING);
+    (Writer(sender), receiver)
+}
+
+/// Creates a pipe from which a thread reads.
+pub(super) fn to_thread() -> (Sender<Bytes>, impl Read + Send) {
+    let (sender, pieces) = channel(WAITING);
+    (sender, Reader { pieces, current: Cursor::default() })
+}
+
+/// Copies a stream to its end.
+pub(super) fn copy(mut input: impl Read, mut output: impl Write) -> io::Result<Tally> {
+    let (mut tally, mut piece) = (Tally::default(), Vec::with_capacity(PIECE));
+    while input.by_ref().take(PIECE as u64).read_to_end(&mut piece)? > 0 {
+        tally.add(&piece);
+        output.write_all(&piece)?;
+        piece.clear();
+    }
+    Ok(tally)
+}
+
+impl Write for Writer {
+    fn write(&mut self, piece: &[u8]) -> io::Result<usize> {
+        self.0.blocking_send(piece.to_vec()).map_err(|_| io::ErrorKind::BrokenPipe)?;
+        Ok(piece.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl Read for Reader {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        while self.current.position() == self.current.get_ref().len() as u64 {
+            let Some(piece) = self.pieces.blocking_recv() else { return Ok(0) };
+            self.current = Cursor::new(piece);
+        }
+        self.current.read(buffer)
+    }
+}

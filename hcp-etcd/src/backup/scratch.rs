@@ -1,0 +1,59 @@
+//! [`Scratch`]: a private directory for temporary files.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::time::Duration;
+
+use tempfile::TempDir;
+
+use super::error::{BackupError, unusable_file};
+
+/// The beginning of the names of directories for temporary files. Old ones are removed, so no person may choose such a name.
+const SCRATCH: &str = ".hcp-tmp-7f3a-";
+/// The age at which a directory for temporary files must have a lock. A process locks it immediately after creating it.
+const LOCKED_AFTER: Duration = Duration::from_secs(60);
+
+/// A directory for temporary files, locked as long as its process lives.
+pub(super) struct Scratch {
+    directory: TempDir,
+    _lock: fs::File,
+}
+
+impl Scratch {
+    /// Creates a private directory, which is removed when the value is dropped. Also removes the directories of killed
+    /// processes. They would soon fill the disk of a pod that is killed again and again.
+    pub(super) fn create(parent: &Path) -> Result<Self, BackupError> {
+        let failed = unusable_file(parent);
+        fs::read_dir(parent).into_iter().flatten().flatten().for_each(|e| remove_abandoned(&e));
+        let directory = tempfile::Builder::new()
+            .prefix(SCRATCH)
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir_in(parent);
+        let directory = directory.map_err(&failed)?;
+        let lock = fs::File::open(directory.path()).map_err(failed)?;
+        // If the file system has no locks, nobody removes the directories of others.
+        let _ = lock.try_lock();
+        Ok(Self { directory, _lock: lock })
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        self.directory.path()
+    }
+}
+
+/// Removes a directory for temporary files if its process was killed.
+fn remove_abandoned(entry: &fs::DirEntry) {
+    let is_old = |metadata: fs::Metadata| {
+        let age = metadata.modified().ok().and_then(|at| at.elapsed().ok());
+        metadata.is_dir() && age.is_some_and(|age| age > LOCKED_AFTER)
+    };
+    let is_scratch = entry.file_name().to_string_lossy().starts_with(SCRATCH);
+    if is_scratch && entry.metadata().is_ok_and(is_old) {
+        let lock = fs::File::open(entry.path());
+        if lock.is_ok_and(|lock| lock.try_lock().is_ok()) {
+            // A directory that stays only costs space.
+            let _ = fs::remove_dir_all(entry.path());
+        }
+    }
+}

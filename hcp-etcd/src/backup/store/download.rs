@@ -1,0 +1,98 @@
+//! Streams the files of a backup, and compares them with its manifest.
+
+use std::io;
+
+use futures_util::TryStreamExt;
+use futures_util::stream::BoxStream;
+use hyper::body::Bytes;
+use object_store::ObjectStoreExt;
+use tokio::io::{AsyncWrite, AsyncWriteExt};
+use tokio::task::spawn_blocking;
+
+use crate::backup::BackupError;
+use crate::backup::codec::Encoding;
+use crate::backup::manifest::StoredFile;
+use crate::backup::pipe::{self, Tally};
+
+use super::BackupStore;
+
+/// The stream of a stored file. It ends without an error only if the file is unaltered.
+struct Download<'a> {
+    store: &'a BackupStore,
+    file: &'a StoredFile,
+    pieces: BoxStream<'static, object_store::Result<Bytes>>,
+    tally: Tally,
+}
+
+impl BackupStore {
+    /// Copies a file as it is stored.
+    pub(super) async fn download(
+        &self,
+        file: &StoredFile,
+        output: &mut (dyn AsyncWrite + Unpin + Send),
+    ) -> Result<(), BackupError> {
+        let mut download = Download::open(self, file).await?;
+        while let Some(piece) = download.next().await? {
+            output.write_all(&piece).await.map_err(unwritten(file))?;
+        }
+        output.flush().await.map_err(unwritten(file))
+    }
+
+    /// Copies the plain content of a file, which may have `limit` bytes, and returns its tally.
+    pub(super) async fn download_decoded(
+        &self,
+        file: &StoredFile,
+        encoding: &Encoding,
+        limit: u64,
+        output: &mut (dyn AsyncWrite + Unpin + Send),
+    ) -> Result<Tally, BackupError> {
+        self.codec.check_readable(encoding, file.path.as_ref())?;
+        let mut download = Download::open(self, file).await?;
+        let ((stored, reader), (writer, mut plain)) = (pipe::to_thread(), pipe::from_thread());
+        let (codec, encoding) = (self.codec.clone(), encoding.clone());
+        let decoder = spawn_blocking(move || codec.decode(&encoding, reader, limit, writer));
+        let feeding = async move {
+            while let Some(piece) = download.next().await? {
+                // A decoder that has ended reports its own reason.
+                let _ = stored.send(piece).await;
+            }
+            Ok(())
+        };
+        let writing = async {
+            while let Some(piece) = plain.recv().await {
+                output.write_all(&piece).await.map_err(unwritten(file))?;
+            }
+            output.flush().await.map_err(unwritten(file))?;
+            let result = decoder.await.unwrap_or_else(|panic| Err(panic.into()));
+            result.map_err(|error| damaged(file, format!("cannot be unpacked ({error})")))
+        };
+        tokio::try_join!(feeding, writing).map(|((), tally)| tally)
+    }
+}
+
+impl<'a> Download<'a> {
+    async fn open(store: &'a BackupStore, file: &'a StoredFile) -> Result<Self, BackupError> {
+        let found = store.ask("read", &file.path, store.objects.get(&file.path)).await?;
+        Ok(Self { store, file, pieces: found.into_stream(), tally: Tally::default() })
+    }
+
+    async fn next(&mut self) -> Result<Option<Bytes>, BackupError> {
+        let StoredFile { path, size, sha256 } = self.file;
+        let Some(piece) = self.store.ask("read", path, self.pieces.try_next()).await? else {
+            return self.tally.check(path, *size, *sha256).map(|()| None);
+        };
+        self.tally.add(&piece);
+        if self.tally.size > *size {
+            return Err(damaged(self.file, format!("has more than its {size} bytes")));
+        }
+        Ok(Some(piece))
+    }
+}
+
+fn damaged(file: &StoredFile, problem: String) -> BackupError {
+    BackupError::Damaged { object: file.path.to_string(), problem }
+}
+
+fn unwritten(file: &StoredFile) -> impl Fn(io::Error) -> BackupError {
+    |source| BackupError::Output { object: file.path.to_string(), source }
+}

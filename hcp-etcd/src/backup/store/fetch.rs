@@ -1,0 +1,210 @@
+//! Reads backups, and restores them.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+use hyper::Method;
+use tempfile::NamedTempFile;
+use tokio::fs::File;
+use tokio::io::{AsyncWrite, sink};
+use tokio::task::spawn_blocking;
+
+use crate::backup::error::unusable_file;
+use crate::backup::{Backup, BackupError};
+use crate::grpc::Secret;
+use crate::snapshot::{self, RestoreError, RestoreMember, RestoreOptions, Restored, restore_with};
+
+use super::BackupStore;
+
+/// The longest life of a URL that S3 accepts.
+const URL_LIFE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+
+impl BackupStore {
+    /// Reads the files of a backup to their ends, and proves that they are unaltered. Needs no private key.
+    ///
+    /// # Errors
+    /// [`BackupError`] if the backup is gone or damaged.
+    pub async fn verify(&self, backup: &Backup) -> Result<(), BackupError> {
+        if let Some(attachment) = backup.attachment_file() {
+            self.download(&attachment, &mut sink()).await?;
+        }
+        self.download(&backup.snapshot_file(), &mut sink()).await
+    }
+
+    /// Streams the plain snapshot to `output`, and flushes it. Needs no temporary file.
+    ///
+    /// The snapshot is verified at its end, so discard the output after an error. With [`sink`], this proves that the key
+    /// and the file are good.
+    ///
+    /// # Errors
+    /// [`BackupError::Key`] if no identity fits, [`BackupError::Damaged`] if the file is cut or altered,
+    /// [`BackupError::Output`] if `output` fails.
+    pub async fn copy_to(
+        &self,
+        backup: &Backup,
+        output: &mut (impl AsyncWrite + Unpin + Send),
+    ) -> Result<(), BackupError> {
+        let file = backup.snapshot_file();
+        match &backup.encoded {
+            None => self.download(&file, output).await,
+            Some(encoded) => {
+                let decoding = self.download_decoded(&file, &encoded.encoding, backup.size, output);
+                let plain = Box::pin(decoding).await?;
+                plain.check(&file.path, backup.size, backup.sha256)
+            }
+        }
+    }
+
+    /// Returns the decrypted content of the backup's attachment, or `None` if it has none.
+    ///
+    /// # Errors
+    /// [`BackupError::Key`] if no identity fits, [`BackupError::Damaged`] if the file is cut or altered.
+    pub async fn attachment(&self, backup: &Backup) -> Result<Option<Vec<u8>>, BackupError> {
+        let (Some(attached), Some(file)) = (&backup.attachment, backup.attachment_file()) else {
+            return Ok(None);
+        };
+        let mut content = Vec::new();
+        Box::pin(self.download_decoded(&file, &attached.encoded.encoding, file.size, &mut content))
+            .await?;
+        Ok(Some(content))
+    }
+
+    /// Downloads the plain snapshot into a new file, and proves that it is unaltered. The functions of
+    /// [`snapshot`](crate::snapshot) can read such files.
+    ///
+    /// # Errors
+    /// [`BackupError`] if the file exists, or if the backup is gone or damaged.
+    pub async fn fetch(&self, backup: &Backup, file: &Path) -> Result<(), BackupError> {
+        let failed = unusable_file(file);
+        let directory = match file.parent() {
+            Some(parent) if !parent.as_os_str().is_empty() => parent,
+            _ => Path::new("."),
+        };
+        // The file gets its name when it is complete.
+        let new = NamedTempFile::new_in(directory).map_err(&failed)?;
+        let content = File::from_std(new.reopen().map_err(&failed)?);
+        self.copy_to_file(backup, content, file).await?;
+        new.persist_noclobber(file).map_err(|error| failed(error.error))?;
+        Ok(())
+    }
+
+    /// Returns the keys that begin with `prefix`, with their values at the time of the backup.
+    /// [`snapshot::read`](crate::snapshot::read) describes the details.
+    ///
+    /// ```no_run
+    /// # async fn example(store: hcp_etcd::backup::BackupStore, hour_ago: hcp_etcd::jiff::Timestamp) -> Result<(), Box<dyn std::error::Error>> {
+    /// let backups = store.list("clusters/prod").await?;
+    /// let then = backups.iter().find(|backup| backup.time <= hour_ago).ok_or("no backup is so old")?;
+    /// for (key, value) in store.read(then, "/kubernetes.io/configmaps/default/settings").await? {
+    ///     println!("{}\n{}", String::from_utf8_lossy(&key), String::from_utf8_lossy(&value));
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`BackupError`] if the backup is gone or damaged.
+    pub async fn read(
+        &self,
+        backup: &Backup,
+        prefix: &str,
+    ) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, BackupError> {
+        let scratch = self.scratch()?;
+        let file = scratch.path().join("snapshot.db");
+        self.fetch(backup, &file).await?;
+        let (failed, prefix) = (unusable_file(&file), prefix.to_owned());
+        let reading = spawn_blocking(move || snapshot::read(&file, prefix));
+        let found = reading.await.map_err(|panic| failed(panic.into()))?;
+        Ok(found.map_err(RestoreError::from)?)
+    }
+
+    /// Restores a backup into the data directories of **all** members. [`snapshot::restore`](crate::snapshot::restore)
+    /// describes the details.
+    ///
+    /// Dropping the future stops the restore. If the restore has already begun to replace data, it first finishes this,
+    /// which takes a moment.
+    ///
+    /// # Errors
+    /// [`BackupError`] if the backup cannot be read, or a member's data cannot be written.
+    pub async fn restore(
+        &self,
+        backup: &Backup,
+        members: &[RestoreMember],
+    ) -> Result<Restored, BackupError> {
+        let scratch = self.scratch()?;
+        let file = scratch.path().join("snapshot.db");
+        self.fetch(backup, &file).await?;
+        let (members, mut options) = (members.to_vec(), RestoreOptions::default());
+        options.etcdutl = self.programs.join("etcdutl");
+        let failed = unusable_file(&file);
+        let restoring = spawn_blocking(move || restore_with(&file, &members, &options));
+        Ok(restoring.await.map_err(|panic| failed(panic.into()))??)
+    }
+
+    /// Returns a URL of the backup. Everybody who knows the URL can download the backup until it expires.
+    /// The URL leads to the stored file, which is a snapshot only if [`Backup::is_plain`].
+    ///
+    /// With temporary credentials, the URL expires with them, and is longer than the 1024 characters that `HyperShift` accepts as
+    /// `restoreSnapshotURL`.
+    ///
+    /// # Errors
+    /// [`BackupError::Config`] if the store is not S3, or if the URL would last longer than 7 days.
+    pub async fn presigned_url(
+        &self,
+        backup: &Backup,
+        valid: Duration,
+    ) -> Result<Secret, BackupError> {
+        let refused = |problem: &str| BackupError::Config(problem.to_owned());
+        let signer = self.signer.as_ref().ok_or_else(|| refused("only S3 has URLs"))?;
+        if valid > URL_LIFE {
+            return Err(refused("a URL lasts 7 days at most"));
+        }
+        let path = backup.path();
+        let url = self.ask("sign", &path, signer.signed_url(Method::GET, &path, valid)).await?;
+        Ok(Secret::new(url))
+    }
+
+    async fn copy_to_file(
+        &self,
+        backup: &Backup,
+        mut file: File,
+        name: &Path,
+    ) -> Result<(), BackupError> {
+        match self.copy_to(backup, &mut file).await {
+            Ok(()) => file.sync_all().await.map_err(unusable_file(name)),
+            Err(BackupError::Output { source, .. }) => Err(unusable_file(name)(source)),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::ErrorKind;
+
+    use object_store::ObjectStoreExt;
+    use object_store::memory::InMemory;
+    use sha2::{Digest, Sha256};
+
+    use super::*;
+    use crate::backup::retention::tests::backup;
+
+    #[tokio::test]
+    async fn a_copy_on_a_full_disk_is_no_copy() {
+        let store = BackupStore::new(std::sync::Arc::new(InMemory::new()));
+        let content = b"a snapshot";
+        let mut backup = backup(0, 1, true);
+        backup.size = content.len() as u64;
+        backup.sha256 = <[u8; 32]>::from(Sha256::digest(content)).into();
+        store.objects.put(&backup.path(), content.to_vec().into()).await.unwrap();
+        let full = Path::new("/dev/full");
+        let file = File::options().write(true).open(full).await.unwrap();
+        match store.copy_to_file(&backup, file, full).await.unwrap_err() {
+            BackupError::File { path, source } => {
+                assert_eq!((path.as_path(), source.kind()), (full, ErrorKind::StorageFull));
+            }
+            other => panic!("{other}"),
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! Deletes expired backups, and the files of killed processes.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use tracing::warn;
+
+use crate::backup::manifest::stem_of;
+use crate::backup::{Backup, BackupError, Retention};
+use crate::clock::{Clock, SystemClock};
+use crate::time::after;
+
+use super::list::Found;
+use super::objects::written_at;
+use super::{BackupStore, LEFT_OVER};
+
+impl BackupStore {
+    /// Deletes the backups that `retention` does not keep, and returns them. First reads the newest backup to its end:
+    /// if it is damaged, an old one may be the last good one. If several OpenShift clusters have this name, the rules
+    /// apply to each of them. A backup with a missing or incomplete snapshot does not count.
+    ///
+    /// If etcd has lost its data, the last backup of those data is read too. If it is damaged, the ones before it stay.
+    ///
+    /// Also deletes the files of killed processes, if they are a day older than the newest file.
+    ///
+    /// # Errors
+    /// [`BackupError::Damaged`] if the newest backup is damaged. Then nothing was deleted. If the store fails, call
+    /// this function again to continue.
+    pub async fn prune(
+        &self,
+        cluster: &str,
+        retention: &Retention,
+    ) -> Result<Vec<Backup>, BackupError> {
+        self.prune_after(None, cluster, retention).await
+    }
+
+    /// Does the same as [`prune`](Self::prune). `good` is a backup that was just read to its end. If it is given, only
+    /// backups of its OpenShift cluster are deleted, because another cluster with this name may have other rules.
+    pub(in crate::backup) async fn prune_after(
+        &self,
+        good: Option<&Backup>,
+        cluster: &str,
+        retention: &Retention,
+    ) -> Result<Vec<Backup>, BackupError> {
+        let found = self.find(cluster).await?;
+
+        let is_ours =
+            |backup: &&Backup| good.is_none_or(|good| good.openshift_id == backup.openshift_id);
+        let ours = found.backups.iter().filter(is_ours).cloned().collect();
+        let expired = self.delete_expired(ours, retention, good).await?;
+        // Use the clock that is behind, ours or that of the store, because another replica may be about to write a
+        // manifest.
+        let now = found.files.iter().map(written_at).max().unwrap_or_default();
+
+        self.delete_abandoned(cluster, &found, now.min(SystemClock.now())).await?;
+        Ok(expired)
+    }
+
+    /// Prunes the backups of one OpenShift cluster after the store has refused a write.
+    pub(in crate::backup) async fn make_room(
+        &self,
+        cluster: &str,
+        openshift_id: Option<&str>,
+        retention: &Retention,
+    ) -> Result<Vec<Backup>, BackupError> {
+        let found = self.find(cluster).await?;
+        // A full store gets no new files, so they do not tell its time.
+        self.delete_abandoned(cluster, &found, SystemClock.now()).await?;
+        let mut ours = found.backups;
+        ours.retain(|backup| backup.openshift_id.as_deref() == openshift_id);
+        self.delete_expired(ours, retention, None).await
+    }
+
+    /// Deletes one backup, even if it is the last one. Nothing else deletes an imported backup.
+    ///
+    /// # Errors
+    /// [`BackupError::Store`] if the store fails. Call this function again to continue.
+    pub async fn delete(&self, backup: &Backup) -> Result<(), BackupError> {
+        // Delete the manifest first, so that it never exists without its snapshot.
+        self.delete_object(&backup.manifest_path()).await?;
+        self.delete_files(backup).await
+    }
+
+    async fn delete_expired(
+        &self,
+        backups: Vec<Backup>,
+        retention: &Retention,
+        good: Option<&Backup>,
+    ) -> Result<Vec<Backup>, BackupError> {
+        let mut clusters = BTreeMap::<_, Vec<_>>::new();
+        for backup in backups.into_iter().filter(|backup| backup.imported.is_none()) {
+            clusters.entry(backup.openshift_id.clone()).or_default().push(backup);
+        }
+        let mut expired = Vec::new();
+        for backups in clusters.values() {
+            expired.extend(self.replaced(backups, retention, good).await?);
+        }
+        for backup in &expired {
+            self.delete(backup).await?;
+        }
+        Ok(expired)
+    }
+
+    async fn delete_abandoned(
+        &self,
+        cluster: &str,
+        found: &Found,
+        now: Timestamp,
+    ) -> Result<(), BackupError> {
+        for file in &found.files {
+            let Some(stem) = stem_of(&file.location) else { continue };
+            // A person may still want the snapshot of a damaged manifest.
+            let is_needed = file.location.extension() == Some("json")
+                || found.is_spoilt(stem)
+                || found.backups.iter().any(|backup| {
+                    [backup.path(), backup.attachment_path()].contains(&file.location)
+                });
+            if !is_needed && after(written_at(file), LEFT_OVER) < now {
+                self.delete_object(&file.location).await?;
+            }
+        }
+        self.remove_unfinished(cluster, LEFT_OVER);
+        Ok(())
+    }
+
+    /// Returns the expired backups of one cluster, if the newest backup of the same history is good.
+    async fn replaced(
+        &self,
+        backups: &[Backup],
+        retention: &Retention,
+        good: Option<&Backup>,
+    ) -> Result<Vec<Backup>, BackupError> {
+        let expired = retention.expired(backups, SystemClock.now());
+        let continues = |new: &Backup, old: &Backup| {
+            (new.cluster_id, new.born) == (old.cluster_id, old.born) && new.revision >= old.revision
+        };
+        let mut replaced = Vec::new();
+        for (age, history) in backups.chunk_by(continues).enumerate() {
+            let mut old: Vec<_> =
+                history.iter().filter(|it| expired.contains(it)).cloned().collect();
+            let is_needed = !old.is_empty() || age == 0 && !expired.is_empty();
+            let verified = match history.first() {
+                Some(newest) if is_needed && Some(newest) != good => self.verify(newest).await,
+                _ => Ok(()),
+            };
+            // Only a good attachment replaces older ones.
+            if old.iter().any(Backup::has_attachment)
+                && let Some(attached) = history.iter().find(|backup| backup.has_attachment())
+                && Some(attached) != history.first()
+                && let Err(error) = self.verify(attached).await
+            {
+                warn!(%error, "the backups with attachments before this one stay");
+                old.retain(|backup| !backup.has_attachment());
+            }
+            match verified {
+                Ok(()) => replaced.extend(old),
+                Err(error) if age == 0 => return Err(error),
+                Err(error) => warn!(%error, "the backups before this one stay"),
+            }
+        }
+        Ok(replaced)
+    }
+}

@@ -1,0 +1,103 @@
+//! Takes a backup of a running cluster.
+
+use std::fs::File;
+
+use jiff::Timestamp;
+use tracing::warn;
+
+use crate::backup::error::unusable_file;
+use crate::backup::manifest::{PLAIN_FORMAT, check_name, new_file};
+use crate::backup::source::{compared, openshift_id, source};
+use crate::backup::{Attachment, Backup, BackupError};
+use crate::clock::{Clock, SystemClock};
+use crate::grpc::Client;
+
+use super::BackupStore;
+
+impl BackupStore {
+    /// Takes a backup, and proves that it can be read.
+    ///
+    /// The snapshot is stored and verified on this machine before it is sent. Otherwise, the member would have to wait
+    /// for a slow bucket, and its database would grow meanwhile.
+    ///
+    /// Dropping the future is safe at any point.
+    ///
+    /// # Errors
+    /// [`BackupError::Untrusted`] if members cannot be compared, or if no majority agrees. Other errors contain the
+    /// object or file, and the remedy.
+    pub async fn take(&self, cluster: &str, client: &Client) -> Result<Backup, BackupError> {
+        let _turn = self.turns.acquire().await;
+        // Boxed, because the future is large.
+        Box::pin(self.take_for(SystemClock.now(), cluster, client, None)).await
+    }
+
+    /// Takes a backup as [`take`](Self::take) does, and stores an encrypted attachment beside its snapshot.
+    ///
+    /// # Errors
+    /// [`BackupError::Config`] before any work if the store has no recipients, and the errors of `take`.
+    pub async fn take_with(
+        &self,
+        cluster: &str,
+        client: &Client,
+        attachment: Attachment,
+    ) -> Result<Backup, BackupError> {
+        self.codec.for_attachments()?;
+        let _turn = self.turns.acquire().await;
+        Box::pin(self.take_for(SystemClock.now(), cluster, client, Some(attachment))).await
+    }
+
+    /// Takes the backup that was due at `slot`. Only one backup can have this time.
+    pub(in crate::backup) async fn take_for(
+        &self,
+        slot: Timestamp,
+        cluster: &str,
+        client: &Client,
+        attachment: Option<Attachment>,
+    ) -> Result<Backup, BackupError> {
+        check_name(cluster)?;
+        let (observation, diagnosis) = compared(client).await;
+        let (mut from, cluster_id) = source(&observation, &diagnosis, None)
+            .map_err(|reason| BackupError::Untrusted { cluster: cluster.to_owned(), reason })?;
+
+        let openshift_id = openshift_id(client).await?;
+        let scratch = self.scratch()?;
+        let file = scratch.path().join("snapshot.db");
+        let mut snapshot = client.snapshot_file(from, cluster_id, &file).await;
+        // A member can serve although a part of its file is damaged.
+        if let Err(error) = &snapshot
+            && let Ok((other, _)) = source(&observation, &diagnosis, Some(from))
+        {
+            warn!(%error, %other, "a member gave no good snapshot; asking another one");
+            (from, snapshot) = (other, client.snapshot_file(other, cluster_id, &file).await);
+        }
+        let snapshot = snapshot?;
+        let content = File::open(&file).map_err(unusable_file(&file))?;
+        // The open file is enough. So if the process is killed during a long upload, no file stays.
+        drop(scratch);
+
+        let status = observation.members.iter().find(|member| member.name == *from);
+        let status = status.and_then(|member| member.status.as_ref().ok());
+        let backup = Backup {
+            format: PLAIN_FORMAT,
+            cluster: cluster.to_owned(),
+            // The member has answered a linearizable read after this time.
+            time: observation.at,
+            cluster_id,
+            openshift_id,
+            born: diagnosis.position.and_then(|read| read.position.born),
+            revision: snapshot.revision,
+            keys: snapshot.keys,
+            size: snapshot.size,
+            sha256: snapshot.file_sha256,
+            member: from.clone(),
+            etcd_version: status.map(|status| status.version.clone()).unwrap_or_default(),
+            unsaved_keys: Vec::new(),
+            encryption_keys: snapshot.contents.encryption_keys,
+            file: new_file(slot),
+            imported: None,
+            encoded: None,
+            attachment: None,
+        };
+        self.put(backup, content, attachment).await
+    }
+}

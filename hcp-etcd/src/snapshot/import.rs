@@ -1,0 +1,56 @@
+//! Turns the private copy of an imported file into a snapshot. Errors have the name of the original.
+
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+use super::digest::{SECTOR, TRAILER, content_length, trailer_and_actual};
+use super::read::read_as;
+use super::{SnapshotContents, SnapshotError, VerifiedSnapshot, verify_source};
+
+/// The newest revision of a key.
+pub(crate) struct Entry {
+    pub(crate) create_revision: u64,
+    pub(crate) value: Vec<u8>,
+}
+
+/// Returns `true` if a file of this size consists of pages alone, as `member/snap/db` does.
+pub(crate) const fn is_raw(size: u64) -> bool {
+    size.is_multiple_of(SECTOR)
+}
+
+/// Verifies a snapshot. A raw database first becomes the file that its member would have sent.
+pub(crate) fn complete(
+    name: &Path,
+    copy: &File,
+    size: u64,
+) -> Result<VerifiedSnapshot, SnapshotError> {
+    if content_length(size).is_some() {
+        return verify_source(name, copy, size);
+    }
+    let contents = SnapshotContents::read(copy, size).map_err(|fault| fault.in_file(name))?;
+    if !is_raw(size) {
+        return Err(SnapshotError::NoTrailer { path: name.to_owned(), size });
+    }
+    // bbolt grows its file in advance. A snapshot ends with the last page in use.
+    let length = contents.total_size;
+    let append_digest = || {
+        copy.set_len(length + TRAILER)?;
+        let (_, digest, _) = trailer_and_actual(copy, length)?;
+        copy.write_all_at(digest.as_bytes(), length)
+    };
+    append_digest()
+        .map_err(|error| SnapshotError::io(name, "append a digest to its copy", error))?;
+    verify_source(name, copy, length + TRAILER)
+}
+
+/// Returns a key of the snapshot, or `None` if it does not exist.
+pub(crate) fn entry(
+    snapshot: &VerifiedSnapshot,
+    copy: &File,
+    key: &str,
+) -> Result<Option<Entry>, SnapshotError> {
+    let entry = |create_revision, value| Entry { create_revision, value };
+    let found = read_as(copy, snapshot.size, key.as_bytes(), entry);
+    Ok(found.map_err(|fault| fault.in_file(&snapshot.path))?.remove(key.as_bytes()))
+}
