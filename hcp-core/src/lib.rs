@@ -25,6 +25,7 @@
 //! | [`oauth`] | validate identity providers |
 //! | [`features`], [`platform`] | validate feature sets and node pools |
 //! | [`release`] | compare, mirror and read release images |
+//! | [`input`], [`yaml`] | read files and directories; write YAML |
 //! | [`api`] | the custom resources and their definitions |
 //! | [`version`], [`conditions`] | versions and conditions |
 //!
@@ -67,6 +68,8 @@ pub mod conditions;
 pub mod features;
 mod finding;
 mod go_duration;
+#[cfg(feature = "yaml")]
+pub mod input;
 mod names;
 pub mod oauth;
 mod operator;
@@ -79,6 +82,8 @@ mod time;
 #[cfg(feature = "api")]
 pub mod upgrade;
 pub mod version;
+#[cfg(feature = "yaml")]
+pub mod yaml;
 
 #[cfg(feature = "kube")]
 pub use client::with_time_limit;
@@ -93,6 +98,7 @@ pub use names::{
 };
 pub use operator::{OPERATOR_NAMESPACE, Operator, OperatorError, SUPPORTED_VERSIONS};
 pub use path::{JsonPath, Step};
+pub use printable::Printable;
 pub use time::{Time, TimeError};
 
 /// Fields of an object that this crate does not model. They are kept, so that an object can be written back unchanged.

@@ -67,7 +67,7 @@ impl JsonPath {
         &self.0
     }
 
-    fn with(&self, step: Step) -> Self {
+    pub(crate) fn with(&self, step: Step) -> Self {
         let mut steps = self.0.clone();
         steps.push(step);
         Self(steps)

@@ -4,6 +4,8 @@ mod api_objects;
 #[cfg(all(feature = "api", feature = "yaml"))]
 mod changes;
 mod documentation;
+#[cfg(feature = "yaml")]
+mod input;
 mod oauth;
 mod pause_patches;
 mod rollout;

@@ -13,3 +13,5 @@ mod pause_oracle;
 mod played_operator;
 #[cfg(feature = "registry")]
 mod registry;
+#[cfg(feature = "yaml")]
+mod yaml_oracle;
