@@ -33,7 +33,11 @@ pub(super) fn source<'a>(
     diagnosis: &'a Diagnosis,
     except: Option<&MemberName>,
 ) -> Result<(&'a MemberName, ClusterId), String> {
+    let denied = observation
+        .denied_access()
+        .map(|(member, error)| format!("{member} cannot be asked: {error}"));
     if diagnosis.cluster == ClusterState::Unknown
+        && denied.is_none()
         && let Some(error) =
             observation.members.iter().find_map(|member| member.status.as_ref().err())
     {
@@ -47,9 +51,9 @@ pub(super) fn source<'a>(
         ));
     }
     if diagnosis.stores == Stores::NotCompared && diagnosis.is_quorum_proved() {
-        return Err(format!(
+        return Err(denied.unwrap_or_else(|| format!(
             "its members could not be compared; try again, or save a snapshot with `Client::save_snapshot`\n{diagnosis}"
-        ));
+        )));
     }
     // A healthy voter has just answered a linearizable read, so it has everything that was acknowledged before. Members
     // of a minority that differs do not count as healthy.
@@ -60,7 +64,9 @@ pub(super) fn source<'a>(
     let source =
         diagnosis.snapshot_source_among(is_compared).filter(|member| member.is_healthy_voter());
     source.map(|member| &member.name).zip(diagnosis.cluster_id).ok_or_else(|| {
-        format!("no member is healthy; repair one, or save a snapshot with `Client::save_snapshot`\n{diagnosis}")
+        denied.unwrap_or_else(|| {
+            format!("no member is healthy; repair one, or save a snapshot with `Client::save_snapshot`\n{diagnosis}")
+        })
     })
 }
 

@@ -205,7 +205,7 @@ fn cluster_state(
     alarms: &[Alarm],
 ) -> ClusterState {
     let well = |m: &MemberDiagnosis| m.state == MemberState::Healthy && m.is_healthy_voter();
-    let hidden = members.iter().filter(|member| member.is_behind_broken_tunnel()).count();
+    let hidden = members.iter().filter_map(MemberDiagnosis::hidden_by).count();
     if !proved && hidden >= quorum.size() {
         ClusterState::Unknown
     } else if !proved {

@@ -194,7 +194,7 @@ pub enum ClusterState {
     HistoryLost,
     /// Members hold different data, and no majority can be trusted. Or they form several clusters.
     Split,
-    /// Most members are behind tunnels that do not work. The cluster may be healthy.
+    /// Most members cannot be asked, because of a tunnel, a certificate or a login. The cluster may be healthy.
     Unknown,
 }
 
@@ -341,6 +341,20 @@ impl Diagnosis {
 }
 
 impl MemberDiagnosis {
+    /// Returns the fault of a tunnel, a certificate or a login that hides whether the member serves.
+    pub(crate) fn hidden_by(&self) -> Option<ProbeErrorKind> {
+        let has_no_leader = self.evidence.contains(&Evidence::FollowsNoLeader);
+        self.evidence.iter().find_map(|evidence| match *evidence {
+            Evidence::NoAnswer { kind }
+                if kind == ProbeErrorKind::Tunnel || kind.denies_access() =>
+            {
+                Some(kind)
+            }
+            Evidence::ReadFailed { kind } if kind.denies_access() && !has_no_leader => Some(kind),
+            _ => None,
+        })
+    }
+
     /// Returns `true` if the member could not be asked, because its tunnel does not work.
     pub(crate) fn is_behind_broken_tunnel(&self) -> bool {
         self.evidence.contains(&Evidence::NoAnswer { kind: ProbeErrorKind::Tunnel })
@@ -474,11 +488,13 @@ impl fmt::Display for MemberState {
 
 impl fmt::Display for Diagnosis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.cluster == ClusterState::Unknown {
-            let kind = ProbeErrorKind::Tunnel;
+        if self.cluster == ClusterState::Unknown
+            && let Some(kind) = self.members.iter().find_map(MemberDiagnosis::hidden_by)
+        {
+            let context = if kind.denies_access() { "its members cannot be asked: " } else { "" };
             return writeln!(
                 f,
-                "cluster unknown: it may be healthy, but {kind}; {}",
+                "cluster unknown: it may be healthy, but {context}{kind}; {}",
                 kind.remedy()
             );
         }

@@ -75,6 +75,24 @@ impl ProbeError {
     pub const fn remedy(&self) -> &'static str {
         self.kind.remedy()
     }
+
+    /// Returns the failure and its remedy, more exactly than the kind if the message allows it.
+    fn explanation(&self) -> (&'static str, &'static str) {
+        let says = |text| self.message.contains(text);
+        match self.kind {
+            ProbeErrorKind::Unauthorized if says("authentication failed") => {
+                ("incorrect user name or password", "correct them")
+            }
+            ProbeErrorKind::Unauthorized if says("permission denied") => (
+                "the etcd user lacks a role",
+                "snapshots and maintenance need `etcdctl user grant-role USER root`",
+            ),
+            ProbeErrorKind::ClientCertificateRefused if says("CertificateExpired") => {
+                ("client certificate refused as expired", "renew it, and check the clock")
+            }
+            kind => (kind.words(), kind.remedy()),
+        }
+    }
 }
 
 impl ProbeErrorKind {
@@ -96,6 +114,11 @@ impl ProbeErrorKind {
                 | Self::Unauthorized
                 | Self::Tunnel
         )
+    }
+
+    /// Returns `true` if a server answers, but credentials or TLS keep us out. Another attempt does not help.
+    pub(crate) const fn denies_access(self) -> bool {
+        self.is_ours() && !matches!(self, Self::NotProbed | Self::UnknownHost | Self::Tunnel)
     }
 
     /// Returns the failure in a few words.
@@ -154,7 +177,7 @@ impl ProbeErrorKind {
             Self::ServerIsTls => "write the client URL with https and give a CA",
             Self::Tls => "compare the TLS versions and cipher suites of both sides",
             Self::Unauthorized => {
-                "give a user that may do this (maintenance calls need the root role)"
+                "give a user with the right password and role (maintenance calls need the root role)"
             }
             Self::NoLeader => "wait for an election; if none succeeds, the quorum is lost",
             Self::Overloaded => "wait; the member's disk or its followers are too slow",
@@ -181,9 +204,10 @@ impl fmt::Display for ProbeErrorKind {
 
 impl fmt::Display for ProbeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (words, remedy) = self.explanation();
         match self.message.as_str() {
-            "" => write!(f, "{}; {}", self.kind, self.remedy()),
-            message => write!(f, "{} ({message}); {}", self.kind, self.remedy()),
+            "" => write!(f, "{words}; {remedy}"),
+            message => write!(f, "{words} ({message}); {remedy}"),
         }
     }
 }

@@ -224,6 +224,19 @@ pub struct HashKv {
 }
 
 impl Observation {
+    /// Returns the first member that refuses our credentials or whose certificate we refuse, with the error.
+    #[cfg(feature = "grpc")]
+    pub(crate) fn denied_access(&self) -> Option<(&MemberName, &ProbeError)> {
+        self.members.iter().find_map(|member| {
+            let hash = member.hash.as_ref().and_then(|hash| hash.as_ref().err());
+            let errors = [member.read.as_ref().err(), member.status.as_ref().err(), hash];
+            Some((
+                &member.name,
+                errors.into_iter().flatten().find(|error| error.kind.denies_access())?,
+            ))
+        })
+    }
+
     /// Creates an observation. Declared members that `members` lacks count as not probed.
     #[must_use]
     pub fn new(at: Timestamp, topology: Topology, members: Vec<MemberObservation>) -> Self {

@@ -94,7 +94,12 @@ impl Classifier<'_> {
             self.evidence.push(Evidence::NoAnswer { kind: error.kind });
             return MemberState::Unreachable { since: self.record.silent_since.unwrap_or(since) };
         }
-        self.evidence.push(Evidence::FollowsNoLeader);
+        self.evidence.push(match (&self.seen.status, &self.seen.read) {
+            (Ok(status), Err(error)) if status.leader.is_some() && error.kind.denies_access() => {
+                Evidence::ReadFailed { kind: error.kind }
+            }
+            _ => Evidence::FollowsNoLeader,
+        });
         self.no_leader(since)
     }
 
