@@ -1,4 +1,4 @@
-//! [`Codec`]: compresses and encrypts streams, as `zstd | age` does, and reverses that.
+//! [`Codec`]: compresses and encrypts streams, as `zstd | age` does, and reverses that. The functions block.
 
 use std::fmt;
 use std::io::{self, Read, Write};
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::BackupError;
 #[cfg(feature = "age")]
 use super::keys::{Identities, Recipients};
-use super::pipe::{Tally, copy};
+use super::pipe::{Tally, copy, copy_with_crc};
 
 /// The settings of a store for compression and encryption.
 #[derive(Clone, Default)]
@@ -55,19 +55,19 @@ impl Codec {
         Vec::new()
     }
 
-    /// Writes the encoded `input`, and returns the tally of the plain bytes. Blocks.
+    /// Writes the encoded `input`, and returns the CRC-32C of the plain bytes.
     pub(super) fn encode(
         &self,
         encoding: &Encoding,
         input: impl Read,
         output: impl Write,
-    ) -> io::Result<Tally> {
+    ) -> io::Result<u32> {
         #[cfg(feature = "age")]
         if encoding.is_encrypted() {
             let recipients = self.recipients.as_ref().ok_or(io::ErrorKind::InvalidInput)?;
             let mut output = recipients.encrypt(output)?;
-            let plain = compress(encoding, input, &mut output)?;
-            return output.finish().map(|_| plain);
+            let crc = compress(encoding, input, &mut output)?;
+            return output.finish().map(|_| crc);
         }
         compress(encoding, input, output)
     }
@@ -100,7 +100,7 @@ impl Codec {
         Ok(())
     }
 
-    /// Writes the decoded `input`, but no more than `limit` bytes, and returns their tally. Blocks.
+    /// Writes the decoded `input`, but no more than `limit` bytes, and returns their tally.
     pub(super) fn decode(
         &self,
         encoding: &Encoding,
@@ -117,17 +117,17 @@ impl Codec {
     }
 }
 
-fn compress(encoding: &Encoding, input: impl Read, output: impl Write) -> io::Result<Tally> {
+fn compress(encoding: &Encoding, input: impl Read, output: impl Write) -> io::Result<u32> {
     match encoding {
         #[cfg(feature = "compression")]
         Encoding { zstd: true, .. } => {
             let mut output = zstd::Encoder::new(output, zstd::DEFAULT_COMPRESSION_LEVEL)?;
             // `zstd -d` has no manifest to compare with.
             output.include_checksum(true)?;
-            let plain = copy(input, &mut output)?;
-            output.finish().map(|_| plain)
+            let crc = copy_with_crc(input, &mut output)?;
+            output.finish().map(|_| crc)
         }
-        _ => copy(input, output),
+        _ => copy_with_crc(input, output),
     }
 }
 
@@ -142,7 +142,8 @@ fn decompress(
         Encoding { zstd: true, .. } => Box::new(zstd::Decoder::new(input)?),
         _ => Box::new(input),
     };
-    let tally = copy(plain.by_ref().take(limit), output)?;
+    let mut tally = Tally::default();
+    copy(plain.by_ref().take(limit), output, |piece| tally.add(piece))?;
     if plain.read(&mut [0])? > 0 {
         return Err(io::Error::other(format!("it has more than its {limit} bytes")));
     }

@@ -9,13 +9,13 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use etcd_client::{Channel, Client, Error, GetOptions};
+use etcd_client::{AlarmAction, AlarmOptions, AlarmType, Channel, Client, Error, GetOptions};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
-use tonic::Code;
 use tonic::transport::Endpoint;
 
-use crate::snapshot::{RestoreError, RestoreMember, inspect};
+use crate::health::{Alarm, AlarmKind};
+use crate::snapshot::{RestoreError, RestoreMember, alarms, inspect};
 
 use super::{Backup, BackupError, BackupStore};
 
@@ -25,6 +25,10 @@ const PEER: &str = "http://localhost:1";
 const SOCKET: &str = "client:0";
 /// The time limit for etcd's start, because etcd reads all keys first.
 const PATIENCE: Duration = Duration::from_secs(10 * 60);
+/// The database, below the directory of the drill.
+const DATABASE: &str = "data/member/snap/db";
+/// The room for etcd beyond the size of the backup, in bytes. Its default quota would refuse writes to a large one.
+const HEADROOM: u64 = 1 << 30;
 const POLL: Duration = Duration::from_millis(100);
 
 /// The result of a successful restore drill.
@@ -39,19 +43,30 @@ pub struct Drill {
     pub revision: u64,
     /// The time from the beginning of the download to etcd's answer.
     pub took: Duration,
+    /// The alarms in the backup. A restored etcd refuses writes until they are disarmed.
+    pub alarms: Vec<Alarm>,
+    /// `true` if etcd accepted a write after the alarms were disarmed. `false` if it requires a password.
+    pub has_written: bool,
+}
+
+/// The answers of the temporary etcd.
+struct Trial {
+    keys: u64,
+    revision: u64,
+    has_written: bool,
 }
 
 /// An etcd process, which ends when the value is dropped.
 struct Server(Child);
 
 impl BackupStore {
-    /// Restores a backup into a temporary etcd, compares the two, and deletes the etcd.
+    /// Restores a backup into a temporary etcd, compares the two, tries a write, and deletes the etcd.
     ///
     /// This etcd listens on a socket in a private directory, so nobody else can connect to it. It ends together with
     /// the returned future. If your program is killed meanwhile, stop it by hand.
     ///
     /// # Errors
-    /// [`BackupError::Drill`] if etcd does not start with the backup, or has other contents.
+    /// [`BackupError::Drill`] if etcd does not start with the backup, has other contents, or refuses the write.
     pub async fn drill(&self, backup: &Backup) -> Result<Drill, BackupError> {
         let began = Instant::now();
         let scratch = self.scratch()?;
@@ -65,12 +80,17 @@ impl BackupStore {
         self.restore(backup, &[member]).await?;
         let failed =
             |problem| BackupError::Drill { backup: backup.manifest_path().to_string(), problem };
+        let database = scratch.path().join(DATABASE);
+        let alarms = spawn_blocking(move || alarms(&database)).await;
+        let alarms =
+            alarms.map_err(|panic| failed(panic.to_string()))?.map_err(RestoreError::from)?;
         let program = self.programs.join("etcd");
-        let mut server = Server::start(&program, scratch.path()).map_err(|error| {
+        let mut server = Server::start(&program, scratch.path(), backup.size).map_err(|error| {
             let program = program.display();
             failed(format!("{program}: {error}; install etcd, or use `BackupStore::with_programs`"))
         })?;
-        let (keys, revision) = server.count(scratch.path()).await.map_err(failed)?;
+        let Trial { keys, revision, has_written } =
+            server.try_out(scratch.path(), &alarms).await.map_err(failed)?;
         if keys != backup.keys || revision < backup.revision {
             let problem = format!(
                 "etcd has {keys} keys at revision {revision}, the backup has {} at {}; take a new backup",
@@ -78,12 +98,19 @@ impl BackupStore {
             );
             return Err(failed(problem));
         }
-        Ok(Drill { keys, revision, took: began.elapsed(), backup: backup.clone() })
+        Ok(Drill {
+            keys,
+            revision,
+            took: began.elapsed(),
+            backup: backup.clone(),
+            alarms,
+            has_written,
+        })
     }
 }
 
 impl Server {
-    fn start(program: &Path, directory: &Path) -> io::Result<Self> {
+    fn start(program: &Path, directory: &Path, size: u64) -> io::Result<Self> {
         let log = File::create(directory.join("log"))?;
         let mut command = Command::new(program);
         // etcd reads settings from these variables, and they may be those of a real member.
@@ -99,6 +126,7 @@ impl Server {
             .arg("--advertise-client-urls=http://localhost:2379")
             .arg(format!("--initial-advertise-peer-urls={PEER}"))
             .arg(format!("--initial-cluster=drill={PEER}"))
+            .arg(format!("--quota-backend-bytes={}", size + HEADROOM))
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(log)
@@ -106,21 +134,22 @@ impl Server {
         Ok(Self(child))
     }
 
-    /// Returns the number of keys and the revision, once etcd answers.
-    async fn count(&mut self, directory: &Path) -> Result<(u64, u64), String> {
+    /// Waits until etcd answers, and tries it out.
+    async fn try_out(&mut self, directory: &Path, alarms: &[Alarm]) -> Result<Trial, String> {
         let socket = format!("unix://{}", directory.join(SOCKET).display());
         let endpoint = Endpoint::from_shared(socket).map_err(|error| error.to_string())?;
         let channel = Channel::Tonic(endpoint.connect_lazy());
         let mut client = Client::from_channel(channel, None).await.map_err(|e| e.to_string())?;
         let deadline = Instant::now() + PATIENCE;
         loop {
-            let options = GetOptions::new().with_all_keys().with_count_only();
-            let problem = match timeout(PATIENCE, client.get("", Some(options))).await {
-                Ok(Ok(answer)) => {
-                    let revision = answer.header().map_or(0, etcd_client::ResponseHeader::revision);
-                    return Ok((answer.count().unsigned_abs(), revision.unsigned_abs()));
+            let problem = match timeout(PATIENCE, disarm_and_count(&mut client, alarms)).await {
+                Ok(Ok((keys, revision))) => {
+                    write(&mut client).await?;
+                    return Ok(Trial { keys, revision, has_written: true });
                 }
-                Ok(Err(Error::GRpcStatus(answer))) if answer.code() == Code::InvalidArgument => {
+                Ok(Err(Error::GRpcStatus(answer)))
+                    if answer.message().contains("user name is empty") =>
+                {
                     return self.count_without_password(directory).await;
                 }
                 Ok(Err(error)) => error.to_string(),
@@ -138,18 +167,46 @@ impl Server {
     }
 
     /// Stops an etcd that requires a password, and returns the same numbers from its database.
-    async fn count_without_password(&mut self, directory: &Path) -> Result<(u64, u64), String> {
+    async fn count_without_password(&mut self, directory: &Path) -> Result<Trial, String> {
         self.stop();
-        let database = directory.join("data/member/snap/db");
+        let database = directory.join(DATABASE);
         let contents = spawn_blocking(move || inspect(&database)).await;
         let contents = contents.map_err(|e| e.to_string())?.map_err(|e| e.to_string())?;
-        Ok((contents.keys, contents.revision))
+        Ok(Trial { keys: contents.keys, revision: contents.revision, has_written: false })
     }
 
     fn stop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
+}
+
+/// Returns the number of keys and the revision. With a CORRUPT alarm, etcd would refuse even to count.
+async fn disarm_and_count(client: &mut Client, alarms: &[Alarm]) -> Result<(u64, u64), Error> {
+    for alarm in alarms {
+        let kind = match alarm.kind {
+            AlarmKind::NoSpace => AlarmType::Nospace,
+            AlarmKind::Corrupt => AlarmType::Corrupt,
+            AlarmKind::Other(_) => continue,
+        };
+        let mut member = AlarmOptions::new();
+        member.with_member(alarm.member_id.get());
+        client.alarm(AlarmAction::Deactivate, kind, Some(member)).await?;
+    }
+    let answer = client.get("", Some(GetOptions::new().with_all_keys().with_count_only())).await?;
+    let revision = answer.header().map_or(0, etcd_client::ResponseHeader::revision);
+    Ok((answer.count().unsigned_abs(), revision.unsigned_abs()))
+}
+
+async fn write(client: &mut Client) -> Result<(), String> {
+    let problem = match timeout(PATIENCE, client.put("hcp-drill", "", None)).await {
+        Ok(Ok(_)) => return Ok(()),
+        Ok(Err(error)) => error.to_string(),
+        Err(late) => late.to_string(),
+    };
+    Err(format!(
+        "etcd refuses a write: {problem}; check the scratch directory's disk, or try another backup"
+    ))
 }
 
 /// Returns the line of a log that says why etcd has ended. A stack follows a panic, and the usage follows a refused flag.
@@ -169,12 +226,21 @@ impl Drop for Server {
 
 impl fmt::Display for Drill {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { backup, keys, revision, took } = self;
+        let Self { backup, keys, revision, took, alarms, has_written } = self;
         write!(
             f,
             "{backup}\n  restored in {:.1} s: etcd has {keys} keys at revision {revision}",
             took.as_secs_f64()
-        )
+        )?;
+        f.write_str(if *has_written {
+            ", and accepts writes"
+        } else {
+            "; a write would need a password"
+        })?;
+        let mut kinds: Vec<_> = alarms.iter().map(|alarm| alarm.kind.to_string()).collect();
+        kinds.sort();
+        kinds.dedup();
+        kinds.iter().try_for_each(|kind| write!(f, "\n  ALARM {kind}: after a restore, etcd refuses writes until `etcdctl alarm disarm`"))
     }
 }
 

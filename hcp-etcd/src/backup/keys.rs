@@ -115,6 +115,7 @@ fn parse_lines<K>(
     expected: &str,
     parse: impl Fn(&str) -> Option<K>,
 ) -> Result<Vec<K>, String> {
+    let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim).zip(1..);
     let keys = lines
         .filter(|(line, _)| !line.is_empty() && !line.starts_with('#'))

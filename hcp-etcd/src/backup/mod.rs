@@ -1,4 +1,4 @@
-//! Verified backups of clusters, in S3 or in a directory.
+//! Verified backups of clusters, in a directory, S3, Azure Blob Storage or Google Cloud Storage.
 //!
 //! ```no_run
 //! use hcp_etcd::Client;
@@ -26,7 +26,26 @@
 //! them.
 //!
 //! [`Backups`] takes backups on a [`Schedule`]. [`BackupStore::drill`] restores a backup into a real etcd, and compares
-//! the two.
+//! the two. [`BackupStore::import`] makes a backup from a file. The features `compression` and `age` add zstd and
+//! encryption.
+//!
+//! # Compress and encrypt
+//!
+//! ```no_run
+//! # #[cfg(all(feature = "age", feature = "compression"))]
+//! # async fn example(client: hcp_etcd::Client) -> Result<(), Box<dyn std::error::Error>> {
+//! use hcp_etcd::backup::{BackupStore, Identities, Recipients};
+//!
+//! let store = BackupStore::directory("/backups")?
+//!     .with_compression()
+//!     .with_recipients(Recipients::read("recipients.txt")?);
+//! let backup = store.take("clusters/prod", &client).await?; // needs no private key
+//!
+//! let store = store.with_identities(Identities::read("key.txt")?);
+//! println!("{}", store.drill(&backup).await?);
+//! # Ok(())
+//! # }
+//! ```
 //!
 //! # Restore a cluster in place
 //!
@@ -37,7 +56,7 @@
 //!    quorum first.
 //! 5. Call `hands_off` with `None`. Delete the old data when the cluster serves.
 //!
-//! Backups are hashed completely. In a build without optimization, that takes minutes, so set `opt-level = 3` for `sha2` and `crc32c` in
+//! Backups are hashed completely. In a build without optimization, that takes minutes, so set `opt-level = 3` for `ring` and `crc32c` in
 //! `[profile.dev.package]`.
 //!
 //! # S3
@@ -49,9 +68,15 @@
 //! see the parts that a killed process has sent.
 
 mod attachment;
+#[cfg(feature = "azure")]
+mod azure;
 mod codec;
 mod drill;
+mod environment;
 mod error;
+#[cfg(feature = "gcs")]
+mod gcs;
+mod http;
 mod imported;
 #[cfg(feature = "age")]
 mod keys;
@@ -59,6 +84,8 @@ mod manifest;
 #[cfg(feature = "metrics")]
 pub(crate) mod metrics;
 mod pipe;
+mod profile;
+mod proxy;
 mod retention;
 mod s3;
 mod schedule;
@@ -69,8 +96,12 @@ mod store;
 mod unpack;
 
 pub use attachment::Attachment;
+#[cfg(feature = "azure")]
+pub use azure::AzureConfig;
 pub use drill::Drill;
 pub use error::BackupError;
+#[cfg(feature = "gcs")]
+pub use gcs::GcsConfig;
 pub use imported::{Archive, ImportOptions, ImportProblem, Imported, ImportedKind};
 #[cfg(feature = "age")]
 pub use keys::{Identities, Recipients};

@@ -4,10 +4,9 @@ use std::io::{self, Cursor, Read, Write};
 
 use hyper::body::Bytes;
 use object_store::path::Path;
-use sha2::{Digest, Sha256};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 
-use crate::snapshot::Sha256Digest;
+use crate::snapshot::{Hasher, Sha256Digest};
 
 use super::BackupError;
 
@@ -20,7 +19,7 @@ const WAITING: usize = 8;
 #[derive(Clone, Default)]
 pub(super) struct Tally {
     pub(super) size: u64,
-    hasher: Sha256,
+    hasher: Hasher,
 }
 
 struct Writer(Sender<Vec<u8>>);
@@ -37,7 +36,7 @@ impl Tally {
     }
 
     pub(super) fn sha256(&self) -> Sha256Digest {
-        <[u8; 32]>::from(self.hasher.clone().finalize()).into()
+        self.hasher.digest()
     }
 
     /// Compares the stream of `object` with what it must be.
@@ -69,15 +68,26 @@ pub(super) fn to_thread() -> (Sender<Bytes>, impl Read + Send) {
     (sender, Reader { pieces, current: Cursor::default() })
 }
 
-/// Copies a stream to its end.
-pub(super) fn copy(mut input: impl Read, mut output: impl Write) -> io::Result<Tally> {
-    let (mut tally, mut piece) = (Tally::default(), Vec::with_capacity(PIECE));
+/// Copies a stream to its end, and returns its CRC-32C.
+pub(super) fn copy_with_crc(input: impl Read, output: impl Write) -> io::Result<u32> {
+    let mut crc = 0;
+    copy(input, output, |piece| crc = crc32c::crc32c_append(crc, piece))?;
+    Ok(crc)
+}
+
+/// Copies a stream to its end, and shows each piece to `observe`.
+pub(super) fn copy(
+    mut input: impl Read,
+    mut output: impl Write,
+    mut observe: impl FnMut(&[u8]),
+) -> io::Result<()> {
+    let mut piece = Vec::with_capacity(PIECE);
     while input.by_ref().take(PIECE as u64).read_to_end(&mut piece)? > 0 {
-        tally.add(&piece);
+        observe(&piece);
         output.write_all(&piece)?;
         piece.clear();
     }
-    Ok(tally)
+    Ok(())
 }
 
 impl Write for Writer {

@@ -1,31 +1,16 @@
-//! [`S3Config`], and the HTTP client of the store. The client uses the TLS configuration or the crypto provider of the
-//! host.
+//! [`S3Config`]: a bucket, and the order in which its settings are looked for.
 
-use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
 
-use async_trait::async_trait;
-use http_body_util::BodyExt;
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key, Checksum};
-use object_store::client::{
-    HttpClient, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse,
-    HttpResponseBody, HttpService,
-};
-use object_store::signer::Url;
 use rustls::ClientConfig;
-use rustls::crypto::CryptoProvider;
 
 use crate::grpc::Secret;
 
 use super::BackupError;
-
-/// The time limit for one request, until its answer begins. A request sends up to 8 MiB.
-const PATIENCE: Duration = Duration::from_secs(120);
+use super::environment::Environment;
+use super::http::{Http, is_url};
+use super::profile::Profile;
 
 /// A bucket on Amazon S3, or on a server that speaks the same protocol.
 #[non_exhaustive]
@@ -36,18 +21,21 @@ pub struct S3Config {
     /// The bucket's region. Servers other than Amazon's may need `us-east-1`.
     pub region: String,
     /// The URL of a server other than Amazon's, such as `https://minio.example.com:9000`. With credentials from the environment,
-    /// `None` stands for `AWS_ENDPOINT_URL`, if that is set.
+    /// `None` stands for `AWS_ENDPOINT_URL` or the profile's `endpoint_url`, if one is set.
     pub endpoint: Option<String>,
     /// `true` if the bucket's name belongs into the path, as `MinIO` and Ceph need it, and not into the host name.
     pub path_style: bool,
-    /// The id of an access key, and its secret. `None` finds credentials in the environment, as Amazon's own tools do:
-    /// IAM roles for service accounts, EKS Pod Identity, or the role of the machine.
+    /// The id of an access key, and its secret. `None` takes the first of: `AWS_ACCESS_KEY_ID`, an IAM role for the service
+    /// account, the profile, EKS Pod Identity, and the role of the machine.
     pub access_key: Option<(String, Secret)>,
     /// The KMS key with which the server encrypts. `None` uses the setting of the bucket.
     pub kms_key: Option<String>,
-    /// The TLS configuration. `None` trusts the operating system's authorities, and uses the crypto provider that your
-    /// program has installed.
+    /// The TLS configuration. `None` uses the crypto provider that your program has installed. It trusts the authorities in
+    /// `AWS_CA_BUNDLE` or the profile's `ca_bundle`, or else those of the operating system.
     pub tls: Option<Arc<ClientConfig>>,
+    /// A profile in `~/.aws/config` and `~/.aws/credentials`, which then wins over credentials in variables. `None` stands for
+    /// `AWS_PROFILE`, or `default`. With `access_key`, no profile is read.
+    pub profile: Option<String>,
 }
 
 impl S3Config {
@@ -62,20 +50,21 @@ impl S3Config {
             access_key: None,
             kms_key: None,
             tls: None,
+            profile: None,
         }
     }
 
-    pub(super) fn open(&self) -> Result<AmazonS3, BackupError> {
-        let mut builder = match &self.access_key {
-            Some((id, secret)) => AmazonS3Builder::new()
-                .with_access_key_id(id)
-                .with_secret_access_key(secret.reveal()),
-            None => AmazonS3Builder::from_env(),
-        };
+    pub(super) fn open(&self, environment: &Environment) -> Result<AmazonS3, BackupError> {
+        let (mut builder, profile) = self.credentials(environment)?;
+        let of_profile = |setting| profile.as_ref()?.get(setting);
+        let bundle = environment.get("AWS_CA_BUNDLE").or_else(|| of_profile("ca_bundle"));
         builder = builder.with_bucket_name(&self.bucket).with_region(&self.region);
         check(&builder)?;
         let of_environment = || {
-            [Key::S3Endpoint, Key::Endpoint].iter().find_map(|key| builder.get_config_value(key))
+            [Key::S3Endpoint, Key::Endpoint]
+                .iter()
+                .find_map(|key| builder.get_config_value(key))
+                .or_else(|| of_profile("endpoint_url").map(str::to_owned))
         };
         if let Some(endpoint) = self.endpoint.clone().or_else(of_environment) {
             builder = builder
@@ -91,9 +80,37 @@ impl S3Config {
         builder
             .with_virtual_hosted_style_request(!self.path_style)
             .with_checksum_algorithm(Checksum::SHA256)
-            .with_http_connector(Http::new(self.tls.as_deref())?)
+            .with_http_connector(Http::new(self.tls.as_deref(), bundle, environment)?)
             .build()
             .map_err(|error| BackupError::Config(error.to_string()))
+    }
+
+    /// Returns a builder that knows its credentials, and the profile if one was read.
+    fn credentials(
+        &self,
+        environment: &Environment,
+    ) -> Result<(AmazonS3Builder, Option<Profile>), BackupError> {
+        let mut builder = AmazonS3Builder::new();
+        if let Some((id, secret)) = &self.access_key {
+            return Ok((
+                builder.with_access_key_id(id).with_secret_access_key(secret.reveal()),
+                None,
+            ));
+        }
+        let credentials = [Key::AccessKeyId, Key::SecretAccessKey, Key::WebIdentityTokenFile];
+        for (name, value) in environment.iter().filter(|(name, _)| name.starts_with("AWS_")) {
+            match name.to_ascii_lowercase().parse() {
+                Ok(key) if self.profile.is_none() || !credentials.contains(&key) => {
+                    builder = builder.with_config(key, value);
+                }
+                _ => {}
+            }
+        }
+        let profile = Profile::read(self.profile.as_deref(), environment)?;
+        if credentials.iter().all(|key| builder.get_config_value(key).is_none()) {
+            builder = profile.add_credentials(builder)?;
+        }
+        Ok((builder, Some(profile)))
     }
 
     /// Returns the endpoint with the bucket in its host name, unless the bucket belongs into the path.
@@ -111,8 +128,7 @@ impl S3Config {
         } else {
             format!("{scheme}://{}.{host}", self.bucket)
         };
-        // `object_store` uses both parsers, and panics if one fails.
-        if url.parse::<hyper::Uri>().is_err() || url.parse::<Url>().is_err() {
+        if !is_url(&url) {
             let problem = "the endpoint is malformed; check its host and port, and set `path_style` for an IP address";
             return Err(BackupError::Config(problem.to_owned()));
         }
@@ -138,58 +154,4 @@ fn check(builder: &AmazonS3Builder) -> Result<(), BackupError> {
         }
     }
     Ok(())
-}
-
-/// Sends the requests of the store.
-#[derive(Clone)]
-struct Http(Client<HttpsConnector<HttpConnector>, HttpRequestBody>);
-
-impl Http {
-    fn new(tls: Option<&ClientConfig>) -> Result<Self, BackupError> {
-        let config = |problem: &str| BackupError::Config(problem.to_owned());
-        let builder = HttpsConnectorBuilder::new();
-        let builder = if let Some(tls) = tls {
-            let mut tls = tls.clone();
-            // The connector sets the protocols, and panics if they are already set.
-            tls.alpn_protocols.clear();
-            builder.with_tls_config(tls)
-        } else {
-            let provider = CryptoProvider::get_default().ok_or_else(|| {
-                config("no crypto provider is installed; install one, or set `S3Config::tls`")
-            })?;
-            builder
-                .with_provider_and_native_roots(Arc::clone(provider))
-                .map_err(|error| config(&format!("{error}; set `S3Config::tls`")))?
-        };
-        // Machines and pods get their credentials from an address without TLS.
-        let connector = builder.https_or_http().enable_http1().build();
-        Ok(Self(Client::builder(TokioExecutor::new()).build(connector)))
-    }
-}
-
-impl object_store::client::HttpConnector for Http {
-    fn connect(&self, _: &object_store::ClientOptions) -> object_store::Result<HttpClient> {
-        Ok(HttpClient::new(self.clone()))
-    }
-}
-
-#[async_trait]
-impl HttpService for Http {
-    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        // Every request may be sent again. If something must happen only once, the request is conditional, and its
-        // result is checked.
-        let lost = HttpErrorKind::Request;
-        let answer = tokio::time::timeout(PATIENCE, self.0.request(request)).await;
-        let answer = answer.map_err(|late| HttpError::new(lost, late))?;
-        let answer = answer.map_err(|error| HttpError::new(lost, error))?;
-        Ok(answer.map(|body| {
-            HttpResponseBody::new(body.map_err(move |error| HttpError::new(lost, error)))
-        }))
-    }
-}
-
-impl fmt::Debug for Http {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Http")
-    }
 }

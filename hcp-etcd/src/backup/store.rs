@@ -24,6 +24,7 @@ use tokio::sync::Semaphore;
 use crate::snapshot::EncryptionKey;
 
 use super::codec::Codec;
+use super::environment::Environment;
 #[cfg(feature = "age")]
 use super::keys::{Identities, Recipients};
 use super::scratch::Scratch;
@@ -72,7 +73,19 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::Config`] with the setting that is missing. Does not connect yet.
     pub fn s3(config: &S3Config) -> Result<Self, BackupError> {
-        let s3 = Arc::new(config.open()?);
+        Self::s3_with_environment(config, Environment::of_process().iter())
+    }
+
+    /// Does the same as [`s3`](Self::s3), but reads these variables instead of those of the process. So each store of a
+    /// program can have its own file of credentials, CA bundle and proxy.
+    ///
+    /// # Errors
+    /// [`BackupError::Config`] with the setting that is missing. Does not connect yet.
+    pub fn s3_with_environment(
+        config: &S3Config,
+        variables: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
+    ) -> Result<Self, BackupError> {
+        let s3 = Arc::new(config.open(&Environment::new(variables))?);
         Ok(Self { signer: Some(s3.clone()), ..Self::new(s3) })
     }
 

@@ -1,4 +1,4 @@
-//! Copies the content of a plain, gzip, zip or zstd file. The first bytes tell the format, not the name.
+//! Copies the content of a plain, gzip, zip or zstd file. The first bytes tell the format, not the name. The functions block.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, Write};
@@ -13,7 +13,7 @@ pub(super) enum Failure {
     Output(io::Error),
 }
 
-/// Writes the content of a file, but no more than `limit` bytes. Returns the format, and the size of the content. Blocks.
+/// Writes the content of a file, but no more than `limit` bytes. Returns the format, and the size of the content.
 pub(super) fn unpack(
     path: &Path,
     limit: u64,

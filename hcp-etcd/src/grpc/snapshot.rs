@@ -58,6 +58,14 @@ impl Client {
             Some((&source.name, status.cluster_id))
         });
         let Some((from, cluster)) = source else {
+            if let Some((member, error)) = observation.denied_access() {
+                return Err(ApiError::new(
+                    CALL,
+                    member.clone(),
+                    ApiErrorKind::Fatal,
+                    error.to_string(),
+                ));
+            }
             // A topology has at least one member.
             let asked = self.topology().members()[0].name.clone();
             let states = diagnosis.members.iter().map(|m| format!("{} is {}", m.name, m.state));
@@ -80,15 +88,15 @@ impl Client {
         .await
     }
 
-    /// Streams a snapshot of this member into a new file, and verifies it.
+    /// Streams a snapshot of this member into a temporary file. See [`SnapshotWriter::finish_temporary`].
     #[cfg(feature = "backup")]
     pub(crate) async fn snapshot_file(
         &self,
         from: &MemberName,
         cluster: ClusterId,
         file: &Path,
-    ) -> Result<VerifiedSnapshot, ApiError> {
-        snapshot(&self.inner, from, cluster, file).await
+    ) -> Result<(VerifiedSnapshot, u32), ApiError> {
+        write_file(&self.inner, from, cluster, file, SnapshotWriter::finish_temporary).await
     }
 }
 
@@ -125,20 +133,30 @@ pub(super) async fn snapshot(
     cluster: ClusterId,
     file: &Path,
 ) -> Result<VerifiedSnapshot, ApiError> {
+    write_file(inner, from, cluster, file, SnapshotWriter::finish).await
+}
+
+async fn write_file<T: Send + 'static>(
+    inner: &Inner,
+    from: &MemberName,
+    cluster: ClusterId,
+    file: &Path,
+    finish: fn(SnapshotWriter) -> Result<T, SnapshotError>,
+) -> Result<T, ApiError> {
     let via = session_in(inner, CALL, from, cluster).await?;
     let idle = inner.options.idle_timeout;
     let path = file.to_owned();
     let mut writer = off_thread(&via, move || SnapshotWriter::create(&path)).await?;
     let mut stream = open(&via, idle).await?;
-    loop {
-        let (batch, ended) =
-            next_batch(&mut stream, idle).await.map_err(|error| via.failed(&error))?;
+    let (mut batch, mut ended) = (Vec::new(), false);
+    while !ended {
         // If the writer is dropped before the end, on any thread, it removes its file.
-        writer = off_thread(&via, move || write(writer, &batch)).await?;
-        if ended {
-            return off_thread(&via, move || writer.finish()).await;
-        }
+        let writing = off_thread(&via, move || write(writer, &batch));
+        let (written, received) = tokio::join!(writing, next_batch(&mut stream, idle));
+        writer = written?;
+        (batch, ended) = received.map_err(|error| via.failed(&error))?;
     }
+    off_thread(&via, move || finish(write(writer, &batch)?)).await
 }
 
 async fn open(via: &Via<'_>, idle: Duration) -> Result<SnapshotStreaming, ApiError> {

@@ -5,7 +5,8 @@ use std::io;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
+#[cfg(not(feature = "backup"))]
+use sha2::Digest;
 
 use super::source::{ReadAt, WINDOW};
 
@@ -82,6 +83,48 @@ impl TryFrom<String> for Sha256Digest {
     }
 }
 
+/// Computes a SHA-256 digest. Stores link `ring` anyway, which is faster on processors without instructions for SHA.
+#[derive(Clone)]
+pub(crate) struct Hasher {
+    #[cfg(feature = "backup")]
+    state: ring::digest::Context,
+    #[cfg(not(feature = "backup"))]
+    state: sha2::Sha256,
+}
+
+impl Hasher {
+    pub(crate) fn update(&mut self, bytes: &[u8]) {
+        self.state.update(bytes);
+    }
+
+    /// Returns the digest of the bytes so far.
+    pub(crate) fn digest(&self) -> Sha256Digest {
+        #[cfg(feature = "backup")]
+        let digest = self.state.clone().finish();
+        #[cfg(not(feature = "backup"))]
+        let digest = self.state.clone().finalize();
+        let mut bytes = [0; 32];
+        bytes.copy_from_slice(digest.as_ref());
+        Sha256Digest(bytes)
+    }
+}
+
+impl Default for Hasher {
+    fn default() -> Self {
+        #[cfg(feature = "backup")]
+        let state = ring::digest::Context::new(&ring::digest::SHA256);
+        #[cfg(not(feature = "backup"))]
+        let state = sha2::Sha256::new();
+        Self { state }
+    }
+}
+
+impl fmt::Debug for Hasher {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Hasher")
+    }
+}
+
 /// Returns the length of the database in a file of `size` bytes, or `None` if the size is not that of whole sectors and
 /// a digest.
 pub(super) fn content_length(size: u64) -> Option<u64> {
@@ -93,7 +136,7 @@ pub(super) fn trailer_and_actual<R: ReadAt + ?Sized>(
     source: &R,
     content: u64,
 ) -> io::Result<(Sha256Digest, Sha256Digest, Sha256Digest)> {
-    let mut hasher = Sha256::new();
+    let mut hasher = Hasher::default();
     let mut buffer = vec![0; WINDOW];
     let mut offset = 0;
     while offset < content {
@@ -102,14 +145,14 @@ pub(super) fn trailer_and_actual<R: ReadAt + ?Sized>(
             break;
         };
         source.read_exact_at(piece, offset)?;
-        hasher.update(&*piece);
+        hasher.update(piece);
         offset += length as u64;
     }
     let mut trailer = [0; 32];
     source.read_exact_at(&mut trailer, content)?;
-    let file = hasher.clone().chain_update(trailer);
-    let digest = |hasher: Sha256| Sha256Digest(hasher.finalize().into());
-    Ok((Sha256Digest(trailer), digest(hasher), digest(file)))
+    let actual = hasher.digest();
+    hasher.update(&trailer);
+    Ok((Sha256Digest(trailer), actual, hasher.digest()))
 }
 
 #[cfg(test)]

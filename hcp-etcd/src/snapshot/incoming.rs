@@ -2,17 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
-use sha2::{Digest, Sha256};
-
 use super::SnapshotError;
-use super::digest::{Sha256Digest, TRAILER, content_length};
+use super::digest::{Hasher, Sha256Digest, TRAILER, content_length};
 
 /// A `Maintenance.Snapshot` stream: database pages, and then one message with their raw SHA-256 digest.
 #[derive(Debug)]
 pub(crate) struct Incoming {
     /// The destination, for error messages.
     path: PathBuf,
-    hasher: Sha256,
+    hasher: Hasher,
     /// The part of the digest that has arrived.
     tail: Vec<u8>,
     received: u64,
@@ -22,7 +20,7 @@ pub(crate) struct Incoming {
 
 impl Incoming {
     pub(crate) fn new(path: &Path) -> Self {
-        let (hasher, tail) = (Sha256::new(), Vec::new());
+        let (hasher, tail) = (Hasher::default(), Vec::new());
         Self { path: path.to_owned(), hasher, tail, received: 0, remaining: None }
     }
 
@@ -67,12 +65,20 @@ impl Incoming {
         if content_length(self.received).is_none() {
             return Err(SnapshotError::NoTrailer { path, size: self.received });
         }
-        let actual = Sha256Digest::from(<[u8; 32]>::from(self.hasher.finalize_reset()));
+        let actual = self.hasher.digest();
         if self.tail == actual.as_bytes() {
             return Ok(actual);
         }
         let expected = <[u8; 32]>::try_from(self.tail.as_slice()).unwrap_or_default().into();
         Err(SnapshotError::DigestMismatch { path, expected, actual, damage: None })
+    }
+
+    /// Returns the digest of the whole stream, as `sha256sum` prints it.
+    #[cfg(feature = "backup")]
+    pub(super) fn file_sha256(&self) -> Sha256Digest {
+        let mut hasher = self.hasher.clone();
+        hasher.update(&self.tail);
+        hasher.digest()
     }
 
     pub(crate) fn received(&self) -> u64 {

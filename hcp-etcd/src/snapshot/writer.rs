@@ -23,6 +23,8 @@ pub struct SnapshotWriter {
     part: PathBuf,
     file: File,
     incoming: Incoming,
+    /// The CRC-32C of the written bytes.
+    crc: u32,
 }
 
 impl SnapshotWriter {
@@ -41,7 +43,7 @@ impl SnapshotWriter {
         let part = PathBuf::from(part);
         let file = open_part(&part)?;
         let incoming = Incoming::new(&part);
-        Ok(Self { target: path.to_owned(), part, file, incoming })
+        Ok(Self { target: path.to_owned(), part, file, incoming, crc: 0 })
     }
 
     /// Adds one message of the stream: its `blob` and its `remaining_bytes`.
@@ -94,7 +96,24 @@ impl SnapshotWriter {
         Ok(verified)
     }
 
+    /// Ends the stream for a file that is read once and then deleted. Checks the stream's digest and the file's structure.
+    /// The reader must compare the returned CRC-32C, which finds a fault of the disk much faster than another SHA-256.
+    #[cfg(feature = "backup")]
+    pub(crate) fn finish_temporary(mut self) -> Result<(VerifiedSnapshot, u32), SnapshotError> {
+        let sha256 = self.incoming.finish()?;
+        let contents = super::inspect(&self.part)?;
+        self.write(sha256.as_bytes())?;
+        fs::rename(&self.part, &self.target)
+            .map_err(|error| SnapshotError::io(&self.part, "rename it", error))?;
+        let (size, file_sha256) = (self.received(), self.incoming.file_sha256());
+        Ok((
+            VerifiedSnapshot { path: self.target.clone(), size, sha256, file_sha256, contents },
+            self.crc,
+        ))
+    }
+
     fn write(&mut self, bytes: &[u8]) -> Result<(), SnapshotError> {
+        self.crc = crc32c::crc32c_append(self.crc, bytes);
         let written = self.file.write_all(bytes);
         written.map_err(|error| SnapshotError::io(&self.part, "write to it", error))
     }

@@ -4,6 +4,10 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod access;
+mod aws;
+#[cfg(all(feature = "azure", feature = "gcs"))]
+mod clouds;
 #[cfg(all(feature = "age", feature = "compression"))]
 mod encoded;
 mod import;
@@ -605,8 +609,30 @@ async fn a_drill_needs_no_password() {
     let backup = store.take(PROD, &client.unwrap()).await.unwrap();
     let drill =
         tokio::time::timeout(PATIENCE, store.drill(&backup)).await.expect("an end").unwrap();
-    assert_eq!(drill.keys, 1);
+    assert_eq!((drill.keys, drill.has_written), (1, false));
     assert!(drill.revision > backup.revision);
+}
+
+#[tokio::test]
+async fn a_drill_reports_the_alarms_in_a_backup_and_writes() {
+    let (cluster, client) = single().await;
+    let mut etcd = cluster.client(0).await.unwrap();
+    for kind in [etcd_client::AlarmType::Nospace, etcd_client::AlarmType::Corrupt] {
+        let mut member = etcd_client::AlarmOptions::new();
+        member.with_member(u64::MAX);
+        etcd.alarm(etcd_client::AlarmAction::Activate, kind, Some(member)).await.unwrap();
+    }
+    let file = cluster.dir().join("alarmed.db");
+    client.save_snapshot(tokio::fs::File::create(&file).await.unwrap()).await.unwrap();
+    let store = BackupStore::directory(cluster.dir().join("backups")).unwrap();
+    let store = store.with_programs(cluster.assets().etcd.parent().unwrap());
+    let backup = store.import(PROD, &file, &ImportOptions::default()).await.unwrap();
+    let drill = store.drill(&backup).await.unwrap();
+    let text = drill.to_string();
+    assert!(
+        drill.has_written && text.contains("ALARM NOSPACE") && text.contains("ALARM CORRUPT"),
+        "{text}"
+    );
 }
 
 #[tokio::test]

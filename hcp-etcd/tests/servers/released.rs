@@ -33,6 +33,27 @@ async fn a_backup_of_format_1_is_listed_and_read() {
     assert_eq!(secrets.values().collect::<Vec<_>>(), [b"k8s:enc:aescbc:v1:key-1:xxxx"]);
 }
 
+#[cfg(all(feature = "age", feature = "compression"))]
+#[tokio::test]
+async fn backups_of_format_2_are_listed_and_read() {
+    let directory = Path::new("tests/data/released/store-2");
+    let key = hcp_etcd::backup::Identities::read(directory.join("test-key.txt")).unwrap();
+    let store = BackupStore::directory(directory).unwrap().with_identities(key);
+    let [taken, imported] = &store.list("clusters/prod").await.unwrap()[..] else {
+        panic!("not two backups")
+    };
+    for backup in [taken, imported] {
+        let manifest = format!("clusters/prod/{}.json", backup.file.split_once('-').unwrap().0);
+        let manifest = fs::read_to_string(directory.join(manifest)).unwrap();
+        assert_eq!(json!(backup), from_str::<Value>(&manifest).unwrap());
+    }
+    let secrets = store.read(taken, "/kubernetes.io/secrets/").await.unwrap();
+    assert_eq!(secrets.values().collect::<Vec<_>>(), [b"k8s:enc:aescbc:v1:key-1:xxxx"]);
+    assert_eq!(store.attachment(taken).await.unwrap().unwrap(), br#"{"key-1":"not a real key"}"#);
+    assert!(taken.has_time() && !imported.has_time());
+    assert_eq!(store.read(imported, "").await.unwrap().len(), 46);
+}
+
 #[tokio::test]
 async fn a_backup_of_a_newer_format_is_named_and_kept_and_hides_no_other() {
     let directory = tempfile::tempdir().unwrap();

@@ -1,7 +1,7 @@
 //! Makes a backup from a file.
 
 use std::fs::File;
-use std::io::Seek;
+use std::io::{Seek, sink};
 use std::path::Path;
 
 use jiff::Timestamp;
@@ -9,6 +9,7 @@ use tokio::task::spawn_blocking;
 
 use crate::backup::error::unusable_file;
 use crate::backup::manifest::{PLAIN_FORMAT, check_name, new_file};
+use crate::backup::pipe::copy_with_crc;
 use crate::backup::source::{CLUSTER_VERSION, openshift_id_in};
 use crate::backup::unpack::{Failure, unpack};
 use crate::backup::{Backup, BackupError, ImportOptions, ImportProblem, Imported, ImportedKind};
@@ -18,6 +19,7 @@ use crate::snapshot::import::{complete, entry, is_raw};
 use crate::topology::{ClusterId, MemberName};
 
 use super::BackupStore;
+use super::upload::Verified;
 
 /// The key whose create revision is [`Backup::born`].
 const BORN: &str = "compact_rev_key";
@@ -47,7 +49,9 @@ impl BackupStore {
             (examine(cluster, &path, options, &copy, SystemClock.now()), copy)
         });
         match examining.await.map_err(|panic| failed(panic.into()))? {
-            (Ok(backup), copy) => Box::pin(self.put(backup, copy, None)).await,
+            (Ok((backup, crc)), file) => {
+                Box::pin(self.put(backup, Verified { file, crc }, None)).await
+            }
             (Err(Failure::Input(problem)), _) => {
                 Err(BackupError::Import { path: file.to_owned(), problem })
             }
@@ -56,14 +60,14 @@ impl BackupStore {
     }
 }
 
-/// Fills `copy` with a verified snapshot of the file, and describes it.
+/// Fills `copy` with a verified snapshot of the file, and returns its manifest and its CRC-32C.
 fn examine(
     cluster: String,
     path: &Path,
     options: ImportOptions,
     mut copy: &File,
     now: Timestamp,
-) -> Result<Backup, Failure> {
+) -> Result<(Backup, u32), Failure> {
     let (archive, size) = unpack(path, options.size_limit, copy)?;
     copy.rewind().map_err(Failure::Output)?;
     let kind = if is_raw(size) { ImportedKind::RawDatabase } else { ImportedKind::Snapshot };
@@ -95,7 +99,9 @@ fn examine(
     if backup.is_from_future(now) {
         return Err(Failure::Input(ImportProblem::FromFuture(backup.time)));
     }
-    Ok(backup)
+    let crc = copy_with_crc(copy, sink()).map_err(Failure::Output)?;
+    copy.rewind().map_err(Failure::Output)?;
+    Ok((backup, crc))
 }
 
 fn failure(error: SnapshotError) -> Failure {

@@ -190,16 +190,19 @@ pub(super) fn failed(action: &'static str, object: &Path, error: &Error) -> Back
 
 /// Returns the part of a store's answer that people may see.
 ///
-/// S3 answers in XML. If the signature is wrong, the answer repeats the request with its session token.
+/// S3 answers in XML. If the signature is wrong, the answer repeats the request with its session token. The query of a URL
+/// may be a SAS token of Azure, or the token of a service account.
 fn reason(answer: &str) -> String {
     let part = |tag: &str| {
         let (_, rest) = answer.split_once(&format!("<{tag}>"))?;
         Some(rest.split_once('<')?.0)
     };
-    match (part("Code"), part("Message")) {
-        (Some(code), message) => format!("{code}: {}", message.unwrap_or("no explanation")),
-        _ => answer.split('<').next().unwrap_or_default().trim_end_matches([' ', ':']).to_owned(),
+    if let Some(code) = part("Code") {
+        let message = part("Message").and_then(|text| text.lines().next());
+        return format!("{code}: {}", message.unwrap_or("no explanation"));
     }
+    let text = answer.split('<').next().unwrap_or_default().trim_end_matches([' ', ':']);
+    text.split(' ').filter_map(|word| word.split('?').next()).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]
@@ -213,6 +216,10 @@ mod tests {
             match.</Message><CanonicalRequest>x-amz-security-token:SECRET</CanonicalRequest></Error>";
         assert_eq!(reason(answer), "SignatureDoesNotMatch: The signature does not match.");
         assert_eq!(reason("502 Bad Gateway: <html>SECRET</html>"), "502 Bad Gateway");
+        assert_eq!(
+            reason("POST https://sts/?WebIdentityToken=SECRET in 2s"),
+            "POST https://sts/ in 2s"
+        );
         assert_eq!(reason("connection refused"), "connection refused");
     }
 }

@@ -13,6 +13,7 @@ use crate::clock::{Clock, SystemClock};
 use crate::grpc::Client;
 
 use super::BackupStore;
+use super::upload::Verified;
 
 impl BackupStore {
     /// Takes a backup, and proves that it can be read.
@@ -70,7 +71,7 @@ impl BackupStore {
             warn!(%error, %other, "a member gave no good snapshot; asking another one");
             (from, snapshot) = (other, client.snapshot_file(other, cluster_id, &file).await);
         }
-        let snapshot = snapshot?;
+        let (snapshot, crc) = snapshot?;
         let content = File::open(&file).map_err(unusable_file(&file))?;
         // The open file is enough. So if the process is killed during a long upload, no file stays.
         drop(scratch);
@@ -98,6 +99,6 @@ impl BackupStore {
             encoded: None,
             attachment: None,
         };
-        self.put(backup, content, attachment).await
+        self.put(backup, Verified { file: content, crc }, attachment).await
     }
 }

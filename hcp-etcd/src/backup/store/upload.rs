@@ -24,12 +24,18 @@ const PART: usize = 8 << 20;
 /// The number of parts that are sent at the same time.
 const PARTS: usize = 4;
 
+/// A temporary file with a verified snapshot, and the CRC-32C that it had then.
+pub(super) struct Verified {
+    pub(super) file: File,
+    pub(super) crc: u32,
+}
+
 impl BackupStore {
     /// Stores a verified snapshot, which `backup` describes as a plain file. Returns the manifest that was written.
     pub(super) async fn put(
         &self,
         mut backup: Backup,
-        snapshot: File,
+        snapshot: Verified,
         attachment: Option<Attachment>,
     ) -> Result<Backup, BackupError> {
         let began = SystemClock.now();
@@ -52,14 +58,20 @@ impl BackupStore {
     async fn put_files(
         &self,
         backup: &mut Backup,
-        snapshot: File,
+        snapshot: Verified,
         attachment: Option<Attachment>,
     ) -> Result<(), BackupError> {
         let encoding = self.codec.for_snapshots();
         backup.file += &encoding.extensions();
-        let (plain, encoded) = self.put_file(snapshot, encoding, &backup.path()).await?;
+        let (crc, encoded) = self.put_file(snapshot.file, encoding, &backup.path()).await?;
         // Without a private key, only this proves that the stored file is made of the verified snapshot.
-        plain.check(&backup.path(), backup.size, backup.sha256)?;
+        if crc != snapshot.crc || (encoded.encoding.is_plain() && encoded.sha256 != backup.sha256) {
+            let problem = "differs from the snapshot, because the disk of the scratch directory has changed it";
+            return Err(BackupError::Damaged {
+                object: backup.path().to_string(),
+                problem: problem.to_owned(),
+            });
+        }
         backup.encoded = (!encoded.encoding.is_plain()).then(|| Box::new(encoded));
 
         let Some(Attachment { content, saved_keys }) = attachment else { return Ok(()) };
@@ -72,16 +84,16 @@ impl BackupStore {
         Ok(())
     }
 
-    /// Encodes and sends one file, and reads it back. Returns what was read from `content`, and what is stored.
+    /// Encodes and sends one file, and reads it back. Returns the CRC-32C of `content`, and what is stored.
     async fn put_file(
         &self,
         content: impl Read + Send + 'static,
         encoding: Encoding,
         to: &Path,
-    ) -> Result<(Tally, Encoded), BackupError> {
+    ) -> Result<(u32, Encoded), BackupError> {
         let upload = self.ask("write", to, self.objects.put_multipart(to)).await?;
         let mut upload = WriteMultipart::new_with_chunk_size(upload, PART);
-        let (plain, stored) = match self.send(content, &encoding, &mut upload, to).await {
+        let (crc, stored) = match self.send(content, &encoding, &mut upload, to).await {
             Ok(sent) => sent,
             Err(error) => {
                 // Uploaded parts cost money until somebody aborts the upload.
@@ -93,32 +105,46 @@ impl BackupStore {
         let (size, sha256) = (stored.size, stored.sha256());
         match self.download(&StoredFile { path: to.clone(), size, sha256 }, &mut sink()).await {
             // The file is complete, even if the last answer was lost.
-            Ok(()) => Ok((plain, Encoded { size, sha256, encoding })),
+            Ok(()) => Ok((crc, Encoded { size, sha256, encoding })),
             Err(error) => Err(finished.err().unwrap_or(error)),
         }
     }
 
-    /// Returns the tallies of the content before and after its encoding.
+    /// Returns the CRC-32C of the content, and the tally of what was sent.
     async fn send(
         &self,
         content: impl Read + Send + 'static,
         encoding: &Encoding,
         upload: &mut WriteMultipart,
         to: &Path,
-    ) -> Result<(Tally, Tally), BackupError> {
+    ) -> Result<(u32, Tally), BackupError> {
         let (output, mut pieces) = pipe::from_thread();
         let (codec, wanted) = (self.codec.clone(), encoding.clone());
         let encoder = spawn_blocking(move || codec.encode(&wanted, content, output));
-        let mut stored = (!encoding.is_plain()).then(Tally::default);
+        let mut stored = Tally::default();
         while let Some(piece) = pieces.recv().await {
             upload.wait_for_capacity(PARTS).await.map_err(|error| failed("write", to, &error))?;
             upload.write(&piece);
-            if let Some(stored) = &mut stored {
-                stored.add(&piece);
-            }
+            stored.add(&piece);
         }
-        let plain = encoder.await.unwrap_or_else(|panic| Err(panic.into()));
-        let plain = plain.map_err(unusable_file(&self.scratch))?;
-        Ok((plain.clone(), stored.unwrap_or(plain)))
+        let crc = encoder.await.unwrap_or_else(|panic| Err(panic.into()));
+        Ok((crc.map_err(unusable_file(&self.scratch))?, stored))
+    }
+}
+
+#[cfg(all(test, feature = "compression"))]
+mod tests {
+    use object_store::memory::InMemory;
+
+    use super::*;
+    use crate::backup::retention::tests::backup;
+
+    #[tokio::test]
+    async fn a_snapshot_that_has_changed_on_the_disk_is_not_stored() {
+        let store = BackupStore::new(std::sync::Arc::new(InMemory::new())).with_compression();
+        let changed = Verified { file: File::open("tests/data/small.db").unwrap(), crc: 1 };
+        let error = store.put(backup(0, 1, true), changed, None).await.unwrap_err();
+        assert!(error.to_string().contains("differs from the snapshot"), "{error}");
+        assert_eq!(store.files("clusters/prod").await.unwrap(), []);
     }
 }

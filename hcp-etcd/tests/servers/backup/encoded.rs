@@ -136,7 +136,7 @@ async fn each_encoding_gives_the_snapshot_back_and_notices_damage() {
 async fn each_recipient_opens_a_backup_and_another_key_is_named() {
     let directory = tempfile::tempdir().unwrap();
     let [first, second, other] = [(); 3].map(|()| new_key());
-    let both: Identities = (first.0 + &second.0).parse().unwrap();
+    let both: Identities = (first.0.replace('\n', "\r") + &second.0).parse().unwrap();
     let store =
         BackupStore::directory(directory.path()).unwrap().with_recipients(both.recipients());
     let backup = import(&store).await;

@@ -1,0 +1,68 @@
+//! [`GcsConfig`]: a bucket in Google Cloud Storage.
+
+use std::sync::Arc;
+
+use object_store::gcp::{GoogleCloudStorageBuilder, GoogleConfigKey};
+use rustls::ClientConfig;
+
+use crate::grpc::Secret;
+
+use super::environment::Environment;
+use super::http::{Http, is_url};
+use super::{BackupError, BackupStore};
+
+/// A bucket in Google Cloud Storage.
+#[non_exhaustive]
+#[derive(Debug, Clone)]
+pub struct GcsConfig {
+    /// The name of the bucket.
+    pub bucket: String,
+    /// The URL of the service, unless it is `https://storage.googleapis.com`.
+    pub endpoint: Option<String>,
+    /// The JSON key of a service account. `None` takes `GOOGLE_APPLICATION_CREDENTIALS`, or the login of `gcloud`, or else
+    /// the identity of the pod or machine.
+    pub service_account_key: Option<Secret>,
+    /// The TLS configuration. `None` trusts the operating system's authorities, and uses the installed crypto provider.
+    pub tls: Option<Arc<ClientConfig>>,
+}
+
+impl GcsConfig {
+    /// Creates the configuration for a bucket, with credentials from the environment.
+    #[must_use]
+    pub fn new(bucket: impl Into<String>) -> Self {
+        Self { bucket: bucket.into(), endpoint: None, service_account_key: None, tls: None }
+    }
+}
+
+impl BackupStore {
+    /// Keeps backups in Google Cloud Storage.
+    ///
+    /// # Errors
+    /// [`BackupError::Config`] with the setting that is malformed. Does not connect yet.
+    pub fn gcs(config: &GcsConfig) -> Result<Self, BackupError> {
+        let refused = |problem: &str| BackupError::Config(problem.to_owned());
+        let mut builder = match config.service_account_key.as_ref().map(Secret::reveal) {
+            // The parser's error would repeat a key in quotes.
+            Some(key) if !key.trim_start().starts_with('{') => {
+                return Err(refused(
+                    "the key of the service account is malformed; give the content of its JSON file",
+                ));
+            }
+            Some(key) => GoogleCloudStorageBuilder::new().with_service_account_key(key),
+            None => GoogleCloudStorageBuilder::from_env(),
+        };
+        if let Some(endpoint) = &config.endpoint {
+            builder = builder.with_config(GoogleConfigKey::BaseUrl, endpoint.trim_end_matches('/'));
+        }
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
+        if config.bucket.is_empty() || !config.bucket.bytes().all(is_allowed) {
+            return Err(refused("the bucket is malformed; write only its name, without gs://"));
+        }
+        if builder.get_config_value(&GoogleConfigKey::BaseUrl).is_some_and(|url| !is_url(&url)) {
+            return Err(refused("the endpoint is malformed; write https://HOST"));
+        }
+        let http = Http::new(config.tls.as_deref(), None, &Environment::of_process())?;
+        let built = builder.with_bucket_name(&config.bucket).with_http_connector(http).build();
+        Ok(Self::new(Arc::new(built.map_err(|error| refused(&error.to_string()))?)))
+    }
+}

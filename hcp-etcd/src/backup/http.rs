@@ -1,0 +1,153 @@
+//! The HTTP client of all stores. It uses the TLS configuration or the crypto provider of the host.
+
+use std::error::Error;
+use std::sync::Arc;
+use std::time::Duration;
+use std::{fmt, io, iter};
+
+use async_trait::async_trait;
+use http_body_util::BodyExt;
+use hyper::Uri;
+use hyper_rustls::{ConfigBuilderExt, HttpsConnector, HttpsConnectorBuilder};
+use hyper_util::client::legacy::Client;
+use hyper_util::rt::TokioExecutor;
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody,
+    HttpResponse, HttpResponseBody, HttpService,
+};
+use object_store::signer::Url;
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::{self, PemObject};
+use rustls::{CertificateError, ClientConfig, RootCertStore};
+
+use super::BackupError;
+use super::environment::Environment;
+use super::proxy::Route;
+
+/// The time limit for one request, until its answer begins. A request sends up to 8 MiB.
+const PATIENCE: Duration = Duration::from_secs(120);
+/// Every request may be sent again. If something must happen only once, the request is conditional, and its result is checked.
+const RETRY: HttpErrorKind = HttpErrorKind::Request;
+
+/// Sends the requests of the store.
+#[derive(Clone)]
+pub(super) struct Http {
+    client: Client<HttpsConnector<Route>, HttpRequestBody>,
+    route: Route,
+}
+
+impl Http {
+    /// Creates a client. Without `tls`, it trusts the authorities in the file `bundle`, or else those of the system.
+    pub(super) fn new(
+        tls: Option<&ClientConfig>,
+        bundle: Option<&str>,
+        environment: &Environment,
+    ) -> Result<Self, BackupError> {
+        let mut tls = tls.cloned().map_or_else(|| trusting(bundle), Ok).map_err(|problem| {
+            BackupError::Config(format!("{problem}, or set `tls` in the store's configuration"))
+        })?;
+        // The connector sets the protocols, and panics if they are already set.
+        tls.alpn_protocols.clear();
+        let route = Route::of(environment)?;
+        // Machines and pods get their credentials from an address without TLS.
+        let connector = HttpsConnectorBuilder::new()
+            .with_tls_config(tls)
+            .https_or_http()
+            .enable_http1()
+            .wrap_connector(route.clone());
+        Ok(Self { client: Client::builder(TokioExecutor::new()).build(connector), route })
+    }
+
+    /// Puts the causes into the text. Alone, it would be "client error (Connect)".
+    fn explain(&self, server: &Uri, error: &(dyn Error + 'static)) -> HttpError {
+        let mut texts: Vec<_> = causes(error).map(ToString::to_string).collect();
+        texts.dedup();
+        let proxy = self
+            .route
+            .proxy_for(server)
+            .map(|proxy| format!(", through the proxy {} of HTTPS_PROXY", proxy.uri()));
+        // Another attempt would get the same certificate.
+        let (kind, remedy) = match causes(error).find_map(|cause| cause.downcast_ref()) {
+            Some(rustls::Error::InvalidCertificate(
+                CertificateError::UnknownIssuer | CertificateError::BadSignature,
+            )) => (
+                HttpErrorKind::Unknown,
+                "; the server's CA is not trusted: name its file in AWS_CA_BUNDLE (S3) or SSL_CERT_FILE, or add it to `tls`",
+            ),
+            Some(rustls::Error::InvalidCertificate(_)) => (
+                HttpErrorKind::Unknown,
+                "; check the server's certificate, the endpoint and the clock",
+            ),
+            _ => (RETRY, ""),
+        };
+        HttpError::new_boxed(
+            kind,
+            format!("{}{}{remedy}", texts.join(": "), proxy.unwrap_or_default()).into(),
+        )
+    }
+}
+
+/// Returns `true` if requests can be sent to this URL. `object_store` uses both parsers, and panics if one fails.
+pub(super) fn is_url(url: &str) -> bool {
+    url.contains("://") && url.parse::<Uri>().is_ok() && url.parse::<Url>().is_ok()
+}
+
+fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    iter::successors(Some(error), |&error| match error.downcast_ref::<io::Error>() {
+        // Its `source` skips the error that it wraps.
+        Some(error) => error.get_ref().map(|inner| inner as _),
+        None => error.source(),
+    })
+}
+
+fn trusting(bundle: Option<&str>) -> Result<ClientConfig, String> {
+    let provider =
+        CryptoProvider::get_default().ok_or("no crypto provider is installed; install one")?;
+    let builder = ClientConfig::builder_with_provider(Arc::clone(provider))
+        .with_safe_default_protocol_versions()
+        .map_err(|error| format!("{error}; install another crypto provider"))?;
+    let builder = match bundle {
+        None => builder
+            .with_native_roots()
+            .map_err(|error| format!("{error}; install CA certificates"))?,
+        Some(path) => builder.with_root_certificates(authorities(path).map_err(|error| {
+            format!(
+                "the CA bundle {path} cannot be used ({error}); name a file of PEM certificates"
+            )
+        })?),
+    };
+    Ok(builder.with_no_client_auth())
+}
+
+fn authorities(path: &str) -> Result<RootCertStore, pem::Error> {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(
+        CertificateDer::pem_file_iter(path)?.collect::<Result<Vec<_>, _>>()?,
+    );
+    if roots.is_empty() { Err(pem::Error::NoItemsFound) } else { Ok(roots) }
+}
+
+impl HttpConnector for Http {
+    fn connect(&self, _: &object_store::ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(self.clone()))
+    }
+}
+
+#[async_trait]
+impl HttpService for Http {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let server = request.uri().clone();
+        let answer = tokio::time::timeout(PATIENCE, self.client.request(request)).await;
+        let answer = answer.map_err(|late| self.explain(&server, &late))?;
+        let answer = answer.map_err(|error| self.explain(&server, &error))?;
+        Ok(answer
+            .map(|body| HttpResponseBody::new(body.map_err(|error| HttpError::new(RETRY, error)))))
+    }
+}
+
+impl fmt::Debug for Http {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Http")
+    }
+}

@@ -1,0 +1,166 @@
+//! [`Profile`]: a section of Amazon's files `~/.aws/config` and `~/.aws/credentials`.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use configparser::ini::Ini;
+use object_store::CredentialProvider;
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key, AwsCredential};
+
+use super::BackupError;
+use super::environment::Environment;
+
+const DEFAULT: &str = "default";
+/// The number of bytes of a file that are read.
+const FILE_LIMIT: u64 = 16 << 20;
+
+/// The name of a profile, and the files in which it is looked for.
+#[derive(Debug, Clone)]
+struct Location {
+    name: String,
+    config: Option<PathBuf>,
+    credentials: Option<PathBuf>,
+}
+
+/// The settings of a profile. The default profile may have none.
+pub(super) struct Profile {
+    location: Location,
+    settings: BTreeMap<String, String>,
+}
+
+impl Profile {
+    /// Reads the named profile, or else that of `AWS_PROFILE`, or else the default one.
+    pub(super) fn read(name: Option<&str>, environment: &Environment) -> Result<Self, BackupError> {
+        let file = |variable, default| {
+            let path = environment.get(variable).unwrap_or(default);
+            match path.strip_prefix("~/") {
+                Some(rest) => Some(Path::new(environment.get("HOME")?).join(rest)),
+                None => Some(path.into()),
+            }
+        };
+        let location = Location {
+            name: name.or_else(|| environment.get("AWS_PROFILE")).unwrap_or(DEFAULT).to_owned(),
+            config: file("AWS_CONFIG_FILE", "~/.aws/config"),
+            credentials: file("AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"),
+        };
+        location.read()
+    }
+
+    pub(super) fn get(&self, setting: &str) -> Option<&str> {
+        self.settings.get(setting).map(String::as_str)
+    }
+
+    /// Gives the profile's credentials to `builder`. If it has none, the builder asks the container or the machine.
+    pub(super) fn add_credentials(
+        &self,
+        builder: AmazonS3Builder,
+    ) -> Result<AmazonS3Builder, BackupError> {
+        if let (Some(role), Some(token)) =
+            (self.get("role_arn"), self.get("web_identity_token_file"))
+        {
+            return Ok(builder
+                .with_config(Key::RoleArn, role)
+                .with_config(Key::WebIdentityTokenFile, token)
+                .with_config(
+                    Key::RoleSessionName,
+                    self.get("role_session_name").unwrap_or("hcp"),
+                ));
+        }
+        // Going on would act as somebody else than the profile means.
+        let unsupported =
+            ["role_arn", "sso_session", "sso_start_url", "login_session", "credential_process"];
+        if let Some(setting) = unsupported.iter().find(|setting| self.get(setting).is_some()) {
+            return Err(self.location.error(&format!(
+                "gets its credentials through {setting}, which is not supported; set the variables that `aws configure export-credentials --format env` prints"
+            )));
+        }
+        if self.get("aws_access_key_id").is_none() && self.get("aws_secret_access_key").is_none() {
+            return Ok(builder);
+        }
+        self.access_key()?;
+        Ok(builder.with_credentials(Arc::new(self.location.clone())))
+    }
+
+    fn access_key(&self) -> Result<AwsCredential, BackupError> {
+        let value = |setting| match self.get(setting) {
+            Some(value) if value.bytes().all(|byte| byte.is_ascii_graphic()) => {
+                Ok(value.to_owned())
+            }
+            Some(_) => Err(self
+                .location
+                .error(&format!("has a malformed {setting}; remove blanks and comments from it"))),
+            None => Err(self.location.error(&format!("has no {setting}; add it"))),
+        };
+        Ok(AwsCredential {
+            key_id: value("aws_access_key_id")?,
+            secret_key: value("aws_secret_access_key")?,
+            token: self.get("aws_session_token").map(|_| value("aws_session_token")).transpose()?,
+        })
+    }
+}
+
+impl Location {
+    fn read(self) -> Result<Profile, BackupError> {
+        let mut found = Vec::new();
+        for (path, prefix) in [(&self.config, "profile "), (&self.credentials, "")] {
+            let Some(path) = path else { continue };
+            let ini = read_ini(path).map_err(|problem| {
+                BackupError::Config(format!(
+                    "{}: {problem}; correct this file of AWS profiles",
+                    path.display()
+                ))
+            })?;
+            for (title, section) in ini.get_map_ref() {
+                let name =
+                    title.strip_prefix(prefix).or_else(|| (title == DEFAULT).then_some(DEFAULT));
+                if name.is_some_and(|name| name.trim().trim_matches('"') == self.name) {
+                    found.push(section.clone());
+                }
+            }
+        }
+        if found.is_empty() && self.name != DEFAULT {
+            return Err(self.error("does not exist; check AWS_PROFILE or `S3Config::profile`"));
+        }
+        // The file of credentials comes last, so it wins.
+        let settings = found.into_iter().flatten().filter_map(|(key, value)| {
+            Some((key.to_ascii_lowercase(), value.filter(|value| !value.is_empty())?))
+        });
+        Ok(Profile { settings: settings.collect(), location: self })
+    }
+
+    fn error(&self, problem: &str) -> BackupError {
+        let files: Vec<_> = self.config.iter().chain(&self.credentials).collect();
+        BackupError::Config(format!("the AWS profile {} in {files:?} {problem}", self.name))
+    }
+}
+
+/// Reads the files for each request, because the kubelet replaces them when their Secret is rotated.
+#[async_trait]
+impl CredentialProvider for Location {
+    type Credential = AwsCredential;
+
+    async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
+        let location = self.clone();
+        let key = tokio::task::spawn_blocking(|| location.read()?.access_key()).await?;
+        key.map(Arc::new)
+            .map_err(|error| object_store::Error::Generic { store: "S3", source: error.into() })
+    }
+}
+
+/// Parses a file. One that is missing, or in a closed directory, has no sections.
+fn read_ini(path: &Path) -> Result<Ini, String> {
+    let mut ini = Ini::new_cs();
+    ini.set_inline_comment_symbols(Some(&[]));
+    // Indented lines are the settings of one service.
+    ini.set_multiline(true);
+    if path.exists() {
+        let text = File::open(path).and_then(|file| io::read_to_string(file.take(FILE_LIMIT)));
+        let text = text.map_err(|error| error.to_string())?;
+        ini.read(text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"))?;
+    }
+    Ok(ini)
+}
