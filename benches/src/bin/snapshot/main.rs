@@ -1,24 +1,27 @@
 //! `cargo xtask bench snapshot`: saves and verifies snapshots, compared with etcd's own tools.
+//!
+//! With the argument `backup`, the program measures only the compressed and encrypted backup.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
-use std::error::Error;
+mod backup;
+mod measure;
+mod objects;
+
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Command;
+use std::time::Duration;
 
 use hcp_benches::{Better, Figure, Report, Row, fill_etcd, median, peak_kib, spread};
 use hcp_etcd::snapshot::{inspect, verify};
 use hcp_etcd::{Client, ClientOptions};
 use hcp_testkit::EtcdCluster;
 
-type Failure = Box<dyn Error + Send + Sync>;
+use self::measure::{Failure, ROUNDS, now, run};
 
 /// The first argument of the processes whose time and memory are measured.
 const VERIFY: &str = "verify";
 const INSPECT: &str = "inspect";
-/// The number of rounds. Both sides are measured in turns, so that other work on the machine affects them equally.
-const ROUNDS: usize = 5;
 /// The sizes of the databases, in MB.
 const SIZES: [usize; 3] = [10, 100, 1000];
 /// The goal for the peak memory while a snapshot is verified, in MB.
@@ -35,18 +38,29 @@ async fn main() -> Result<(), Failure> {
         println!("{hash} {}", peak_kib()?);
         return Ok(());
     }
-    let cluster =
-        EtcdCluster::builder().members(1).plaintext().quota_bytes(8 << 30).start().await?;
-    let client = Client::new(cluster.topology().clone(), ClientOptions::default())?;
-    let (mut report, mut written) = (Report::new("snapshot"), 0);
-    for size in SIZES {
-        fill_etcd(cluster.client(0).await?, written..size).await?;
-        written = size;
-        report.rows.extend(rows(&cluster, &client, size).await?);
+    let mut report = Report::new("snapshot");
+    match args.split_first() {
+        Some((first, rest)) if first == backup::TAKE => return backup::take(rest).await,
+        Some((first, _)) if first == "backup" => {}
+        _ => report.rows = plain_rows().await?,
     }
+    report.rows.extend(backup::rows().await?);
     println!("{report}");
     println!("written to {}", report.write()?.display());
     Ok(())
+}
+
+async fn plain_rows() -> Result<Vec<Row>, Failure> {
+    let cluster =
+        EtcdCluster::builder().members(1).plaintext().quota_bytes(8 << 30).start().await?;
+    let client = Client::new(cluster.topology().clone(), ClientOptions::default())?;
+    let (mut all, mut written) = (Vec::new(), 0);
+    for size in SIZES {
+        fill_etcd(cluster.client(0).await?, written..size).await?;
+        written = size;
+        all.extend(rows(&cluster, &client, size).await?);
+    }
+    Ok(all)
 }
 
 async fn rows(cluster: &EtcdCluster, client: &Client, size: usize) -> Result<Vec<Row>, Failure> {
@@ -101,19 +115,4 @@ async fn rows(cluster: &EtcdCluster, client: &Client, size: usize) -> Result<Vec
         ),
         Row::within(&name, "MB", memory, MEMORY_MB),
     ])
-}
-
-fn run(command: &mut Command) -> Result<(Duration, String), Failure> {
-    let begun = now();
-    let output = command.stdin(Stdio::null()).output()?;
-    let took = begun.elapsed();
-    if output.status.success() {
-        return Ok((took, String::from_utf8(output.stdout)?));
-    }
-    Err(format!("{command:?}: {}", String::from_utf8_lossy(&output.stderr)).into())
-}
-
-#[expect(clippy::disallowed_methods, reason = "a benchmark measures real time")]
-fn now() -> Instant {
-    Instant::now()
 }
