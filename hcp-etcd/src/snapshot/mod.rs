@@ -54,7 +54,7 @@ pub use self::contents::SnapshotContents;
 pub use self::digest::{ParseDigestError, Sha256Digest};
 pub use self::error::{Place, Rule, SnapshotError};
 pub use self::member::SnapshotMember;
-pub use self::read::read;
+pub use self::read::{Index, IndexEntry, read};
 pub use self::restore::{RestoreOptions, Restored, raised_revision, restore, restore_with};
 pub use self::restore_error::RestoreError;
 pub use self::restore_member::RestoreMember;
