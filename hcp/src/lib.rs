@@ -27,14 +27,17 @@
 //! | `etcd` | `etcd`: the crate `hcp-etcd`, which repairs etcd |
 //! | `metrics` | `metrics`: the crate `hcp-metrics`, which filters metrics |
 //! | `nodepool` | `nodepool`: the crate `hcp-nodepool`, which rolls out node pools |
+//! | `objects` | `objects`: lists, prints and compares the Kubernetes objects in a backup |
 //! | `runbooks` | `runbooks`: restores the etcd of a hosted cluster in place; moves clusters to another management cluster |
 //! | `runtime` | `runtime`: everything that looks after hosted clusters, in one process with a status page |
 //!
-//! The features `etcd`, `runbooks` and `runtime` need `protoc` to build.
+//! The features `etcd`, `objects`, `runbooks` and `runtime` need `protoc` to build.
 //! If you need other features of these crates, add the crates to your own dependencies as well.
 
 #[cfg(feature = "dump")]
 pub mod dump;
+#[cfg(feature = "objects")]
+pub mod objects;
 
 pub use hcp_core as core;
 #[cfg(feature = "etcd")]

@@ -20,6 +20,7 @@ use hcp::metrics::exposition::{FilterOptions, filter};
 use hcp::metrics::relabel::{Rule, Rules};
 use hcp::nodepool::kube::{ClusterApi, Controller};
 use hcp::nodepool::{Manifests, preview};
+use hcp::objects::{Keys, Objects, Selector};
 use hcp::runbooks::{MoveCluster, MovePlan, RestoreInPlace};
 use hcp::runtime::Runtime;
 use tokio::net::TcpListener;
@@ -148,6 +149,25 @@ pub async fn pause_cluster(client: Client) -> Result {
     // Change what the operators must not see.
     unpause(&client, &target, &request.owner).await?;
     wait_unpaused(&client, &target, &options, Timestamp::now).await?;
+    Ok(())
+}
+
+pub async fn print_object(store: BackupStore) -> Result {
+    let backups = store.list("clusters/prod").await?; // the newest first
+    let backup = backups.first().ok_or("no backup")?;
+    let objects = Objects::fetch(&store, backup).await?; // or Objects::open("backup.db")?
+    let web = objects.get(&Selector::of("deployment").in_namespace("shop").named("web"))?;
+    print!("{}", web.for_apply()?.to_yaml()?);
+    Ok(())
+}
+
+pub fn compare_backups() -> Result {
+    let keys = Keys::from_file("key.yaml")?;
+    let older = Objects::open("monday.db")?.with_keys(keys.clone());
+    let newer = Objects::open("tuesday.db")?.with_keys(keys);
+    for difference in older.diff(&newer, &Selector::all().in_namespace("shop"))? {
+        println!("{difference}");
+    }
     Ok(())
 }
 

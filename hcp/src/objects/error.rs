@@ -1,0 +1,146 @@
+//! The errors of reading objects. None of them contains a stored value or a key.
+
+use std::path::PathBuf;
+use std::{fmt, io};
+
+use hcp_etcd::backup::BackupError;
+use hcp_etcd::snapshot::SnapshotError;
+use serde::Serialize;
+
+use super::id::ObjectId;
+use super::selector::Selector;
+
+/// An error of reading a backup.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ObjectsError {
+    /// The file is missing or damaged.
+    #[error(transparent)]
+    Snapshot(#[from] SnapshotError),
+    /// The backup cannot be downloaded.
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+    /// The temporary copy of a backup cannot be used.
+    #[error("cannot use a temporary copy of the backup; set TMPDIR to a directory with room")]
+    TemporaryCopy(#[source] io::Error),
+    /// The resource is not built in, and has no objects.
+    #[error("the backup has no resource {0:?}; list all objects to see the resources")]
+    UnknownResource(String),
+    /// No object matches.
+    #[error("the backup has no {0}; list its objects, or try an older backup")]
+    NotFound(Selector),
+    /// Several objects match.
+    #[error("{} objects match, such as {}; give the name, the namespace or the group", .0.len(), examples(.0))]
+    Ambiguous(Vec<ObjectId>),
+    /// The object exists, but cannot be decrypted or decoded.
+    #[error("{id}: {reason}")]
+    Unreadable {
+        /// The object.
+        id: Box<ObjectId>,
+        /// The cause.
+        reason: Unreadable,
+    },
+    /// An object with hidden values cannot be applied.
+    #[error("{0}: cannot be applied while its secret values are hidden; ask to show secrets")]
+    SecretsHidden(Box<ObjectId>),
+    /// The object cannot be written as YAML.
+    #[error(transparent)]
+    Yaml(#[from] hcp_core::yaml::YamlError),
+}
+
+/// The reason why a stored object cannot be read.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, thiserror::Error)]
+#[serde(tag = "cause", rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Unreadable {
+    /// The object is encrypted, and no key was given.
+    #[error(
+        "encrypted with the aescbc key {name:?}; give the Secret that spec.secretEncryption of the HostedCluster names"
+    )]
+    KeyMissing {
+        /// The name of the key.
+        name: String,
+    },
+    /// None of the given keys decrypts the object.
+    #[error(
+        "wrong key: encrypted with the aescbc key {name:?}; give the key that the cluster had at the time of the backup"
+    )]
+    WrongKey {
+        /// The name of the right key.
+        name: String,
+    },
+    /// Only a key management service can decrypt the object.
+    #[error(
+        "encrypted by the KMS plugin {name:?}, whose key never leaves the KMS; restore the backup for an API server with that plugin"
+    )]
+    Kms {
+        /// The name of the plugin.
+        name: String,
+    },
+    /// The object is encrypted with a provider that HyperShift does not use.
+    #[error(
+        "encrypted with {provider:?}, but only aescbc is supported; restore the backup for an API server with that key"
+    )]
+    UnsupportedProvider {
+        /// The provider, such as `aesgcm`.
+        provider: String,
+    },
+    /// The schema lacks this kind.
+    #[error("no protobuf schema for the kind {kind:?} of {api_version:?}; use a newer hcp")]
+    UnknownKind {
+        /// The stored group and version.
+        api_version: String,
+        /// The stored kind.
+        kind: String,
+    },
+    /// The value is not an object in JSON or protobuf.
+    #[error("not an object in JSON or protobuf: {detail}; try another backup")]
+    Malformed {
+        /// The broken rule.
+        detail: String,
+    },
+}
+
+/// An error of reading encryption keys.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum KeyError {
+    /// The file cannot be read.
+    #[error("{}: cannot read the key file", .path.display())]
+    Io {
+        /// The file.
+        path: PathBuf,
+        /// The reason of the operating system.
+        source: io::Error,
+    },
+    /// The input has none of the known forms.
+    #[error(
+        "the key file is not a key of 16, 24 or 32 bytes (raw or base64), nor a Secret or an EncryptionConfiguration with its `kind`"
+    )]
+    UnknownForm,
+    /// The input is not a key, and its YAML has an error in this line.
+    #[error(
+        "the key file is not a key, and its line {0} is not valid YAML; save it again with `kubectl get -o yaml`"
+    )]
+    Syntax(usize),
+    /// The objects have no aescbc key.
+    #[error(
+        "the key file has no aescbc key; a Secret needs the entry `key`, and an EncryptionConfiguration the provider `aescbc`"
+    )]
+    NoKey,
+    /// A key in an object is damaged.
+    #[error(
+        "the entry {0:?} of the key file is not a key of 16, 24 or 32 bytes in base64; copy it again"
+    )]
+    BadKey(String),
+}
+
+impl Unreadable {
+    pub(super) fn malformed(detail: impl fmt::Display) -> Self {
+        Self::Malformed { detail: detail.to_string() }
+    }
+}
+
+fn examples(ids: &[ObjectId]) -> String {
+    ids.iter().take(3).map(ToString::to_string).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,232 @@
+//! Reads backups of a real kube-apiserver and etcd. `kubectl` is the judge.
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::time::Duration;
+
+use hcp::etcd::backup::{Backup, BackupStore};
+use hcp::objects::{Change, Keys, Objects, ObjectsError, Selector, Unreadable};
+use hcp_testkit::KubeEnv;
+use kube::Api;
+use kube::runtime::conditions::is_crd_established;
+use kube::runtime::wait::await_condition;
+use serde_json::Value;
+use tempfile::TempDir;
+use tokio::time::timeout;
+
+const DEFINITIONS: &str = include_str!("../data/objects/definitions.yaml");
+const SHOP: &str = include_str!("../data/objects/shop.yaml");
+const ENCRYPTION: &str = "
+apiVersion: apiserver.config.k8s.io/v1
+kind: EncryptionConfiguration
+resources:
+- resources: [secrets]
+  providers: [{aescbc: {keys: [{name: key-1, secret: MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=}]}}]
+- resources: [configmaps]
+  providers: [{aescbc: {keys: [{name: key-2, secret: MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3}]}}]
+- resources: [databases.example.com]
+  providers: [{aescbc: {keys: [{name: key-3, secret: MDEyMzQ1Njc4OWFiY2RlZg==}]}}]
+";
+
+struct Shop {
+    env: KubeEnv,
+    store: BackupStore,
+    dir: TempDir,
+}
+
+impl Shop {
+    async fn start(prefix: &str) -> Option<Self> {
+        let dir = tempfile::tempdir().unwrap();
+        let config = dir.path().join("encryption.yaml");
+        fs::write(&config, ENCRYPTION).unwrap();
+        let builder = KubeEnv::builder()
+            .apiserver_arg(format!("--etcd-prefix={prefix}"))
+            .apiserver_arg(format!("--encryption-provider-config={}", config.display()))
+            // No controller runs that would remove the finalizers of volumes.
+            .apiserver_arg("--disable-admission-plugins=StorageObjectInUseProtection");
+        let env = builder.start_or_skip().await.unwrap()?;
+        let shop = Self { env, store: BackupStore::directory(dir.path()).unwrap(), dir };
+        for (objects, definition) in
+            [(DEFINITIONS, "databases.example.com"), (SHOP, "widgets.example.com")]
+        {
+            shop.with_file("apply --validate=false", objects).unwrap();
+            let served =
+                await_condition(Api::all(shop.env.client()), definition, is_crd_established());
+            timeout(Duration::from_secs(120), Box::pin(served)).await.unwrap().unwrap();
+        }
+        Some(shop)
+    }
+
+    fn kubectl(&self, args: &str) -> Result<String, String> {
+        let mut command = self.env.kubectl();
+        command.current_dir(self.dir.path()).arg("--namespace=shop").args(args.split(' '));
+        let output = command.output().unwrap();
+        let text = |bytes| String::from_utf8(bytes).unwrap();
+        if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
+    }
+
+    fn with_file(&self, args: &str, yaml: &str) -> Result<String, String> {
+        fs::write(self.dir.path().join("input.yaml"), yaml).unwrap();
+        self.kubectl(&format!("{args} -f input.yaml"))
+    }
+
+    /// Returns the objects in a YAML text, as `kubectl` reads them.
+    fn parse(&self, yaml: &str) -> Vec<Value> {
+        let json = self
+            .with_file("patch --local --type=merge -p {} -o json --show-managed-fields", yaml)
+            .unwrap();
+        serde_json::Deserializer::from_str(&json).into_iter().map(Result::unwrap).collect()
+    }
+
+    async fn back_up(&self) -> Backup {
+        let etcd = self.env.etcd();
+        let client =
+            hcp::etcd::Client::new(etcd.topology().clone(), etcd.client_options().unwrap());
+        Box::pin(self.store.take("clusters/prod", &client.unwrap())).await.unwrap()
+    }
+
+    async fn open(&self, backup: &Backup) -> Objects {
+        let objects = Box::pin(Objects::fetch(&self.store, backup)).await.unwrap();
+        objects.with_keys(Keys::from_file(self.dir.path().join("encryption.yaml")).unwrap())
+    }
+}
+
+fn named(kind: &str, name: &str) -> Selector {
+    Selector::of(kind).in_namespace("shop").named(name)
+}
+
+fn selector_of(object: &Value) -> Selector {
+    named(object["kind"].as_str().unwrap(), object["metadata"]["name"].as_str().unwrap())
+}
+
+fn diff(older: &Objects, newer: &Objects) -> Vec<String> {
+    let differences = older.diff(newer, &Selector::all().in_namespace("shop")).unwrap();
+    differences.iter().map(ToString::to_string).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_of_openshift_is_read() {
+    Box::pin(journeys("/kubernetes.io")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_of_kubernetes_is_read() {
+    if !hcp_testkit::is_full_run() {
+        return hcp_testkit::leave_out("only with --all");
+    }
+    Box::pin(journeys("/registry")).await;
+}
+
+async fn journeys(prefix: &str) {
+    let Some(shop) = Shop::start(prefix).await else { return };
+    let backup = shop.back_up().await;
+    let objects = shop.open(&backup).await.show_secrets(true).show_managed_fields(true);
+    the_yaml_equals_that_of_kubectl(&shop, &objects);
+    mistakes_are_named(&shop, &backup).await;
+    somebody_deleted_one_deployment(&shop, &objects).await;
+    secrets_stay_hidden(&shop, &backup).await;
+    every_kind_can_be_applied_again(&shop, &objects).await;
+}
+
+fn the_yaml_equals_that_of_kubectl(shop: &Shop, objects: &Objects) {
+    let get = "get -o yaml --show-managed-fields";
+    let ours = shop.with_file(get, &format!("{DEFINITIONS}---\n{SHOP}")).unwrap();
+    let of_the_server = shop.kubectl(&format!("{get} apiservice/v1.apps flowschema/catch-all"));
+    let expected = shop.parse(&format!("{ours}---\n{}", of_the_server.unwrap()));
+    let print = |object| objects.get(&selector_of(object)).unwrap().to_yaml().unwrap();
+    let printed = shop.parse(&expected.iter().map(print).collect::<Vec<_>>().join("---\n"));
+    assert_eq!(printed.len(), expected.len());
+    let different: Vec<_> =
+        printed.iter().zip(&expected).filter(|(ours, theirs)| ours != theirs).collect();
+    assert!(different.is_empty(), "{}", serde_json::json!(different));
+    let kinds: BTreeSet<_> = expected.iter().map(|object| object["kind"].as_str()).collect();
+    assert_eq!(kinds.len(), 37);
+    for entry in objects.list(&Selector::all()).unwrap() {
+        assert_eq!(objects.read(&entry.id).unwrap().notes, [], "{}", entry.id);
+    }
+}
+
+async fn mistakes_are_named(shop: &Shop, backup: &Backup) {
+    let file = shop.dir.path().join("copy.db");
+    shop.store.fetch(backup, &file).await.unwrap();
+    let objects = Objects::open(&file).unwrap();
+    let login = named("secret", "login");
+    assert_eq!(objects.list(&login).unwrap()[0].encryption.as_ref().unwrap().name, "key-1");
+    for (selector, expected) in [
+        (&login, r#"secrets shop/login: encrypted with the aescbc key "key-1""#),
+        (&named("deploy", "we"), r#"the backup has no deploy "we" in the namespace "shop""#),
+        (&named("deploymnet", "web"), r#"the backup has no resource "deploymnet""#),
+        (&Selector::of("svc").in_namespace("shop"), "2 objects match, such as services shop/queue"),
+    ] {
+        let error = objects.get(selector).unwrap_err().to_string();
+        assert!(error.starts_with(expected), "{error}");
+    }
+    let error = objects.with_keys(Keys::parse(&[7; 32]).unwrap()).get(&login).unwrap_err();
+    assert!(matches!(error, ObjectsError::Unreadable { reason: Unreadable::WrongKey { .. }, .. }));
+
+    let mut bytes = fs::read(&file).unwrap();
+    let image = bytes.windows(5).position(|window| window == b"web:1").unwrap();
+    bytes[image] = b'W';
+    fs::write(&file, bytes).unwrap();
+    assert!(matches!(Objects::open(&file), Err(ObjectsError::Snapshot(_))));
+}
+
+async fn somebody_deleted_one_deployment(shop: &Shop, before: &Objects) {
+    let spec = || shop.kubectl("get deployment web -o jsonpath={.spec}").unwrap();
+    let original = spec();
+    shop.kubectl("delete deployment web").unwrap();
+
+    let after = shop.open(&shop.back_up().await).await;
+    assert_eq!(diff(before, &after), ["- deployments shop/web"]);
+    assert_eq!(diff(&after, before), ["+ deployments shop/web"]);
+
+    let web = before.get(&named("deployment", "web")).unwrap();
+    let applied = shop.with_file("apply", &web.for_apply().unwrap().to_yaml().unwrap());
+    assert_eq!(applied.unwrap(), "deployment.apps/web created\n");
+    assert_eq!(spec(), original);
+}
+
+async fn secrets_stay_hidden(shop: &Shop, backup: &Backup) {
+    let (before, login) = (shop.open(backup).await, named("secret", "login"));
+    let hidden = before.get(&login).unwrap();
+    let yaml = hidden.to_yaml().unwrap();
+    assert!(!yaml.contains("correct-horse") && !yaml.contains("Y29ycmVjdC1ob3JzZQ"), "{yaml}");
+    assert!(!yaml.contains("managedFields"), "{yaml}");
+    // Even after somebody has cleaned the metadata by hand.
+    let mut cleaned = hidden.content.clone();
+    cleaned["metadata"] = serde_json::json!({ "name": "login" });
+    for text in [yaml, cleaned.to_string()] {
+        shop.with_file("apply --validate=false", &text).unwrap_err();
+        shop.with_file("apply --server-side --force-conflicts", &text).unwrap_err();
+    }
+    assert!(matches!(hidden.for_apply(), Err(ObjectsError::SecretsHidden(_))));
+
+    shop.kubectl(r#"patch secret login -p {"stringData":{"password":"new"}}"#).unwrap();
+    let newer = shop.back_up().await;
+    let after = shop.open(&newer).await.show_secrets(true);
+    let changed = |before: &Objects| before.diff(&after, &login).unwrap()[0].to_string();
+    assert_eq!(changed(&before), "~ secrets shop/login\n    data.password: (hidden) -> (hidden)");
+    let before = before.show_secrets(true);
+    assert!(changed(&before).ends_with(r#""Y29ycmVjdC1ob3JzZQ==" -> "bmV3""#));
+    let without_keys = Objects::fetch(&shop.store, &newer).await.unwrap();
+    assert!(matches!(
+        before.diff(&without_keys, &login).unwrap()[0].change,
+        Change::NotCompared { .. }
+    ));
+}
+
+async fn every_kind_can_be_applied_again(shop: &Shop, before: &Objects) {
+    let selectors: Vec<_> = shop.parse(SHOP).iter().map(selector_of).collect();
+    let prepare = |objects: &Objects, selector| objects.get(selector).unwrap().for_apply().unwrap();
+    shop.with_file("delete", SHOP).unwrap();
+    let documents: Vec<_> =
+        selectors.iter().map(|selector| prepare(before, selector).to_yaml().unwrap()).collect();
+    let applied = shop.with_file("apply", &documents.join("---\n")).unwrap();
+    assert_eq!(applied.matches(" created\n").count(), selectors.len(), "{applied}");
+
+    let after = shop.open(&shop.back_up().await).await.show_secrets(true);
+    for selector in &selectors {
+        assert_eq!(prepare(&after, selector).content, prepare(before, selector).content);
+    }
+}
