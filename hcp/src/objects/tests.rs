@@ -101,7 +101,7 @@ fn damaged_values_give_an_error_or_an_object() {
         *random.choice(&mut bytes).unwrap() = random.u8(..);
         match decode(&bytes) {
             Ok(object) => {
-                assert!(object.for_apply().unwrap().to_yaml().unwrap().contains("kind: "))
+                assert!(object.for_apply().unwrap().to_yaml().unwrap().contains("kind: "));
             }
             Err(_) => errors += 1,
         }
