@@ -2,7 +2,8 @@
 //! chooses the prefix.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use prometheus_client::encoding::EncodeLabelSet;
@@ -77,6 +78,7 @@ pub struct EtcdMetrics {
     member_revision: Family<MemberLabels, Gauge>,
     probe: Histogram,
     problems: Counter,
+    is_outage: Arc<AtomicBool>,
     #[cfg(feature = "backup")]
     pub(crate) backup: crate::backup::metrics::BackupMetrics,
 }
@@ -107,6 +109,7 @@ impl EtcdMetrics {
             member_revision: Family::default(),
             probe: Histogram::new([0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0]),
             problems: Counter::default(),
+            is_outage: Arc::default(),
             #[cfg(feature = "backup")]
             backup: crate::backup::metrics::BackupMetrics::register(registry),
         };
@@ -142,6 +145,12 @@ impl EtcdMetrics {
         metrics
     }
 
+    /// Says that a service is down which all monitors need, such as the Kubernetes API, or that it is back. During the outage,
+    /// only a cluster with a pending repair counts as `blocked`. The host must report the outage itself.
+    pub fn set_outage(&self, is_outage: bool) {
+        self.is_outage.store(is_outage, Ordering::Relaxed);
+    }
+
     pub(crate) fn of_cluster(&self, name: &str) -> ClusterMetrics {
         let cluster = ClusterLabels { hosted_cluster: name.to_owned() };
         ClusterMetrics { all: self.clone(), cluster, members: Mutex::default() }
@@ -169,7 +178,8 @@ impl ClusterMetrics {
         all.voters.get_or_create(cluster).set(signed(diagnosis.quorum.voters as u64));
         all.healthy_voters.get_or_create(cluster).set(signed(diagnosis.quorum.healthy as u64));
         all.fault_tolerance.get_or_create(cluster).set(diagnosis.quorum.fault_tolerance());
-        all.blocked.get_or_create(cluster).set(i64::from(report.problem.is_some()));
+        let is_excused = all.is_outage.load(Ordering::Relaxed) && report.plan.member().is_none();
+        all.blocked.get_or_create(cluster).set(i64::from(report.problem.is_some() && !is_excused));
         #[expect(clippy::cast_precision_loss, reason = "milliseconds fit")]
         let at = report.observation.at.as_millisecond() as f64 / 1e3;
         all.last_probe.get_or_create(cluster).set(at);

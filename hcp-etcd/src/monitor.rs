@@ -15,8 +15,8 @@ use crate::health::{Observation, ProcessObservation};
 #[cfg(feature = "metrics")]
 use crate::metrics::ClusterMetrics;
 use crate::recovery::{
-    ClusterApi, ControlAction, ControlError, Depth, Executor, MemberControl, Plan, Progress,
-    Replaceable, Turn,
+    Action, ClusterApi, ControlAction, ControlError, Depth, Executor, MemberControl, Plan,
+    Progress, Replaceable, Turn,
 };
 use crate::report::Report;
 use crate::topology::MemberName;
@@ -60,9 +60,19 @@ pub struct MonitorConfig {
 /// ```
 pub struct Monitor<A, C = NoControl> {
     executor: Executor<A, C>,
-    recovers: bool,
+    mode: Mode,
     config: MonitorConfig,
     board: Board,
+    listener: Box<dyn Fn(&Plan) + Send + Sync>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    /// Asks only the members.
+    Watching,
+    /// Also reads the logbook, and asks the supervisor.
+    Advising,
+    Recovering,
 }
 
 /// The reports and metrics of a monitor.
@@ -87,7 +97,7 @@ impl Default for MonitorConfig {
 impl<A: ClusterApi> Monitor<A> {
     /// Creates a monitor that only watches. Its reports still contain plans.
     pub fn new(api: A) -> Self {
-        Self::of(Executor::watching(api, NoControl), false)
+        Self::of(Executor::watching(api, NoControl), Mode::Watching)
     }
 }
 
@@ -97,17 +107,30 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
     /// Several replicas of a program can run it for the same cluster, if their executors share a logbook. One replica
     /// acts, and the others watch.
     pub fn recovering(executor: Executor<A, C>) -> Self {
-        Self::of(executor, true)
+        Self::of(executor, Mode::Recovering)
     }
 
-    fn of(executor: Executor<A, C>, recovers: bool) -> Self {
+    /// Creates a monitor that reports what the executor would do. It changes nothing, not even the logbook. Each probe also
+    /// asks the supervisor about all members.
+    pub fn advising(executor: Executor<A, C>) -> Self {
+        Self::of(executor, Mode::Advising)
+    }
+
+    fn of(executor: Executor<A, C>, mode: Mode) -> Self {
         let board = Board {
             cluster: executor.topology().name().to_owned(),
             reports: watch::Sender::new(None),
             #[cfg(feature = "metrics")]
             metrics: None,
         };
-        Self { executor, recovers, config: MonitorConfig::default(), board }
+        Self { executor, mode, config: MonitorConfig::default(), board, listener: Box::new(|_| ()) }
+    }
+
+    /// Calls `listener` with each plan whose first step this replica has carried out.
+    #[must_use]
+    pub fn with_listener(mut self, listener: impl Fn(&Plan) + Send + Sync + 'static) -> Self {
+        self.listener = Box::new(listener);
+        self
     }
 
     /// Sets the schedule.
@@ -136,6 +159,11 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
     #[must_use]
     pub fn subscribe(&self) -> watch::Receiver<Option<Arc<Report>>> {
         self.board.reports.subscribe()
+    }
+
+    /// Probes the cluster once, without a comparison of the members' contents. Changes nothing.
+    pub async fn report(mut self) -> Report {
+        report_of(self.look(Depth::Status).await)
     }
 
     /// Watches the cluster until `stop` is cancelled. This abandons a step that is under way, which is safe at any
@@ -173,7 +201,7 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
             unproved = members.iter().all(MemberDiagnosis::is_healthy_voter)
                 && members.iter().any(|member| member.history.copied);
             // During a recovery the executor sets the pace.
-            let may_act = self.recovers && self.executor.hands_off().is_none();
+            let may_act = self.mode == Mode::Recovering && self.executor.hands_off().is_none();
             let recovers = may_act && turn.goes_on();
             let took = began.elapsed();
             let pause = if recovers {
@@ -181,7 +209,7 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
             } else {
                 varied(self.config.interval, &mut random).saturating_sub(took)
             };
-            self.board.publish(turn, took);
+            self.board.show(report_of(turn), took);
             tokio::select! {
                 () = stop.cancelled() => break,
                 () = tokio::time::sleep(pause) => {}
@@ -191,24 +219,38 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
     }
 
     async fn turn(&mut self, depth: Depth) -> Turn {
-        if self.recovers {
-            let (board, begun) = (&self.board, Instant::now());
-            let mut turn = Box::pin(self.executor.turn(depth, |progress| {
-                // A step may take minutes, so publish its plan before.
-                if let Progress::Decided { observation, diagnosis, plan } = progress
-                    && plan.member().is_some()
-                {
-                    board.foretell(observation, diagnosis, plan, begun.elapsed());
-                }
-            }))
-            .await;
-            // Report this even if there is nothing to repair: somebody may have forgotten to allow actions again.
-            turn.problem = turn.problem.or_else(|| self.executor.hands_off());
-            return turn;
+        if self.mode != Mode::Recovering {
+            return self.look(depth).await;
         }
-        let mut turn = self.executor.look(depth).await;
-        // The only problem is that `NoControl` cannot inspect members, as expected.
-        turn.problem = None;
+        let (board, begun) = (&self.board, Instant::now());
+        let mut has_restarted = false;
+        let mut turn = Box::pin(self.executor.turn(depth, |progress| match progress {
+            // A step may take minutes, so publish its plan before.
+            Progress::Decided { observation, diagnosis, plan } if plan.member().is_some() => {
+                board.foretell(observation, diagnosis, plan, begun.elapsed());
+            }
+            Progress::Restarted { .. } => has_restarted = true,
+            _ => {}
+        }))
+        .await;
+        // Before a restart, a turn may only compare the member's data.
+        let is_done =
+            if matches!(turn.plan.action, Action::Restart(_)) { has_restarted } else { turn.acted };
+        if is_done {
+            (self.listener)(&turn.plan);
+        }
+        // Report this even if there is nothing to repair: somebody may have forgotten to allow actions again.
+        turn.problem = turn.problem.or_else(|| self.executor.hands_off());
+        turn
+    }
+
+    async fn look(&mut self, depth: Depth) -> Turn {
+        // Boxed, so that a sleeping monitor needs little memory.
+        let mut turn = Box::pin(self.executor.look(depth)).await;
+        if self.mode == Mode::Watching {
+            // The only problem is that `NoControl` cannot inspect members, as expected.
+            turn.problem = None;
+        }
         turn
     }
 }
@@ -227,15 +269,6 @@ impl Board {
         self.show(Report { observation, diagnosis, plan: plan.clone(), problem }, took);
     }
 
-    fn publish(&self, turn: Turn, took: Duration) {
-        let Turn { observation, diagnosis, plan, problem, .. } = turn;
-        let problem = problem.map(|problem| {
-            let cause = std::error::Error::source(&problem).map(|cause| format!(": {cause}"));
-            format!("{problem}{}", cause.unwrap_or_default())
-        });
-        self.show(Report { observation, diagnosis, plan, problem }, took);
-    }
-
     fn show(&self, report: Report, took: Duration) {
         let before = self.reports.borrow().as_ref().map(|r| r.diagnosis.cluster);
         if before != Some(report.diagnosis.cluster) {
@@ -250,6 +283,14 @@ impl Board {
         let _ = took;
         let _ = self.reports.send_replace(Some(Arc::new(report)));
     }
+}
+
+fn report_of(Turn { observation, diagnosis, plan, problem, .. }: Turn) -> Report {
+    let problem = problem.map(|problem| {
+        let cause = std::error::Error::source(&problem).map(|cause| format!(": {cause}"));
+        format!("{problem}{}", cause.unwrap_or_default())
+    });
+    Report { observation, diagnosis, plan, problem }
 }
 
 fn log_change(before: Option<ClusterState>, diagnosis: &Diagnosis, plan: &Plan) {
