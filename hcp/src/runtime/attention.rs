@@ -17,12 +17,15 @@ use hcp_core::upgrade::rollout::{
     RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout, waits_for_nodes,
 };
 use hcp_etcd::backup::{Backup, Schedule};
+use hcp_etcd::health::AlarmKind;
 use hcp_etcd::kube::Repairer;
 use hcp_etcd::{ClusterState, Report};
 use hcp_nodepool::kube::STALLED;
 use hcp_nodepool::rollout::{Strategy, Update};
 
 use super::problem::{Problem, Scope};
+use super::reason::Reason;
+use super::words::age;
 
 /// The time after which a backup is missing, unless the next one is due before. If a replica is killed, the others wait for an hour.
 const BACKUP_GRACE: SignedDuration = SignedDuration::from_hours(2);
@@ -66,16 +69,21 @@ impl<'a> ClusterView<'a> {
     /// Returns the problems that the objects show, those of rollouts first.
     pub(super) fn problems(&self) -> Vec<Problem> {
         let mut problems = self.rollout_problems();
-        problems.extend(self.unavailability());
+        if let Some(available) = self.unavailability() {
+            problems.retain(|problem| !problem.shows(available));
+            let problem = Problem::condition(Scope::Whole, available, available.to_string());
+            problems.push(problem.because(Reason::Unavailable));
+        }
         for condition in self.lasting_conditions() {
             if !problems.iter().any(|problem| problem.shows(condition)) {
                 problems.extend(of_condition(condition));
             }
         }
         problems.extend(
-            slow_deletion(self.cluster, self.now).map(|text| Problem::finding(Scope::Whole, text)),
+            slow_deletion(self.cluster, self.now)
+                .map(|text| Problem::finding(Scope::Whole, text).because(Reason::SlowDeletion)),
         );
-        problems.extend(self.pools.iter().flat_map(|(pool, _)| of_pool(pool, self.now)));
+        problems.extend(self.pools.iter().flat_map(|(pool, state)| of_pool(pool, state, self.now)));
         problems.extend(of_pause(self.cluster));
         problems
     }
@@ -95,12 +103,12 @@ impl<'a> ClusterView<'a> {
         own.into_iter().chain(failed).chain(ignored).chain(stalled).collect()
     }
 
-    /// Reports at once that an installed cluster is down, unless its rollout needs attention.
-    fn unavailability(&self) -> Option<Problem> {
+    /// Returns the condition that shows that an installed cluster is down, unless it is being deleted.
+    fn unavailability(&self) -> Option<&Condition> {
         let available = find(self.cluster.conditions(), AVAILABLE)?;
-        let is_down = self.version.is_some() && available.status != ConditionStatus::True;
-        (is_down && of_rollout(Scope::Rollout, &self.rollout).is_none())
-            .then(|| Problem::condition(Scope::Whole, available, available.to_string()))
+        let should_serve =
+            self.version.is_some() && self.cluster.metadata.deletion_timestamp.is_none();
+        (should_serve && available.status != ConditionStatus::True).then_some(available)
     }
 
     /// Returns the conditions of the cluster that should be good by now.
@@ -146,7 +154,7 @@ fn of_condition(condition: &Condition) -> Option<Problem> {
     Some(Problem::condition(Scope::Whole, condition, text))
 }
 
-fn of_pool(pool: &NodePool, now: Timestamp) -> impl Iterator<Item = Problem> {
+fn of_pool(pool: &NodePool, state: &RolloutState, now: Timestamp) -> impl Iterator<Item = Problem> {
     // The rollout judges all other conditions of a pool.
     let is_unjudged = |condition: &&Condition| {
         ["Conflict", "Skew", "Degraded"].iter().any(|end| condition.kind.ends_with(end))
@@ -154,7 +162,9 @@ fn of_pool(pool: &NodePool, now: Timestamp) -> impl Iterator<Item = Problem> {
     let bad = pool.conditions().iter().filter(is_unjudged).filter(|condition| is_bad(condition));
     let bad =
         bad.map(|condition| Problem::condition(scope_of(pool), condition, condition.to_string()));
-    let others = missing_nodes(pool, now).into_iter().chain(slow_deletion(pool, now));
+    let is_shown = matches!(state, RolloutState::Stuck(Stuck { why: Some(why), .. }) if why.kind == ALL_NODES_HEALTHY);
+    let others =
+        missing_nodes(pool, now).filter(|_| !is_shown).into_iter().chain(slow_deletion(pool, now));
     bad.chain(others.map(|text| Problem::finding(scope_of(pool), text)))
 }
 
@@ -165,7 +175,7 @@ fn of_pause(cluster: &HostedCluster) -> Option<Problem> {
         "paused by {} since {since:.0}; its conditions may be out of date; during a runbook, the API may be down and no backups are taken: plan it again to see its step",
         owner.as_str()
     );
-    Some(Problem::finding(Scope::Whole, text))
+    Some(Problem::finding(Scope::Whole, text).because(Reason::Paused))
 }
 
 fn pause_marker(cluster: &HostedCluster) -> Option<Marker> {
@@ -189,10 +199,27 @@ pub(super) fn of_etcd(
     let diagnosis = &report.diagnosis;
     if diagnosis.cluster != ClusterState::Healthy || report.plan.is_refusal() {
         let advice = etcd_advice(&report.plan, rival, is_in_runbook);
-        problems.push(Problem::finding(Scope::Etcd, format!("{diagnosis}\n{advice}")));
+        let reason = if is_in_runbook { Reason::Paused } else { etcd_reason(report) };
+        problems
+            .push(Problem::finding(Scope::Etcd, format!("{diagnosis}{advice}")).because(reason));
     }
     problems.extend(report.problem.iter().map(|text| Problem::failure(Scope::Etcd, text)));
     problems
+}
+
+fn etcd_reason(Report { diagnosis, .. }: &Report) -> Reason {
+    let refuses_writes = diagnosis
+        .alarms
+        .iter()
+        .any(|alarm| matches!(alarm.kind, AlarmKind::NoSpace | AlarmKind::Corrupt));
+    match diagnosis.cluster {
+        ClusterState::QuorumLost | ClusterState::HistoryLost | ClusterState::Split => {
+            Reason::EtcdDown
+        }
+        _ if refuses_writes => Reason::EtcdDown,
+        ClusterState::Unknown => Reason::EtcdUnknown,
+        _ => Reason::EtcdDegraded,
+    }
 }
 
 /// Returns what to do about an etcd that is not healthy. A runbook stops and replaces members on purpose, so a repair would be wrong then.
@@ -204,31 +231,39 @@ pub(super) fn etcd_advice(
     const WAIT: &str = "a restore or a move has not finished; do not repair etcd; if the runbook no longer runs, run it again";
     match rival {
         _ if is_in_runbook => WAIT.to_owned(),
-        Some(rival) => format!("{plan}\n{rival}"),
+        Some(rival) => format!("{plan}{rival}"),
         None => plan.to_string(),
     }
 }
 
+/// Returns the problems of a cluster's backups. Without a schedule, a backup of any age is enough.
 pub(super) fn of_backups(
     newest: Option<&Backup>,
-    schedule: &Schedule,
+    schedule: Option<&Schedule>,
     has_shards: bool,
     now: Timestamp,
 ) -> Vec<Problem> {
-    let mut problems = Vec::new();
+    let missing = match schedule {
+        Some(schedule) => overdue(newest, schedule, now),
+        None => newest.is_none().then(|| "the store has none".to_owned()),
+    };
+    let keys = newest.into_iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
+        format!("its Secrets cannot be read without the encryption key {}; take whole backups, or save the key and name it in saved_keys", key.name)
+    });
+    let shards =
+        has_shards.then(|| "the shards of etcd are not saved; save them in another way".to_owned());
+    let problem = |reason| move |text| Problem::finding(Scope::Backup, text).because(reason);
+    let incomplete = keys.chain(shards).map(problem(Reason::BackupIncomplete));
+    missing.map(problem(Reason::BackupMissing)).into_iter().chain(incomplete).collect()
+}
+
+fn overdue(newest: Option<&Backup>, schedule: &Schedule, now: Timestamp) -> Option<String> {
     let due = schedule.last(now);
     let before = schedule.last(due - SignedDuration::from_secs(1));
     let needed = before.max(schedule.last(now - BACKUP_GRACE));
-    if newest.is_none_or(|newest| newest.time < needed) {
-        let newest = backup_age(newest, now);
-        let text = format!("the newest is {newest}, and one was due {}", age(due, now));
-        problems.push(Problem::finding(Scope::Backup, text));
-    }
-    if has_shards {
-        let text = "the shards of etcd are not saved; save them in another way";
-        problems.push(Problem::finding(Scope::Backup, text));
-    }
-    problems
+    newest.is_none_or(|newest| newest.time < needed).then(|| {
+        format!("the newest is {}, and one was due {}", backup_age(newest, now), age(due, now))
+    })
 }
 
 /// Describes a control plane whose operator does not run.
@@ -244,7 +279,7 @@ pub(super) fn orphans(cluster: &str) -> Problem {
     let text = format!(
         "node pools name the cluster {cluster}, which is unknown; correct spec.clusterName"
     );
-    Problem::finding(Scope::Whole, text)
+    Problem::finding(Scope::Whole, text).because(Reason::InvalidObject)
 }
 
 /// Returns `true` if a condition has the wrong status for its name. Newer operators add conditions.
@@ -326,15 +361,4 @@ pub(super) fn slow_deletion(object: &impl Resource, now: Timestamp) -> Option<St
 
 pub(super) fn backup_age(newest: Option<&Backup>, now: Timestamp) -> String {
     newest.map_or_else(|| "none".to_owned(), |newest| age(newest.time, now))
-}
-
-/// Says how long ago something was, in the largest unit that fits.
-fn age(time: Timestamp, now: Timestamp) -> String {
-    let minutes = now.duration_since(time).as_mins();
-    match minutes {
-        ..=0 => "now".to_owned(),
-        1..=119 => format!("{minutes} min ago"),
-        120..=2879 => format!("{} h ago", minutes / 60),
-        _ => format!("{} days ago", minutes / 1440),
-    }
 }

@@ -1,49 +1,48 @@
 //! The reports of all tasks, for the status page.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt as _, StreamExt as _};
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::control_plane_namespace;
 use hcp_core::jiff::Timestamp;
-use hcp_core::kube::ResourceExt as _;
 use hcp_core::kube::runtime::reflector::{ObjectRef, Store};
 use hcp_core::kube::runtime::watcher::Event;
-use hcp_etcd::backup::{Backup, BackupError, Backups, Schedule};
-use hcp_etcd::kube::{HostedEtcd, Repairer};
-use hcp_etcd::{Clock as _, Report, SystemClock};
-use prometheus_client::collector::Collector;
-use prometheus_client::encoding::DescriptorEncoder;
-use prometheus_client::metrics::MetricType;
+use hcp_etcd::Report;
+use hcp_etcd::backup::{Backup, BackupError, Schedule};
+use hcp_etcd::kube::Repairer;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
 use super::attention::{self, is_in_runbook};
-use super::id;
-use super::page::Page;
+use super::cluster::{Cluster, cluster_of};
 use super::problem::{Problem, Scope};
-use super::row::Row;
+use super::reason::Reason;
+use super::row::{EtcdWatch, Freshness, Row};
+use super::status::{ActionStatus, ClusterStatus, FleetStatus};
 use crate::causes::causes;
 
 /// The state of all hosted clusters.
 pub(super) struct Board {
     clusters: Store<HostedCluster>,
     pools: Store<NodePool>,
-    schedule: Option<Schedule>,
     notes: Mutex<BTreeMap<String, Notes>>,
     unattended: Mutex<BTreeSet<String>>,
 }
 
 /// The reports of one cluster's tasks.
 #[derive(Default)]
-struct Notes {
-    etcd: Option<Receiver<Option<Arc<Report>>>>,
-    repairer: Option<Repairer>,
-    backup: Option<Receiver<Option<Backup>>>,
-    backup_problem: Option<Receiver<Option<Arc<BackupError>>>>,
+pub(super) struct Notes {
+    /// `None` if nobody looks at etcd.
+    pub(super) etcd_watch: Option<EtcdWatch>,
+    pub(super) etcd: Option<Receiver<Option<Arc<Report>>>>,
+    pub(super) repairer: Option<Repairer>,
+    pub(super) schedule: Option<Schedule>,
+    pub(super) backup: Option<Receiver<Option<Backup>>>,
+    pub(super) backup_problem: Option<Receiver<Option<Arc<BackupError>>>>,
+    /// The last actions, newest first.
+    pub(super) actions: VecDeque<ActionStatus>,
     /// Gets each node pool of the cluster that changes.
     pools: Option<UnboundedSender<ObjectRef<NodePool>>>,
     /// The problem of each task that does not work.
@@ -51,6 +50,35 @@ struct Notes {
 }
 
 impl Notes {
+    /// Forgets what a task has reported.
+    pub(super) fn forget(&mut self, task: &Scope) {
+        self.problems.remove(task);
+        match task {
+            Scope::Etcd => (self.etcd_watch, self.etcd) = (None, None),
+            Scope::BackupScheduler => {
+                (self.schedule, self.backup, self.backup_problem) = (None, None, None);
+            }
+            Scope::PoolController => {
+                self.problems.retain(|scope, _| !matches!(scope, Scope::NodePool(_)));
+            }
+            _ => {}
+        }
+    }
+
+    fn add_to(&self, row: &mut Row, now: Timestamp) {
+        if let Some(watch) = self.etcd_watch {
+            let report = self.etcd.as_ref().and_then(|reports| reports.borrow().clone());
+            row.set_etcd(watch, report.as_deref(), self.repairer, now);
+        }
+        if let Some(newest) = &self.backup {
+            row.set_backup(newest.borrow().as_ref(), self.schedule.as_ref(), now);
+        }
+        let problem = self.backup_problem.as_ref().and_then(|error| error.borrow().clone());
+        let problem = problem.map(|error| Problem::failure(Scope::Backup, causes(&*error)));
+        problem.into_iter().chain(self.failures()).for_each(|failure| row.add_failure(failure));
+        row.status.actions = self.actions.iter().cloned().collect();
+    }
+
     /// Returns the problems of the tasks, in alphabetical order.
     fn failures(&self) -> Vec<Problem> {
         let mut failures: Vec<_> = self
@@ -64,12 +92,8 @@ impl Notes {
 }
 
 impl Board {
-    pub(super) fn new(
-        clusters: Store<HostedCluster>,
-        pools: Store<NodePool>,
-        schedule: Option<Schedule>,
-    ) -> Self {
-        Self { clusters, pools, schedule, notes: Mutex::default(), unattended: Mutex::default() }
+    pub(super) fn new(clusters: Store<HostedCluster>, pools: Store<NodePool>) -> Self {
+        Self { clusters, pools, notes: Mutex::default(), unattended: Mutex::default() }
     }
 
     fn notes(&self) -> MutexGuard<'_, BTreeMap<String, Notes>> {
@@ -86,28 +110,9 @@ impl Board {
         }
     }
 
-    pub(super) fn watch_etcd(&self, cluster: &str, reports: Receiver<Option<Arc<Report>>>) {
-        self.notes().entry(cluster.to_owned()).or_default().etcd = Some(reports);
-    }
-
-    /// Notes who repairs an etcd, and logs each change. Never ends.
-    pub(super) async fn follow_repairer(&self, cluster: &str, etcd: &HostedEtcd) {
-        loop {
-            let repairer = etcd.repairer().await.unwrap_or(Repairer::Unknown);
-            let before =
-                self.notes().get_mut(cluster).and_then(|notes| notes.repairer.replace(repairer));
-            if before != Some(repairer) {
-                tracing::info!(hosted_cluster = cluster, "{repairer}");
-            }
-            tokio::time::sleep(std::time::Duration::from_secs(10 * 60)).await;
-        }
-    }
-
-    pub(super) fn watch_backups(&self, cluster: &str, backups: &Backups) {
-        let mut notes = self.notes();
-        let notes = notes.entry(cluster.to_owned()).or_default();
-        notes.backup = Some(backups.subscribe());
-        notes.backup_problem = Some(backups.problem());
+    /// Changes the notes of a cluster.
+    pub(super) fn note<T>(&self, cluster: &str, change: impl FnOnce(&mut Notes) -> T) -> T {
+        change(self.notes().entry(cluster.to_owned()).or_default())
     }
 
     /// Returns all node pools, and the names of this cluster's: first of those that exist, and then of each that changes.
@@ -145,8 +150,8 @@ impl Board {
     }
 
     /// Waits until a runbook has paused the cluster, or until none has.
-    pub(super) async fn until_runbook(&self, cluster: &HostedCluster, runs: bool) {
-        let name = ObjectRef::from_obj(cluster);
+    pub(super) async fn until_runbook(&self, cluster: &Cluster, runs: bool) {
+        let name = ObjectRef::new(&cluster.name).within(&cluster.namespace);
         while self.clusters.get(&name).is_some_and(|cluster| is_in_runbook(&cluster)) != runs {
             tokio::time::sleep(std::time::Duration::from_secs(5)).await;
         }
@@ -178,66 +183,73 @@ impl Board {
         matches!((clusters, pools), (Some(Ok(())), Some(Ok(()))))
     }
 
-    /// Returns the status page.
-    pub(super) fn page(&self, now: Timestamp) -> Page {
+    /// Returns the status of the whole fleet.
+    pub(super) fn fleet(&self, now: Timestamp) -> FleetStatus {
+        self.status(&self.clusters.state(), self.pools.state(), now)
+    }
+
+    /// Returns one cluster, and a status without the others.
+    pub(super) fn one(
+        &self,
+        namespace: &str,
+        name: &str,
+        now: Timestamp,
+    ) -> Option<(Cluster, FleetStatus)> {
+        let object = self.clusters.get(&ObjectRef::new(name).within(namespace))?;
+        let cluster = Cluster::of(&object);
+        let pools = self.pools.state_filter(|pool| cluster_of(pool) == cluster.id);
+        Some((cluster, self.status(&[object], pools, now)))
+    }
+
+    fn status(
+        &self,
+        clusters: &[Arc<HostedCluster>],
+        all_pools: Vec<Arc<NodePool>>,
+        now: Timestamp,
+    ) -> FleetStatus {
         let mut pools: BTreeMap<String, Vec<Arc<NodePool>>> = BTreeMap::new();
-        for pool in self.pools.state() {
+        for pool in all_pools {
             pools.entry(cluster_of(&pool)).or_default().push(pool);
         }
-        let notes = self.notes();
-        let unattended = self.unattended.lock().unwrap_or_else(PoisonError::into_inner);
-        let rows = self.clusters.state().into_iter().map(|cluster| {
-            let id = id(&cluster);
-            let mut row = Row::new(&cluster, &pools.remove(&id).unwrap_or_default(), now);
-            let own = cluster.namespace().unwrap_or_default();
-            let plane = control_plane_namespace(&own, &cluster.name_any());
-            let plane = plane.ok().filter(|plane| unattended.contains(plane));
-            row.problems.extend(plane.as_deref().map(attention::unattended));
-            let Some(notes) = notes.get(&id) else { return row };
-            if let Some(report) = notes.etcd.as_ref().and_then(|reports| reports.borrow().clone()) {
-                row.set_etcd(&report, notes.repairer);
-            }
-            if let (Some(schedule), Some(newest)) = (&self.schedule, &notes.backup) {
-                row.set_backup(newest.borrow().as_ref(), schedule, now);
-            }
-            let problem = notes.backup_problem.as_ref().and_then(|error| error.borrow().clone());
-            row.problems
-                .extend(problem.map(|error| Problem::failure(Scope::Backup, causes(&*error))));
-            for failure in notes.failures() {
-                row.add_failure(failure);
-            }
-            row
+        let mut own = self.note("", |notes| notes.failures());
+        let is_complete = self.is_complete();
+        let has = |reason| own.iter().any(|problem| problem.reason == reason);
+        let freshness = if has(Reason::ApiDown) {
+            Freshness::ApiDown
+        } else if !is_complete || has(Reason::WatchStale) || has(Reason::OperatorDown) {
+            Freshness::Stale
+        } else {
+            Freshness::Fresh
+        };
+        let clusters = clusters.iter().map(|cluster| {
+            let pools = pools.remove(&super::cluster::id(&**cluster)).unwrap_or_default();
+            self.complete(Row::new(cluster, &pools, now).with_freshness(freshness), now)
         });
-        let rows = rows.collect();
-        let orphans = pools.keys().filter(|_| self.is_complete());
-        let mut own = notes.get("").map(Notes::failures).unwrap_or_default();
-        own.extend(orphans.map(|id| attention::orphans(id)));
-        Page::new(rows, own, self.is_complete(), now)
+        let mut clusters: Vec<_> = clusters.collect();
+        clusters
+            .sort_by(|a, b| b.severity.cmp(&a.severity).then_with(|| a.cluster.cmp(&b.cluster)));
+        own.extend(pools.keys().filter(|_| is_complete).map(|id| attention::orphans(id)));
+        own.sort_by_key(|problem| problem.reason);
+        let problems =
+            own.iter().map(|problem| problem.status(problem.reason.fleet_command())).collect();
+        FleetStatus {
+            time: now,
+            is_complete,
+            is_stale: freshness != Freshness::Fresh,
+            problems,
+            clusters,
+        }
     }
-}
 
-/// The metric with the number of problems on the page.
-pub(super) struct Attention(pub(super) Arc<Board>);
-
-impl Collector for Attention {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let help =
-            "The number of problems on the status page. Those of the process have no cluster.";
-        let mut family = encoder.encode_descriptor("attention", help, None, MetricType::Gauge)?;
-        self.0.page(SystemClock.now()).counts().try_for_each(|(cluster, count)| {
-            family.encode_family(&[("cluster", cluster)])?.encode_gauge(&count)
-        })
+    /// Adds the reports of the tasks to what the objects show.
+    fn complete(&self, mut row: Row, now: Timestamp) -> ClusterStatus {
+        let plane = &row.status.control_plane_namespace;
+        if self.unattended.lock().unwrap_or_else(PoisonError::into_inner).contains(plane) {
+            row.problems.push(attention::unattended(plane));
+        }
+        if let Some(notes) = self.notes().get(&row.status.cluster) {
+            notes.add_to(&mut row, now);
+        }
+        row.finish()
     }
-}
-
-impl fmt::Debug for Attention {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Attention")
-    }
-}
-
-/// Returns the namespace and the name of a pool's cluster, such as `clusters/prod`.
-fn cluster_of(pool: &NodePool) -> String {
-    let namespace = pool.metadata.namespace.as_deref().unwrap_or_default();
-    format!("{namespace}/{}", pool.spec.cluster_name)
 }

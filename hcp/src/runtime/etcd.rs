@@ -1,81 +1,190 @@
-//! The tasks that repair and back up the etcd of one cluster.
+//! The tasks that watch, repair and back up the etcd of one cluster.
 
-use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
-use hcp_etcd::backup::{BackupStore, Backups, Schedule};
-use hcp_etcd::kube::{Access, HostedEtcd};
-use hcp_etcd::{EtcdMetrics, Monitor};
-use kube::Client;
-use tokio::sync::Semaphore;
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
+use hcp_etcd::backup::{Backup, BackupStore, Backups};
+use hcp_etcd::kube::{HostedEtcd, LeaseLogbook, PodMembers};
+use hcp_etcd::recovery::{Executor, MemberControl};
+use hcp_etcd::{Client, Clock as _, Monitor, MonitorConfig, Report, SystemClock};
+use tokio::sync::watch::Receiver;
+use tokio::sync::{OnceCell, SemaphorePermit};
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::Cluster;
-use super::board::Board;
-use super::task::{Error, Work};
+use super::cluster::Cluster;
+use super::config::{BackupRule, RepairRule};
+use super::context::{Context, REPAIRER_MAX_AGE};
+use super::problem::Scope;
+use super::read_only;
+use super::row::EtcdWatch;
+use super::task::Error;
 
-/// The parts that both tasks need.
-#[derive(Clone)]
+/// The longest time for which the first probe of a cluster holds up the start of another.
+const HEAD_START: Duration = Duration::from_secs(2);
+
+/// The parts that the tasks of one cluster share.
 pub(super) struct EtcdTask {
-    pub(super) client: Client,
-    pub(super) cluster: Cluster,
-    pub(super) access: Access,
-    pub(super) board: Arc<Board>,
-    pub(super) metrics: EtcdMetrics,
+    pub(super) context: Arc<Context>,
+    pub(super) cluster: Arc<Cluster>,
+    /// Probes and backups use the same connections, which are most of a cluster's memory.
+    connection: OnceCell<Connection>,
+}
+
+struct Connection {
+    etcd: HostedEtcd,
+    client: Client,
 }
 
 impl EtcdTask {
-    pub(super) fn repairs(self, directory: PathBuf, permits: Arc<Semaphore>) -> Work {
-        Arc::new(move |stop| {
-            Box::pin(self.clone().repair(directory.clone(), Arc::clone(&permits), stop))
-        })
+    pub(super) fn new(context: Arc<Context>, cluster: Cluster) -> Self {
+        Self { context, cluster: Arc::new(cluster), connection: OnceCell::new() }
     }
 
-    pub(super) fn backups(self, store: BackupStore, schedule: Schedule) -> Work {
-        Arc::new(move |stop| Box::pin(self.clone().back_up(store.clone(), schedule, stop)))
+    /// Waits for the turn of this cluster, and finds its members.
+    async fn connect(&self) -> Result<(&Connection, SemaphorePermit<'_>), Error> {
+        let Context { client, config, starts, .. } = &*self.context;
+        let turn = starts.acquire().await?;
+        let find = || async {
+            let etcd = Box::pin(HostedEtcd::of_namespace(client, &self.cluster.control_plane))
+                .await?
+                .with_access(config.etcd.access);
+            Ok::<_, Error>(Connection { client: etcd.client()?, etcd })
+        };
+        Ok((self.connection.get_or_try_init(find).await?, turn))
     }
 
-    async fn repair(
-        self,
-        directory: PathBuf,
-        permits: Arc<Semaphore>,
+    /// Watches etcd, and repairs it if there is the index of a rule.
+    pub(super) async fn monitor(
+        self: Arc<Self>,
+        rule: Option<usize>,
         stop: CancellationToken,
     ) -> Result<(), Error> {
-        let Self { client, cluster, access, board, metrics } = self;
-        let etcd = HostedEtcd::of_namespace(&client, &cluster.namespace).await?.with_access(access);
-        let executor = etcd.executor(directory)?.with_permits(permits);
-        let monitor = Monitor::recovering(executor).with_metrics(&metrics);
-        board.watch_etcd(&cluster.id, monitor.subscribe());
+        let (Context { client, config, board, .. }, id) = (&*self.context, &self.cluster.id);
+        let rule = rule.map(|index| &config.repairs[index]);
+        let mut pace = MonitorConfig::default();
+        pace.interval =
+            rule.map_or(config.etcd.interval, |rule| rule.interval.unwrap_or(pace.interval));
+        let watch = EtcdWatch { interval: pace.interval, repairs: rule.is_some() };
+        board.note(id, |notes| notes.etcd_watch = Some(watch));
+        let Some(connected) = stop.run_until_cancelled(self.connect().boxed()).await else {
+            return Ok(());
+        };
+        let (connection, turn) = connected?;
+        let (mut reports, running) = match rule {
+            Some(rule) => self.start(self.recovering(connection, rule)?, pace, stop),
+            None => self.start(
+                read_only::monitor(client, &connection.etcd, connection.client.clone()),
+                pace,
+                stop,
+            ),
+        };
+        board.note(id, |notes| notes.etcd = Some(reports.clone()));
+        board.report(id, &Scope::Etcd, None);
+        let beside = async {
+            let _ = timeout(HEAD_START, reports.changed()).await;
+            drop(turn);
+            self.follow_repairer(&connection.etcd, watch.repairs).await;
+        };
         tokio::select! {
-            () = monitor.run(stop) => {}
-            () = board.follow_repairer(&cluster.id, &etcd) => {}
+            () = running => {}
+            () = beside => {}
         }
         Ok(())
     }
 
-    async fn back_up(
-        self,
-        store: BackupStore,
-        schedule: Schedule,
+    fn recovering(
+        &self,
+        Connection { etcd, client }: &Connection,
+        rule: &RepairRule,
+    ) -> Result<Monitor<Client, PodMembers>, Error> {
+        let directory = self.context.config.directory.as_ref().ok_or("repairs need a directory")?;
+        let executor =
+            Executor::new(client.clone(), etcd.members(), directory.join(etcd.namespace()))
+                .with_logbook(Arc::new(LeaseLogbook::new(
+                    self.context.client.clone(),
+                    etcd.namespace(),
+                )))
+                .with_policy(rule.policy())
+                .with_permits(Arc::clone(&self.context.replacements));
+        let (recorder, cluster) = (self.context.recorder.clone(), Arc::clone(&self.cluster));
+        Ok(Monitor::recovering(executor).with_listener(move |plan| recorder.repair(&cluster, plan)))
+    }
+
+    fn start(
+        &self,
+        monitor: Monitor<Client, impl MemberControl + 'static>,
+        pace: MonitorConfig,
+        stop: CancellationToken,
+    ) -> (Receiver<Option<Arc<Report>>>, BoxFuture<'static, ()>) {
+        let monitor = monitor.with_config(pace).with_metrics(&self.context.metrics);
+        (monitor.subscribe(), monitor.run(stop).boxed())
+    }
+
+    /// Notes who repairs this etcd. Never ends.
+    async fn follow_repairer(&self, etcd: &HostedEtcd, logs_changes: bool) {
+        loop {
+            let repairer = self.context.repairer(etcd).await;
+            let before =
+                self.context.board.note(&self.cluster.id, |notes| notes.repairer.replace(repairer));
+            if logs_changes && before != Some(repairer) {
+                tracing::info!(hosted_cluster = self.cluster.id, "{repairer}");
+            }
+            sleep(REPAIRER_MAX_AGE).await;
+        }
+    }
+
+    /// Takes backups by the rule with this index.
+    pub(super) async fn back_up(
+        self: Arc<Self>,
+        rule: usize,
         stop: CancellationToken,
     ) -> Result<(), Error> {
-        let Self { client, cluster, access, board, metrics } = self;
-        if stop.run_until_cancelled(board.until_runbook(&cluster.object, false)).await.is_none() {
+        let Context { config, store, board, .. } = &*self.context;
+        let connecting = async {
+            board.until_runbook(&self.cluster, false).await;
+            self.connect().await.map(|(connection, _turn)| connection.client.clone())
+        };
+        let Some(client) = stop.run_until_cancelled(connecting.boxed()).await else {
             return Ok(());
-        }
-        let etcd = HostedEtcd::of_namespace(&client, &cluster.namespace).await?.with_access(access);
-        let backups = Backups::new(store, cluster.id.clone(), etcd.client()?)
-            .with_schedule(schedule)
-            .with_metrics(&metrics);
-        board.watch_backups(&cluster.id, &backups);
-        let stop = stop.child_token();
-        let mut run = Box::pin(backups.run(stop.clone()));
+        };
+        let rule = &config.backups[rule];
+        let backups = self.scheduler(store.as_ref().ok_or("backups need a store")?, client?, rule);
+        board.note(&self.cluster.id, |notes| {
+            notes.schedule = Some(rule.schedule);
+            notes.backup = Some(backups.subscribe());
+            notes.backup_problem = Some(backups.problem());
+        });
+        let (newest, stop) = (backups.subscribe(), stop.child_token());
+        let mut run = backups.run(stop.clone()).boxed();
         tokio::select! {
             biased;
-            () = board.until_runbook(&cluster.object, true) => stop.cancel(),
+            () = board.until_runbook(&self.cluster, true) => stop.cancel(),
+            () = self.record_backups(newest) => return Ok(()),
             () = &mut run => return Ok(()),
         }
         run.await;
         Err("none are taken during a runbook; finish it, or undo it".into())
+    }
+
+    fn scheduler(&self, store: &BackupStore, client: Client, rule: &BackupRule) -> Backups {
+        Backups::new(store.clone(), self.cluster.id.clone(), client)
+            .with_schedule(rule.schedule)
+            .with_retention(rule.retention.clone())
+            .with_metrics(&self.context.metrics)
+    }
+
+    /// Records each backup that is taken from now on.
+    async fn record_backups(&self, mut newest: Receiver<Option<Backup>>) {
+        let mut last = SystemClock.now();
+        while newest.changed().await.is_ok() {
+            let backup = newest.borrow_and_update().clone();
+            if let Some(backup) = backup.filter(|backup| backup.time > last) {
+                last = backup.time;
+                self.context.recorder.backup(&self.cluster, &backup);
+            }
+        }
     }
 }

@@ -10,52 +10,41 @@ use k8s_openapi::api::apps::v1::Deployment;
 use tokio::time::sleep;
 
 use super::board::Board;
+use super::problem::Scope;
 use super::task::Error;
-use super::{HEARTBEAT, Runtime};
 
-/// The pause between two lists of all control-plane operators.
+/// The pause between two lists of all operators.
 const LIST_INTERVAL: Duration = Duration::from_secs(60);
 /// A label of the pods of the `HyperShift` operator, in whichever namespace it runs.
 const COMPONENT: &str = "hypershift.openshift.io/operator-component";
 
-impl Runtime {
-    /// Adds the tasks that look at the operators.
-    pub(super) fn with_operators(self, board: Arc<Board>) -> Self {
-        let (client, other) = (self.client.clone(), self.client.clone());
-        self.with_task("HyperShift operator", move |stop| {
-            let watching = expect_hypershift(client.clone());
-            async move { stop.run_until_cancelled(watching).await.unwrap_or(Ok(())) }
-        })
-        .with_task("control-plane operators", move |stop| {
-            let watching = watch_control_planes(other.clone(), Arc::clone(&board));
-            async move { stop.run_until_cancelled(watching).await.unwrap_or(Ok(())) }
-        })
+pub(super) fn scope() -> Scope {
+    Scope::Task("operators".to_owned())
+}
+
+/// Ends only with an error.
+pub(super) async fn follow(client: Client, board: Arc<Board>) -> Result<(), Error> {
+    loop {
+        look(&client, &board).await?;
+        sleep(LIST_INTERVAL).await;
     }
 }
 
-/// Fails when the operator has no ready pod, or is gone.
-async fn expect_hypershift(client: Client) -> Result<(), Error> {
+/// Notes the operators without a ready pod. That of a control plane computes `Available` and `Degraded` of its cluster.
+pub(super) async fn look(client: &Client, board: &Board) -> Result<(), Error> {
     let is_hypershift = |it: &&Deployment| {
         let pod = it.spec.as_ref().and_then(|spec| spec.template.metadata.as_ref());
         it.metadata.namespace.as_deref() == Some(OPERATOR_NAMESPACE)
             || pod.and_then(|pod| pod.labels.as_ref()?.get(COMPONENT)).is_some()
     };
-    while !named(&client, "operator").await?.iter().filter(is_hypershift).all(is_down) {
-        sleep(HEARTBEAT).await;
-    }
-    Err(format!(
+    let is_gone = named(client, "operator").await?.iter().filter(is_hypershift).all(is_down);
+    let problem = is_gone.then(|| format!(
         "has no ready pod, so the conditions of all clusters are out of date; repair Deployment {OPERATOR_NAMESPACE}/operator"
-    )
-    .into())
-}
-
-/// Notes the control planes whose operator has no ready pod. It computes `Available` and `Degraded` of its cluster.
-async fn watch_control_planes(client: Client, board: Arc<Board>) -> Result<(), Error> {
-    loop {
-        let all = named(&client, "control-plane-operator").await?.into_iter();
-        board.set_unattended(all.filter(is_down).filter_map(|it| it.namespace()).collect());
-        sleep(LIST_INTERVAL).await;
-    }
+    ));
+    board.report("", &Scope::HyperShiftOperator, problem);
+    let all = named(client, "control-plane-operator").await?.into_iter();
+    board.set_unattended(all.filter(is_down).filter_map(|it| it.namespace()).collect());
+    Ok(())
 }
 
 /// Returns the Deployments of this name in all namespaces.

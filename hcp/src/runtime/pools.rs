@@ -3,40 +3,55 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hcp_core::api::HostedCluster;
+use hcp_core::api::NodePool;
+use hcp_core::jiff::Timestamp;
 use hcp_core::kube::api::Api;
 use hcp_core::kube::{Client, ResourceExt as _};
-use hcp_nodepool::kube::{ClusterApi, Controller};
+use hcp_nodepool::kube::{
+    ClusterApi, Controller, ControllerError, Machine, MachineProvider, Machines,
+};
 use k8s_openapi::api::core::v1::Secret;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
+use super::actions::Recorder;
 use super::board::Board;
+use super::cluster::Cluster;
+use super::kubeconfig;
 use super::problem::Scope;
 use super::task::Error;
-use super::{Cluster, hosted_client};
 
 /// The time after which the kubeconfig is read again.
 const RENEWAL: Duration = Duration::from_secs(5 * 60);
+
+/// Records each change of a machine.
+struct Recorded {
+    machines: ClusterApi,
+    cluster: Arc<Cluster>,
+    recorder: Recorder,
+}
 
 /// Rolls out the node pools of a cluster. `HyperShift` renews the certificate in the kubeconfig before it expires.
 /// The controller then begins again with the new one.
 pub(super) async fn roll_out(
     client: Client,
-    cluster: Cluster,
+    cluster: Arc<Cluster>,
     board: Arc<Board>,
+    recorder: Recorder,
 ) -> Result<(), Error> {
-    let (namespace, name) = (cluster.object.namespace(), cluster.object.name_any());
-    let namespace = namespace.unwrap_or_default();
-    let clusters = Api::<HostedCluster>::namespaced(client.clone(), &namespace);
-    let secrets = Api::<Secret>::namespaced(client.clone(), &namespace);
     loop {
-        // It may have been installed since it was found.
-        let status = clusters.get(&name).await?.status;
-        let secret = status.and_then(|status| status.kubeconfig?.name);
-        let secret = secrets.get(&secret.ok_or("it has no kubeconfig yet")?).await?;
-        let hosted = hosted_client(&secret).await?;
-        let machines = ClusterApi::new(client.clone(), hosted.clone(), &*cluster.namespace);
-        let controller = Controller::new(client.clone(), hosted, &*namespace, &*name, machines);
+        let (hosted, secret) = Box::pin(kubeconfig::connect(&client, &cluster)).await?;
+        let secrets =
+            Api::<Secret>::namespaced(client.clone(), &secret.namespace().unwrap_or_default());
+        let machines = ClusterApi::new(client.clone(), hosted.clone(), &*cluster.control_plane);
+        let machines =
+            Recorded { machines, cluster: Arc::clone(&cluster), recorder: recorder.clone() };
+        let controller = Controller::new(
+            client.clone(),
+            hosted.clone(),
+            &*cluster.namespace,
+            &*cluster.name,
+            machines,
+        );
         let (listener, id) = (Arc::clone(&board), cluster.id.clone());
         let controller = controller.with_listener(move |pool, problem| {
             listener.report(&id, &Scope::NodePool(pool.to_owned()), problem);
@@ -46,7 +61,16 @@ pub(super) async fn roll_out(
         tokio::select! {
             () = controller.run_with(pools, changes) => return Ok(()),
             () = renewed(&secrets, &secret) => {}
+            () = unreachable(&hosted) => {}
         }
+    }
+}
+
+/// Ends when the hosted cluster does not answer. It may answer at its other address.
+async fn unreachable(hosted: &Client) {
+    sleep(RENEWAL).await;
+    while let Ok(Ok(_)) = timeout(RENEWAL, hosted.apiserver_version()).await {
+        sleep(RENEWAL).await;
     }
 }
 
@@ -57,6 +81,42 @@ async fn renewed(secrets: &Api<Secret>, old: &Secret) {
         if secrets.get(&old.name_any()).await.is_ok_and(|new| new.data != old.data) {
             return;
         }
+    }
+}
+
+impl MachineProvider for Recorded {
+    async fn list(&self, pool: &NodePool) -> Result<Machines, ControllerError> {
+        self.machines.list(pool).await
+    }
+
+    async fn create(
+        &self,
+        pool: &NodePool,
+        revision: &str,
+        count: u32,
+    ) -> Result<(), ControllerError> {
+        self.machines.create(pool, revision, count).await?;
+        let message = format!("node pool {}: {count} more with {revision}", pool.name_any());
+        self.recorder.record(&self.cluster, "MachinesCreated", &message);
+        Ok(())
+    }
+
+    async fn delete(&self, machine: &Machine) -> Result<(), ControllerError> {
+        self.machines.delete(machine).await?;
+        self.recorder.record(&self.cluster, "MachineDeleted", &machine.state.name);
+        Ok(())
+    }
+
+    async fn update(
+        &self,
+        machine: &Machine,
+        revision: &str,
+        now: Timestamp,
+    ) -> Result<(), ControllerError> {
+        self.machines.update(machine, revision, now).await?;
+        let message = format!("{} gets {revision}", machine.state.name);
+        self.recorder.record(&self.cluster, "MachineUpdated", &message);
+        Ok(())
     }
 }
 

@@ -4,10 +4,15 @@ use std::fmt;
 
 use hcp_core::conditions::Condition;
 
+use super::reason::Reason;
+use super::status::ProblemStatus;
+use crate::dump::redact;
+
 /// A problem of a cluster, or of the process.
 #[derive(Debug)]
 pub(super) struct Problem {
     pub(super) scope: Scope,
+    pub(super) reason: Reason,
     kind: ProblemKind,
     text: String,
 }
@@ -26,6 +31,9 @@ pub(super) enum Scope {
     BackupScheduler,
     /// The task that rolls out the node pools of a cluster.
     PoolController,
+    /// The API server of the management cluster.
+    Api,
+    HyperShiftOperator,
     /// The watch of all hosted clusters.
     ClusterWatch,
     /// The watch of all node pools.
@@ -52,15 +60,31 @@ enum ProblemKind {
 
 impl Problem {
     pub(super) fn condition(scope: Scope, condition: &Condition, text: impl Into<String>) -> Self {
-        Self { scope, kind: ProblemKind::Condition(condition.kind.clone()), text: text.into() }
+        Self { kind: ProblemKind::Condition(condition.kind.clone()), ..Self::finding(scope, text) }
     }
 
     pub(super) fn finding(scope: Scope, text: impl Into<String>) -> Self {
-        Self { scope, kind: ProblemKind::Finding, text: text.into() }
+        Self { reason: scope.usual_reason(), scope, kind: ProblemKind::Finding, text: text.into() }
     }
 
     pub(super) fn failure(scope: Scope, text: impl Into<String>) -> Self {
-        Self { scope, kind: ProblemKind::Failure, text: text.into() }
+        Self { kind: ProblemKind::Failure, ..Self::finding(scope, text) }
+    }
+
+    /// Sets another reason than the usual one of the scope.
+    pub(super) const fn because(mut self, reason: Reason) -> Self {
+        self.reason = reason;
+        self
+    }
+
+    pub(super) fn is_failure(&self) -> bool {
+        self.kind == ProblemKind::Failure
+    }
+
+    /// Returns the public form, which has no secrets.
+    pub(super) fn status(&self, command: Option<String>) -> ProblemStatus {
+        let message = redact::text(self.to_string().trim_end()).into_owned();
+        ProblemStatus { reason: self.reason, severity: self.reason.severity(), message, command }
     }
 
     /// Returns `true` if the problem shows this condition of the hosted cluster.
@@ -72,6 +96,23 @@ impl Problem {
     /// Returns `true` if the other problem would only print the same words again.
     pub(super) fn includes(&self, other: &Self) -> bool {
         self.scope == other.scope && self.text.contains(&other.text)
+    }
+}
+
+impl Scope {
+    const fn usual_reason(&self) -> Reason {
+        match self {
+            Self::Whole => Reason::Condition,
+            Self::Rollout => Reason::Rollout,
+            Self::NodePool(_) => Reason::NodePool,
+            Self::Etcd => Reason::EtcdBlocked,
+            Self::Backup | Self::BackupScheduler => Reason::BackupFailed,
+            Self::ControlPlaneOperator | Self::HyperShiftOperator => Reason::OperatorDown,
+            Self::Api => Reason::ApiDown,
+            Self::ClusterWatch | Self::PoolWatch => Reason::WatchStale,
+            Self::Object { .. } => Reason::InvalidObject,
+            Self::PoolController | Self::Task(_) => Reason::TaskFailed,
+        }
     }
 }
 
@@ -95,6 +136,8 @@ impl fmt::Display for Scope {
             Self::ControlPlaneOperator => f.write_str("control-plane operator"),
             Self::BackupScheduler => f.write_str("backups"),
             Self::PoolController | Self::PoolWatch => f.write_str("node pools"),
+            Self::Api => f.write_str("Kubernetes API"),
+            Self::HyperShiftOperator => f.write_str("HyperShift operator"),
             Self::ClusterWatch => f.write_str("hosted clusters"),
             Self::Object { kind, name } => write!(f, "{kind} {name}"),
             Self::Task(name) => f.write_str(name),

@@ -8,8 +8,9 @@ use hcp_metrics::proxy::{ProxyConfig, ProxyMetrics, ProxyService, serve};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
+use super::Runtime;
 use super::task::Error;
-use super::{REQUEST_TIMEOUT, Runtime};
+use super::watch::REQUEST_TIMEOUT;
 
 /// The time after which the configuration is read again.
 const REREAD: Duration = Duration::from_secs(30);

@@ -4,77 +4,154 @@
 mod tests;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::jiff::Timestamp;
-use hcp_core::upgrade::rollout::RolloutState;
 use hcp_etcd::backup::{Backup, Schedule};
 use hcp_etcd::kube::Repairer;
+use hcp_etcd::recovery::Action;
 use hcp_etcd::{ClusterState, Report};
 
 use super::attention::{ClusterView, backup_age, is_in_runbook, of_backups, of_etcd};
-use super::id;
-use super::problem::Problem;
+use super::cluster::Cluster;
+use super::problem::{Problem, Scope};
+use super::reason::{Reason, Severity};
+use super::status::{BackupStatus, ClusterStatus, EtcdStatus, MemberStatus, PoolStatus};
+use super::words::{age, rollout_word};
 
-/// One hosted cluster.
+/// The time that a probe or a step may take, before the last report counts as stale.
+const PROBE_GRACE: Duration = Duration::from_secs(3 * 60);
+
+/// The status of one hosted cluster, while it is put together.
 pub(super) struct Row {
-    pub(super) cluster: String,
-    pub(super) version: String,
-    pub(super) rollout: String,
-    pub(super) pools: String,
-    pub(super) etcd: String,
-    pub(super) backup: String,
+    pub(super) status: ClusterStatus,
+    pub(super) problems: Vec<Problem>,
+    freshness: Freshness,
     /// `true` if some resources are kept in other etcd clusters, which are neither watched nor saved.
     has_shards: bool,
     is_in_runbook: bool,
-    pub(super) problems: Vec<Problem>,
+    is_deleted: bool,
+}
+
+/// Says if the objects of all clusters can be trusted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Freshness {
+    Fresh,
+    Stale,
+    /// They are stale, and all work fails for the same reason.
+    ApiDown,
+}
+
+/// The way in which an etcd is watched.
+#[derive(Clone, Copy)]
+pub(super) struct EtcdWatch {
+    pub(super) interval: Duration,
+    pub(super) repairs: bool,
 }
 
 impl Row {
     pub(super) fn new(cluster: &HostedCluster, pools: &[Arc<NodePool>], now: Timestamp) -> Self {
         let view = ClusterView::new(cluster, pools, now);
-        let finished = view.pools.iter().filter(|(_, state)| state.is_finished()).count();
+        let Cluster { id, control_plane, .. } = Cluster::of(cluster);
+        let mut node_pools: Vec<_> =
+            view.pools.iter().map(|(pool, state)| PoolStatus::of(pool, state)).collect();
+        node_pools.sort_by(|a, b| a.name.cmp(&b.name));
+        let rollout = if view.waits_for_nodes {
+            "waits for nodes".to_owned()
+        } else {
+            rollout_word(&view.rollout)
+        };
+        let status = ClusterStatus {
+            cluster: id,
+            control_plane_namespace: control_plane,
+            severity: Severity::Unknown,
+            version: view.version.map(str::to_owned),
+            rollout,
+            problems: Vec::new(),
+            etcd: None,
+            backups: None,
+            node_pools,
+            actions: Vec::new(),
+        };
         Self {
-            cluster: id(cluster),
-            version: view.version.unwrap_or("not installed").to_owned(),
-            rollout: rollout_label(&view),
-            pools: format!("{finished} of {} up to date", pools.len()),
-            etcd: "not watched".to_owned(),
-            backup: "not watched".to_owned(),
+            status,
+            problems: view.problems(),
+            freshness: Freshness::Fresh,
             has_shards: cluster.spec.has_etcd_shards(),
             is_in_runbook: is_in_runbook(cluster),
-            problems: view.problems(),
+            is_deleted: cluster.metadata.deletion_timestamp.is_some(),
         }
     }
 
-    pub(super) fn set_etcd(&mut self, report: &Report, repairer: Option<Repairer>) {
-        let diagnosis = &report.diagnosis;
+    pub(super) const fn with_freshness(mut self, freshness: Freshness) -> Self {
+        self.freshness = freshness;
+        self
+    }
+
+    pub(super) fn set_etcd(
+        &mut self,
+        watch: EtcdWatch,
+        report: Option<&Report>,
+        repairer: Option<Repairer>,
+        now: Timestamp,
+    ) {
+        let mut etcd = EtcdStatus {
+            state: ClusterState::Unknown,
+            summary: ClusterState::Unknown.to_string(),
+            probed_at: report.map(|report| report.observation.at),
+            repairs: watch.repairs,
+            plan: None,
+            members: Vec::new(),
+        };
+        // The addresses of the members come from the API server.
+        let is_blind = |report: &Report| {
+            self.freshness == Freshness::ApiDown
+                && report.diagnosis.members.iter().any(|member| member.fault_is_ours)
+        };
+        if let Some(report) = report.filter(|report| !is_blind(report)) {
+            let at = report.observation.at;
+            let limit = watch.interval.saturating_mul(2).saturating_add(PROBE_GRACE);
+            let rival = repairer.filter(|repairer| *repairer == Repairer::HyperShift);
+            if now.duration_since(at).unsigned_abs() > limit {
+                let text = format!("the last probe was {}", age(at, now));
+                self.problems
+                    .push(Problem::failure(Scope::Etcd, text).because(Reason::EtcdUnknown));
+            } else {
+                etcd.state = report.diagnosis.cluster;
+                etcd.summary = self.etcd_summary(report, rival.is_some() && watch.repairs);
+                etcd.plan = Some(report.plan.clone());
+                etcd.members = MemberStatus::all_of(report);
+            }
+            self.problems.extend(of_etcd(report, rival, self.is_in_runbook));
+        }
+        self.status.etcd = Some(etcd);
+    }
+
+    fn etcd_summary(&self, Report { diagnosis, .. }: &Report, has_rival: bool) -> String {
         let state = diagnosis.cluster.name();
-        self.etcd = match diagnosis.cluster {
-            ClusterState::Unknown => state.to_owned(),
+        let mut summary = match diagnosis.cluster {
+            ClusterState::Unknown | ClusterState::QuorumLost => state.to_owned(),
             _ => format!("{state}, {} may fail", diagnosis.quorum.fault_tolerance().max(0)),
         };
-        if self.has_shards {
-            self.etcd.push_str("; shards are not watched");
-        }
-        if !diagnosis.known_bugs.is_empty() {
-            self.etcd.push_str("; its version has known bugs");
-        }
-        let rival = repairer.filter(|repairer| *repairer == Repairer::HyperShift);
-        self.etcd.extend(rival.map(|_| "; HyperShift repairs first"));
-        self.problems.extend(of_etcd(report, rival, self.is_in_runbook));
+        summary.extend(self.has_shards.then_some("; shards are not watched"));
+        summary.extend(diagnosis.known_bugs.first().map(|_| "; its version has known bugs"));
+        summary.extend(has_rival.then_some("; HyperShift repairs first"));
+        summary
     }
 
     pub(super) fn set_backup(
         &mut self,
         newest: Option<&Backup>,
-        schedule: &Schedule,
+        schedule: Option<&Schedule>,
         now: Timestamp,
     ) {
-        self.backup = backup_age(newest, now);
+        let mut summary = backup_age(newest, now);
         if newest.is_some_and(|newest| !newest.unsaved_keys.is_empty()) {
-            self.backup.push_str(", but its encryption key is not saved");
+            summary.push_str(", but its encryption key is not saved");
         }
+        self.status.backups =
+            Some(BackupStatus { summary, list: newest.into_iter().cloned().collect() });
         self.problems.extend(of_backups(newest, schedule, self.has_shards, now));
     }
 
@@ -84,16 +161,61 @@ impl Row {
             self.problems.push(failure);
         }
     }
-}
 
-/// Returns the state of the rollout without its reason.
-fn rollout_label(view: &ClusterView<'_>) -> String {
-    match &view.rollout {
-        _ if view.waits_for_nodes => "waits for nodes".to_owned(),
-        RolloutState::Refused(_) => "refused".to_owned(),
-        RolloutState::Failed(_) => "failed".to_owned(),
-        RolloutState::Unhealthy(_) => "unhealthy".to_owned(),
-        RolloutState::Stuck(_) => "stuck".to_owned(),
-        state => state.to_string(),
+    /// Returns the status, with the worst problem first.
+    pub(super) fn finish(mut self) -> ClusterStatus {
+        let mut problems = std::mem::take(&mut self.problems);
+        problems.retain(|problem| !self.is_expected(problem));
+        problems.sort_by_key(|problem| problem.reason);
+        self.status.problems =
+            problems.iter().map(|problem| problem.status(self.command(problem.reason))).collect();
+        let is_known = self.freshness == Freshness::Fresh
+            && self.status.etcd.as_ref().is_none_or(|etcd| etcd.state != ClusterState::Unknown);
+        let least = if is_known { Severity::Ok } else { Severity::Unknown };
+        self.status.severity =
+            problems.iter().map(|problem| problem.reason.severity()).fold(least, Ord::max);
+        self.status
+    }
+
+    /// Returns `true` if a problem only follows from something that is shown already.
+    fn is_expected(&self, problem: &Problem) -> bool {
+        let needs_etcd =
+            matches!(problem.scope, Scope::Etcd | Scope::Backup | Scope::BackupScheduler);
+        (self.freshness == Freshness::ApiDown && problem.is_failure())
+            || (self.is_deleted && needs_etcd)
+    }
+
+    /// Returns the next command for a problem. Nothing may disturb a runbook, and only its owner knows its arguments.
+    fn command(&self, reason: Reason) -> Option<String> {
+        if self.is_in_runbook {
+            return None;
+        }
+        let verb = match reason {
+            Reason::EtcdDown | Reason::EtcdDegraded => self.etcd_verb(),
+            Reason::EtcdBlocked | Reason::EtcdUnknown => "etcd status",
+            Reason::BackupMissing | Reason::BackupFailed => "backup take",
+            Reason::BackupIncomplete => "backup list",
+            Reason::Paused => "unpause",
+            Reason::TaskFailed => return reason.fleet_command(),
+            _ => "dump",
+        };
+        Some(format!("hcpctl {verb} {}", self.status.cluster))
+    }
+
+    fn etcd_verb(&self) -> &'static str {
+        let Some(EtcdStatus { plan: Some(plan), repairs, .. }) = &self.status.etcd else {
+            return "etcd status";
+        };
+        let has_backup = self.status.backups.as_ref().map(|backups| !backups.list.is_empty());
+        match (&plan.action, has_backup) {
+            (Action::NeedsRestore, Some(true)) => "restore",
+            (Action::NeedsRestore, Some(false)) => "backup salvage",
+            (Action::NeedsRestore, None) => "backup list",
+            // Without repairs, nothing happens when the waiting time is over.
+            (Action::WaitUntil(_) | Action::Restart(_) | Action::Replace(_), _) if !repairs => {
+                "etcd repair"
+            }
+            _ => "etcd status",
+        }
     }
 }

@@ -30,6 +30,17 @@ pub(super) type Error = Box<dyn std::error::Error + Send + Sync>;
 pub(super) type Work =
     Arc<dyn Fn(CancellationToken) -> BoxFuture<'static, Result<(), Error>> + Send + Sync>;
 
+/// Returns work that may be dropped at any point.
+pub(super) fn droppable<F>(run: impl Fn() -> F + Send + Sync + 'static) -> Work
+where
+    F: Future<Output = Result<(), Error>> + Send + 'static,
+{
+    Arc::new(move |stop| {
+        let running = run().boxed();
+        async move { stop.run_until_cancelled(running).await.unwrap_or(Ok(())) }.boxed()
+    })
+}
+
 /// Runs a task of a cluster until `stop` is cancelled. `cluster` is empty for a task of the whole process.
 pub(super) async fn supervise(
     board: Arc<Board>,

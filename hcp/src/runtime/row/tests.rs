@@ -2,11 +2,11 @@ use hcp_core::jiff::civil::time;
 use hcp_core::kube::ResourceExt as _;
 use hcp_core::pause::MARKER_ANNOTATION;
 use hcp_core::upgrade::Fleet;
+use hcp_core::upgrade::rollout::RolloutState;
 use serde_json::json;
 
 use super::*;
 use crate::runtime::attention::{etcd_advice, is_ignored, missing_nodes, slow_deletion};
-use crate::runtime::problem::Scope;
 
 const SAMPLE: &str = include_str!("../../../../examples/data/preflight.yaml");
 
@@ -116,7 +116,7 @@ fn a_fresh_error_dead_nodes_of_an_autoscaled_pool_and_shards_need_attention() {
         json!([{ "type": "Ready", "status": "False", "message": "3 of 20" }]);
     let (now, pool) = (now.parse().unwrap(), serde_json::from_value(pool).unwrap());
     let mut row = Row::new(&serde_json::from_value(cluster).unwrap(), &[Arc::new(pool)], now);
-    row.set_backup(None, &Schedule::daily(time(3, 0, 0, 0)), now);
+    row.set_backup(None, Some(&Schedule::daily(time(3, 0, 0, 0))), now);
     for expected in ["no DNS", "3 of 20", "shards of etcd are not saved"] {
         assert!(row.attention().concat().contains(expected), "{:?}", row.attention());
     }
@@ -145,9 +145,9 @@ fn a_cluster_needs_no_attention_because_its_nodes_were_stopped() {
         r#"ClusterVersionSucceeding, status: "False""#,
     );
     let stopped = row(&text.replace("replicas: 3", "replicas: 0"));
-    assert_eq!((&*stopped.rollout, stopped.attention().len()), ("waits for nodes", 0));
+    assert_eq!((&*stopped.status.rollout, stopped.attention().len()), ("waits for nodes", 0));
     let broken = row(&text);
-    assert_eq!((&*broken.rollout, broken.attention().len()), ("stuck", 1));
+    assert_eq!((&*broken.status.rollout, broken.attention().len()), ("stuck", 1));
 }
 
 #[test]
@@ -165,13 +165,18 @@ fn a_daily_backup_is_missed_on_the_same_day() {
         let now = now.parse().unwrap();
         let mut row = Row::new(prod, &[], now);
         row.problems.clear();
-        row.set_backup(Some(&backup), &Schedule::daily(time(3, 0, 0, 0)), now);
+        row.set_backup(Some(&backup), Some(&Schedule::daily(time(3, 0, 0, 0))), now);
         row
     };
     let waiting = row("2026-03-02T04:59:00Z");
-    assert_eq!(waiting.backup, "25 h ago, but its encryption key is not saved");
-    assert_eq!(waiting.attention(), Vec::<String>::new());
-    let late = ["backup: the newest is 26 h ago, and one was due 2 h ago"];
+    assert_eq!(
+        waiting.status.backups.as_ref().unwrap().summary,
+        "25 h ago, but its encryption key is not saved"
+    );
+    let incomplete = "backup: its Secrets cannot be read without the encryption key key-1; take whole backups, or save the key and name it in saved_keys";
+    assert_eq!(waiting.attention(), [incomplete]);
+    assert_eq!(waiting.finish().problems[0].reason, Reason::BackupIncomplete);
+    let late = ["backup: the newest is 26 h ago, and one was due 2 h ago", incomplete];
     assert_eq!(row("2026-03-02T05:01:00Z").attention(), late);
 }
 
@@ -210,4 +215,67 @@ fn the_failure_of_a_pool_is_shown_once_and_hides_no_other_pool() {
         row.add_failure(Problem::failure(Scope::NodePool(pool.to_owned()), "forbidden"));
     }
     assert_eq!(row.attention(), ["node pool workers-2: forbidden", "node pool workers: forbidden"]);
+}
+
+#[test]
+fn stale_data_are_never_ok_and_a_dead_api_server_is_no_problem_of_a_cluster() {
+    for (freshness, fails, expected) in [
+        (Freshness::Fresh, false, (Severity::Ok, 0)),
+        (Freshness::Fresh, true, (Severity::Warning, 1)),
+        (Freshness::Stale, false, (Severity::Unknown, 0)),
+        (Freshness::Stale, true, (Severity::Warning, 1)),
+        (Freshness::ApiDown, true, (Severity::Unknown, 0)),
+    ] {
+        let mut row = row(SAMPLE).with_freshness(freshness);
+        row.problems.extend(fails.then(|| Problem::failure(Scope::Etcd, "no answer")));
+        let status = row.finish();
+        assert_eq!((status.severity, status.problems.len()), expected);
+    }
+    let mut unprobed = row(SAMPLE);
+    unprobed.set_etcd(
+        EtcdWatch { interval: Duration::ZERO, repairs: false },
+        None,
+        None,
+        Timestamp::MAX,
+    );
+    assert_eq!(unprobed.finish().severity, Severity::Unknown);
+}
+
+#[test]
+fn a_cluster_that_is_down_is_critical_also_while_its_rollout_is_stuck() {
+    let down =
+        SAMPLE.replace(r#"type: Available, status: "True""#, r#"type: Available, status: "False""#);
+    for text in [down.replacen("state: Completed", "state: Partial", 1), down] {
+        let status = row(&text).with_freshness(Freshness::ApiDown).finish();
+        assert_eq!(
+            (status.severity, status.problems[0].reason),
+            (Severity::Critical, Reason::Unavailable)
+        );
+    }
+}
+
+#[test]
+fn the_next_command_follows_the_plan() {
+    for (action, repairs, has_store, expected) in [
+        (json!({ "restart": "etcd-1" }), false, false, "etcd repair"),
+        (json!({ "restart": "etcd-1" }), true, false, "etcd status"),
+        (json!({ "wait-until": "2026-03-01T12:00:00Z" }), false, false, "etcd repair"),
+        (json!("needs-human"), false, true, "etcd status"),
+        (json!("needs-restore"), true, false, "backup list"),
+        (json!("needs-restore"), true, true, "backup salvage"),
+    ] {
+        let mut row = row(SAMPLE);
+        row.set_etcd(EtcdWatch { interval: Duration::ZERO, repairs }, None, None, Timestamp::MAX);
+        let plan = json!({ "action": action, "reasons": [] });
+        row.status.etcd.as_mut().unwrap().plan = serde_json::from_value(plan).unwrap();
+        if has_store {
+            row.set_backup(None, None, Timestamp::MAX);
+        }
+        assert_eq!(row.command(Reason::EtcdDown), Some(format!("hcpctl {expected} clusters/prod")));
+        row.is_in_runbook = true;
+        assert_eq!(
+            [Reason::EtcdDown, Reason::Paused].map(|reason| row.command(reason)),
+            [None, None]
+        );
+    }
 }

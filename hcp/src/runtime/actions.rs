@@ -1,0 +1,149 @@
+//! Records each action in the log, on the page, and as a Kubernetes Event of the `HostedCluster`.
+
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::Arc;
+
+use hcp_core::api::HostedCluster;
+use hcp_core::jiff::Timestamp;
+use hcp_etcd::backup::Backup;
+use hcp_etcd::recovery::{Action, Plan};
+use hcp_etcd::{Clock as _, SystemClock};
+use k8s_openapi::api::core::v1::{Event, EventSource, ObjectReference};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use kube::api::{Api, ListParams, ObjectMeta, PostParams};
+use kube::{Client, Resource as _, ResourceExt as _};
+use tokio::sync::mpsc::{Receiver, Sender, channel};
+use tracing::{info, warn};
+
+use super::board::Board;
+use super::cluster::Cluster;
+use super::status::ActionStatus;
+use super::words::{contents, size};
+use crate::causes::causes;
+use crate::dump::redact;
+
+/// The number of actions that are shown for a cluster.
+pub(super) const RECENT: usize = 20;
+/// The number of Events that may wait for the API server. No action waits for its Event.
+const QUEUE: usize = 1000;
+const COMPONENT: &str = "hcp";
+
+#[derive(Clone)]
+pub(super) struct Recorder {
+    board: Arc<Board>,
+    events: Sender<Event>,
+}
+
+impl Recorder {
+    /// Also returns the future that writes the Events. It ends after the last recorder is dropped.
+    pub(super) fn new(client: Client, board: Arc<Board>) -> (Self, impl Future<Output = ()>) {
+        let (events, queue) = channel(QUEUE);
+        (Self { board, events }, write(client, queue))
+    }
+
+    pub(super) fn record(&self, cluster: &Cluster, reason: &str, message: &str) {
+        self.record_at(SystemClock.now(), cluster, reason, message);
+    }
+
+    /// Records the first step of a plan.
+    pub(super) fn repair(&self, cluster: &Cluster, plan: &Plan) {
+        let (reason, step) = match &plan.action {
+            Action::Replace(replacement) => ("EtcdMemberReplacing", replacement.steps.first()),
+            Action::Restart(_) => ("EtcdMemberRestarted", None),
+            _ => ("EtcdMaintained", None),
+        };
+        let step = step.map(|step| format!(": {step}")).unwrap_or_default();
+        let why = plan.reasons.first().map(|why| format!("; because {why}")).unwrap_or_default();
+        self.record(cluster, reason, &format!("{}{step}{why}", plan.action));
+    }
+
+    pub(super) fn backup(&self, cluster: &Cluster, backup: &Backup) {
+        let message = format!(
+            "revision {} from {}, {}, {}",
+            backup.revision,
+            backup.member,
+            size(backup.size),
+            contents(backup)
+        );
+        self.record_at(backup.time, cluster, "BackupTaken", &message);
+    }
+
+    fn record_at(&self, time: Timestamp, cluster: &Cluster, reason: &str, message: &str) {
+        let time = Timestamp::from_second(time.as_second()).unwrap_or(time);
+        let action = ActionStatus {
+            time,
+            reason: reason.to_owned(),
+            message: redact::text(message).into_owned(),
+        };
+        info!(
+            hosted_cluster = cluster.control_plane,
+            cluster = cluster.id,
+            action = reason,
+            "{}",
+            action.message
+        );
+        if self.events.try_send(event(cluster, &action)).is_err() {
+            warn!(cluster = cluster.id, "too many Events wait; this one is dropped");
+        }
+        self.board.note(&cluster.id, |notes| {
+            notes.actions.truncate(RECENT - 1);
+            notes.actions.push_front(action);
+        });
+    }
+}
+
+/// The name depends only on the action. So a backup gets one Event, although all replicas see it.
+fn event(cluster: &Cluster, ActionStatus { time, reason, message }: &ActionStatus) -> Event {
+    let mut hasher = DefaultHasher::new();
+    (time, reason, message).hash(&mut hasher);
+    let namespace = Some(cluster.namespace.clone());
+    let name = Some(format!("{}.{:016x}", cluster.name, hasher.finish()));
+    Event {
+        metadata: ObjectMeta { name, namespace: namespace.clone(), ..ObjectMeta::default() },
+        involved_object: ObjectReference {
+            api_version: Some(HostedCluster::api_version(&()).into_owned()),
+            kind: Some(HostedCluster::kind(&()).into_owned()),
+            namespace,
+            name: Some(cluster.name.clone()),
+            uid: Some(cluster.uid.clone()),
+            ..ObjectReference::default()
+        },
+        type_: Some("Normal".to_owned()),
+        reason: Some(reason.clone()),
+        message: Some(message.clone()),
+        source: Some(EventSource { component: Some(COMPONENT.to_owned()), host: None }),
+        first_timestamp: Some(Time(*time)),
+        last_timestamp: Some(Time(*time)),
+        count: Some(1),
+        ..Event::default()
+    }
+}
+
+async fn write(client: Client, mut queue: Receiver<Event>) {
+    while let Some(event) = queue.recv().await {
+        let events =
+            Api::<Event>::namespaced(client.clone(), &event.namespace().unwrap_or_default());
+        match events.create(&PostParams::default(), &event).await {
+            Err(kube::Error::Api(status)) if status.code == 409 => {}
+            Err(error) => {
+                warn!(event = event.name_any(), error = causes(&error), "an Event is lost");
+            }
+            Ok(_) => {}
+        }
+    }
+}
+
+/// Returns the actions of all replicas, as long as Kubernetes keeps their Events.
+pub(super) async fn read(client: &Client, cluster: &Cluster) -> kube::Result<Vec<ActionStatus>> {
+    let ours = ListParams::default()
+        .fields(&format!("involvedObject.uid={},source={COMPONENT}", cluster.uid));
+    let events = Api::<Event>::namespaced(client.clone(), &cluster.namespace).list(&ours).await?;
+    let actions = events.into_iter().filter_map(|event| {
+        Some(ActionStatus {
+            time: event.last_timestamp?.0,
+            reason: event.reason?,
+            message: event.message?,
+        })
+    });
+    Ok(actions.collect())
+}

@@ -1,0 +1,154 @@
+//! [`Config`]: the settings of a runtime, as in a file.
+
+mod duration;
+mod rules;
+mod selector;
+mod store;
+#[cfg(test)]
+mod tests;
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use hcp_core::input::{Input, InputError};
+use hcp_etcd::backup::{BackupError, BackupStore};
+use hcp_etcd::kube::Access;
+use serde::Deserialize;
+
+pub use self::rules::{BackupRule, PoolRule, RepairRule};
+pub use self::store::StoreConfig;
+
+/// The settings of a runtime. The default watches all clusters and their etcd, and changes nothing.
+///
+/// In each list, a cluster gets the first rule whose selector matches the labels of its `HostedCluster`.
+///
+/// ```yaml
+/// listen: 0.0.0.0:8080
+/// directory: /var/lib/hcp
+/// store: {url: "s3://etcd-backups", region: eu-central-1}
+/// repairs:
+///   - selector: {matchLabels: {hcp/repairs: "true"}}
+/// backups:
+///   - {selector: {}, schedule: every 6h, retention: {daily: 14}}
+/// ```
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Config {
+    /// The address of the status page and the metrics. The host binds it. Default: `127.0.0.1:8080`.
+    pub listen: SocketAddr,
+    /// The directory for the snapshots that are taken before a member is replaced. Repairs need it.
+    pub directory: Option<PathBuf>,
+    /// The settings for the etcd of all clusters.
+    pub etcd: EtcdConfig,
+    /// The place of the backups.
+    pub store: Option<StoreConfig>,
+    /// The clusters whose etcd is repaired.
+    pub repairs: Vec<RepairRule>,
+    /// The clusters that are backed up.
+    pub backups: Vec<BackupRule>,
+    /// The clusters whose node pools are rolled out.
+    pub node_pools: Vec<PoolRule>,
+}
+
+/// The settings for the etcd of all clusters.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct EtcdConfig {
+    /// Also watches clusters that are not repaired. Default: `true`.
+    pub watch: bool,
+    /// The time between two probes of such a cluster. Default: `30s`.
+    #[serde(deserialize_with = "duration::read")]
+    pub interval: Duration,
+    /// The way to the members. Default: `auto`.
+    pub access: Access,
+    /// The number of clusters that replace members at the same time. If more need it, they probably have a common cause, such as a
+    /// storage outage, and new volumes would not help. Default: 10.
+    pub parallel_replacements: u16,
+    /// Keeps the old volumes of replaced members in all clusters, also if HyperShift repairs. Default: `false`.
+    pub keep_volumes: bool,
+}
+
+/// A configuration that cannot be used.
+#[non_exhaustive]
+#[derive(Debug, thiserror::Error)]
+pub enum ConfigError {
+    /// The file cannot be read, or has an unknown key or a wrong value.
+    #[error(transparent)]
+    Input(#[from] InputError),
+    /// A setting is missing, or does not fit the others.
+    #[error("{key}: {problem}")]
+    Setting {
+        /// The key, such as `store.recipients`.
+        key: &'static str,
+        /// The problem and its remedy.
+        problem: &'static str,
+    },
+    /// The store cannot be opened.
+    #[error(transparent)]
+    Store(#[from] BackupError),
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        Self {
+            listen: (Ipv4Addr::LOCALHOST, 8080).into(),
+            directory: None,
+            etcd: EtcdConfig::default(),
+            store: None,
+            repairs: Vec::new(),
+            backups: Vec::new(),
+            node_pools: Vec::new(),
+        }
+    }
+}
+
+impl Default for EtcdConfig {
+    fn default() -> Self {
+        Self {
+            watch: true,
+            interval: Duration::from_secs(30),
+            access: Access::Auto,
+            parallel_replacements: 10,
+            keep_volumes: false,
+        }
+    }
+}
+
+impl Config {
+    /// Reads a file with YAML or JSON.
+    ///
+    /// # Errors
+    /// [`ConfigError::Input`] with the line of the mistake.
+    pub fn read(path: impl AsRef<Path>) -> Result<Self, ConfigError> {
+        Ok(Input::read([path])?.single()?.parse()?)
+    }
+
+    /// Reads a text with YAML or JSON.
+    ///
+    /// # Errors
+    /// [`ConfigError::Input`] with the line of the mistake.
+    pub fn from_yaml(text: &str) -> Result<Self, ConfigError> {
+        Ok(Input::from_text(text).single()?.parse()?)
+    }
+
+    /// Checks that the settings fit together, and opens the store.
+    pub(super) fn open(&self) -> Result<Option<BackupStore>, ConfigError> {
+        let refuse = |key, problem| Err(ConfigError::Setting { key, problem });
+        if !self.repairs.is_empty() && self.directory.is_none() {
+            return refuse("directory", "repairs need a directory for snapshots; name one");
+        }
+        if !self.backups.is_empty() && self.store.is_none() {
+            return refuse("store", "backups need a store; set store.url");
+        }
+        if self.etcd.parallel_replacements == 0 {
+            return refuse(
+                "etcd.parallel_replacements",
+                "no member could be replaced; set at least 1",
+            );
+        }
+        Ok(self.store.as_ref().map(StoreConfig::open).transpose()?)
+    }
+}

@@ -1,0 +1,77 @@
+//! The rules that choose clusters for repairs, backups and rollouts.
+
+use std::time::Duration;
+
+use hcp_etcd::backup::{Retention, Schedule};
+use hcp_etcd::recovery::{MaintenancePolicy, RecoveryPolicy};
+use kube::core::Selector;
+use serde::Deserialize;
+
+use super::{duration, selector};
+
+/// The node of a member may be restarting for so long.
+const REPLACE_AFTER: Duration = Duration::from_secs(30 * 60);
+
+/// Clusters whose etcd is repaired. [`RecoveryPolicy`] explains the times and limits. [`Default`] selects all clusters.
+#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RepairRule {
+    /// The labels of the clusters. A file must have this key; `{}` selects all.
+    #[serde(deserialize_with = "selector::read")]
+    pub selector: Selector,
+    /// The time between two probes. Default: `5s`.
+    #[serde(default, deserialize_with = "duration::read_some")]
+    pub interval: Option<Duration>,
+    /// The time after which an ended member is started again. Default: `10s`.
+    #[serde(default, deserialize_with = "duration::read_some")]
+    pub restart_after: Option<Duration>,
+    /// The time after which a silent member is restarted. Default: `60s`.
+    #[serde(default, deserialize_with = "duration::read_some")]
+    pub hung_after: Option<Duration>,
+    /// The time after which a failing member is replaced, whatever the cause. Default: `30m`.
+    #[serde(default, deserialize_with = "duration::read_some")]
+    pub replace_after: Option<Duration>,
+    /// The number of replacements of one member within six hours. Default: 2.
+    pub max_replacements: Option<u32>,
+    /// The limits for freeing space. By default, that is left to HyperShift.
+    pub maintenance: Option<MaintenancePolicy>,
+}
+
+/// Clusters that are backed up. [`Default`] selects all clusters.
+#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BackupRule {
+    /// The labels of the clusters. A file must have this key; `{}` selects all.
+    #[serde(deserialize_with = "selector::read")]
+    pub selector: Selector,
+    /// The times, such as `every 6h`, or `daily 03:00` in UTC. Default: `every 1h`.
+    #[serde(default, deserialize_with = "duration::read_schedule")]
+    pub schedule: Schedule,
+    /// The numbers of backups to keep.
+    #[serde(default)]
+    pub retention: Retention,
+}
+
+/// Clusters whose node pools are rolled out. Each pool has its strategy in an annotation. [`Default`] selects all clusters.
+#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PoolRule {
+    /// The labels of the clusters. A file must have this key; `{}` selects all.
+    #[serde(deserialize_with = "selector::read")]
+    pub selector: Selector,
+}
+
+impl RepairRule {
+    pub(in crate::runtime) fn policy(&self) -> RecoveryPolicy {
+        let mut policy = RecoveryPolicy::default();
+        policy.restart_after = self.restart_after.unwrap_or(policy.restart_after);
+        policy.hung_after = self.hung_after.unwrap_or(policy.hung_after);
+        policy.replace_after = self.replace_after.unwrap_or(REPLACE_AFTER);
+        policy.max_replacements = self.max_replacements.unwrap_or(policy.max_replacements);
+        policy.maintenance.clone_from(&self.maintenance);
+        policy
+    }
+}

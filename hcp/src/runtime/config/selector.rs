@@ -1,0 +1,44 @@
+//! Reads label selectors strictly. The type of `k8s-openapi` ignores a misspelt key, and then selects all clusters.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelectorRequirement;
+use kube::core::{Expression, Selector};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "camelCase")]
+struct Written {
+    #[serde(deserialize_with = "not_null")]
+    match_labels: BTreeMap<String, String>,
+    #[serde(deserialize_with = "not_null")]
+    match_expressions: Vec<Requirement>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Requirement {
+    key: String,
+    operator: String,
+    values: Option<Vec<String>>,
+}
+
+pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Selector, D::Error> {
+    let Written { match_labels, match_expressions } = not_null(from)?;
+    let labels = match_labels.into_iter().map(|(key, value)| Ok(Expression::Equal(key, value)));
+    let expressions = match_expressions.into_iter().map(|Requirement { key, operator, values }| {
+        let has_values = values.as_ref().is_some_and(|values| !values.is_empty());
+        let fits = has_values == matches!(&*operator, "In" | "NotIn");
+        let expression = Expression::try_from(LabelSelectorRequirement { key, operator, values });
+        let help = "use the operator In or NotIn with values, or Exists or DoesNotExist without";
+        expression.ok().filter(|_| fits).ok_or_else(|| D::Error::custom(help))
+    });
+    labels.chain(expressions).collect()
+}
+
+/// Refuses a key without a value, as in a file that was cut off.
+fn not_null<'de, D: Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<T, D::Error> {
+    Option::deserialize(from)?
+        .ok_or_else(|| D::Error::custom("has no value; write selector: {} to select all clusters"))
+}

@@ -1,0 +1,48 @@
+//! [`Context`]: the parts that the tasks of all clusters share.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hcp_etcd::EtcdMetrics;
+use hcp_etcd::backup::BackupStore;
+use hcp_etcd::kube::{HostedEtcd, Repairer};
+use kube::Client;
+use tokio::sync::{Mutex, Semaphore};
+use tokio::time::Instant;
+
+use super::actions::Recorder;
+use super::board::Board;
+use super::config::Config;
+
+/// The time after which the settings of the HyperShift operator are read again.
+pub(super) const REPAIRER_MAX_AGE: Duration = Duration::from_secs(10 * 60);
+/// The number of clusters that connect to etcd at the same time. If all did, probes would time out, and report false failures.
+pub(super) const STARTS: usize = 4;
+
+pub(super) struct Context {
+    pub(super) client: Client,
+    pub(super) config: Config,
+    pub(super) store: Option<BackupStore>,
+    pub(super) board: Arc<Board>,
+    pub(super) metrics: EtcdMetrics,
+    pub(super) recorder: Recorder,
+    pub(super) replacements: Arc<Semaphore>,
+    pub(super) starts: Semaphore,
+    /// The repairer for each number of members, with the time of the question.
+    pub(super) repairers: Mutex<std::collections::BTreeMap<usize, (Instant, Repairer)>>,
+}
+
+impl Context {
+    /// Returns who repairs an etcd. One question serves all clusters, because it lists the Deployments of all namespaces.
+    pub(super) async fn repairer(&self, etcd: &HostedEtcd) -> Repairer {
+        let (mut known, members) = (self.repairers.lock().await, etcd.topology().members().len());
+        if let Some((_, repairer)) =
+            known.get(&members).filter(|(at, _)| at.elapsed() < REPAIRER_MAX_AGE)
+        {
+            return *repairer;
+        }
+        let repairer = Box::pin(etcd.repairer()).await.unwrap_or(Repairer::Unknown);
+        known.insert(members, (Instant::now(), repairer));
+        repairer
+    }
+}

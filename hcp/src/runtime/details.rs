@@ -1,0 +1,60 @@
+//! Reads what is too expensive to keep for all clusters: older backups, and the actions of other replicas.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use hcp_etcd::backup::{Backup, BackupStore};
+use kube::Client;
+use tokio::time::timeout;
+use tracing::warn;
+
+use super::actions::{self, RECENT};
+use super::cluster::Cluster;
+use super::status::ClusterStatus;
+use crate::causes::causes;
+
+/// The page must also appear while the API server or the store is down.
+const PATIENCE: Duration = Duration::from_secs(3);
+
+/// Adds the details that can be read in time.
+pub(super) async fn add(
+    status: &mut ClusterStatus,
+    cluster: &Cluster,
+    client: &Client,
+    store: Option<&BackupStore>,
+) {
+    let listing = async {
+        let (Some(known), Some(store)) = (&mut status.backups, store) else { return };
+        match backups(store, cluster, PATIENCE).await {
+            Ok(list) => known.list = list,
+            Err(problem) => {
+                known.summary = format!(
+                    "{}; the others cannot be listed: {}",
+                    known.summary,
+                    crate::dump::redact::text(&problem)
+                );
+            }
+        }
+    };
+    let ((), events) = tokio::join!(listing, timeout(PATIENCE, actions::read(client, cluster)));
+    let Ok(Ok(mut others)) = events else {
+        return warn!(cluster = cluster.id, "Events cannot be listed, so actions may be missing");
+    };
+    others.retain(|action| !status.actions.contains(action));
+    status.actions.extend(others);
+    status.actions.sort_by_key(|action| Reverse(action.time));
+    status.actions.truncate(RECENT);
+}
+
+/// Returns the backups of a cluster, newest first, without those of another cluster with the same name.
+pub(super) async fn backups(
+    store: &BackupStore,
+    cluster: &Cluster,
+    limit: Duration,
+) -> Result<Vec<Backup>, String> {
+    let list =
+        timeout(limit, store.list(&cluster.id)).await.map_err(|_| "the store does not answer")?;
+    let mut list = list.map_err(|error| causes(&error))?;
+    list.retain(|backup| backup.may_be_of(cluster.openshift_id.as_deref()));
+    Ok(list)
+}

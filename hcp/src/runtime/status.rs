@@ -1,0 +1,176 @@
+//! The data of the status page, of its JSON, and of a [`StatusQuery`](super::StatusQuery).
+
+mod parts;
+mod text;
+
+use hcp_core::jiff::Timestamp;
+use hcp_etcd::backup::Backup;
+use hcp_etcd::recovery::Plan;
+use hcp_etcd::{ClusterState, MemberState};
+use serde::{Deserialize, Serialize};
+
+use super::reason::{Reason, Severity};
+
+/// The status of hosted clusters. `Display` prints a table, and then the problems.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FleetStatus {
+    /// The time of this status.
+    pub time: Timestamp,
+    /// `false` until all clusters and pools were read.
+    pub is_complete: bool,
+    /// `true` if objects or their conditions may be out of date. No cluster is [`Severity::Ok`] then.
+    pub is_stale: bool,
+    /// The problems that belong to no single cluster, the worst first.
+    pub problems: Vec<ProblemStatus>,
+    /// The clusters, the worst first.
+    pub clusters: Vec<ClusterStatus>,
+}
+
+/// The status of one hosted cluster. `Display` prints all details.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterStatus {
+    /// The namespace and the name, such as `clusters/prod`.
+    pub cluster: String,
+    /// The namespace of the control plane, which is the label `hosted_cluster` of all metrics.
+    pub control_plane_namespace: String,
+    /// The severity of the worst problem.
+    pub severity: Severity,
+    /// The version that is completely rolled out, or `None` during the installation.
+    pub version: Option<String>,
+    /// The state of the rollout, for people.
+    pub rollout: String,
+    /// The problems, the worst first.
+    pub problems: Vec<ProblemStatus>,
+    /// The status of etcd, if it is watched.
+    pub etcd: Option<EtcdStatus>,
+    /// The backups, if they are watched.
+    pub backups: Option<BackupStatus>,
+    /// The node pools, by name.
+    pub node_pools: Vec<PoolStatus>,
+    /// The last actions of the runtime, newest first. Only the status of a single cluster has those of other processes.
+    pub actions: Vec<ActionStatus>,
+}
+
+/// A problem that needs attention.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProblemStatus {
+    /// The kind.
+    pub reason: Reason,
+    /// The urgency.
+    pub severity: Severity,
+    /// The description, for people. It can have several lines.
+    pub message: String,
+    /// The next command to type.
+    pub command: Option<String>,
+}
+
+/// The status of a cluster's etcd.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EtcdStatus {
+    /// The state. It is unknown without a recent probe.
+    pub state: ClusterState,
+    /// One line for people.
+    pub summary: String,
+    /// The time of the last probe.
+    pub probed_at: Option<Timestamp>,
+    /// `true` if this process carries out the plan.
+    pub repairs: bool,
+    /// The next action of a repair.
+    pub plan: Option<Plan>,
+    /// The members.
+    pub members: Vec<MemberStatus>,
+}
+
+/// A member of etcd. The optional fields are `None` if it does not answer.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MemberStatus {
+    /// The name, which is also that of its pod.
+    pub name: String,
+    /// The state.
+    pub state: MemberState,
+    /// `true` for the leader.
+    pub is_leader: bool,
+    /// The version of etcd.
+    pub version: Option<String>,
+    /// The revision of its store.
+    pub revision: Option<u64>,
+    /// The size of its database, in bytes.
+    pub size: Option<u64>,
+}
+
+/// The backups of a cluster.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackupStatus {
+    /// One line about the newest backup, for people.
+    pub summary: String,
+    /// The backups, newest first. The status of several clusters has only the newest one.
+    pub list: Vec<Backup>,
+}
+
+/// A node pool.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PoolStatus {
+    /// The name.
+    pub name: String,
+    /// The version that is completely rolled out.
+    pub version: Option<String>,
+    /// The state of the rollout, for people.
+    pub rollout: String,
+    /// `true` if the rollout has finished.
+    pub is_up_to_date: bool,
+    /// The number of nodes that the pool should have.
+    pub wanted: u32,
+    /// The number of nodes in service.
+    pub ready: u32,
+    /// The number of nodes that are up to date, or `None` if the pool does not report it.
+    pub updated: Option<u32>,
+}
+
+/// A change that the runtime has made.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ActionStatus {
+    /// The time, in whole seconds.
+    pub time: Timestamp,
+    /// The reason of its Kubernetes Event, such as `BackupTaken`.
+    pub reason: String,
+    /// The description, for people.
+    pub message: String,
+}
+
+impl FleetStatus {
+    /// Returns the worst severity of all clusters and problems.
+    #[must_use]
+    pub fn severity(&self) -> Severity {
+        let least = if self.is_stale { Severity::Unknown } else { Severity::Ok };
+        let own = self.problems.iter().map(|problem| problem.severity);
+        own.chain(self.clusters.iter().map(|cluster| cluster.severity)).fold(least, Ord::max)
+    }
+
+    /// Returns the number of clusters with this severity.
+    #[must_use]
+    pub fn count(&self, severity: Severity) -> usize {
+        self.clusters.iter().filter(|cluster| cluster.severity == severity).count()
+    }
+}
+
+impl ClusterStatus {
+    /// Returns the version, the rollout, the pools, etcd and the newest backup, each in a few words.
+    pub(super) fn summaries(&self) -> [String; 5] {
+        let finished = self.node_pools.iter().filter(|pool| pool.is_up_to_date).count();
+        [
+            self.version.as_deref().unwrap_or("not installed").to_owned(),
+            self.rollout.clone(),
+            format!("{finished} of {} up to date", self.node_pools.len()),
+            self.etcd.as_ref().map_or("not watched", |etcd| &etcd.summary).to_owned(),
+            self.backups.as_ref().map_or("not watched", |backups| &backups.summary).to_owned(),
+        ]
+    }
+}

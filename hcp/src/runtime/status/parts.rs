@@ -1,0 +1,77 @@
+//! Reads the status of members and pools from reports and objects.
+
+use hcp_core::api::NodePool;
+use hcp_core::conditions::{ConditionStatus, find};
+use hcp_core::upgrade::rollout::RolloutState;
+use hcp_etcd::Report;
+use hcp_nodepool::kube::{PROGRESSING, STALLED};
+use kube::ResourceExt as _;
+
+use super::{MemberStatus, PoolStatus};
+use crate::runtime::words::rollout_word;
+
+impl MemberStatus {
+    pub(in crate::runtime) fn all_of(Report { observation, diagnosis, .. }: &Report) -> Vec<Self> {
+        let members = diagnosis.members.iter().map(|member| {
+            let status =
+                observation.member(&member.name).and_then(|seen| seen.status.as_ref().ok());
+            Self {
+                name: member.name.to_string(),
+                state: member.state,
+                is_leader: diagnosis.leader.as_ref() == Some(&member.name),
+                version: status.map(|status| status.version.clone()),
+                revision: member.revision,
+                size: status.map(|status| status.db_size),
+            }
+        });
+        members.collect()
+    }
+}
+
+impl PoolStatus {
+    pub(in crate::runtime) fn of(pool: &NodePool, state: &RolloutState) -> Self {
+        let status = pool.status.as_ref();
+        let ready = count(status.and_then(|status| status.replicas).unwrap_or(0));
+        let wanted = match &pool.spec.auto_scaling {
+            Some(bounds) => ready.max(count(bounds.min)),
+            None => count(pool.spec.replicas.unwrap_or(0)),
+        };
+        let (updated, wanted, ready) = match reported_progress(pool) {
+            Some([updated, wanted, ready]) => (Some(updated), wanted, ready),
+            None if state.is_finished() => (Some(ready), wanted, ready),
+            None => (nodes_of_new_version(pool), wanted, ready),
+        };
+        let is_stalled = find(pool.conditions(), STALLED)
+            .is_some_and(|stalled| stalled.status == ConditionStatus::True);
+        Self {
+            name: pool.name_any(),
+            version: status.and_then(|status| status.version.clone()),
+            rollout: if is_stalled { "stalled".to_owned() } else { rollout_word(state) },
+            is_up_to_date: state.is_finished() && !is_stalled,
+            wanted,
+            ready,
+            updated,
+        }
+    }
+}
+
+/// Reads `workers: 2 of 6 nodes run a1b2, 5 in service`. The controller may run in another process, and has no field for the numbers.
+fn reported_progress(pool: &NodePool) -> Option<[u32; 3]> {
+    let (_, text) = find(pool.conditions(), PROGRESSING)?.message().split_once(": ")?;
+    let (updated, text) = text.split_once(" of ")?;
+    let (wanted, text) = text.split_once(" nodes run ")?;
+    let (_, ready) = text.split_once(" in service")?.0.rsplit_once(", ")?;
+    Some([updated.parse().ok()?, wanted.parse().ok()?, ready.parse().ok()?])
+}
+
+/// Counts the ready nodes with another version than the pool's. A new configuration does not show here.
+fn nodes_of_new_version(pool: &NodePool) -> Option<u32> {
+    let status = pool.status.as_ref()?;
+    let groups = status.nodes_info.as_ref()?.node_versions.iter();
+    let new = groups.filter(|group| Some(&group.ocp_version) != status.version.as_ref());
+    new.map(|group| count(group.ready_node_count)).reduce(u32::saturating_add)
+}
+
+fn count(number: i32) -> u32 {
+    number.try_into().unwrap_or(0)
+}
