@@ -1,92 +1,115 @@
-//! `cargo xtask bench runtime`: the cost of watching 1,000 hosted clusters, and the time from a change to the status
-//! page.
+//! `cargo xtask bench runtime`: the cost of watching and backing up 1,000 hosted clusters. An argument chooses another number.
+//!
+//! One real etcd plays the members of all clusters. Each cluster has its own three TLS connections, so raise `ulimit -n`.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
-#[expect(dead_code, reason = "the runtime may use all cores")]
-#[path = "../relabel/core.rs"]
-mod core;
+mod process;
 
-use std::error::Error;
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use hcp::runtime::Runtime;
+use hcp::etcd::ClusterState;
+use hcp::runtime::FleetStatus;
 use hcp_benches::{Report, Row};
 use hcp_core::api;
-use hcp_testkit::KubeEnv;
+use hcp_testkit::{HostedEtcd, KubeEnv};
 use kube::api::{
     Api, ApiResource, DynamicObject, GroupVersionKind, Patch, PatchParams, PostParams,
 };
 use serde_json::{Value, json};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
+use tokio::time::{Instant, sleep, timeout};
 
-type Failure = Box<dyn Error + Send + Sync>;
+use self::process::{Failure, Process};
 
 /// A hosted cluster and its node pool, as `HyperShift` writes them.
 const SAMPLE: &str = include_str!("../../../../examples/data/preflight.yaml");
-const CLUSTERS: usize = 1_000;
-/// The time without any change, in which the idle process is measured.
-const IDLE: Duration = Duration::from_secs(30);
+/// The time in which the steady process is measured. It has two probes of each cluster, and one scrape.
+const STEADY: Duration = Duration::from_secs(60);
+/// The time between two comparisons of the members. The whole start, with a comparison and a backup, counts once in this time.
+const ROUND: Duration = Duration::from_secs(10 * 60);
 const CHANGES: u32 = 20;
 
 #[tokio::main]
 async fn main() -> Result<(), Failure> {
-    let env = KubeEnv::builder().start().await?;
-    env.install_crds(&api::crds()).await?;
-    env.create_namespace("clusters").await?;
-    let clusters = objects(&env, "HostedCluster");
-    create(&clusters, &objects(&env, "NodePool")).await?;
-
-    let (memory, begun) = (resident_mib()?, Instant::now());
-    let listener = TcpListener::bind("127.0.0.1:0").await?;
-    let (address, stop) = (listener.local_addr()?.to_string(), CancellationToken::new());
-    let mut runtime = JoinSet::new();
-    runtime.spawn(Runtime::new(env.client()).run(listener, stop.clone()));
-    let last = format!("clusters/prod-{}", CLUSTERS - 1);
-    wait_for(&address, &last).await?;
-    let complete = begun.elapsed();
-    let memory = resident_mib()? - memory;
-    let before = core::worked();
-    sleep(IDLE).await;
-    let idle = 100.0 * core::worked().saturating_sub(before).as_secs_f64() / IDLE.as_secs_f64();
-
-    let mut reactions = Vec::new();
-    for change in 0..CHANGES {
-        let version = format!("4.16.9{change:02}");
-        let mut cluster = clusters.get_status("prod-500").await?;
-        cluster.data["status"]["version"]["history"][0]["version"] = version.as_str().into();
-        clusters.replace_status("prod-500", &PostParams::default(), &cluster).await?;
-        let changed = Instant::now();
-        wait_for(&address, &version).await?;
-        reactions.push(changed.elapsed());
-    }
-    reactions.sort_unstable();
-    let begun = Instant::now();
-    get(&address).await?;
-    let page = begun.elapsed();
-    stop.cancel();
-    runtime.join_all().await;
-
-    let milliseconds = |time: Duration| time.as_secs_f64() * 1_000.0;
+    let count = match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
+        [] => 1_000,
+        [count] => count.parse()?,
+        [serve, store] if serve == "serve" => return process::serve(store).await,
+        _ => return Err("usage: runtime [CLUSTERS]".into()),
+    };
     let mut report = Report::new("runtime");
-    report.rows = vec![
-        Row::plain("memory for 1,000 hosted clusters with a node pool each", "MiB", memory),
-        Row::plain("one core, while nothing changes", "%", idle),
-        Row::plain("from the start to a complete status page", "ms", milliseconds(complete)),
-        Row::plain(
-            "from a change to the status page, median",
-            "ms",
-            milliseconds(reactions[reactions.len() / 2]),
-        ),
-        Row::plain("the status page itself", "ms", milliseconds(page)),
-    ];
+    report.rows = Box::pin(measure(count)).await?;
     println!("{report}");
     println!("written to {}", report.write()?.display());
     Ok(())
+}
+
+async fn measure(count: u32) -> Result<Vec<Row>, Failure> {
+    let env = KubeEnv::builder().with_controller_manager().start().await?;
+    env.install_crds(&api::crds()).await?;
+    env.create_namespace("clusters").await?;
+    let _etcd = HostedEtcd::start(&env, "prod", 3).await?;
+    let clusters = objects(&env, "HostedCluster");
+    create(&clusters, &objects(&env, "NodePool"), count).await?;
+
+    let (store, begun) = (tempfile::tempdir()?, Instant::now());
+    let runtime = Process::start(env.kubeconfig(), store.path()).await?;
+    let starting = async {
+        while settled(&runtime).await? < count {
+            sleep(Duration::from_secs(10)).await;
+        }
+        Ok::<_, Failure>(begun.elapsed())
+    };
+    let started = timeout(ROUND * count.div_ceil(500), starting).await??;
+    let start = runtime.processor_seconds()?;
+    sleep(STEADY).await;
+    runtime.get("/metrics").await?;
+    let steady = 100.0 * (runtime.processor_seconds()? - start) / STEADY.as_secs_f64();
+    let healthy = settled(&runtime).await?;
+    let reaction = reaction(&runtime, &clusters).await?;
+    // Ten times the clusters may cost twelve times as much.
+    let scale = if count > 1_000 { 1.2 * f64::from(count) / 1_000.0 } else { 1.0 };
+    Ok(vec![
+        Row::at_least("clusters that are healthy and backed up", "", healthy.into(), count.into()),
+        Row::within("peak memory", "MiB", runtime.peak_mib()?, 200.0 * scale),
+        Row::plain("one core, for probes and scrapes", "%", steady),
+        Row::within(
+            "one core, with comparisons and backups",
+            "%",
+            steady + 100.0 * start / ROUND.as_secs_f64(),
+            10.0 * scale,
+        ),
+        Row::plain("from the start to the last backup", "s", started.as_secs_f64()),
+        Row::plain("from a change to the status page, median", "ms", reaction.as_secs_f64() * 1e3),
+    ])
+}
+
+/// Counts the clusters with a healthy etcd and a backup.
+async fn settled(runtime: &Process) -> Result<u32, Failure> {
+    let FleetStatus { mut clusters, .. } =
+        serde_json::from_str(&runtime.get("/status.json").await?)?;
+    clusters.retain(|cluster| {
+        cluster.etcd.as_ref().is_some_and(|etcd| etcd.state == ClusterState::Healthy)
+            && cluster.backups.as_ref().is_some_and(|backups| !backups.list.is_empty())
+    });
+    println!("{} clusters are settled, in {:.0} MiB", clusters.len(), runtime.peak_mib()?);
+    Ok(clusters.len().try_into()?)
+}
+
+async fn reaction(runtime: &Process, clusters: &Api<DynamicObject>) -> Result<Duration, Failure> {
+    let mut reactions = Vec::new();
+    for change in 0..CHANGES {
+        let version = format!("4.16.9{change:02}");
+        let mut cluster = clusters.get_status("prod-0").await?;
+        cluster.data["status"]["version"]["history"][0]["version"] = version.as_str().into();
+        clusters.replace_status("prod-0", &PostParams::default(), &cluster).await?;
+        let changed = Instant::now();
+        while !runtime.get("/").await?.contains(&version) {
+            sleep(Duration::from_millis(5)).await;
+        }
+        reactions.push(changed.elapsed());
+    }
+    Ok(hcp_benches::median(reactions))
 }
 
 fn objects(env: &KubeEnv, kind: &str) -> Api<DynamicObject> {
@@ -95,7 +118,11 @@ fn objects(env: &KubeEnv, kind: &str) -> Api<DynamicObject> {
 }
 
 /// Creates copies of the sample.
-async fn create(clusters: &Api<DynamicObject>, pools: &Api<DynamicObject>) -> Result<(), Failure> {
+async fn create(
+    clusters: &Api<DynamicObject>,
+    pools: &Api<DynamicObject>,
+    count: u32,
+) -> Result<(), Failure> {
     let sample: Vec<Value> = serde_saphyr::from_multiple(SAMPLE)?;
     let find = |kind: &str| sample.iter().find(|object| object["kind"] == kind).cloned();
     let (cluster, pool) = (find("HostedCluster"), find("NodePool"));
@@ -109,7 +136,7 @@ async fn create(clusters: &Api<DynamicObject>, pools: &Api<DynamicObject>) -> Re
         api.patch_status(&name, &PatchParams::default(), &Patch::Merge(status)).await?;
         Ok::<_, Failure>(())
     };
-    stream::iter(0..CLUSTERS)
+    stream::iter(0..count)
         .map(|number| {
             let (cluster, mut pool, name) =
                 (cluster.clone(), pool.clone(), format!("prod-{number}"));
@@ -119,28 +146,4 @@ async fn create(clusters: &Api<DynamicObject>, pools: &Api<DynamicObject>) -> Re
         .buffer_unordered(16)
         .try_collect()
         .await
-}
-
-/// Asks for the status page until it has this text.
-async fn wait_for(address: &str, text: &str) -> Result<(), Failure> {
-    while !get(address).await?.contains(text) {
-        sleep(Duration::from_millis(5)).await;
-    }
-    Ok(())
-}
-
-async fn get(address: &str) -> Result<String, Failure> {
-    let mut stream = TcpStream::connect(address).await?;
-    stream.write_all(b"GET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n").await?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await?;
-    Ok(answer)
-}
-
-/// Returns the memory of this process.
-fn resident_mib() -> Result<f64, Failure> {
-    let status = std::fs::read_to_string("/proc/self/status")?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-    let kib = line.and_then(|line| line.split_whitespace().next()).ok_or("no VmRSS")?;
-    Ok(kib.parse::<f64>()? / 1024.0)
 }
