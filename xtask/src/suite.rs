@@ -193,6 +193,7 @@ pub(crate) const PROMETHEUS_2: Suite = Suite {
     stamp: "prometheus-2-built-from",
     programs: &[
         Program { name: "prometheus", ask: &["--version"], package: "" },
+        Program { name: "promtool", ask: &["--version"], package: "" },
     ],
 };
 

@@ -1,5 +1,14 @@
 //! Looks after the hosted clusters of a real kube-apiserver, with real etcd.
 
+mod alerts;
+mod browser;
+mod deploy;
+mod http;
+mod journey;
+mod private_cluster;
+mod sample;
+mod webdriver;
+
 use std::error::Error;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -15,34 +24,12 @@ use hcp_testkit::{Harm, HostedEtcd, KubeEnv, KubeFault, PlayedNodes, eventually,
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 
+use self::deploy::deployed;
+use self::http::{PATIENCE, get, shows};
 use crate::played_operator::{PlayedOperator, Specs, definitions};
-
-const PATIENCE: Duration = Duration::from_secs(180);
-
-async fn get(port: u16, path: &str) -> String {
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
-    let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).await.unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.unwrap();
-    answer
-}
-
-/// Waits until the status page has all these texts.
-async fn shows(port: u16, texts: &[&str]) -> String {
-    let mut page = String::new();
-    let shown = eventually("page", PATIENCE, async || {
-        page = get(port, "/").await;
-        texts.iter().all(|text| page.contains(text)).then_some(())
-    });
-    let shown = shown.await;
-    assert!(shown.is_ok(), "wanted {texts:?}\n{page}");
-    page
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
@@ -72,7 +59,7 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
     let stop = CancellationToken::new();
     let proxy = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
     let rules = directory.path().join("rules.yaml");
-    let runtime = Runtime::new(env.client())
+    let runtime = Runtime::new(deployed(&env, &["repairs", "backups", "pools"]).await)
         .with_etcd_repairs(directory.path().join("etcd"))
         .with_backups(store.clone(), schedule)
         .with_node_pools()
@@ -94,7 +81,7 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
         .run(listener, stop.clone());
 
     let test = async {
-        shows(port, &["task: has panicked", "<td>healthy, 1 may fail<td>now"]).await;
+        shows(port, &["task: has panicked", "<td>healthy, 1 may fail</td><td>now"]).await;
         shows(
             port,
             &["metrics proxy rules: No such file", "NodePool clusters/odd: cannot be read"],
@@ -127,9 +114,11 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
         env.create_namespace("clusters-new").await.unwrap();
         operator("new").create_cluster(&Specs::full(), &[]).await.unwrap();
         let nothing = "node pools: it has no kubeconfig yet";
-        shows(port, &["<td>clusters/new<td>", "StatefulSet clusters-new/etcd", nothing]).await;
+        shows(port, &[">clusters/new</a></td>", "StatefulSet clusters-new/etcd", nothing]).await;
         let metrics = get(port, "/metrics").await;
-        let count = metrics.split("hcp_attention{cluster=\"clusters/new\"} ").nth(1);
+        let count = metrics
+            .split("hcp_attention{cluster=\"clusters/new\",hosted_cluster=\"clusters-new\"} ")
+            .nth(1);
         assert!(count.is_some_and(|count| !count.starts_with('0')), "{metrics}");
         let status = json!({ "status": { "kubeconfig": { "name": "new-admin" } } });
         let (status, ours) = (Patch::Merge(status), PatchParams::default());
@@ -152,7 +141,7 @@ async fn the_page_names_what_cannot_be_read_though_other_objects_change() {
     let env = KubeEnv::builder().start_or_skip().await.unwrap();
     let Some(env) = env else { return };
     env.install_crds(&definitions()).await.unwrap();
-    let (client, _) = faulty_client(&env.client(), |call| match &*call.path {
+    let (client, _) = faulty_client(&deployed(&env, &[]).await, |call| match &*call.path {
         _ if call.query.ends_with("limit=1") => Some(KubeFault::Before(Harm::Hang)),
         path if path.ends_with("/nodepools") => Some(KubeFault::Before(Harm::Status(403))),
         _ => None,
@@ -173,7 +162,7 @@ async fn the_page_names_what_cannot_be_read_though_other_objects_change() {
         let problems = ["node pools: cannot be read", "Kubernetes API: does not answer"];
         shows(
             port,
-            &[&["<td>clusters/prod<td>", "has no ready pod in clusters-prod"], &problems[..]]
+            &[&[">clusters/prod</a></td>", "has no ready pod in clusters-prod"], &problems[..]]
                 .concat(),
         )
         .await;
@@ -194,8 +183,10 @@ async fn all_clusters_share_one_watch_of_the_node_pools() {
     }
     let kubeconfig = env.kubectl().args(["config", "view", "--raw", "--flatten"]).output().unwrap();
     let kubeconfig = String::from_utf8(kubeconfig.stdout).unwrap();
+    // This is the kubeconfig for the published address. It has the only name that the role may read.
+    let admin = "service-network-admin-kubeconfig";
     let secret =
-        json!({ "metadata": { "name": "admin" }, "stringData": { "kubeconfig": kubeconfig } });
+        json!({ "metadata": { "name": admin }, "stringData": { "kubeconfig": kubeconfig } });
     let secret: Secret = serde_json::from_value(secret).unwrap();
     let secrets = Api::<Secret>::namespaced(env.client(), "clusters");
     secrets.create(&PostParams::default(), &secret).await.unwrap();
@@ -203,12 +194,12 @@ async fn all_clusters_share_one_watch_of_the_node_pools() {
     let operator = PlayedOperator::new(env.client(), "clusters", "prod", now);
     operator.create_cluster(&Specs::full(), &["workers"]).await.unwrap();
     let ours = PatchParams::default();
-    let status = Patch::Merge(json!({ "status": { "kubeconfig": { "name": "admin" } } }));
+    let status = Patch::Merge(json!({ "status": { "kubeconfig": { "name": admin } } }));
     operator.api("HostedCluster").patch_status("prod", &ours, &status).await.unwrap();
 
     let own_watches = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&own_watches);
-    let (client, _) = faulty_client(&env.client(), move |call| {
+    let (client, _) = faulty_client(&deployed(&env, &["pools"]).await, move |call| {
         let is_own = call.path.ends_with("/namespaces/clusters/nodepools");
         counted.fetch_add(usize::from(is_own), Ordering::SeqCst);
         call.path.ends_with("/mute/status").then_some(KubeFault::Before(Harm::Status(403)))

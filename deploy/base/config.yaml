@@ -1,0 +1,2 @@
+listen: 0.0.0.0:8080
+etcd: {access: direct}

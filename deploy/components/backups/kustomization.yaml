@@ -1,0 +1,17 @@
+# Adds scratch space for backups, and credentials from the Secret hcp-store. The base can already read etcd.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources: [rbac.yaml]
+patches:
+  - patch: |
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata: {name: hcp, namespace: hcp}
+      spec:
+        template:
+          spec:
+            containers:
+              - name: hcp
+                envFrom: [{secretRef: {name: hcp-store, optional: true}}]
+                volumeMounts: [{name: scratch, mountPath: /tmp}]
+            volumes: [{name: scratch, emptyDir: {}}]

@@ -1,0 +1,17 @@
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: hcp-whole-backups}
+rules:
+  - {apiGroups: [""], resources: [namespaces], verbs: [get]}
+  - {apiGroups: [""], resources: [secrets, configmaps, services, serviceaccounts, pods], verbs: [get, list]}
+  - {apiGroups: [apps], resources: [deployments, statefulsets], verbs: [get, list]}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [hcp-runbook], verbs: [get]}
+  - {apiGroups: [hypershift.openshift.io], resources: [hostedclusters, hostedcontrolplanes, nodepools], verbs: [get, list]}
+  - {apiGroups: [cluster.x-k8s.io, infrastructure.cluster.x-k8s.io, capi-provider.agent-install.openshift.io], resources: ["*"], verbs: [get, list]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: hcp-whole-backups}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: hcp-whole-backups}
+subjects:
+  - {kind: ServiceAccount, name: hcp, namespace: hcp}

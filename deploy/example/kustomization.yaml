@@ -1,0 +1,14 @@
+# Copy this folder, and remove what you do not need. A component gives permissions; config.yaml chooses the clusters.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: hcp
+resources: [../base]
+components:
+  - ../components/monitoring
+  - ../components/repairs
+  - ../components/backups
+  - ../components/pools
+images:
+  - {name: localhost/hcpctl, newName: registry.example.com/hcpctl, newTag: latest}
+configMapGenerator:
+  - {name: hcp, behavior: replace, files: [config.yaml]}

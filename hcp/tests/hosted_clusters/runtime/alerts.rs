@@ -1,0 +1,105 @@
+//! Checks the alerts of `deploy/` with `promtool test rules`.
+
+use std::process::Command;
+
+use hcp::runtime::Reason;
+use serde_json::{Value, json};
+
+use super::deploy::run;
+
+const RULES: &str = include_str!("../../../../deploy/components/monitoring/alerts.yaml");
+
+/// The problems that last, as `CLUSTER:REASON`, and all alerts that they give.
+const CASES: &[(&str, &str)] = &[
+    ("", ""),
+    (
+        ":api-down :watch-stale :task-failed a:backup-missing b:etcd-blocked",
+        ":HcpManagementApiDown",
+    ),
+    (":api-down a:etcd-down", ":HcpManagementApiDown a:HcpEtcdDown"),
+    (":watch-stale", ":HcpDataStale"),
+    (":operator-down a:etcd-degraded", ":HcpDataStale a:HcpEtcdDegraded"),
+    (":task-failed :invalid-object", ":HcpTaskFailing"),
+    (
+        "a:etcd-down a:unavailable a:condition a:backup-failed a:etcd-blocked b:backup-failed",
+        "a:HcpEtcdDown b:HcpBackupFailing",
+    ),
+    ("a:unavailable a:rollout a:node-pool", "a:HcpClusterUnavailable"),
+    ("a:etcd-degraded a:etcd-blocked", "a:HcpEtcdDegraded"),
+    ("a:etcd-blocked b:etcd-unknown b:backup-failed", "a:HcpEtcdUnguarded b:HcpEtcdUnguarded"),
+    ("a:backup-missing b:backup-incomplete", "a:HcpBackupFailing b:HcpBackupIncomplete"),
+    ("a:paused a:operator-down a:backup-failed a:etcd-blocked", "a:HcpClusterPaused"),
+    ("a:rollout b:node-pool", "a:HcpClusterNeedsAttention b:HcpClusterNeedsAttention"),
+    ("a:condition b:operator-down", "a:HcpClusterNeedsAttention b:HcpClusterNeedsAttention"),
+    ("a:slow-deletion b:task-failed", "a:HcpClusterNeedsAttention b:HcpClusterNeedsAttention"),
+];
+
+fn pairs(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.split_whitespace().map(|pair| pair.split_once(':').unwrap())
+}
+
+/// Returns the series of one replica.
+fn series(pod: &str, problems: &str) -> Vec<Value> {
+    let is_stale = pairs(problems)
+        .any(|pair| matches!(pair, ("", "api-down" | "watch-stale" | "operator-down")));
+    let stale = json!({ "series": format!("hcp_stale{{pod='{pod}'}}"), "values": format!("{}+0x70", u8::from(is_stale)) });
+    let problems = pairs(problems).map(|(cluster, reason)| {
+        let reason: Reason = serde_json::from_value(reason.into()).unwrap();
+        let labels = format!(
+            "pod='{pod}', cluster='{cluster}', hosted_cluster='{cluster}', reason='{reason}'"
+        );
+        json!({ "series": format!("hcp_problems{{{labels}}}"), "values": "1+0x70" })
+    });
+    problems.chain([stale]).collect()
+}
+
+/// Expects no alert after a minute, and exactly these after an hour.
+fn case(series: &[Value], alerts: &str) -> Value {
+    let samples = pairs(alerts).map(|(cluster, alert)| {
+        let cluster =
+            if cluster.is_empty() { String::new() } else { format!(", cluster='{cluster}'") };
+        json!({ "labels": format!("{{alertname='{alert}'{cluster}}}"), "value": 1 })
+    });
+    let firing = "count by (alertname, cluster) (ALERTS{alertstate='firing'})";
+    json!({ "interval": "1m", "input_series": series, "promql_expr_test": [
+        { "expr": firing, "eval_time": "1m", "exp_samples": [] },
+        { "expr": firing, "eval_time": "65m", "exp_samples": samples.collect::<Vec<_>>() },
+    ] })
+}
+
+#[test]
+fn one_cause_gives_one_alert_with_two_replicas() {
+    let promtool = match hcp_testkit::find_asset("promtool", |_| Ok(())) {
+        Err(_) if !hcp_testkit::is_full_run() => {
+            return hcp_testkit::leave_out("promtool is missing");
+        }
+        found => found.unwrap(),
+    };
+    let cases = CASES.iter().map(|(problems, alerts)| {
+        case(&["x", "y"].map(|pod| series(pod, problems)).concat(), alerts)
+    });
+    let cases: Vec<_> = cases.chain([case(&[], ":HcpDown")]).collect();
+    let (rules, directory) =
+        (serde_saphyr::from_str::<Value>(RULES).unwrap(), tempfile::tempdir().unwrap());
+    for (name, content) in [
+        ("rules.json", &rules["spec"]),
+        ("tests.json", &json!({ "rule_files": ["rules.json"], "tests": cases })),
+    ] {
+        std::fs::write(directory.path().join(name), content.to_string()).unwrap();
+    }
+    run(Command::new(promtool).args(["test", "rules", "tests.json"]).current_dir(&directory));
+}
+
+#[test]
+fn each_alert_links_to_its_section_of_the_manual() {
+    let manual = include_str!("../../../../docs/ALERTS.md");
+    let rules: Value = serde_saphyr::from_str(RULES).unwrap();
+    for rule in rules["spec"]["groups"][0]["rules"].as_array().unwrap() {
+        let name = rule["alert"].as_str().unwrap();
+        assert!(manual.contains(&format!("\n## {name}\n")), "{name}");
+        assert_eq!(
+            rule["annotations"]["runbook_url"],
+            format!("docs/ALERTS.md#{}", name.to_lowercase())
+        );
+    }
+}

@@ -1,0 +1,112 @@
+//! Uses the status page in a real browser. The pictures in `docs/` are copies of those that this test leaves in `target/tmp`.
+
+use hcp::etcd::{Clock as _, SystemClock};
+use hcp::runtime::{Config, Runtime};
+use hcp_core::jiff::SignedDuration;
+use serde_json::{Value, json};
+
+use super::deploy::{deployed, kubectl};
+use super::http::Served;
+use super::sample;
+use super::webdriver::Browser;
+
+/// Lets the pool `NAME-workers` be in an upgrade for so long: five of twelve nodes are new, and one is missing.
+fn upgrading(minutes: i64) -> impl Fn(&mut Value) {
+    move |pool| {
+        if !pool["metadata"]["name"].as_str().unwrap().ends_with("-workers") {
+            return;
+        }
+        pool["spec"]["replicas"] = 12.into();
+        let nodes = [("4.16.11", 6, 0), ("4.16.20", 5, 1)].map(|(version, ready, unready)| {
+            json!({ "ocpVersion": version, "kubeletVersion": "v1.29.8", "readyNodeCount": ready, "unreadyNodeCount": unready })
+        });
+        let status = &mut pool["status"];
+        status["replicas"] = 11.into();
+        status["version"] = "4.16.11".into();
+        status["nodesInfo"] = json!({ "nodeVersions": nodes });
+        for condition in status["conditions"].as_array_mut().unwrap() {
+            let (status, reason, message) = match condition["type"].as_str().unwrap() {
+                "UpdatingVersion" => {
+                    ("True", "AsExpected", "Updating version in progress. Target version: 4.16.20")
+                }
+                "AllNodesHealthy" => {
+                    ("False", "NodeConditionsFailed", "1 of 12 machines are not healthy")
+                }
+                _ => continue,
+            };
+            let since = format!("{:.0}", SystemClock.now() - SignedDuration::from_mins(minutes));
+            *condition = json!({
+                "type": condition["type"], "status": status, "reason": reason, "message": message, "observedGeneration": 1, "lastTransitionTime": since,
+            });
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_person_finds_the_failed_member_and_the_next_command() {
+    let Some(env) = crate::in_full_run(sample::management()).await else { return };
+    let prod = sample::cluster(&env, "prod", 3, upgrading(5)).await;
+    let mut others = vec![sample::cluster(&env, "shop", 3, upgrading(26 * 60)).await];
+    for (name, members) in [("billing", 3), ("dev", 1), ("test", 1)] {
+        others.push(sample::cluster(&env, name, members, |_| ()).await);
+    }
+    let store = tempfile::tempdir().unwrap();
+    let config = json!({ "etcd": { "access": "direct", "interval": "3s" }, "store": { "url": store.path() }, "backups": [{ "selector": {} }] });
+    let runtime = Runtime::from_config(
+        deployed(&env, &["backups"]).await,
+        &Config::from_yaml(&config.to_string()).unwrap(),
+    );
+    let (served, browser) = (Served::start(runtime.unwrap()).await, Browser::start().await);
+    browser.post("/url", json!({ "url": format!("http://127.0.0.1:{}/", served.port) })).await;
+    browser
+        .shows(".tile", &["5 all clusters", "0 critical", "1 warning", "0 unknown", "4 ok"])
+        .await;
+
+    // The page refreshes itself.
+    prod.corrupt_database("etcd-2").await.unwrap();
+    browser
+        .shows(".problem code", &["hcpctl etcd repair clusters/prod", "hcpctl dump clusters/shop"])
+        .await;
+    browser.screenshot("status.png", 1200).await;
+    browser.click(".tile.warning").await;
+    browser.shows("td a", &["clusters/prod", "clusters/shop"]).await;
+    browser.evaluate("document.getElementById('filter').focus()").await;
+    browser.devtools("Input.insertText", json!({ "text": "ETCD-2 clusters/" })).await;
+    browser.shows("td a", &["clusters/prod"]).await;
+    assert_eq!(browser.evaluate("document.activeElement.id").await, "filter");
+    browser.click("td a").await;
+    browser
+        .shows(".legend span", &["3 up to date", "5 up to date", "6 to update", "1 not in service"])
+        .await;
+    browser.screenshot("status-cluster.png", 1200).await;
+    let linked =
+        "fetch(document.querySelector('a[href$=json]').href).then(answer => answer.json())";
+    assert_eq!(
+        browser.evaluate(linked).await["clusters"][0]["actions"][0]["reason"],
+        "BackupTaken"
+    );
+
+    // Markup in an object stays text.
+    let changes = [("status", "False"), ("message", "<u>down</u>")]
+        .map(|(field, value)| json!({ "op": "replace", "path": format!("/status/conditions/7/{field}"), "value": value }));
+    kubectl(
+        &env,
+        &format!(
+            "-n clusters patch hostedcluster prod --subresource=status --type=json -p {}",
+            json!(changes)
+        ),
+    );
+    browser.click("#refresh").await;
+    browser.shows(".problem.critical p", &["Available is False (AsExpected): <u>down</u>"]).await;
+    assert_eq!(browser.post("/se/log", json!({ "type": "browser" })).await, json!([]));
+
+    let dark = json!({ "features": [{ "name": "prefers-color-scheme", "value": "dark" }] });
+    browser.devtools("Emulation.setEmulatedMedia", dark).await;
+    let colour = "getComputedStyle(document.querySelector('.badge.ok')).color";
+    let green = browser.evaluate(colour).await;
+    served.stop().await;
+    browser.shows(".banner", &["Stale data. This page cannot be refreshed."]).await;
+    assert_ne!(browser.evaluate(colour).await, green);
+    browser.screenshot("status-phone.png", 390).await;
+    assert_eq!(browser.evaluate("document.documentElement.scrollWidth").await, 390);
+}

@@ -1,0 +1,137 @@
+//! A careful start, under the roles of `deploy/`: watch first, and then allow changes by a label.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use hcp::etcd::ClusterState;
+use hcp::etcd::kube::Access;
+use hcp::runtime::{Config, Reason, Runtime, Severity, StatusError, StatusQuery};
+use hcp_testkit::{Harm, KubeFault, eventually, faulty_client};
+use serde_json::json;
+
+use super::deploy::{deployed, kubectl, mounted_config};
+use super::http::{PATIENCE, Served, get};
+use super::sample;
+use crate::in_full_run;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_base_sees_a_destroyed_member_and_makes_no_write() {
+    let Some(env) = sample::management().await else { return };
+    let etcd = sample::cluster(&env, "prod", 3, |_| ()).await;
+    let (client, writes) = faulty_client(&deployed(&env, &[]).await, |call| {
+        call.write.map(|_| KubeFault::Before(Harm::Status(403)))
+    });
+    let mut config = mounted_config(&env);
+    config.etcd.interval = Duration::from_secs(1);
+    let served = Served::start(Runtime::from_config(client.clone(), &config).unwrap()).await;
+    let page = served.until(|prod| prod.severity == Severity::Ok).await;
+
+    let mut query = StatusQuery::default();
+    (query.name, query.etcd) = (Some("prod".to_owned()), Some(Access::Direct));
+    let once = query.read(&client).await.unwrap();
+    assert_eq!(once.to_string(), page.to_string());
+    assert!(once.clusters[0].to_string().contains("healthy, leader"), "{once}");
+    query.selector = Some("tier=gold".to_owned());
+    assert!(matches!(query.read(&client).await, Err(StatusError::NotFound { .. })));
+    assert!(query.read(&env.client_for("nobody", &[]).unwrap()).await.unwrap_err().is_forbidden());
+
+    etcd.destroy_volume("etcd-2").await.unwrap();
+    served
+        .until(|prod| prod.problems.iter().any(|problem| problem.reason == Reason::EtcdDegraded))
+        .await;
+    let series = r#"hcp_problems{cluster="clusters/prod",hosted_cluster="clusters-prod",reason="etcd-degraded",severity="warning"} 1"#;
+    assert!(get(served.port, "/metrics").await.contains(series));
+    served.stop().await;
+    assert_eq!(writes.struck(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_label_turns_advice_into_a_repair_and_both_replicas_show_the_actions() {
+    let Some(env) = in_full_run(sample::management()).await else { return };
+    let etcd = sample::cluster(&env, "prod", 3, |_| ()).await;
+    let client = deployed(&env, &["repairs", "backups"]).await;
+    let (directory, selector) =
+        (tempfile::tempdir().unwrap(), json!({ "matchLabels": { "care": "yes" } }));
+    let start = async |replica| {
+        let config = json!({
+            "etcd": { "access": "direct", "interval": "1s", "keep_volumes": true },
+            "directory": directory.path().join(replica), "store": { "url": directory.path().join("store"), "compression": true },
+            "repairs": [{ "selector": selector, "interval": "1s", "replace_after": "20s" }], "backups": [{ "selector": selector, "schedule": "every 8000h" }],
+        });
+        Served::start(
+            Runtime::from_config(client.clone(), &Config::from_yaml(&config.to_string()).unwrap())
+                .unwrap(),
+        )
+        .await
+    };
+    let replicas = [start("a").await, start("b").await];
+    replicas[0].until(|prod| prod.severity == Severity::Ok).await;
+    etcd.corrupt_database("etcd-2").await.unwrap();
+    let repair = Some("hcpctl etcd repair clusters/prod".to_owned());
+    let advice = replicas[0]
+        .until(|prod| prod.problems.iter().any(|problem| problem.command == repair))
+        .await;
+    println!("{advice}\n{}", advice.clusters[0]);
+    assert_eq!(kubectl(&env, "-n clusters-prod get leases -o name"), "");
+
+    kubectl(&env, "-n clusters label hostedcluster prod care=yes");
+    for replica in &replicas {
+        let fleet = replica.until(|prod| {
+            let count =
+                |reason| prod.actions.iter().filter(|action| action.reason == reason).count();
+            let is_healthy =
+                prod.etcd.as_ref().is_some_and(|etcd| etcd.state == ClusterState::Healthy);
+            is_healthy && count("EtcdMemberReplacing") > 1 && count("BackupTaken") == 1
+        });
+        assert_eq!(fleet.await.problems, []);
+    }
+    assert!(kubectl(&env, "-n clusters describe hostedcluster prod").contains("replace etcd-2: "));
+
+    kubectl(&env, "-n clusters label hostedcluster prod care-");
+    for replica in replicas {
+        replica
+            .until(|prod| {
+                prod.severity == Severity::Ok
+                    && prod.backups.is_none()
+                    && prod.etcd.as_ref().is_some_and(|etcd| !etcd.repairs)
+            })
+            .await;
+        assert!(!get(replica.port, "/metrics").await.contains("hcp_etcd_backup_size_bytes{"));
+        replica.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_frozen_api_server_is_one_problem_and_blocks_no_healthy_cluster() {
+    let Some(env) = in_full_run(sample::management()).await else { return };
+    let _etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
+    let is_frozen = Arc::new(AtomicBool::new(false));
+    let switch = Arc::clone(&is_frozen);
+    let (client, _) = faulty_client(&deployed(&env, &["repairs"]).await, move |_| {
+        is_frozen.load(Ordering::SeqCst).then_some(KubeFault::Before(Harm::Hang))
+    });
+    let directory = tempfile::tempdir().unwrap();
+    let served = Served::start(Runtime::new(client).with_etcd_repairs(directory.path())).await;
+    served.until(|prod| prod.severity == Severity::Ok).await;
+    switch.store(true, Ordering::SeqCst);
+    served.until(|prod| prod.severity == Severity::Unknown).await;
+    let failures = |metrics: &str| {
+        metrics.lines().find(|line| line.starts_with("hcp_etcd_problems_total")).unwrap().to_owned()
+    };
+    let before = failures(&get(served.port, "/metrics").await);
+    let has_failed = async || {
+        Some(get(served.port, "/metrics").await).filter(|metrics| failures(metrics) != before)
+    };
+    let metrics = eventually("a failed turn", PATIENCE, has_failed).await.unwrap();
+    for expected in [
+        "hcp_stale 1",
+        r#"reason="api-down""#,
+        r#"hcp_etcd_blocked{hosted_cluster="clusters-prod"} 0"#,
+    ] {
+        assert!(metrics.contains(expected), "{expected}\n{metrics}");
+    }
+    assert!(!metrics.contains(r#"hcp_problems{cluster="clusters/prod""#), "{metrics}");
+    switch.store(false, Ordering::SeqCst);
+    served.until(|prod| prod.severity == Severity::Ok).await;
+}

@@ -1,0 +1,58 @@
+//! Healthy hosted clusters with real etcd.
+
+use hcp_testkit::{HostedEtcd, KubeEnv};
+use kube::api::{Api, DynamicObject, Patch, PatchParams, PostParams};
+use serde_json::{Value, json};
+
+use super::deploy::kubectl;
+use crate::played_operator::{definitions, resource};
+
+const SAMPLE: &str = include_str!("../../../../examples/data/preflight.yaml");
+
+/// Starts a management cluster whose HyperShift operator reports a ready pod.
+pub(super) async fn management() -> Option<KubeEnv> {
+    let env = KubeEnv::builder().with_controller_manager().start_or_skip().await.unwrap()?;
+    env.install_crds(&definitions()).await.unwrap();
+    for name in ["clusters", "hypershift"] {
+        env.create_namespace(name).await.unwrap();
+    }
+    kubectl(&env, "-n hypershift create deployment operator --image=a");
+    let pod =
+        async || kubectl(&env, "-n hypershift get pods -o name").lines().next().map(str::to_owned);
+    let pod = hcp_testkit::eventually("its pod", super::http::PATIENCE, pod).await.unwrap();
+    let ready = json!({ "status": { "conditions": [{ "type": "Ready", "status": "True" }] } });
+    kubectl(&env, &format!("-n hypershift patch {pod} --subresource=status -p {ready}"));
+    Some(env)
+}
+
+/// Creates `clusters/NAME` with the pools `NAME-workers` and `NAME-metal`. `change` gets each object before.
+pub(super) async fn cluster(
+    env: &KubeEnv,
+    name: &str,
+    members: usize,
+    change: impl Fn(&mut Value),
+) -> HostedEtcd {
+    let text = SAMPLE
+        .replace(": prod", &format!(": {name}"))
+        .replace("observedGeneration: 4", "observedGeneration: 1");
+    let text = text
+        .replace("observedGeneration: 2", "observedGeneration: 1")
+        .replace("availableUpdates: null", "availableUpdates: []");
+    for mut object in serde_saphyr::from_multiple::<Value>(&text).unwrap().drain(1..4) {
+        change(&mut object);
+        let api = Api::<DynamicObject>::namespaced_with(
+            env.client(),
+            "clusters",
+            &resource(object["kind"].as_str().unwrap()),
+        );
+        let status = Patch::Merge(json!({ "status": object["status"] }));
+        let created = api
+            .create(&PostParams::default(), &serde_json::from_value(object).unwrap())
+            .await
+            .unwrap();
+        api.patch_status(&created.metadata.name.unwrap(), &PatchParams::default(), &status)
+            .await
+            .unwrap();
+    }
+    Box::pin(HostedEtcd::start(env, name, members)).await.unwrap()
+}

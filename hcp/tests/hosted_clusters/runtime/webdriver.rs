@@ -1,0 +1,112 @@
+//! Drives a real Chromium. It needs `chromedriver` on `PATH`, and can resolve no name.
+
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use hcp_testkit::{eventually, find_asset};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use tokio::net::{TcpListener, TcpStream};
+
+use super::http::PATIENCE;
+
+pub(super) struct Browser {
+    driver: Child,
+    http: kube::Client,
+    session: String,
+    profile: TempDir,
+}
+
+impl Browser {
+    pub(super) async fn start() -> Self {
+        let address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+        let mut driver = Command::new(find_asset("chromedriver", |_| Ok(())).unwrap());
+        let mut browser = Self {
+            driver: driver
+                .arg(format!("--port={}", address.port()))
+                .stdout(Stdio::null())
+                .spawn()
+                .unwrap(),
+            http: kube::Config::new(format!("http://{address}").parse().unwrap())
+                .try_into()
+                .unwrap(),
+            session: "/session".to_owned(),
+            profile: tempfile::tempdir().unwrap(),
+        };
+        eventually("chromedriver", PATIENCE, async || TcpStream::connect(address).await.ok())
+            .await
+            .unwrap();
+        let profile = format!("--user-data-dir={}", browser.profile.path().display());
+        // With a pipe, the browser ends when its driver does.
+        let flags = "--headless --remote-debugging-pipe --disable-gpu --disable-quic --no-first-run --no-proxy-server --hide-scrollbars \
+                     --disable-background-networking --disable-component-update --disable-sync";
+        let mut args: Vec<_> = flags
+            .split(' ')
+            .chain([&profile, "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"])
+            .collect();
+        let is_root = browser.profile.path().metadata().unwrap().uid() == 0;
+        args.extend(is_root.then_some("--no-sandbox"));
+        let wanted = json!({ "goog:chromeOptions": { "args": args }, "goog:loggingPrefs": { "browser": "WARNING" } });
+        let session = browser.post("", json!({ "capabilities": { "alwaysMatch": wanted } })).await;
+        browser.session = format!("/session/{}", session["sessionId"].as_str().unwrap());
+        browser
+    }
+
+    pub(super) async fn post(&self, path: &str, body: Value) -> Value {
+        let request = http::Request::post(format!("{}{path}", self.session))
+            .body(body.to_string().into_bytes());
+        self.http.request::<Value>(request.unwrap()).await.unwrap()["value"].take()
+    }
+
+    pub(super) async fn evaluate(&self, expression: &str) -> Value {
+        self.post("/execute/sync", json!({ "script": format!("return {expression}"), "args": [] }))
+            .await
+    }
+
+    pub(super) async fn devtools(&self, command: &str, parameters: Value) -> Value {
+        self.post("/goog/cdp/execute", json!({ "cmd": command, "params": parameters })).await
+    }
+
+    /// Waits until the visible elements of a selector have exactly these texts.
+    pub(super) async fn shows(&self, selector: &str, texts: &[&str]) {
+        let all = format!(
+            "[...document.querySelectorAll({selector:?})].filter(e => e.checkVisibility()).map(e => e.textContent.trim())"
+        );
+        let mut seen = Value::Null;
+        let shown = eventually(selector, PATIENCE, async || {
+            seen = self.evaluate(&all).await;
+            (seen == json!(texts)).then_some(())
+        });
+        let shown = shown.await;
+        assert!(
+            shown.is_ok(),
+            "{selector}: {seen}\n{}",
+            self.evaluate("document.body.innerText").await
+        );
+    }
+
+    pub(super) async fn click(&self, selector: &str) {
+        self.evaluate(&format!("document.querySelector({selector:?}).click()")).await;
+    }
+
+    /// Sets the width of the window, and saves a picture of the whole page in `target/tmp`.
+    pub(super) async fn screenshot(&self, name: &str, width: u32) {
+        let resize = async |height: Value| {
+            let size = json!({ "width": width, "height": height, "deviceScaleFactor": 1.5, "mobile": false });
+            self.devtools("Emulation.setDeviceMetricsOverride", size).await
+        };
+        resize(300.into()).await;
+        resize(self.evaluate("document.documentElement.scrollHeight").await).await;
+        let picture = self.devtools("Page.captureScreenshot", json!({})).await;
+        let picture = BASE64_STANDARD.decode(picture["data"].as_str().unwrap()).unwrap();
+        std::fs::write(Path::new(env!("CARGO_TARGET_TMPDIR")).join(name), picture).unwrap();
+    }
+}
+
+impl Drop for Browser {
+    fn drop(&mut self) {
+        let _ = self.driver.kill().and_then(|()| self.driver.wait());
+    }
+}
