@@ -167,7 +167,7 @@ impl<R: Rule> Finding<R> {
             object: Printable(&self.object).to_string(),
             path: self.path.clone(),
             message: Printable(&self.rule.to_string()).to_string(),
-            remedy: self.rule.remedy(),
+            remedy: Printable(&self.rule.remedy()).to_string().into(),
         }
     }
 }
@@ -316,6 +316,7 @@ mod tests {
 
     #[test]
     fn a_text_from_an_object_stays_on_its_line() {
+        assert_eq!(Printable("<a>&\0").to_xml(), r"&lt;a&gt;&amp;\u{0}");
         let forged = Printable("a\n\u{1b}[32mb: allowed\u{202e}\té");
         assert_eq!(forged.to_string(), r"a\n\u{1b}[32mb: allowed\u{202e}\té");
     }

@@ -12,6 +12,13 @@ impl<'a> Printable<'a> {
     pub const fn new(text: &'a str) -> Self {
         Self(text)
     }
+
+    /// Returns the text as the content of an element in XML or SVG.
+    #[must_use]
+    pub fn to_xml(self) -> String {
+        let text = self.to_string().replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}");
+        text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+    }
 }
 
 impl fmt::Display for Printable<'_> {
@@ -31,7 +38,6 @@ pub(crate) fn is_special(char: char) -> bool {
 }
 
 /// Removes the value from a message of serde, such as `invalid type: string "hunter2", expected a map`.
-#[cfg(feature = "yaml")]
 pub(crate) fn without_value(message: &str) -> String {
     let starts = ["invalid type: ", "invalid value: ", "unknown variant "];
     match message.rsplit_once(", expected ") {

@@ -49,9 +49,7 @@ fn forbid_null_numbers(schema: &mut JSONSchemaProps) {
 /// Returns an error if a definition cannot be written. The definitions of [`crds`] have no error.
 #[cfg(feature = "yaml")]
 pub fn crd_to_yaml(crd: &CustomResourceDefinition) -> Result<String, CrdError> {
-    let options = serde_saphyr::ser_options! { prefer_block_scalars: false };
-    serde_saphyr::to_string_with_options(crd, options)
-        .map_err(|error| CrdError { cause: error.to_string() })
+    crate::yaml::to_string(crd).map_err(|error| CrdError { cause: error.to_string() })
 }
 
 /// A definition that cannot be written as YAML.

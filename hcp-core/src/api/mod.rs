@@ -21,7 +21,10 @@ mod node_pool_status;
 pub mod patch;
 mod platform;
 pub mod read;
+#[cfg(feature = "yaml")]
+mod read_input;
 mod read_rule;
+mod read_value;
 mod reference;
 mod release;
 mod schema;

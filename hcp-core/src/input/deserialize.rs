@@ -76,16 +76,6 @@ impl<'a> Deserializer<'a> for Reader<'a> {
         self.deserialize_str(visitor)
     }
 
-    /// Accepts a number in quotes, because JSON has no other way to write it as a key.
-    fn deserialize_u32<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Mistake> {
-        if let Content::Text(text) = &self.0.content
-            && let Ok(number) = text.parse()
-        {
-            return visitor.visit_u32(number);
-        }
-        self.deserialize_any(visitor)
-    }
-
     /// Null is an empty list, as in Go.
     fn deserialize_seq<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Mistake> {
         if self.0.is_null() {
@@ -140,7 +130,40 @@ impl<'a> Deserializer<'a> for Reader<'a> {
 
     serde::forward_to_deserialize_any! {
         <V: Visitor<'a>>
-        bool i8 i16 i32 i64 i128 u8 u16 u64 u128 f32 f64 char bytes byte_buf unit unit_struct tuple tuple_struct
+        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char bytes byte_buf unit unit_struct tuple tuple_struct
+    }
+}
+
+/// A key that is a number for types that need one, and a text for all others.
+struct NumberKey<'a>(&'a str, u64);
+
+impl<'a> Deserializer<'a> for NumberKey<'a> {
+    type Error = Mistake;
+
+    fn deserialize_any<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Mistake> {
+        visitor.visit_borrowed_str(self.0)
+    }
+
+    fn deserialize_u32<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Mistake> {
+        visitor.visit_u64(self.1)
+    }
+
+    fn deserialize_u64<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Mistake> {
+        visitor.visit_u64(self.1)
+    }
+
+    fn deserialize_newtype_struct<V: Visitor<'a>>(
+        self,
+        _: &str,
+        visitor: V,
+    ) -> Result<V::Value, Mistake> {
+        visitor.visit_newtype_struct(self)
+    }
+
+    serde::forward_to_deserialize_any! {
+        <V: Visitor<'a>>
+        bool i8 i16 i32 i64 i128 u8 u16 u128 f32 f64 char str string bytes byte_buf option unit unit_struct seq tuple
+        tuple_struct map struct enum identifier ignored_any
     }
 }
 
@@ -171,6 +194,12 @@ impl<'a> MapAccess<'a> for Entries<'a> {
         seed: S,
     ) -> Result<Option<S::Value>, Mistake> {
         let Some((key, _)) = self.0.first() else { return Ok(None) };
+        // JSON has to put a number in quotes to use it as a key.
+        if let Content::Text(text) = &key.content
+            && let Ok(number) = text.parse()
+        {
+            return seed.deserialize(NumberKey(text, number)).map(Some).map_err(below(key));
+        }
         seed.deserialize(Reader(key)).map(Some).map_err(below(key))
     }
 

@@ -49,6 +49,26 @@ impl Document {
         self.part(start).place()
     }
 
+    /// Returns the place of a line of this text, counted from 1. Only a block (`|`) has lines of its own in the file.
+    #[must_use]
+    pub fn place_of_line(&self, line: usize) -> Place {
+        let place = self.place();
+        Place {
+            line: self.lines_before_block().map_or(place.line, |before| before + line),
+            ..place
+        }
+    }
+
+    /// Returns kind, namespace and name, as in `NodePool clusters/workers`.
+    #[must_use]
+    pub fn object_name(&self) -> String {
+        let name = self.text_at("metadata.name").unwrap_or("without a name");
+        match self.text_at("metadata.namespace") {
+            Some(namespace) => format!("{} {namespace}/{name}", self.kind()),
+            None => format!("{} {name}", self.kind()),
+        }
+    }
+
     /// Returns the field `kind`, or an empty text.
     #[must_use]
     pub fn kind(&self) -> &str {
@@ -137,7 +157,7 @@ impl Document {
         })
     }
 
-    /// Returns an error for each key, at any depth, that repeats an earlier key of its map.
+    /// Returns an error for each of the first 100 keys, at any depth, that repeat an earlier key of their map.
     #[must_use]
     pub fn repeated_keys(&self) -> Vec<InputError> {
         let mut found = Vec::new();
@@ -208,7 +228,7 @@ impl Document {
         if node.scalar().is_some() {
             return;
         }
-        found.extend(node.repeated().map(|key| InputError {
+        found.extend(node.repeated().take(100 - found.len()).map(|key| InputError {
             place: self.part(key).place(),
             path: path().field(key.key()),
             rule: InputRule::RepeatedKey { key: key.key().to_owned() },

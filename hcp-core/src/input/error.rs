@@ -75,6 +75,11 @@ crate::rules! {
         } = "nothing-found", "there is no {what}", "check the path, or the command that wrote the input";
         /// Only one document can be used.
         SecondDocument = "second-document", "a second document begins here", "keep only one";
+        /// Settings are in a place where nothing reads them.
+        Misplaced {
+            /// The right place.
+            belongs: &'static str,
+        } = "misplaced", "the API server drops this key", "move the settings to {belongs}";
         /// A value does not fit its type.
         Value {
             /// A description of the problem.
@@ -123,7 +128,9 @@ impl fmt::Display for InputError {
         if self.place.column > 0 {
             write!(f, ", column {}", self.place.column)?;
         }
-        if matches!(self.rule, InputRule::Value { .. }) && !self.path.steps().is_empty() {
+        if matches!(self.rule, InputRule::Value { .. } | InputRule::Misplaced { .. })
+            && !self.path.steps().is_empty()
+        {
             write!(f, ": {}", self.path)?;
         }
         write!(f, ": {}; {}", Printable::new(&self.rule.to_string()), self.rule.remedy())

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::types::{IdentityProvider, IdentityProviderType, OAuthSpec};
 
 /// The content of the condition `ValidIDPConfiguration` of a `HostedCluster`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 #[non_exhaustive]
 pub struct IdpCondition {
     /// One error for each provider that `HyperShift` drops.

@@ -2,9 +2,11 @@
 
 use serde_json::{Map, Value};
 
+use super::namespaces::Namespaces;
 use super::references::References;
 use super::types::OAuthSpec;
 use crate::path::JsonPath;
+use crate::printable::without_value;
 
 /// An object with an OAuth configuration.
 #[derive(Clone, Debug, PartialEq)]
@@ -48,18 +50,26 @@ pub enum OAuthDocumentError {
 impl OAuthDocument {
     /// Reads objects, and the items of lists. Keeps only the names and keys of Secrets and ConfigMaps. Ignores objects of other kinds.
     ///
+    /// Each document gets a copy of the references of its namespace. For a fleet, use `check_input`.
+    ///
     /// # Errors
     ///
     /// Returns an error if all objects are of other kinds, or if a field has the wrong type.
     pub fn list_from_json(values: &[Value]) -> Result<Vec<Self>, OAuthDocumentError> {
         let objects: Vec<_> = values.iter().flat_map(items).collect();
         let (mut documents, mut other) = (Vec::new(), None);
+        let mut namespaces = Namespaces::default();
+        for value in objects.iter().filter(|value| is_reference(kind(value))) {
+            namespaces.add(value);
+        }
         for value in &objects {
             match Self::from_json(value) {
                 Err(OAuthDocumentError::Kind(kind)) if is_reference(&kind) => {}
                 Err(error @ OAuthDocumentError::Kind(_)) => other = Some(error),
                 document => {
-                    let references = references(&objects, home(value));
+                    let references = namespaces
+                        .visible_to(kind(value), value["metadata"]["namespace"].as_str())
+                        .cloned();
                     documents.push(Self { references, ..document? });
                 }
             }
@@ -74,7 +84,10 @@ impl OAuthDocument {
     /// Returns an error if the text is not valid YAML, or if [`Self::list_from_json`] returns one.
     #[cfg(feature = "yaml")]
     pub fn list_from_yaml(text: &str) -> Result<Vec<Self>, OAuthDocumentError> {
-        let values: Vec<Value> = serde_saphyr::from_multiple(text)
+        let values: Vec<Value> = crate::input::Input::from_text(text)
+            .objects()
+            .map(|object| object?.to_json())
+            .collect::<Result<_, _>>()
             .map_err(|error| OAuthDocumentError::Yaml(Box::new(error)))?;
         Self::list_from_json(&values)
     }
@@ -110,41 +123,16 @@ fn is_reference(kind: &str) -> bool {
     matches!(kind, "Secret" | "ConfigMap")
 }
 
-/// Returns the Secrets and ConfigMaps of a namespace. The OAuth server cannot use those of others.
-///
-/// An object without a namespace counts everywhere. Without a namespace, all objects count.
-fn references(objects: &[&Value], namespace: Option<&str>) -> Option<References> {
-    let mut all = objects.iter().filter(|value| is_reference(kind(value))).peekable();
-    all.peek()?;
-    let is_here = |value: &&&Value| home(value).zip(namespace).is_none_or(|(own, it)| own == it);
-    Some(all.filter(is_here).fold(References::default(), |found, value| {
-        let name = value["metadata"]["name"].as_str().unwrap_or_default();
-        let fields = ["data", "stringData", "binaryData"].into_iter();
-        let keys = fields.filter_map(|field| value[field].as_object()).flat_map(Map::keys);
-        match kind(value) {
-            "Secret" => found.with_secret(name, keys),
-            _ => found.with_config_map(name, keys),
-        }
-    }))
-}
-
-/// Returns the namespace of an object. An `OAuth` has none, and uses the Secrets and ConfigMaps of `openshift-config`.
-fn home(value: &Value) -> Option<&str> {
-    match kind(value) {
-        "OAuth" => Some("openshift-config"),
-        _ => value.pointer("/metadata/namespace").and_then(Value::as_str),
-    }
-}
-
 /// Returns the items of a list, or the object itself.
 fn items(value: &Value) -> Vec<&Value> {
     let items = value.get("items").and_then(Value::as_array);
     items.map_or_else(|| vec![value], |items| items.iter().flat_map(self::items).collect())
 }
 
-fn read(value: &Value, at: &JsonPath) -> Result<OAuthSpec, OAuthDocumentError> {
+pub(super) fn read(value: &Value, at: &JsonPath) -> Result<OAuthSpec, OAuthDocumentError> {
     serde_json::from_value(value.clone()).map_err(|source| {
         let place = failing(value, &|inner| inner, at.clone());
+        let source = serde::de::Error::custom(without_value(&source.to_string()));
         OAuthDocumentError::Type { place, source }
     })
 }

@@ -1,6 +1,8 @@
 //! The identity providers of a hosted cluster, and their validation.
 
 mod check;
+#[cfg(feature = "yaml")]
+mod check_input;
 mod check_ldap;
 mod check_providers;
 mod compat;
@@ -12,6 +14,9 @@ mod kubeadmin;
 mod ldap_filter;
 mod ldap_url;
 mod name_reference;
+mod namespaces;
+#[cfg(feature = "yaml")]
+mod outcome;
 mod policy;
 mod providers;
 mod redirect;
@@ -20,11 +25,15 @@ mod rule;
 mod types;
 
 pub use check::validate;
+#[cfg(feature = "yaml")]
+pub use check_input::check_input;
 pub use compat::{IdpCondition, valid_idp_configuration};
 pub use document::{OAuthDocument, OAuthDocumentError};
 pub use kubeadmin::{AuthenticationType, KubeadminEffect, kubeadmin_effect};
 pub use ldap_url::{LdapScheme, LdapScope, LdapUrl, LdapUrlError};
 pub use name_reference::{ConfigMapNameReference, SecretNameReference};
+#[cfg(feature = "yaml")]
+pub use outcome::{Login, OAuthCheck, OAuthChecks};
 pub use policy::Policy;
 pub use providers::{
     BasicAuthIdentityProvider, GitHubIdentityProvider, GitLabIdentityProvider,

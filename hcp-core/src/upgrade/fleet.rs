@@ -79,7 +79,25 @@ impl Fleet {
     /// Returns an error if there is no `HostedCluster` that can be read.
     #[cfg(feature = "yaml")]
     pub fn from_yaml(text: &str) -> Result<Self, NoHostedCluster> {
-        let fleet = Self::from_objects(crate::api::read::from_yaml(text));
+        Self::from_input(&crate::input::Input::from_text(text))
+    }
+
+    /// Does the same as [`Self::from_yaml`] for files and directories.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if there is no `HostedCluster` that can be read.
+    #[cfg(feature = "yaml")]
+    pub fn from_input(input: &crate::input::Input) -> Result<Self, NoHostedCluster> {
+        let is_other_map = |error: &ReadError| {
+            let name = error.finding.object.strip_prefix("ConfigMap ");
+            name.is_some_and(|name| {
+                name.split_once('/') != Some((OPERATOR_NAMESPACE, SUPPORTED_VERSIONS))
+            })
+        };
+        let objects = crate::api::read::from_input(input, &["ConfigMap", "StatefulSet"]);
+        let objects = objects.filter(|read| !read.as_ref().is_err_and(is_other_map));
+        let fleet = Self::from_objects(objects.map(|read| read.map(|(object, _)| object)));
         if fleet.clusters.is_empty() {
             return Err(NoHostedCluster { unreadable: fleet.unreadable });
         }

@@ -140,7 +140,7 @@ fn errors_name_the_object_the_place_and_the_remedy() {
     assert_eq!((&*path, id), ("spec.pausedUntil", "value"));
     assert_eq!(
         text,
-        "refusal value: HostedCluster clusters/prod: spec.pausedUntil: invalid type: boolean `true`, expected a string; \
+        "refusal value: HostedCluster clusters/prod: spec.pausedUntil: invalid type: boolean, expected a string; \
          put the value in quotes"
     );
 

@@ -4,6 +4,8 @@ mod api_objects;
 #[cfg(all(feature = "api", feature = "yaml"))]
 mod changes;
 mod documentation;
+#[cfg(all(feature = "api", feature = "yaml"))]
+mod files;
 #[cfg(feature = "yaml")]
 mod input;
 mod oauth;

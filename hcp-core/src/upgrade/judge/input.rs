@@ -46,7 +46,8 @@ impl Judge<'_> {
 /// Describes an object that cannot be used.
 pub(in crate::upgrade) fn unusable(error: &ReadError) -> Finding<UpgradeRule> {
     let Finding { severity, object, path, rule } = &*error.finding;
-    let cause = rule.to_string();
+    let cause =
+        error.place.as_ref().map_or_else(|| rule.to_string(), |place| format!("{rule} ({place})"));
     let remedy = rule.remedy().into_owned();
     let rule = UpgradeRule::UnusableObject { cause, remedy };
     Finding::new(*severity, path.clone(), rule).of(object)
