@@ -6,7 +6,7 @@ use hcp_core::api::{NodePool, UpgradeType};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use crate::config::{ConfigError, Manifests};
+use crate::config::{ConfigError, Manifests, State};
 
 /// Returns the hash of everything that a rollout brings to the nodes of a pool, as 64 hexadecimal digits.
 ///
@@ -14,15 +14,18 @@ use crate::config::{ConfigError, Manifests};
 /// Different configurations have different hashes: each value is hashed with its type and its length. Hashes can be compared
 /// only if all of them were made with the `HostedCluster`, or all without; the same holds for the `Secret` of its SSH key. The `ConfigMaps` that
 /// operators generate do not count. A release image that is named by its tag and later by its digest
-/// changes the hash, because only a registry knows that both are the same.
+/// changes the hash, because only a registry knows that both are the same. So does a default that is spelled out, or another
+/// spelling of a quantity. Use [`preview`](crate::preview()) to learn whether nodes roll.
 ///
 /// # Errors
 ///
 /// [`ConfigError`] if a `ConfigMap` of the pool is missing or cannot be read.
 pub fn config_hash(manifests: &Manifests, pool: &NodePool) -> Result<String, ConfigError> {
     let in_place = pool.spec.management.upgrade_type == UpgradeType::InPlace;
+    let state = State::around(manifests, pool);
+    state.check_readable(pool)?;
     let mut hashes = Vec::new();
-    for object in manifests.objects(pool)?.into_iter().chain(manifests.ssh_key(pool)) {
+    for object in state.objects(pool)?.into_iter().chain(state.ssh_key(pool)) {
         let fields = object.effective(in_place);
         if !fields.is_empty() {
             hashes.push(digest(&Value::from(vec![object.key.into(), Value::Object(fields)])));

@@ -51,7 +51,7 @@
 //!
 //! | task | use |
 //! | --- | --- |
-//! | see what a change does to the nodes | [`preview()`], [`check_tuning`] |
+//! | see what a change does to the nodes | [`preview_all`], [`preview()`], [`check_tuning`] |
 //! | decide the next actions of a rollout or a drain | [`rollout`], [`drain`] |
 //! | compare strategies | [`simulate`] |
 //! | scale a pool to zero and back | [`scale`] |
@@ -71,5 +71,5 @@ mod tuning;
 
 pub use config::{ConfigError, Manifests, hypershift_hash};
 pub use hash::config_hash;
-pub use preview::{Change, Effect, Preview, preview};
+pub use preview::{Change, Effect, PoolError, Preview, Previews, preview, preview_all};
 pub use tuning::{PoolTuning, TuningRule, check_tuning};

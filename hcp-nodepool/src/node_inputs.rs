@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::config::fields::{CLUSTER, KERNEL_ARGUMENTS, NO_PROXY, POOL, PROXY_POD, SSH_KEY};
-use crate::config::{ConfigError, Manifests, Object};
+use crate::config::{ConfigError, Object, State};
 use crate::scale::BEFORE_ZERO;
 use crate::tuning;
 
@@ -17,11 +17,11 @@ const HAPROXY_IMAGE: &str = "hypershift.openshift.io/haproxy-image";
 /// On a `HostedCluster`: the image of the control-plane operator, instead of the one in the release.
 const OPERATOR_IMAGE: &str = "hypershift.openshift.io/control-plane-operator-image";
 
-impl Manifests {
+impl State<'_> {
     /// The SSH key of a pool's nodes, if its `Secret` is among the objects.
     pub(crate) fn ssh_key(&self, pool: &NodePool) -> Option<Object> {
         let name = self.cluster_of(pool)?.spec.ssh_key.as_ref()?.name();
-        let key = self.ssh_keys.get(&(pool.namespace()?, name.to_owned()))?;
+        let key = self.manifests.ssh_keys.get(&(pool.namespace()?, name.to_owned()))?;
         Some(Object::new("SSH key", format!("Secret {name}"), json!({ "data": key }), SSH_KEY))
     }
 
@@ -89,8 +89,8 @@ impl Manifests {
 ///
 /// Source: `HyperShift`, `apiServerProxyConfig`, `ConnectsThroughInternetToControlplane`.
 fn has_proxy_pod(cluster: &HostedCluster) -> bool {
-    let cluster = to_json(cluster);
-    let (spec, proxy) = (&cluster["spec"], &cluster["spec"]["configuration"]["proxy"]);
+    let spec = to_json(&cluster.spec);
+    let proxy = &spec["configuration"]["proxy"];
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let (aws, azure) = (&spec["platform"]["aws"], &spec["platform"]["azure"]);
     let access = [&aws["endpointAccess"], &azure["endpointAccess"], &azure["topology"]];
@@ -120,7 +120,7 @@ fn settings(object: &impl Serialize) -> Value {
     object
 }
 
-fn to_json(object: &impl Serialize) -> Value {
+pub(crate) fn to_json(object: &impl Serialize) -> Value {
     serde_json::to_value(object).unwrap_or_default()
 }
 
@@ -131,33 +131,6 @@ fn release(image: &str) -> String {
         .as_ref()
         .and_then(|it| it.digest().or_else(|| it.tag().filter(|tag| tag.matches('.').count() > 1)));
     version.unwrap_or(image).to_owned()
-}
-
-/// Returns `true` if both pools have one release, and only one of them names it by its digest. The history of the hosted clusters has the
-/// versions of digests.
-pub(crate) fn is_renamed(old: &NodePool, new: &NodePool, both: [&Manifests; 2]) -> bool {
-    let release = |pool: &NodePool| {
-        let image = &pool.spec.release.image;
-        let digest = image.split_once('@').map(|(_, digest)| digest);
-        let known = both.iter().flat_map(|state| &state.clusters).find_map(|cluster| {
-            let status = cluster.status.as_ref()?;
-            let is_multi = status.payload_arch.as_ref().is_some_and(|it| it.as_str() == "Multi");
-            // Earlier releases of such a cluster may have been for one architecture.
-            let mut history = status.version.as_ref()?.history().iter().take(if is_multi {
-                1
-            } else {
-                usize::MAX
-            });
-            let entry =
-                history.find(|it| digest.is_some_and(|digest| it.image().ends_with(digest)));
-            Some((entry?.version.as_ref()?.parse().ok()?, is_multi))
-        });
-        // The release for all architectures has other images.
-        let in_tag = || Some((ReleaseVersion::of_image(image)?, image.contains("-multi")));
-        (digest.is_some(), known.or_else(in_tag))
-    };
-    let ((old_digest, old), (new_digest, new)) = (release(old), release(new));
-    old_digest != new_digest && old.is_some() && old == new
 }
 
 /// The version of the pool's release by its tag, or else the version that runs.

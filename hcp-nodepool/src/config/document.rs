@@ -3,12 +3,14 @@
 use std::borrow::Cow;
 
 use hcp_core::api::ImageContentSource;
+use hcp_core::input::{self, Input, InputError, InputRule};
 use hcp_core::release::ImageRef;
+use hcp_core::{JsonPath, Rule as _};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::ConfigError;
+use super::error::ConfigError;
 use super::fields;
 use super::object::{Field, Object};
 
@@ -23,23 +25,30 @@ pub(crate) struct Document {
     /// The number of lines before the manifest.
     line: u64,
     text: String,
+    parsed: Option<input::Document>,
     pub(crate) value: Value,
 }
 
 impl Document {
-    /// Reads all manifests of a key.
-    pub(super) fn read_all(map: &ConfigMap, key: &'static str) -> Result<Vec<Self>, ConfigError> {
-        let text = map.data.as_ref().and_then(|data| data.get(key));
+    /// Takes the whole text of a key, without parsing it.
+    fn whole(map: &ConfigMap, key: &'static str) -> Result<Self, ConfigError> {
+        let text = map.data.as_ref().and_then(|data| data.get(key)).cloned();
         let text = text.ok_or_else(|| ConfigError::Key { name: full_name(map), key })?;
-        let mut documents = Vec::new();
-        let mut document = Self {
+        Ok(Self {
             config_map: full_name(map),
             key,
             position: 1,
             line: 0,
-            text: String::new(),
+            text,
+            parsed: None,
             value: Value::Null,
-        };
+        })
+    }
+
+    /// Reads all manifests of a key. The last of repeated keys counts, because HyperShift does not read these strictly.
+    pub(super) fn read_all(map: &ConfigMap, key: &'static str) -> Result<Vec<Self>, ConfigError> {
+        let (mut document, mut documents) = (Self::whole(map, key)?, Vec::new());
+        let text = std::mem::take(&mut document.text);
         for (line, content) in (1..).zip(text.lines()) {
             let rest = content.strip_prefix("---").map(str::trim_start);
             if rest.is_some_and(|rest| !rest.is_empty() && !rest.starts_with('#')) {
@@ -57,40 +66,66 @@ impl Document {
         }
         documents.push(document);
         documents.retain(|document| !document.text.trim().is_empty());
-        for document in &mut documents {
-            document.value = document.parse()?;
-            if document.value.is_null() {
-                let cause = "HyperShift refuses a document without content; remove its separator";
-                return Err(document.error(document.line + 1, cause));
-            }
-        }
-        Ok(documents)
+        documents.into_iter().map(Self::load).collect()
     }
 
-    /// Reads the only manifest of a key.
+    /// Reads the only manifest of a key. HyperShift does not split this text, so comments may stand before a separator.
     pub(super) fn read_one(map: &ConfigMap, key: &'static str) -> Result<Self, ConfigError> {
-        let mut documents = Self::read_all(map, key)?.into_iter();
-        match (documents.next(), documents.next()) {
-            (Some(document), None) => Ok(document),
-            (Some(_), Some(second)) => {
-                let cause = "a second manifest is not read; give it a ConfigMap of its own";
-                Err(second.error(second.line + 1, cause))
+        let mut document = Self::whole(map, key)?;
+        if document.text.trim().is_empty() {
+            return Err(ConfigError::Key { name: full_name(map), key });
+        }
+        if !document.text.ends_with('\n') {
+            document.text.push('\n');
+        }
+        let document = document.load()?;
+        document.parse::<serde::de::IgnoredAny>()?; // refuses repeated keys
+        Ok(document)
+    }
+
+    fn load(self) -> Result<Self, ConfigError> {
+        match Input::from_text(&self.text).single() {
+            Ok(parsed) if parsed.place().document == 1 => {
+                Ok(Self { value: parsed.to_json_lossy(), parsed: Some(parsed), ..self })
             }
-            (None, _) => Err(ConfigError::Key { name: full_name(map), key }),
+            Ok(_) | Err(InputError { rule: InputRule::Nothing { .. }, .. }) => Err(self.empty()),
+            Err(InputError { rule: InputRule::SecondDocument, place, .. }) => {
+                let cause = "a second manifest is not read; give it a ConfigMap of its own";
+                let second = Self { position: self.position + 1, ..self };
+                Err(second.error(second.line + place.line as u64, cause))
+            }
+            Err(error) => Err(self.unreadable(error)),
         }
     }
 
     /// Reads the text as a type.
-    ///
-    /// Numbers such as `0644` are octal, as in the YAML that Kubernetes reads.
     pub(crate) fn parse<T: DeserializeOwned>(&self) -> Result<T, ConfigError> {
-        let options = serde_saphyr::options! { with_snippet: false, legacy_octal_numbers: true };
-        serde_saphyr::from_str_with_options(&self.text, options).map_err(|error| {
-            let line = error.location().map_or(1, |location| location.line());
-            let cause = error.to_string();
-            let cause = cause.rsplit_once(" at line ").map_or(&*cause, |(cause, _)| cause);
-            self.error(self.line + line, cause)
-        })
+        self.parsed
+            .as_ref()
+            .ok_or_else(|| self.empty())?
+            .parse()
+            .map_err(|error| self.unreadable(error))
+    }
+
+    fn empty(&self) -> ConfigError {
+        self.error(
+            self.line + 1,
+            "HyperShift refuses a document without content; remove its separator",
+        )
+    }
+
+    fn unreadable(&self, error: InputError) -> ConfigError {
+        let cause = match error.rule {
+            InputRule::Value { cause } => cause,
+            rule => format!("{rule}; {}", rule.remedy()),
+        };
+        self.error(self.line + error.place.line as u64, cause)
+    }
+
+    /// An error in the line of a field.
+    pub(crate) fn error_at(&self, path: &JsonPath, cause: String) -> ConfigError {
+        let line = self.parsed.as_ref().map_or(1, |parsed| parsed.place_of(path).line);
+        self.error(self.line + line as u64, cause)
     }
 
     pub(crate) fn error(&self, line: u64, cause: impl Into<String>) -> ConfigError {
@@ -176,7 +211,7 @@ impl Document {
     }
 }
 
-fn full_name(map: &ConfigMap) -> String {
+pub(super) fn full_name(map: &ConfigMap) -> String {
     let part = |part: &Option<String>| part.clone().unwrap_or_default();
     format!("{}/{}", part(&map.metadata.namespace), part(&map.metadata.name))
 }

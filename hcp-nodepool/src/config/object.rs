@@ -61,6 +61,25 @@ impl Object {
         Self { key: key.into(), place: place.into(), fields }
     }
 
+    /// The value at a JSON pointer.
+    pub(crate) fn value_mut(&mut self, pointer: &str) -> Option<&mut Value> {
+        self.fields
+            .iter_mut()
+            .find_map(|(field, value)| value.pointer_mut(pointer.strip_prefix(field.at)?))
+    }
+
+    /// Removes the value at a JSON pointer, and the maps that are empty without it.
+    pub(crate) fn remove(&mut self, pointer: &str) {
+        let Some(value) = self.value_mut(pointer) else { return };
+        value.take();
+        self.fields.retain_mut(|(field, value)| {
+            if !field.exact {
+                prune(value);
+            }
+            !value.is_null()
+        });
+    }
+
     /// Returns `true` if both objects are equal, wherever they are written.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         self.key == other.key && self.fields == other.fields

@@ -1,92 +1,40 @@
-//! The effect of a change on nodes, and its cause.
-
-use std::fmt;
+//! Compares two states of a pool.
 
 use hcp_core::JsonPath;
 use hcp_core::api::NodePool;
 use kube_core::ResourceExt as _;
 
-use crate::config::{ConfigError, Manifests, Object, Reach};
-use crate::node_inputs::is_renamed;
+use super::effect::{Change, Effect, Preview};
+use super::releases::Releases;
+use super::{defaults, renames};
+use crate::config::{ConfigError, Manifests, Object, Reach, State};
 use crate::rollout::{Strategy, StrategyError, Update};
 use crate::scale::REPLICAS;
-use crate::tuning::has_rule_for_all;
+use crate::tuning::{check_usable, has_rule_for_all};
 
-/// The effect of a change on the existing nodes of a pool, from the mildest to the worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-#[non_exhaustive]
-pub enum Effect {
-    /// The nodes stay as they are.
-    Nothing,
-    /// Nodes are added or removed. The others stay as they are.
-    Scales,
-    /// The nodes may roll: a field is not known, or the effect depends on more than the given objects.
-    Unknown,
-    /// The nodes are updated in place, which drains and restarts them.
-    InPlace,
-    /// Each machine is replaced when somebody deletes it.
-    OnDelete,
-    /// All machines are replaced.
-    Rolls,
-    /// All nodes are removed at once, usually with their pool.
-    Deletes,
+/// Two states of a fleet.
+pub(super) struct Comparison<'a> {
+    pub(super) before: State<'a>,
+    pub(super) after: State<'a>,
+    releases: Releases<'a>,
 }
 
-/// A field that differs between two states, with its effect.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Change {
-    /// The effect of this change alone.
-    pub effect: Effect,
-    /// The change in words: `kernel arguments changed`.
-    pub what: String,
-    /// The object to edit: `ConfigMap perf-tuning`.
-    pub object: String,
-    /// The field in the object, or in the manifest inside the `ConfigMap`.
-    pub path: JsonPath,
-    /// The reason why nodes stay as they are, or may stay.
-    pub why: Option<&'static str>,
-}
+impl<'a> Comparison<'a> {
+    pub(super) fn new(before: &'a Manifests, after: &'a Manifests) -> Self {
+        let releases = Releases::new(before.clusters.iter().chain(&after.clusters));
+        Self { before: State::new(before), after: State::new(after), releases }
+    }
 
-/// The effect of a change on one pool. `Display` gives a sentence.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Preview {
-    /// The name of the pool.
-    pub pool: String,
-    /// The number of existing nodes, if it is known.
-    pub nodes: Option<i32>,
-    /// The number of nodes that the pool will have, if it is known.
-    pub wanted: Option<i32>,
-    /// The differences, those with the worst effect first.
-    pub changes: Vec<Change>,
-}
-
-/// Says what a change will do to the nodes of each pool. For two states of the past, says why the nodes were rolled.
-///
-/// Both states must come from an API server, because it fills in defaults: `oc get -o yaml` for today, and
-/// `oc apply --dry-run=server -o yaml` for tomorrow. Apply the whole export with your change: a pool that is missing counts
-/// as deleted. The preview assumes that all nodes have today's state, which is not so during a rollout.
-///
-/// The preview sees only the objects that you give it. A new key in the `Secret` of `spec.sshKey` rolls all pools, so add that `Secret`.
-/// A new version of the `HyperShift` operator can roll them, too. The answers are those of a recent operator.
-///
-/// A paused pool changes its nodes when the pause ends. Pools that exist only in `after` have no nodes yet and are left out.
-///
-/// # Errors
-///
-/// [`ConfigError`] if a `ConfigMap` of a pool is missing, if a `ConfigMap` or the strategy of a pool cannot be read, or if only
-/// one state has the `HostedCluster` or its SSH key.
-pub fn preview(before: &Manifests, after: &Manifests) -> Result<Vec<Preview>, ConfigError> {
-    let of_pool = |old: &NodePool| {
-        let id = |pool: &NodePool| (pool.metadata.namespace.clone(), pool.metadata.name.clone());
+    pub(super) fn preview(&self, old: &NodePool) -> Result<Preview, ConfigError> {
         let is_same = |new: &&NodePool| {
             new.uid().zip(old.uid()).is_none_or(|(new, old)| new == old)
                 && new.metadata.deletion_timestamp.is_none()
         };
-        let new = after.pools.iter().find(|new| id(new) == id(old)).filter(is_same);
+        let new = self.after.namesake(old).filter(is_same);
+        self.before.check_readable(old)?;
+        self.after.check_readable(new.unwrap_or(old))?;
         let mut changes = match new {
-            Some(new) => changes(before, old, after, new)?,
+            Some(new) => self.changes(old, new)?,
             None => vec![Change {
                 effect: Effect::Deletes,
                 what: "NodePool removed".to_owned(),
@@ -103,17 +51,92 @@ pub fn preview(before: &Manifests, after: &Manifests) -> Result<Vec<Preview>, Co
             pool.spec.replicas.filter(|it| *it > 0).or_else(|| is_fixed.then(|| ours.unwrap_or(0)))
         };
         let (nodes, wanted) = (number(old).or(reported), new.and_then(number));
-        Ok(Preview { pool: old.name_any(), nodes, wanted, changes })
-    };
-    before.pools.iter().map(of_pool).collect()
+        Ok(Preview { namespace: old.namespace(), pool: old.name_any(), nodes, wanted, changes })
+    }
+
+    fn changes(&self, old: &NodePool, new: &NodePool) -> Result<Vec<Change>, ConfigError> {
+        check_comparable(&self.before, old, &self.after, new)?;
+        check_usable(&self.after, new)?;
+        let change = |effect, what: &str, path, why| {
+            let object = format!("NodePool {}", new.name_any());
+            Change {
+                effect,
+                what: what.to_owned(),
+                object,
+                path: JsonPath::fields(path),
+                why: Some(why),
+            }
+        };
+        let mut changes = if check_usable(&self.before, old).is_ok() {
+            self.differences(old, new)?
+        } else {
+            let why =
+                "nodes have the last configuration that HyperShift accepted, which is not known";
+            let repair =
+                change(Effect::Unknown, "missing or broken configuration replaced", "spec", why);
+            [vec![repair], self.differences(&without_config(old), &without_config(new))?].concat()
+        };
+        let refusal =
+            |state: &State<'_>, pool| self.releases.refusal(old, pool, state.cluster_of(pool)?);
+        let is_new_release = old.spec.release != new.spec.release;
+        match (refusal(&self.before, old), refusal(&self.after, new)) {
+            (_, Some(why)) if is_new_release => {
+                changes.push(change(Effect::Refused, "release changed", "spec.release.image", why));
+            }
+            (Some(_), None) if !is_new_release => {
+                let why = "HyperShift has refused it so far";
+                changes.push(change(
+                    Effect::Unknown,
+                    "release becomes valid",
+                    "spec.release.image",
+                    why,
+                ));
+            }
+            _ => {}
+        }
+        Ok(changes)
+    }
+
+    fn differences(&self, old: &NodePool, new: &NodePool) -> Result<Vec<Change>, ConfigError> {
+        let (before, after) = (&self.before, &self.after);
+        let renames = renames::find(&self.releases, (before, old), (after, new));
+        let same_release = renames
+            .iter()
+            .any(|rename| rename.path == renames::RELEASE && rename.doubt.is_none())
+            .then(|| {
+                let mut pool = new.clone();
+                pool.spec.release.clone_from(&old.spec.release);
+                pool
+            });
+        let (mut gone, mut come) =
+            objects(before, old, after, same_release.as_ref().unwrap_or(new))?;
+        for object in gone.iter_mut().chain(&mut come) {
+            defaults::apply(object);
+        }
+        let (update, mut changes) = (update(new)?, Vec::new());
+        for rename in
+            renames.iter().filter(|rename| effect(rename.reach, update).0 != Effect::Nothing)
+        {
+            changes.extend(rename.take_from(gone.iter_mut().chain(&mut come)));
+        }
+        changes.extend(compare(gone, come, update));
+        changes.extend(side_effects(before, old, after, new)?);
+        Ok(changes)
+    }
 }
 
-fn changes(
-    before: &Manifests,
+fn without_config(pool: &NodePool) -> NodePool {
+    let mut pool = pool.clone();
+    (pool.spec.config, pool.spec.tuning_config) = (None, None);
+    pool
+}
+
+fn check_comparable(
+    before: &State<'_>,
     old: &NodePool,
-    after: &Manifests,
+    after: &State<'_>,
     new: &NodePool,
-) -> Result<Vec<Change>, ConfigError> {
+) -> Result<(), ConfigError> {
     if before.cluster_of(old).is_some() != after.cluster_of(new).is_some() {
         let namespace = old.metadata.namespace.as_deref().unwrap_or_default();
         let object = format!("HostedCluster {namespace}/{}", old.spec.cluster_name);
@@ -133,19 +156,23 @@ fn changes(
         let problem = "the controller would refuse the pool; scale it with a number here, and keep spec.replicas at 0";
         return Err(StrategyError::new(new, REPLICAS, &problem).into());
     }
-    let renamed = is_renamed(old, new, [before, after]).then(|| {
-        let mut pool = new.clone();
-        pool.spec.release.clone_from(&old.spec.release);
-        pool
-    });
-    let new = renamed.as_ref().unwrap_or(new);
+    Ok(())
+}
+
+/// Returns the objects that the nodes depend on in each state.
+fn objects(
+    before: &State<'_>,
+    old: &NodePool,
+    after: &State<'_>,
+    new: &NodePool,
+) -> Result<(Vec<Object>, Vec<Object>), ConfigError> {
     let (mut gone, mut come) = (before.objects(old)?, after.objects(new)?);
     let generated = (before.generated(old)?, after.generated(new)?);
     if !generated.0.is_empty() && !generated.1.is_empty() {
         gone.extend(generated.0);
         come.extend(generated.1);
     }
-    let secret = |state: &Manifests, pool| state.cluster_of(pool)?.spec.ssh_key.clone();
+    let secret = |state: &State<'_>, pool| state.cluster_of(pool)?.spec.ssh_key.clone();
     match (before.ssh_key(old), after.ssh_key(new)) {
         (Some(old), Some(new)) => {
             gone.push(old);
@@ -157,11 +184,14 @@ fn changes(
         }
         _ => {}
     }
+    Ok((gone, come))
+}
+
+fn compare(mut gone: Vec<Object>, mut come: Vec<Object>, update: Update) -> Vec<Change> {
     // Equal manifests first. HyperShift ignores the names of ConfigMaps, except for that of a PerformanceProfile.
     gone.retain(|object| {
         take(&mut come, |other| other.is_same(object) && !other.has_moved(object)).is_none()
     });
-    let update = update(new)?;
     let mut changes = Vec::new();
     let mut add = |what, object: &Object, path, reach| {
         let (effect, why) = effect(reach, update);
@@ -184,15 +214,14 @@ fn changes(
     for object in &come {
         add(format!("{} added", object.key), object, JsonPath::root(), object.reach());
     }
-    changes.extend(side_effects(before, old, after, new)?);
-    Ok(changes)
+    changes
 }
 
 /// Returns the effects that follow from the state before, and not from the new value of a field.
 fn side_effects(
-    before: &Manifests,
+    before: &State<'_>,
     old: &NodePool,
-    after: &Manifests,
+    after: &State<'_>,
     new: &NodePool,
 ) -> Result<Vec<Change>, ConfigError> {
     let (update, mut changes) = (update(new)?, Vec::new());
@@ -218,7 +247,7 @@ fn side_effects(
             "metadata.annotations",
         );
     }
-    let pauses = |state: &Manifests, pool: &NodePool| {
+    let pauses = |state: &State<'_>, pool: &NodePool| {
         let of_cluster = state.cluster_of(pool).and_then(|it| it.spec.paused_until.clone());
         [pool.spec.paused_until.clone(), of_cluster].map(|until| until.filter(|it| it != "false"))
     };
@@ -277,58 +306,5 @@ const fn effect(reach: Reach, update: Update) -> (Effect, Option<&'static str>) 
         }
         (_, Update::OnDelete) => (Effect::OnDelete, None),
         (_, Update::Rolling { .. } | Update::BlueGreen) => (Effect::Rolls, None),
-    }
-}
-
-impl Preview {
-    /// The worst effect of all changes.
-    #[must_use]
-    pub fn effect(&self) -> Effect {
-        self.changes.first().map_or(Effect::Nothing, |change| change.effect)
-    }
-}
-
-impl fmt::Display for Preview {
-    /// Names the changes with the worst effect.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (verb, how) = match self.effect() {
-            Effect::Nothing => ("leaves", " as they are"),
-            Effect::Scales => ("scales", " up or down"),
-            Effect::Unknown => ("may roll", ""),
-            Effect::InPlace => ("updates", " in place"),
-            Effect::OnDelete => ("replaces", " when somebody deletes their machines"),
-            Effect::Rolls => ("rolls", ""),
-            Effect::Deletes => ("deletes", ""),
-        };
-        match (self.nodes, self.wanted) {
-            (Some(now), Some(then)) if self.effect() == Effect::Scales && now != then => {
-                write!(f, "{verb} {} from {now} to {then} nodes: ", self.pool)?;
-            }
-            (Some(1), _) => write!(f, "{verb} 1 node of {}{how}: ", self.pool)?,
-            (Some(nodes), _) => write!(f, "{verb} {nodes} nodes of {}{how}: ", self.pool)?,
-            (None, _) => write!(f, "{verb} the nodes of {}{how}: ", self.pool)?,
-        }
-        if self.changes.is_empty() {
-            return f.write_str("nothing changed");
-        }
-        let worst = self.changes.iter().take_while(|change| change.effect == self.effect());
-        for (index, change) in worst.enumerate() {
-            let separator = if index == 0 { "" } else { "; " };
-            write!(f, "{separator}{change}")?;
-        }
-        let scales = self.effect() > Effect::Scales
-            && self.changes.iter().any(|it| it.effect == Effect::Scales);
-        match self.wanted.filter(|_| scales) {
-            Some(wanted) => write!(f, "; also scales to {wanted} nodes"),
-            None if scales => f.write_str("; also scales"),
-            None => Ok(()),
-        }
-    }
-}
-
-impl fmt::Display for Change {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} in {}", self.what, self.object)?;
-        self.why.map_or(Ok(()), |why| write!(f, " ({why})"))
     }
 }

@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use hcp_core::api::{IntOrString, NodePool, NodePoolManagement, UpgradeStrategy, UpgradeType};
+use hcp_core::input::{Input, InputError, InputRule};
 use hcp_core::platform::PlatformType;
 use jiff::civil::{Time, Weekday};
 use jiff::tz::TimeZone;
@@ -172,8 +173,10 @@ impl Strategy {
         let strategy = Self::of_spec(pool)?;
         let Some(text) = pool.annotations().get(STRATEGY) else { return Ok(strategy) };
         let wrong = |error: &dyn fmt::Display| StrategyError::new(pool, STRATEGY, error);
-        let mut fields: Map<String, Value> =
-            serde_saphyr::from_str(text).map_err(|error| wrong(&error))?;
+        let mut fields: Map<String, Value> = match Input::from_text(text).single() {
+            Err(InputError { rule: InputRule::Nothing { .. }, .. }) => Map::new(),
+            only => only.and_then(|only| only.parse()).map_err(|error| wrong(&error))?,
+        };
         if let Ok(Value::Object(defaults)) = serde_json::to_value(strategy) {
             for (name, value) in defaults {
                 fields.entry(name).or_insert(value);

@@ -1,16 +1,19 @@
 //! Predicts a rollout: runs the planner on a simulated cluster, minute by minute.
 
+mod comparison;
 mod pods;
 mod world;
 
 use std::collections::BTreeMap;
 use std::fmt;
 
+use hcp_core::Printable;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::rollout::{Strategy, Update, duration};
 
+pub use comparison::{Comparison, Run};
 pub use world::World;
 
 /// A pool, its cluster, and the events of the simulation.
@@ -187,8 +190,10 @@ impl fmt::Display for Timeline {
             ];
             let bar: String =
                 marks.iter().flat_map(|(mark, count)| std::iter::repeat_n(*mark, *count)).collect();
-            writeln!(f, "{number:>6}  {bar:<width$}  {first}")?;
-            rest.iter().try_for_each(|note| writeln!(f, "{:>6}  {:<width$}  {note}", "", ""))?;
+            writeln!(f, "{number:>6}  {bar:<width$}  {}", Printable::new(first))?;
+            rest.iter().try_for_each(|note| {
+                writeln!(f, "{:>6}  {:<width$}  {}", "", "", Printable::new(note))
+            })?;
         }
         Ok(())
     }

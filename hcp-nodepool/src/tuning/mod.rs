@@ -1,15 +1,18 @@
 //! `TuneD` profiles: the one that each pool gets, and what is wrong with them.
 
+mod performance;
 mod profiles;
 mod rule;
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use hcp_core::api::{NodePool, UpgradeType};
-use hcp_core::{Finding, JsonPath};
+use hcp_core::{Finding, JsonPath, Printable};
+use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::config::{ConfigError, Document, Manifests};
+use crate::config::{ConfigError, Document, Manifests, State};
 use profiles::{Match, PoolProfiles};
 pub use rule::TuningRule;
 
@@ -23,9 +26,11 @@ const AUTOMATIC_LABELS: [&str; 5] = [
 ];
 
 /// The `TuneD` profile of a pool's nodes.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct PoolTuning {
+    /// The namespace of the pool, if its manifest has one.
+    pub namespace: Option<String>,
     /// The name of the pool.
     pub pool: String,
     /// The profile of all nodes that no rule with labels selects.
@@ -34,20 +39,52 @@ pub struct PoolTuning {
     pub findings: Vec<Finding<TuningRule>>,
 }
 
+impl fmt::Display for PoolTuning {
+    /// Writes a line with the profile, and one for each finding.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(namespace) = &self.namespace {
+            write!(f, "{}/", Printable::new(namespace))?;
+        }
+        write!(
+            f,
+            "{} runs the TuneD profile {}",
+            Printable::new(&self.pool),
+            Printable::new(&self.profile)
+        )?;
+        self.findings.iter().try_for_each(|finding| write!(f, "\n  {finding}"))
+    }
+}
+
 /// Returns the `TuneD` profile of each pool, and finds profiles that will not do what they were written for.
 ///
 /// # Errors
 ///
 /// [`ConfigError`] if a `ConfigMap` of a pool is missing or cannot be read.
 pub fn check_tuning(manifests: &Manifests) -> Result<Vec<PoolTuning>, ConfigError> {
+    check_each(&State::new(manifests)).into_iter().collect()
+}
+
+/// Fails if the configuration or the tuning of a pool cannot be used.
+pub(crate) fn check_usable(state: &State<'_>, pool: &NodePool) -> Result<(), ConfigError> {
+    let tuning = state.tuning(pool)?;
+    for document in state.config(pool)?.iter().chain(&tuning) {
+        document.object()?;
+    }
+    PoolProfiles::read(pool, &tuning)?;
+    performance::check(&tuning)
+}
+
+/// Returns a result for each pool, in their order.
+pub(crate) fn check_each<'a>(state: &State<'a>) -> Vec<Result<PoolTuning, ConfigError>> {
     let mut names = BTreeMap::new();
-    let mut pools = Vec::new();
-    for pool in &manifests.pools {
+    let check = |pool: &'a NodePool| {
+        state.check_readable(pool)?;
         let name = pool.metadata.name.clone().unwrap_or_default();
-        let tuning = manifests.tuning(pool)?;
+        let tuning = state.tuning(pool)?;
+        performance::check(&tuning)?;
         let profiles = PoolProfiles::read(pool, &tuning)?;
         let mut findings = Vec::new();
-        let mut kubelet_configs: Vec<_> = manifests.config(pool)?;
+        let mut kubelet_configs: Vec<_> = state.config(pool)?;
         kubelet_configs.retain(|document| document.kind().1 == "KubeletConfig");
         kubelet_configs.dedup_by(|one, other| one.config_map == other.config_map);
         let generated = tuning.iter().filter(|it| it.kind().1 == "PerformanceProfile").count();
@@ -66,15 +103,15 @@ pub fn check_tuning(manifests: &Manifests) -> Result<Vec<PoolTuning>, ConfigErro
         }
         findings.extend(check_rules(pool, &profiles));
         let profile = profiles.rules[profiles.winner()].1.profile.clone();
-        pools.push(PoolTuning { pool: name, profile, findings });
-    }
-    Ok(pools)
+        Ok(PoolTuning { namespace: pool.metadata.namespace.clone(), pool: name, profile, findings })
+    };
+    state.manifests.pools.iter().map(check).collect()
 }
 
 /// Returns the `ConfigMap` with the profile of a pool, the settings from which its kernel arguments follow, and those
 /// that decide whether nodes get them.
 pub(crate) fn kernel_arguments(
-    manifests: &Manifests,
+    state: &State<'_>,
     pool: &NodePool,
     tuning: &[Document],
 ) -> Result<(String, Value), ConfigError> {
@@ -82,13 +119,8 @@ pub(crate) fn kernel_arguments(
     // A profile with a wrong include is not applied.
     let included = json!(profiles.included());
     // A profile can include those of the cluster's other pools. Their errors are reported for these pools.
-    let is_sibling = |other: &&NodePool| {
-        (&other.metadata.namespace, &other.spec.cluster_name)
-            == (&pool.metadata.namespace, &pool.spec.cluster_name)
-            && other.metadata.name != pool.metadata.name
-    };
-    for other in manifests.pools.iter().filter(is_sibling) {
-        let theirs = manifests.tuning(other).and_then(|tuning| PoolProfiles::read(other, &tuning));
+    for other in state.tuned_siblings(pool) {
+        let theirs = state.tuning(other).and_then(|tuning| PoolProfiles::read(other, &tuning));
         profiles.defined.extend(theirs.into_iter().flat_map(|theirs| theirs.defined));
     }
     let (index, rule) = &profiles.rules[profiles.winner()];
@@ -106,11 +138,8 @@ pub(crate) fn kernel_arguments(
 /// kernel arguments are gone.
 ///
 /// Source: Node Tuning Operator, `pruneMachineConfigsHyperShift`.
-pub(crate) fn has_rule_for_all(
-    manifests: &Manifests,
-    pool: &NodePool,
-) -> Result<bool, ConfigError> {
-    let profiles = PoolProfiles::read(pool, &manifests.tuning(pool)?)?;
+pub(crate) fn has_rule_for_all(state: &State<'_>, pool: &NodePool) -> Result<bool, ConfigError> {
+    let profiles = PoolProfiles::read(pool, &state.tuning(pool)?)?;
     Ok(profiles.rules.iter().any(|(index, rule)| index.is_some() && rule.labels.is_empty()))
 }
 

@@ -92,6 +92,7 @@ cases:
 
   # The pool itself.
   - name: a new release
+    both_clusters: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.1-x86_64"}}}
     pool: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.1-x86_64"}}}
     expect: "rolls 12 nodes of workers: release changed in NodePool workers"
   - name: the same release from a mirror
@@ -285,6 +286,7 @@ cases:
     cluster: {spec: {pullSecret: {name: pull-2}}}
     expect: "replaces 5 nodes of workers when somebody deletes their machines: spec.pullSecret.name changed in HostedCluster prod"
   - name: a new strategy applies to the release that comes with it
+    both_clusters: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.1-x86_64"}}}
     both: {spec: {management: {replace: {strategy: OnDelete, rollingUpdate: null}}}}
     pool:
       spec:

@@ -3,6 +3,8 @@
 mod changes;
 mod cluster_api;
 mod drain;
+mod edits;
+mod files;
 mod manifests;
 mod rollout;
 mod simulation;

@@ -58,7 +58,7 @@ fn an_error_names_the_config_map_the_document_and_the_line() {
             &format!("# mine\n---\n{good}"),
             "document 1, line 1: HyperShift refuses a document without content; remove its separator",
         ),
-        (&format!("{good}---\na: 1\nb: 2\na: 3\n"), "document 2, line 7: "),
+        (&format!("{good}---\na: 1\nb: 2\n c: 3\n"), "document 2, line 7: "),
         (
             &format!("{good}spec: {{imageDigestMirrors: [{{source: 'a b'}}]}}\n"),
             "document 1, line 1: spec.imageDigestMirrors[0].source: ",
@@ -346,7 +346,7 @@ fn a_release_may_be_named_by_its_digest() {
     for other in ["quay.io/ocp:4.16.3-x86_64", &*unknown, &*both] {
         assert_eq!(effect(&digest, other), Effect::Rolls, "{other}");
     }
-    assert_eq!(effect(tag, &unknown), Effect::Rolls);
+    assert_eq!(effect(tag, &unknown), Effect::Unknown);
     assert_eq!(effect("quay.io/ocp:4.16.2-multi", &digest), Effect::Rolls);
 }
 
