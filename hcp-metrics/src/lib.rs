@@ -43,14 +43,17 @@
 //! | feature | default | adds |
 //! | --- | --- | --- |
 //! | `yaml` | yes | reading rules and metric sets from YAML, and writing monitors as YAML; JSON needs no feature |
+//! | `files` | no | the module `files`: rules in monitors, ConfigMaps and `prometheus.yml`; saved payloads |
 //! | `proxy` | no | the module `proxy`, with tokio, hyper and rustls |
 //!
-//! Without `proxy`, the crate does no I/O and reads no clock. The proxy installs no crypto provider, subscriber or signal handler, and leaves no task
+//! Without `files` and `proxy`, the crate does no I/O and reads no clock. The proxy installs no crypto provider, subscriber or signal handler, and leaves no task
 //! running.
 
 mod cluster;
 pub mod dashboards;
 pub mod exposition;
+#[cfg(feature = "files")]
+pub mod files;
 mod label;
 pub mod lint;
 pub mod monitors;

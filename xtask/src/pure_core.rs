@@ -15,7 +15,7 @@ const ROUNDS: &[&[&str]] = &[
     &["hcp-core", "hcp-etcd", "hcp-metrics"],
     &["hcp-core/api", "hcp-etcd/grpc"],
     &["hcp-core/yaml", "hcp-etcd/metrics", "hcp-metrics/yaml"],
-    &["hcp-core/kube", "hcp-etcd/kube", "hcp-nodepool", "hcp/dump"],
+    &["hcp-core/kube", "hcp-etcd/kube", "hcp-metrics/files", "hcp-nodepool", "hcp/dump"],
     &["hcp-core/registry", "hcp-etcd/backup", "hcp-metrics/proxy", "hcp/runbooks"],
     &["hcp-nodepool/kube", "hcp/runtime"],
 ];

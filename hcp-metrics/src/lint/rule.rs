@@ -161,5 +161,27 @@ hcp_core::rules! {
         } = "series-collide",
             "the rule gives different series the same labels, and Prometheus keeps only one of them: {families}",
             "keep the labels that distinguish the series";
+        /// A map has a key twice.
+        RepeatedKey = "repeated-key", "the key is repeated, so its first value is lost", "merge the values";
+        /// YAML reads a number or a truth value, which HyperShift turns into another text.
+        Unquoted {
+            /// The text that HyperShift uses.
+            read: String,
+        } = "unquoted", "HyperShift reads this as \"{read}\"", "put it in quotes";
+        /// A part of the regex looks like a pattern of the shell.
+        ShellPattern {
+            /// The part.
+            pattern: String,
+            /// The regex that was probably meant.
+            regex: String,
+        } = "shell-pattern",
+            "{pattern} is a shell pattern, but in a regex, * only repeats the character before it", "write {regex}";
+        /// A list of rules in a monitor or a job cannot be read.
+        Unreadable {
+            /// A description of the problem.
+            message: String,
+            /// An instruction for the user.
+            remedy: &'static str,
+        } = "unreadable-rules", "{message}", "{remedy}";
     }
 }

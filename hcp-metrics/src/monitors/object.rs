@@ -212,12 +212,6 @@ impl Monitor {
     #[cfg(feature = "yaml")]
     #[must_use]
     pub fn to_yaml(&self) -> String {
-        // Keep each regex on one line. A folded line break would become a space.
-        let options = serde_saphyr::ser_options! { prefer_block_scalars: false };
-        let mut yaml = String::new();
-        match serde_saphyr::to_fmt_writer_with_options(&mut yaml, &self.to_json(), options) {
-            Ok(()) => yaml,
-            Err(_) => String::new(),
-        }
+        hcp_core::yaml::to_string(&self.to_json()).unwrap_or_default()
     }
 }

@@ -26,6 +26,7 @@ mod set;
 mod sre;
 mod suggest;
 mod table;
+mod text;
 
 pub use component::Component;
 pub use set::{METRICS_SET, MetricsSet, SetChoice, UnknownSet};

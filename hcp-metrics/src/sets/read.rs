@@ -1,9 +1,12 @@
 //! Reads an SRE configuration, and collects all its mistakes.
 
+#[cfg(feature = "yaml")]
+use hcp_core::input::{Document, Input, InputError, InputRule};
 use hcp_core::{Finding, JsonPath, Severity};
 use serde_json::{Map, Value};
 
 use super::suggest::suggest;
+use super::text::as_go_reads;
 use super::{Component, SreConfig, SreConfigError};
 use crate::lint::Lint;
 use crate::relabel::{Action, FIELDS, Field, Rule, Rules, Spelling, key};
@@ -11,7 +14,7 @@ use crate::relabel::{Action, FIELDS, Field, Rule, Rules, Spelling, key};
 /// Reads one configuration.
 #[derive(Debug, Default)]
 pub(super) struct Reader {
-    /// `true` to read names in any case and to use the last of several equal keys, as Go does.
+    /// `true` to read names in any case, as Go does.
     compatible: bool,
     config: SreConfig,
 }
@@ -25,14 +28,63 @@ impl Reader {
         Self { compatible: true, ..Self::default() }
     }
 
-    /// Reads the whole text.
-    pub(super) fn read(mut self, text: &str) -> Self {
+    /// Reads a whole text in YAML or JSON.
+    #[cfg(feature = "yaml")]
+    pub(super) fn read(self, text: &str) -> Self {
+        match Input::from_text(text).single() {
+            Ok(document) => self.document(&document),
+            Err(InputError { rule: InputRule::Nothing { .. }, .. }) => self.value(Value::Null),
+            Err(InputError { rule, place, .. }) => {
+                self.syntax(format!("{rule} at {place}, column {}", place.column))
+            }
+        }
+    }
+
+    /// Reads a whole text in JSON. Repeated keys go unnoticed.
+    #[cfg(not(feature = "yaml"))]
+    pub(super) fn read(self, text: &str) -> Self {
+        match serde_json::from_str(text) {
+            Ok(value) => self.value(value),
+            Err(error) => self.syntax(error.to_string()),
+        }
+    }
+
+    /// Reads a document, and warns where HyperShift gets something else than is written.
+    #[cfg(feature = "yaml")]
+    pub(super) fn document(mut self, document: &Document) -> Self {
+        for repeated in document.repeated_keys() {
+            self.find(Severity::Warning, &repeated.path, Lint::RepeatedKey);
+        }
+        self.unquoted(document, &JsonPath::root());
+        self.value(document.to_json_lossy())
+    }
+
+    #[cfg(feature = "yaml")]
+    fn unquoted(&mut self, value: &Document, path: &JsonPath) {
+        if let Some(written) = value.text()
+            && let Some(read) = as_go_reads(&value.to_json_lossy()).filter(|read| read != written)
+        {
+            self.find(Severity::Warning, path, Lint::Unquoted { read });
+        }
+        for (key, value) in value.entries().filter(|(key, _)| *key != "modulus") {
+            self.unquoted(&value, &path.field(key));
+        }
+        for (index, item) in value.items().enumerate() {
+            self.unquoted(&item, &path.index(index));
+        }
+    }
+
+    fn syntax(mut self, message: String) -> Self {
+        self.find(Severity::Refusal, &JsonPath::root(), Lint::Syntax { message });
+        self
+    }
+
+    fn value(mut self, value: Value) -> Self {
         let path = JsonPath::root();
-        match parse(text, self.compatible) {
-            Err(message) => self.find(Severity::Refusal, &path, Lint::Syntax { message }),
-            Ok(Value::Null) => self.find(Severity::Warning, &path, Lint::NoRules { none: "{}" }),
-            Ok(Value::Object(components)) => self.components(&components),
-            Ok(other) => {
+        match value {
+            Value::Null => self.find(Severity::Warning, &path, Lint::NoRules { none: "{}" }),
+            Value::Object(components) => self.components(&components),
+            other => {
                 let remedy = "write a line such as `etcd:`, and the rules of etcd below it";
                 self.wrong_type(&path, &other, "a map of components", remedy);
             }
@@ -150,12 +202,11 @@ impl Reader {
     }
 
     fn text(&mut self, value: &Value, path: &JsonPath) -> Option<String> {
-        match value {
-            Value::String(text) => return Some(text.clone()),
-            Value::Null => {}
-            other => self.wrong_type(path, other, "a text", "put it in quotes"),
+        let text = as_go_reads(value);
+        if text.is_none() && !value.is_null() {
+            self.wrong_type(path, value, "a text", "put it in quotes");
         }
-        None
+        text
     }
 
     fn names(&mut self, value: &Value, path: &JsonPath) -> Option<Vec<String>> {
@@ -210,23 +261,6 @@ impl Reader {
             self.find(Severity::Warning, &path, Lint::Refused { message, remedy });
         }
     }
-}
-
-/// Parses YAML or JSON.
-#[cfg(feature = "yaml")]
-fn parse(text: &str, last_wins: bool) -> Result<Value, String> {
-    use serde_saphyr::options::DuplicateKeyPolicy;
-    let duplicates =
-        if last_wins { DuplicateKeyPolicy::LastWins } else { DuplicateKeyPolicy::Error };
-    let options = serde_saphyr::options! { duplicate_keys: duplicates, with_snippet: false };
-    serde_saphyr::from_str_with_options(text, options)
-        .map_err(|error| error.to_string().trim_end().to_owned())
-}
-
-/// Parses JSON. The last of several equal keys always wins.
-#[cfg(not(feature = "yaml"))]
-fn parse(text: &str, _last_wins: bool) -> Result<Value, String> {
-    serde_json::from_str(text).map_err(|error| error.to_string())
 }
 
 /// Returns the type of a value, for people.

@@ -76,6 +76,15 @@ impl SreConfig {
         Reader::compatible().read(text).finish(Severity::Refusal)
     }
 
+    /// Reads a document as HyperShift does, and returns its mistakes, too. After a refusal, there are no rules.
+    #[cfg(feature = "files")]
+    pub(crate) fn from_document(document: &hcp_core::input::Document) -> (Self, Report<Lint>) {
+        match Reader::compatible().document(document).finish(Severity::Refusal) {
+            Ok(Self { lists, report }) => (Self { lists, ..Self::default() }, report),
+            Err(error) => (Self::default(), error.report),
+        }
+    }
+
     /// Returns the rules of a component. The list is empty if the configuration does not mention the component.
     #[must_use]
     pub fn rules(&self, component: Component) -> &[Rule] {

@@ -6,6 +6,7 @@ mod exposition_corpus;
 mod exposition_payloads;
 mod exposition_properties;
 mod exposition_rules;
+mod files;
 mod filter_rewrites;
 #[cfg(feature = "yaml")]
 mod fuzz_corpus;

@@ -3,6 +3,7 @@
 mod alternatives;
 mod bounds;
 mod fields;
+mod globs;
 mod matches;
 mod names;
 mod order;
@@ -29,6 +30,7 @@ pub(super) fn all(
         fields::check(subject, &mut findings);
         names::check(subject, &subjects, &mut findings);
         matches::check(subject, &mut findings);
+        globs::check(subject, &mut findings);
         alternatives::check(subject, &mut findings);
         bounds::check(subject, tally, &mut findings);
     }

@@ -76,6 +76,19 @@ impl Rule {
         Reader::new(Some(spelling)).yaml(text)
     }
 
+    /// Reads a list of rules from a part of a file. Without a spelling, the keys show it.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Self::list_from_yaml`].
+    #[cfg(feature = "yaml")]
+    pub fn list_from_document(
+        list: &hcp_core::input::Document,
+        spelling: Option<Spelling>,
+    ) -> Result<Vec<Self>, RuleFileError> {
+        Reader::new(spelling).document(list)
+    }
+
     /// Reads a list of rules from JSON. The keys show the spelling. If they are valid in both spellings, it is Prometheus'.
     ///
     /// # Errors
@@ -101,12 +114,7 @@ impl Rule {
     /// An error if a rule has an empty regex or an empty list of source labels, which [`Spelling::Operator`] cannot express.
     #[cfg(feature = "yaml")]
     pub fn list_to_yaml(rules: &[Self], spelling: Spelling) -> Result<String, RuleFileError> {
-        // Block scalars would fold long expressions. Readers of the file would then see white space in them.
-        let options = serde_saphyr::ser_options! { prefer_block_scalars: false };
-        let written = match Written::new(rules, spelling)? {
-            Written::Prometheus(list) => serde_saphyr::to_string_with_options(&list, options),
-            Written::Operator(list) => serde_saphyr::to_string_with_options(&list, options),
-        };
+        let written = hcp_core::yaml::to_string(&Written::new(rules, spelling)?);
         written.map_err(|error| RuleFileError::new(error.to_string(), REPORT))
     }
 

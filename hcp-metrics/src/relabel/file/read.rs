@@ -3,6 +3,8 @@
 use std::cell::{Cell, RefCell};
 use std::fmt;
 
+#[cfg(feature = "yaml")]
+use hcp_core::input::{Document, Input, InputError};
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
@@ -65,14 +67,20 @@ impl Reader {
 
     #[cfg(feature = "yaml")]
     pub(super) fn yaml(&self, text: &str) -> Result<Vec<Rule>, RuleFileError> {
-        let read = |de: serde_saphyr::Deserializer<'_, '_>| self.list().deserialize(de);
-        let options = serde_saphyr::options! { with_snippet: false };
-        let list = serde_saphyr::with_deserializer_from_str_with_options(text, options, read);
-        let raw = list.map_err(|error| {
-            let place = error.location().map(|at| (at.line(), at.column()));
-            self.error(place, &error.to_string())
-        })?;
-        self.rules(raw)
+        self.document(&Input::from_text(text).single().map_err(|error| self.input_error(&error))?)
+    }
+
+    #[cfg(feature = "yaml")]
+    pub(super) fn document(&self, list: &Document) -> Result<Vec<Rule>, RuleFileError> {
+        self.rules(list.parse_with(self.list()).map_err(|error| self.input_error(&error))?)
+    }
+
+    #[cfg(feature = "yaml")]
+    fn input_error(&self, InputError { place, path, rule, .. }: &InputError) -> RuleFileError {
+        if let [hcp_core::Step::Index(index), ..] = path.steps() {
+            self.rule.set(Some(*index));
+        }
+        self.error(Some((place.line as u64, place.column as u64)), &rule.to_string())
     }
 
     pub(super) fn json(&self, text: &str) -> Result<Vec<Rule>, RuleFileError> {

@@ -1,0 +1,176 @@
+//! The lists of rules in an input: select, lint and apply them.
+
+use std::path::Path;
+use std::{fs, io};
+
+use hcp_core::input::{Document, Place};
+use hcp_core::{Finding, JsonPath, Report, Step};
+
+use super::error::FileError;
+use super::payload::Payload;
+use crate::exposition::{Counts, FilterOptions};
+use crate::lint::{Evidence, Lint, lint};
+use crate::relabel::{FIELDS, Rule, Rules, Spelling, key};
+
+/// All lists of rules for samples in an input. Rules for targets, such as `relabel_configs`, are left out.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct RuleFiles {
+    /// The lists that can be read.
+    pub lists: Vec<RuleList>,
+    /// The mistakes that were found while reading.
+    pub(super) report: Report<Lint>,
+}
+
+/// A list of rules in a file.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RuleList {
+    /// The component (`kubeAPIServer`), the job, or `NAMESPACE/MONITOR/PORT`. A list alone is called `rules`.
+    /// A name that is taken gets `#2`, `#3` and so on.
+    pub name: String,
+    /// The rules.
+    pub rules: Vec<Rule>,
+    pub(super) path: JsonPath,
+    pub(super) written: Document,
+    /// The reader of SRE configurations has already reported the rules that Prometheus refuses.
+    pub(super) is_sre: bool,
+}
+
+impl RuleFiles {
+    /// Returns the list with this name, or the only list for `None`.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error with all names unless exactly one list matches.
+    pub fn select(&self, wanted: Option<&str>) -> Result<&RuleList, FileError> {
+        let matching: Vec<_> =
+            self.lists.iter().filter(|list| wanted.is_none_or(|name| name == list.name)).collect();
+        match (&*matching, self.report.is_allowed()) {
+            ([list], is_complete) if is_complete || wanted.is_some() => Ok(list),
+            (_, false) => Err(FileError::Refused(self.report.clone())),
+            (_, true) => Err(FileError::Choice {
+                wanted: wanted.map(str::to_owned),
+                matching: matching.len(),
+                names: self.lists.iter().map(|list| list.name.clone()).collect(),
+            }),
+        }
+    }
+
+    /// Checks all lists. Each payload belongs to the list that its name [selects](Self::select). The object of a finding is
+    /// its file and line.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if a payload is malformed, or belongs to no list.
+    pub fn lint(&self, payloads: &[(Option<&str>, &Payload)]) -> Result<Report<Lint>, FileError> {
+        let (mut report, mut assigned) = (self.report.clone(), Vec::new());
+        for (name, payload) in payloads {
+            match self.select(*name) {
+                Err(FileError::Refused(_)) => {} // the report has the refusal
+                list => assigned.push((&list?.name, *payload)),
+            }
+        }
+        for list in &self.lists {
+            let own = assigned.iter().filter(|(name, _)| **name == list.name);
+            let own: Vec<_> = own.map(|(_, payload)| *payload).collect();
+            report
+                .findings
+                .extend(list.lint(&own)?.into_iter().map(|finding| list.placed(finding)));
+        }
+        Ok(report)
+    }
+}
+
+impl RuleList {
+    /// Returns the place where the list begins.
+    #[must_use]
+    pub fn place(&self) -> Place {
+        self.written.place()
+    }
+
+    /// Compiles the rules.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if Prometheus refuses a rule.
+    pub fn compile(&self) -> Result<Rules, FileError> {
+        Rules::compile(&self.rules)
+            .map_err(|cause| FileError::Compile { place: self.place(), cause: Box::new(cause) })
+    }
+
+    /// Filters a payload into a file. The file is touched only after the whole payload has proved valid.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if `out` is the payload or the file of the rules, and as [`Self::compile`] and [`Payload::filter`] do.
+    pub fn filter_to_file(
+        &self,
+        payload: &Payload,
+        options: FilterOptions,
+        out: impl AsRef<Path>,
+    ) -> Result<Counts, FileError> {
+        let (out, place) = (out.as_ref(), self.place());
+        let file = out.to_string_lossy().into_owned();
+        let mut inputs = payload.path().into_iter().chain([Path::new(&*place.file)]);
+        if out.is_file() && inputs.any(|input| identity(input) == identity(out)) {
+            return Err(FileError::SameFile { file });
+        }
+        let rules = self.compile()?;
+        payload.filter(rules.clone(), options.clone(), io::sink())?;
+        payload.filter(rules, options, fs::File::create(out).map_err(FileError::io(&file))?)
+    }
+
+    fn lint(&self, payloads: &[&Payload]) -> Result<Vec<Finding<Lint>>, FileError> {
+        let rules = match Rules::compile(&self.rules) {
+            Ok(rules) if payloads.is_empty() => return Ok(lint(&rules).findings),
+            Ok(rules) => rules,
+            Err(_) if self.is_sre => return Ok(Vec::new()),
+            Err(error) => {
+                let path = JsonPath::root()
+                    .index(error.rule)
+                    .field(key(error.field, Spelling::Prometheus));
+                return Ok(vec![Finding::refusal(
+                    path,
+                    Lint::Refused { message: error.message, remedy: error.remedy },
+                )]);
+            }
+        };
+        let mut findings = Vec::new();
+        for payload in payloads {
+            let mut evidence = Evidence::new(rules.clone(), payload.format());
+            payload.for_each_chunk(|chunk| {
+                evidence.observe(chunk).map_err(|cause| payload.malformed(cause))
+            })?;
+            let mut found = evidence.finish().map_err(|cause| payload.malformed(cause))?.findings;
+            found.retain(|finding| !findings.contains(finding));
+            findings.extend(found);
+        }
+        Ok(findings)
+    }
+
+    /// Gives a finding its line, and the path and the spelling of the file.
+    fn placed(&self, mut finding: Finding<Lint>) -> Finding<Lint> {
+        let [Step::Index(index), Step::Field(name)] = finding.path.steps() else { return finding };
+        let field = FIELDS.into_iter().find(|field| key(*field, Spelling::Prometheus) == name);
+        let is_written =
+            |name: &&str| self.is_sre || self.written.items().any(|rule| rule.get(name).is_some());
+        let name =
+            field.map(|field| key(field, Spelling::Operator)).filter(is_written).unwrap_or(name);
+        let place = self.written.place_of(&JsonPath::root().index(*index).field(name));
+        finding.path = self.path.index(*index).field(name);
+        finding.of(place.to_string())
+    }
+}
+
+/// Returns a value that is equal for all names of a file.
+#[cfg(unix)]
+fn identity(path: &Path) -> Option<(u64, u64)> {
+    use std::os::unix::fs::MetadataExt as _;
+    fs::metadata(path).ok().map(|file| (file.dev(), file.ino()))
+}
+
+#[cfg(not(unix))]
+fn identity(path: &Path) -> Option<std::path::PathBuf> {
+    fs::canonicalize(path).ok()
+}
