@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{AsyncBufReadExt as _, AsyncReadExt as _, StreamExt as _, stream};
+use hcp_core::yaml;
 use kube::Client;
 use kube::api::{ListParams, LogParams};
 use kube::core::Request;
@@ -391,14 +392,14 @@ impl Source {
                 (false, _) => self.place(&["cluster-scoped-resources", group, plural, &file]),
             };
             if *is_namespaced {
-                *lists.entry(details.clone()).or_default() += &yaml(&[&object])?;
+                *lists.entry(details.clone()).or_default() += &yaml::to_string(&[&object])?;
             } else {
-                self.output.append(&details, "---\n", yaml(&object)?.as_bytes())?;
+                self.output.append(&details, "---\n", yaml::to_string(&object)?.as_bytes())?;
             }
             if (&**group, &**kind) == ("core", "Pod") {
                 details = self.place(&["namespaces", namespace, "pods", name]) + "/";
                 let place = details.clone() + &place(&[&file]);
-                self.output.append(&place, "---\n", yaml(&object)?.as_bytes())?;
+                self.output.append(&place, "---\n", yaml::to_string(&object)?.as_bytes())?;
                 if !is_private {
                     found.logs.extend(logs(&object));
                 }
@@ -538,10 +539,4 @@ fn reason(error: &(dyn Error + Send + Sync + 'static)) -> String {
         Some(kube::Error::Api(status)) => format!("{} ({})", status.message, status.code),
         _ => error.to_string(),
     }
-}
-
-fn yaml(value: &impl serde::Serialize) -> Result<String> {
-    // Long lines are not folded, so that `grep` finds them.
-    let options = serde_saphyr::ser_options! { folded_wrap_chars: usize::MAX };
-    Ok(serde_saphyr::to_string_with_options(value, options)?)
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use aho_corasick::{AhoCorasick, MatchKind};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hcp_core::input::Input;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde_json::Value;
 
@@ -123,7 +124,11 @@ pub(super) fn values(secret: &Value) -> Vec<String> {
         let whole = Some(text.trim()).filter(|it| {
             is_secret_name(key) || key.to_ascii_lowercase().ends_with("key") || is_random(it)
         });
-        let document = serde_saphyr::from_str(&text).unwrap_or_default();
+        let document: Value = Input::from_text(&text)
+            .documents()
+            .flatten()
+            .map(|part| part.to_json_lossy())
+            .collect();
         let mut named: Vec<_> = whole.into_iter().chain(redact::settings(&text)).collect();
         add_fields(&document, &mut named);
         // In a connection string, a query or XML, other text follows the secret.

@@ -21,6 +21,8 @@ use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hcp_core::input::{Input, InputError};
+use hcp_core::yaml;
 use percent_encoding::percent_decode_str;
 use regex::{Captures, Regex};
 use serde_json::{Map, Value};
@@ -295,7 +297,7 @@ fn document(value: &str, depth: u8) -> Option<String> {
     }
     let is_json = value.trim_start().starts_with(['{', '[']);
     if (is_json || value.contains('\n'))
-        && let Ok(documents) = serde_saphyr::from_multiple::<Value>(value)
+        && let Ok(documents) = read_yaml(value)
         && documents.iter().any(|document| document.is_object() || document.is_array())
     {
         let mut clean = documents.clone();
@@ -305,7 +307,7 @@ fn document(value: &str, depth: u8) -> Option<String> {
         if clean != documents {
             let written = match &*clean {
                 [document] if is_json => serde_json::to_string(document).ok(),
-                _ => serde_saphyr::to_string_multiple(&clean).ok(),
+                _ => write_yaml(&clean),
             };
             return Some(written.map_or_else(|| REDACTED.to_owned(), |it| text(&it).into_owned()));
         }
@@ -316,6 +318,15 @@ fn document(value: &str, depth: u8) -> Option<String> {
     }
     let clean = text(value);
     (clean != value).then(|| clean.into_owned())
+}
+
+fn read_yaml(text: &str) -> Result<Vec<Value>, InputError> {
+    Input::from_text(text).documents().map(|document| document?.to_json()).collect()
+}
+
+fn write_yaml(documents: &[Value]) -> Option<String> {
+    let texts: Result<Vec<_>, _> = documents.iter().map(yaml::to_string).collect();
+    Some(texts.ok()?.join("---\n"))
 }
 
 /// Removes the secrets of a text, such as a message.

@@ -78,7 +78,11 @@ async fn dump(dump: Dump) -> (Report, BTreeMap<String, String>) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dump_has_everything_of_one_cluster_and_no_secrets() {
     let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
-    sample::create(&env, SAMPLE).await.unwrap();
+    let with_tab = SAMPLE.replace(
+        "status:\n  phase: Running\n",
+        "status:\n  phase: Running\n  message: \"\\tat main\\nexit\"\n",
+    );
+    sample::create(&env, &with_tab).await.unwrap();
     let other = SAMPLE.split("---").take(2).collect::<Vec<_>>().join("---");
     let other = other
         .replace("name: prod", "name: other")
@@ -95,6 +99,11 @@ async fn a_dump_has_everything_of_one_cluster_and_no_secrets() {
     let files = files(&directory);
     assert!(report.gaps.is_empty(), "{report}");
     assert_eq!(report.files + 1, files.len());
+
+    let pods = directory.join("namespaces/clusters-prod/core/pods.yaml");
+    let read = ["label", "--local", "a=b", "--output=jsonpath={.status.message}", "--filename"];
+    let read = env.kubectl().args(read).arg(pods).output().unwrap();
+    assert!(read.stdout.starts_with(b"\tat main\nexit"), "{read:?}");
 
     let management: Vec<_> = files.keys().filter(|name| name.starts_with("namespaces/")).collect();
     assert_eq!(
