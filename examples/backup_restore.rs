@@ -7,6 +7,8 @@
 //! ```
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
+mod usage;
+
 use std::error::Error;
 use std::time::Duration;
 
@@ -22,13 +24,16 @@ use indicatif::{ProgressBar, ProgressStyle};
 #[expect(clippy::disallowed_methods, reason = "this program is the host, and chooses")]
 async fn main() -> Result<(), Box<dyn Error>> {
     rustls::crypto::ring::default_provider().install_default().map_err(|_| "installed twice")?;
-    let mut args = std::env::args().skip(1);
+    let mut args =
+        usage::arguments(include_str!("backup_restore.rs"), |words| matches!(words, [] | [_, _]))
+            .into_iter();
     if let (Some(namespace), Some(directory)) = (args.next(), args.next()) {
         let kube = kube::Client::try_default().await?;
         let etcd = HostedEtcd::of_namespace(&kube, &namespace).await?.client()?;
         println!("{}", BackupStore::directory(directory)?.take(&namespace, &etcd).await?);
         return Ok(());
     }
+    eprintln!("This run uses sample data. See --help.");
 
     let bar = ProgressBar::new(5);
     bar.set_style(ProgressStyle::with_template("{bar:30} {pos}/{len} {elapsed:>4} {msg}")?);

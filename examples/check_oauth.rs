@@ -5,79 +5,55 @@
 //! ```
 //!
 //! The file contains `HostedCluster`s, `HostedControlPlane`s or `OAuth`s. If it also contains Secrets or ConfigMaps,
-//! add all of them that the namespace has, because others count as missing. The template is
-//! `status.oauthCallbackURLTemplate`.
+//! add all of them that the namespace has, because others count as missing. It may be a directory, or `-`.
+//! The template replaces `status.oauthCallbackURLTemplate`.
 //!
-//! With `strict`, the exit code is 1 if something is refused. It is 2 if the file cannot be read.
+//! With `strict`, the exit code is 1 if something is refused. It is 2 if something cannot be read, or if there is nothing to check.
 
 #![expect(clippy::print_stdout, reason = "an example prints")]
+
+mod usage;
 
 use std::error::Error;
 use std::process::ExitCode;
 
-use hcp_core::FindingRow;
-use hcp_core::oauth::{
-    KubeadminEffect, OAuthDocument, Policy, RedirectBase, kubeadmin_effect, redirect_url,
-    valid_idp_configuration, validate,
-};
+use hcp_core::input::Input;
+use hcp_core::oauth::{RedirectBase, check_input, redirect_url};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/data/oauth.yaml");
-const TEMPLATE: &str =
-    "https://oauth-clusters-prod.apps.example.com:443/oauth2callback/[identity-provider-name]";
 
 fn main() -> ExitCode {
-    let mut args: Vec<_> = std::env::args().skip(1).collect();
+    let mut args = usage::arguments(include_str!("check_oauth.rs"), |words| {
+        matches!(words, [] | [_] | [_, _] | ["strict", _, _])
+    });
     let strict = args.first().is_some_and(|word| word == "strict");
     args.drain(..usize::from(strict));
-    let file = args.first().map_or(FILE, String::as_str);
-    let template = args.get(1).map_or(TEMPLATE, String::as_str);
-    match check(file, template) {
-        Ok(refused) if refused && strict => ExitCode::from(1),
-        Ok(_) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("{file}: {error}");
-            if let Some(cause) = error.source() {
-                eprintln!("  because {cause}");
-            }
-            ExitCode::from(2)
-        }
+    if args.is_empty() {
+        eprintln!("This run uses sample data. See --help.");
+        args.push(FILE.to_owned());
     }
+    let base = args.get(1).cloned().map(RedirectBase::Template);
+    check(&args[0], base.as_ref(), strict).unwrap_or_else(|error| {
+        eprintln!("{error}");
+        ExitCode::from(2)
+    })
 }
 
-fn check(file: &str, template: &str) -> Result<bool, Box<dyn Error>> {
-    let mut refused = false;
-    for document in &OAuthDocument::list_from_yaml(&std::fs::read_to_string(file)?)? {
-        println!("{} {}", document.kind, document.name);
-        let Some(spec) = &document.spec else {
-            println!("  no OAuth configuration: kubeadmin is the only user\n");
-            continue;
-        };
-        let policy = Policy::default().with_at(document.at.clone());
-        let report = validate(spec, &policy, document.references.as_ref());
-        report.findings.iter().for_each(|finding| show(&finding.row(), document));
-        refused |= !report.is_allowed();
-        println!("  findings: {}", report.findings.len());
-
-        let condition = valid_idp_configuration(spec);
-        println!("  HyperShift reports {}: {}", condition.reason(), condition.aggregate());
-        if kubeadmin_effect(None, Some(spec), None) == KubeadminEffect::Removed {
-            println!("  kubeadmin is removed");
-        }
-        let base = RedirectBase::Template(template.to_owned());
-        for provider in spec.providers().iter().filter_map(|provider| provider.name.as_deref()) {
-            match redirect_url(&base, provider) {
-                Ok(url) => println!("  redirect URL of {provider}: {url}"),
-                Err(error) => println!("  redirect URL of {provider}: none, {error}"),
-            }
-        }
-        println!();
+fn check(
+    file: &str,
+    base: Option<&RedirectBase>,
+    strict: bool,
+) -> Result<ExitCode, Box<dyn Error>> {
+    if let Some(base) = base {
+        redirect_url(base, "any")?; // refuses a second file in the place of the template
     }
-    Ok(refused)
-}
-
-fn show(row: &FindingRow, document: &OAuthDocument) {
-    let place = row.path.to_string().replacen(&format!("{}.", document.at), "", 1);
-    println!("  {:<8} {:<24} {place}", row.severity, row.rule);
-    println!("           {}", row.message);
-    println!("           -> {}", row.remedy);
+    let checks = check_input(&Input::read([file])?, base)?;
+    for check in &checks.objects {
+        println!("{check}");
+    }
+    for error in &checks.unreadable {
+        eprintln!("{error}");
+    }
+    let is_refused = strict && !checks.is_allowed();
+    Ok(ExitCode::from(if checks.unreadable.is_empty() { u8::from(is_refused) } else { 2 }))
 }

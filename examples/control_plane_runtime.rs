@@ -9,6 +9,8 @@
 #[path = "../hcp/tests/sample/mod.rs"]
 mod sample;
 
+mod usage;
+
 use std::error::Error;
 use std::time::Duration;
 
@@ -25,7 +27,9 @@ type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 
 #[tokio::main]
 async fn main() -> Result {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let arguments = usage::arguments(include_str!("control_plane_runtime.rs"), |words| {
+        matches!(words, [] | [_, _])
+    });
     let [address, directory] = arguments.as_slice() else { return alone().await };
     let (client, stop) = (Client::try_default().await?, CancellationToken::new());
     let listener = TcpListener::bind(address).await?;
@@ -45,6 +49,7 @@ fn runtime(client: Client, directory: &str) -> Result<Runtime> {
 
 /// Creates two hosted clusters. One of them has no etcd, and no operator runs.
 async fn alone() -> Result {
+    eprintln!("This run uses sample data. See --help.");
     let env = KubeEnv::builder().with_controller_manager().start().await?;
     let _etcd = HostedEtcd::start(&env, "prod", 3).await?;
     sample::create(&env, include_str!("data/preflight.yaml")).await?;

@@ -7,14 +7,21 @@
 //!
 //! A name with a dot is a file to write to, instead of the standard output.
 
+#![expect(clippy::print_stdout, reason = "an example prints")]
+
+mod usage;
+
 use std::error::Error;
 use std::io::{Write, stdout};
 
 use hcp_core::api;
 
 fn main() -> Result<(), Box<dyn Error>> {
+    let arguments = usage::arguments(include_str!("crds.rs"), |words| {
+        words.iter().filter(|word| word.contains('.')).count() < 2
+    });
     let (files, wanted): (Vec<_>, Vec<_>) =
-        std::env::args().skip(1).partition(|word| word.contains('.'));
+        arguments.into_iter().partition(|word| word.contains('.'));
     let crds = api::crds();
     let names: Vec<&str> = crds.iter().map(|crd| crd.spec.names.plural.as_str()).collect();
     if let Some(unknown) = wanted.iter().find(|name| !names.contains(&name.as_str())) {

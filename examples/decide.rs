@@ -7,8 +7,11 @@
 //! Prints the health table, the diagnosis and the plan. The exit code is 2 if the file is not an observation.
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
+mod usage;
+
 use std::process::ExitCode;
 
+use hcp_core::input::{Input, InputError};
 use hcp_etcd::recovery::{RecoveryPolicy, plan};
 use hcp_etcd::{DiagnosisPolicy, History, Observation, diagnose};
 
@@ -16,11 +19,15 @@ fn main() -> ExitCode {
     let default =
         concat!(env!("CARGO_MANIFEST_DIR"), "/../hcp-etcd/tests/data/one-member-lost.json")
             .to_owned();
-    let file = std::env::args().nth(1).unwrap_or(default);
+    let mut arguments = usage::arguments(include_str!("decide.rs"), |words| words.len() < 2);
+    if arguments.is_empty() {
+        eprintln!("This run uses sample data. See --help.");
+    }
+    let file = arguments.pop().unwrap_or(default);
     let observation: Observation = match read(&file) {
         Ok(observation) => observation,
         Err(error) => {
-            eprintln!("{file}: {error}");
+            eprintln!("{error}");
             return ExitCode::from(2);
         }
     };
@@ -35,6 +42,6 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn read(file: &str) -> Result<Observation, Box<dyn std::error::Error>> {
-    Ok(serde_json::from_str(&std::fs::read_to_string(file)?)?)
+fn read(file: &str) -> Result<Observation, InputError> {
+    Input::read([file])?.single()?.parse()
 }

@@ -9,6 +9,8 @@
 #[path = "../hcp/tests/sample/mod.rs"]
 mod sample;
 
+mod usage;
+
 use std::error::Error;
 
 use hcp::dump::Dump;
@@ -20,7 +22,9 @@ type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 
 #[tokio::main]
 async fn main() -> Result {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let arguments = usage::arguments(include_str!("dump.rs"), |words| {
+        matches!(words, [] | [_, _, _] | [_, _, _, _])
+    });
     let [cluster, directory, management, hosted @ ..] = arguments.as_slice() else {
         return alone().await;
     };
@@ -40,6 +44,7 @@ async fn client(kubeconfig: &str) -> Result<Client> {
 
 /// Creates a hosted cluster without quorum. Its nodes do not exist, so that their logs are missing.
 async fn alone() -> Result {
+    eprintln!("This run uses sample data. See --help.");
     let env = KubeEnv::builder().start().await?;
     sample::create(&env, include_str!("data/dump.yaml")).await?;
     let directory = format!("target/dump-{}", std::process::id());

@@ -8,6 +8,8 @@
 //! member.
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
+mod usage;
+
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::error::Error;
@@ -30,12 +32,16 @@ use tokio_util::sync::CancellationToken;
 async fn main() -> Result<(), Box<dyn Error>> {
     rustls::crypto::ring::default_provider().install_default().map_err(|_| "installed twice")?;
     let stop = CancellationToken::new();
-    if let Some(address) = std::env::args().nth(1) {
+    let arguments = usage::arguments(include_str!("etcd_guard.rs"), |words| {
+        words.len() < 2 && words.iter().all(|address| address.contains(':'))
+    });
+    if let Some(address) = arguments.first() {
         let (client, listener) =
             (kube::Client::try_default().await?, TcpListener::bind(address).await?);
         return guard(client, listener, None, &stop).await;
     }
 
+    eprintln!("This run uses sample data. See --help.");
     let environment = KubeEnv::builder().with_controller_manager().start().await?;
     let etcd = hcp_testkit::HostedEtcd::start(&environment, "prod", 3).await?;
     let listener = TcpListener::bind("127.0.0.1:0").await?;

@@ -9,6 +9,8 @@
 
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
+pub(crate) mod usage;
+
 use std::collections::BTreeMap;
 use std::error::Error;
 
@@ -38,6 +40,8 @@ etcd:
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
+    usage::arguments(include_str!("filter_etcd.rs"), |words| matches!(words, []));
+    eprintln!("This run uses sample data. See --help.");
     let cluster = EtcdCluster::builder().members(1).start().await?;
     show(&cluster, 0).await
 }

@@ -1,77 +1,48 @@
 //! Filters a saved `/metrics` payload with relabel rules, and prints what each rule dropped.
 //!
 //! ```text
-//! cargo run -p hcp-examples --example filter_file -- RULES.yaml PAYLOAD.prom[.gz] OUT.prom [raw]
+//! cargo run -p hcp-examples --example filter_file -- RULES.yaml PAYLOAD.prom[.gz] OUT.prom [raw] [list NAME]
 //! ```
+//!
+//! RULES.yaml is a list of rules, a monitor, an SRE configuration or `prometheus.yml`. If it has several lists, name one.
 //!
 //! The remaining lines are written to OUT.prom unchanged. With `raw`, the rules see `le` and `quantile` as written in
 //! the text (Prometheus 2), and not normalized (Prometheus 3). The exit code is 2 if a file cannot be used.
 
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
+mod usage;
+
 use std::error::Error;
-use std::fs::File;
-use std::io::{BufReader, Read, Write};
-use std::path::Path;
 use std::process::ExitCode;
 
-use flate2::read::MultiGzDecoder;
+use hcp_core::input::Input;
 use hcp_metrics::LabelCompat;
-use hcp_metrics::exposition::{Counts, Filter, FilterOptions};
-use hcp_metrics::relabel::{Rule, Rules};
+use hcp_metrics::exposition::FilterOptions;
+use hcp_metrics::files::{Payload, RuleFiles};
 
 fn main() -> ExitCode {
-    let args: Vec<_> = std::env::args().skip(1).collect();
-    let Some(([rules, payload, out], rest)) = args.split_first_chunk() else {
-        eprintln!("usage: filter_file RULES.yaml PAYLOAD.prom[.gz] OUT.prom [raw]");
-        return ExitCode::from(2);
-    };
-    let raw = rest.first().is_some_and(|word| word == "raw");
-    let compat = if raw { LabelCompat::Raw } else { LabelCompat::Prometheus3 };
-    match filter_file(rules, payload, out, compat) {
-        Ok(counts) => {
-            print!("{counts}");
-            ExitCode::SUCCESS
-        }
-        Err(error) => {
-            eprintln!("{error}");
-            ExitCode::from(2)
-        }
-    }
+    let args = usage::arguments(include_str!("filter_file.rs"), |words| {
+        matches!(words.get(3..), Some([] | ["raw"] | ["list", _] | ["raw", "list", _]))
+    });
+    filter_file(&args[0], &args[1], &args[2], &args[3..]).unwrap_or_else(|error| {
+        eprintln!("{error}");
+        ExitCode::from(2)
+    })
 }
 
 fn filter_file(
     rules: &str,
     payload: &str,
     out: &str,
-    compat: LabelCompat,
-) -> Result<Counts, Box<dyn Error>> {
-    let text = std::fs::read_to_string(rules).map_err(|error| format!("{rules}: {error}"))?;
-    let list = Rule::list_from_yaml(&text).map_err(|error| format!("{rules}: {error}"))?;
-    let compiled = Rules::compile(&list).map_err(|error| format!("{rules}: {error}"))?;
+    rest: &[String],
+) -> Result<ExitCode, Box<dyn Error>> {
+    let raw = rest.first().is_some_and(|word| word == "raw");
+    let name = rest.get(usize::from(raw) + 1).map(String::as_str);
+    let compat = if raw { LabelCompat::Raw } else { LabelCompat::Prometheus3 };
 
-    let file = File::open(payload).map_err(|error| format!("{payload}: {error}"))?;
-    let mut input: Box<dyn Read> =
-        if Path::new(payload).extension().is_some_and(|ending| ending == "gz") {
-            Box::new(MultiGzDecoder::new(BufReader::new(file)))
-        } else {
-            Box::new(file)
-        };
-    let mut output = File::create(out).map_err(|error| format!("{out}: {error}"))?;
-
-    // The filter reads and writes in chunks, so its memory does not grow with the payload.
-    let mut filter = Filter::new(compiled, FilterOptions::default().with_compat(compat));
-    let (mut chunk, mut kept) = (vec![0; 64 << 10], Vec::new());
-    loop {
-        let read = input.read(&mut chunk).map_err(|error| format!("{payload}: {error}"))?;
-        if read == 0 {
-            break;
-        }
-        filter.push(&chunk[..read], &mut kept).map_err(|error| format!("{payload}: {error}"))?;
-        output.write_all(&kept)?;
-        kept.clear();
-    }
-    let counts = filter.finish(&mut kept).map_err(|error| format!("{payload}: {error}"))?;
-    output.write_all(&kept)?;
-    Ok(counts)
+    let rules = RuleFiles::find(&Input::read([rules])?)?;
+    let options = FilterOptions::default().with_compat(compat);
+    print!("{}", rules.select(name)?.filter_to_file(&Payload::open(payload)?, options, out)?);
+    Ok(ExitCode::SUCCESS)
 }

@@ -9,13 +9,16 @@
 
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
+mod usage;
+
 use std::convert::Infallible;
 use std::error::Error;
 use std::process::ExitCode;
 
+use hcp_core::input::Input;
 use hcp_metrics::LabelCompat;
+use hcp_metrics::files::RuleFiles;
 use hcp_metrics::proxy::{Endpoint, ProxyConfig, ProxyMetrics, ProxyService, Target, serve};
-use hcp_metrics::relabel::{Rule, Rules};
 use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1 as client;
@@ -33,7 +36,8 @@ const PAYLOAD: &[u8] = include_bytes!("../benches/data/kube-apiserver.prom.gz");
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    let args: Vec<_> = std::env::args().skip(1).collect();
+    let args =
+        usage::arguments(include_str!("filtering_proxy.rs"), |words| matches!(words, [_] | [_, _]));
     if let Err(error) = run(&args).await {
         eprintln!("{error}");
         return ExitCode::from(2);
@@ -42,16 +46,15 @@ async fn main() -> ExitCode {
 }
 
 async fn run(args: &[String]) -> Result<(), Box<dyn Error>> {
-    let (rules, what) = match args {
-        [rules] => (rules, ""),
-        [rules, what] => (rules, what.as_str()),
-        _ => return Err("usage: filtering_proxy RULES.yaml [URL | once]".into()),
-    };
-    let text = std::fs::read_to_string(rules).map_err(|error| format!("{rules}: {error}"))?;
-    let rules = Rules::compile(&Rule::list_from_yaml(&text)?)?;
+    let rules = RuleFiles::find(&Input::read(&args[..1])?)?.select(None)?.compile()?;
+    let what = args.get(1).map_or("", String::as_str);
+    let is_sample = ["", "once"].contains(&what);
+    if is_sample {
+        eprintln!("This run uses sample data. See --help.");
+    }
     let (sample, mut tasks) = (TcpListener::bind("127.0.0.1:0").await?, JoinSet::new());
     let own = format!("http://{}/metrics", sample.local_addr()?);
-    let target = Target::new(if ["", "once"].contains(&what) { &own } else { what })?;
+    let target = Target::new(if is_sample { &own } else { what })?;
     tasks.spawn(serve_payload(sample));
 
     // The rules of this example were written for Prometheus 2, where rules see `le` as written in the text.

@@ -14,6 +14,8 @@ mod played_operator;
 #[path = "../hcp/tests/hosted_clusters/two_sides.rs"]
 mod two_sides;
 
+mod usage;
+
 use std::error::Error;
 
 use hcp::etcd::backup::{BackupStore, S3Config};
@@ -27,7 +29,9 @@ type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 
 #[tokio::main]
 async fn main() -> Result {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let arguments = usage::arguments(include_str!("move_cluster.rs"), |words| {
+        matches!(words, [] | [_, _, _, _, _])
+    });
     let [source, destination, cluster, bucket, region] = arguments.as_slice() else {
         return alone().await;
     };
@@ -46,6 +50,7 @@ async fn client(context: &str) -> Result<Client> {
 
 /// Moves a cluster with two nodes, while a client writes through its API.
 async fn alone() -> Result {
+    eprintln!("This run uses sample data. See --help.");
     let world = World::new().await.ok_or("kube-apiserver and etcd are not there")?;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let moved = async {

@@ -7,6 +7,8 @@
 //! ```
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
+mod usage;
+
 use std::error::Error;
 
 use futures_util::{StreamExt as _, TryStreamExt as _};
@@ -25,7 +27,9 @@ type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 
 #[tokio::main]
 async fn main() -> Result {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let arguments = usage::arguments(include_str!("node_pool_controller.rs"), |words| {
+        matches!(words, [] | [_, _, _, _])
+    });
     let [management, hosted, namespace, name] = &*arguments else { return alone().await };
     let clients = [client(management).await?, client(hosted).await?];
     let (pools, mut last) = (Api::namespaced(clients[0].clone(), namespace), String::new());
@@ -70,12 +74,14 @@ async fn client(kubeconfig: &str) -> Result<Client> {
 
 /// Creates a pool with three nodes, and takes it from 4.15.9 to 4.16.2.
 async fn alone() -> Result {
+    eprintln!("This run uses sample data. See --help.");
     let env = KubeEnv::builder().start().await?;
     env.install_crds(&[crds(), PlayedNodes::definitions()?].concat()).await?;
     env.create_namespace("clusters").await?;
     env.create_namespace("clusters-prod").await?;
     let (client, pools) = (env.client(), Api::namespaced(env.client(), "clusters"));
-    let pool: NodePool = serde_saphyr::from_str(include_str!("data/workers.yaml"))?;
+    let pool: NodePool =
+        hcp_core::input::Input::from_text(include_str!("data/workers.yaml")).single()?.parse()?;
     pools.create(&PostParams::default(), &pool).await?;
     let nodes = PlayedNodes::new(client.clone(), "clusters-prod", "clusters/workers", 3);
     let upgrade = async {

@@ -10,6 +10,8 @@
 #[path = "../hcp-core/tests/played_operator/mod.rs"]
 mod played_operator;
 
+mod usage;
+
 use std::error::Error;
 use std::time::Duration;
 
@@ -27,7 +29,9 @@ type Result<T = (), E = Box<dyn Error>> = std::result::Result<T, E>;
 
 #[tokio::main]
 async fn main() -> Result {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let arguments = usage::arguments(include_str!("pause_and_wait.rs"), |words| {
+        matches!(words, [] | [_, _, _])
+    });
     match arguments.as_slice() {
         [] => alone().await,
         [kubeconfig, namespace, name] => {
@@ -79,6 +83,7 @@ fn show(proof: &PauseProof) {
 
 /// Runs the example on its own server.
 async fn alone() -> Result {
+    eprintln!("This run uses sample data. See --help.");
     let env = KubeEnv::builder().start().await?;
     env.install_crds(&definitions()).await?;
     env.create_namespace("clusters").await?;

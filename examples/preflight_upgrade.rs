@@ -9,7 +9,7 @@
 //! | `via VERSION IMAGE` | a release that the steps may use on the way. An upgrade over several minor versions needs one of each. |
 //! | `accept RULE` | turns the refusals of a rule into warnings: `accept known-risk`. Rules of `HyperShift` cannot be accepted. |
 //!
-//! Without arguments, the example checks its own sample. Write a file of your own with:
+//! Without arguments, the example checks its own sample. FILE may be a directory, or `-`. Write one with:
 //!
 //! ```text
 //! oc get hostedclusters,nodepools -A -o yaml --show-managed-fields > fleet.yaml
@@ -22,10 +22,13 @@
 
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
+mod usage;
+
 use std::error::Error;
 use std::process::ExitCode;
 
 use hcp_core::Severity;
+use hcp_core::input::Input;
 use hcp_core::upgrade::{Fleet, Release, UpgradePolicy};
 use jiff::Timestamp;
 use kube::Client;
@@ -38,7 +41,9 @@ const USAGE: &str = "write VERSION IMAGE FILE, or VERSION IMAGE cluster KUBECONF
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    let mut args: Vec<_> = std::env::args().skip(1).collect();
+    let mut args = usage::arguments(include_str!("preflight_upgrade.rs"), |words| {
+        matches!(words, [] | ["report"] | [_, _, _, ..])
+    });
     let report = args.first().is_some_and(|word| word == "report");
     args.drain(..usize::from(report));
     match preflight(&args).await {
@@ -58,6 +63,7 @@ async fn preflight(args: &[String]) -> Result<Option<Severity>, Box<dyn Error>> 
     let args: Vec<_> = args.iter().map(String::as_str).collect();
     let (version, image, fleet, mut options) = match &*args {
         [] => {
+            eprintln!("This run uses sample data. See --help.");
             let image = "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64";
             ("4.17.12", image, Fleet::from_yaml(SAMPLE)?, &[][..])
         }
@@ -68,7 +74,7 @@ async fn preflight(args: &[String]) -> Result<Option<Severity>, Box<dyn Error>> 
             (*version, *image, Fleet::read(&Client::try_from(config)?).await?, options)
         }
         [version, image, file, options @ ..] => {
-            (*version, *image, Fleet::from_yaml(&std::fs::read_to_string(file)?)?, options)
+            (*version, *image, Fleet::from_input(&Input::read([file])?)?, options)
         }
         _ => return Err(USAGE.into()),
     };

@@ -22,6 +22,8 @@ use tokio_util::sync::CancellationToken;
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
+    filter_etcd::usage::arguments(include_str!("quickstart.rs"), |words| matches!(words, []));
+    eprintln!("This run uses sample data. See --help.");
     heading("Three etcd members with TLS, and a writer that never stops");
     let cluster = EtcdCluster::builder().members(3).start().await?;
     let writer = cluster.writer().await?;

@@ -7,6 +7,8 @@
 //! ```
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
+mod usage;
+
 use std::error::Error;
 
 use hcp_etcd::Client;
@@ -15,7 +17,9 @@ use hcp_testkit::EtcdCluster;
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let mut args = std::env::args().skip(1);
+    let mut args =
+        usage::arguments(include_str!("restore_drill.rs"), |words| matches!(words, [] | [_, _]))
+            .into_iter();
     if let (Some(directory), Some(cluster)) = (args.next(), args.next()) {
         let store = BackupStore::directory(directory)?;
         let backups = store.list(&cluster).await?;
@@ -25,6 +29,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         );
         return Ok(());
     }
+    eprintln!("This run uses sample data. See --help.");
 
     let etcd = EtcdCluster::builder().members(1).start().await?;
     let mut writer = etcd.client(0).await?;

@@ -7,6 +7,8 @@
 //! ```
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
+mod usage;
+
 use std::error::Error;
 
 use hcp_core::api::{NodePool, crds};
@@ -21,7 +23,9 @@ type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 
 #[tokio::main]
 async fn main() -> Result {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let arguments = usage::arguments(include_str!("scale_to_zero.rs"), |words| {
+        matches!(words, [] | [_, _, "zero" | "restore"])
+    });
     let words: Vec<_> = arguments.iter().map(String::as_str).collect();
     match words.as_slice() {
         [] => alone().await,
@@ -65,6 +69,7 @@ fn size(pool: &NodePool) -> String {
 
 /// Runs the example on its own server, with a pool of three nodes and a pool with autoscaling.
 async fn alone() -> Result {
+    eprintln!("This run uses sample data. See --help.");
     let env = KubeEnv::builder().start().await?;
     env.install_crds(&crds()).await?;
     let namespace = env.create_namespace("clusters").await?.name_any();

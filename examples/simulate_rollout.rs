@@ -3,48 +3,44 @@
 //! ```sh
 //! cargo run -p hcp-examples --example simulate_rollout -- examples/data/rollout.yaml target/rollout.svg
 //! ```
+//!
+//! The `events` of the pool happen in every run. The exit code is 2 if a file cannot be used.
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
-use std::collections::BTreeMap;
-use std::fmt::Write as _;
+mod usage;
 
-use hcp_nodepool::rollout::Strategy;
-use hcp_nodepool::simulate::{self, Event, Scenario, Timeline};
-use serde::Deserialize;
+use std::fmt::Write as _;
+use std::fs;
+use std::process::ExitCode;
+
+use hcp_core::Printable;
+use hcp_core::input::Input;
+use hcp_nodepool::simulate::{Comparison, Scenario, Timeline};
 
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
 
-#[derive(Deserialize)]
-struct Input {
-    pool: Scenario,
-    /// The longest time to simulate.
-    minutes: u32,
-    runs: Vec<Run>,
+fn main() -> ExitCode {
+    let args = usage::arguments(include_str!("simulate_rollout.rs"), |words| words.len() == 2);
+    simulate(&args[0], &args[1]).unwrap_or_else(|error| {
+        eprintln!("{error}");
+        ExitCode::from(2)
+    })
 }
 
-#[derive(Deserialize)]
-struct Run {
-    name: String,
-    strategy: Strategy,
-    #[serde(default)]
-    events: BTreeMap<u32, Vec<Event>>,
-}
-
-fn main() -> Result {
-    let args: Vec<String> = std::env::args().skip(1).collect();
-    let [input, picture] = args.as_slice() else { return Err("give POOL.yaml PICTURE.svg".into()) };
-    let Input { mut pool, minutes, runs } =
-        serde_saphyr::from_str(&std::fs::read_to_string(input)?)?;
-    let mut panels = Vec::new();
-    for Run { name, strategy, events } in runs {
-        pool.events = events;
-        let timeline = simulate::run(&pool, &strategy, minutes);
-        println!("{name}\n{timeline}");
-        panels.push((name, timeline));
+fn simulate(input: &str, picture: &str) -> Result<ExitCode> {
+    if fs::canonicalize(picture).is_ok_and(|picture| fs::canonicalize(input).ok() == Some(picture))
+    {
+        return Err(format!("{picture} is also the input; write to another file").into());
     }
-    std::fs::write(picture, draw(&pool, &panels)?)?;
+    let comparison = Comparison::from_input(&Input::read([input])?)?;
+    let panels = comparison.run();
+    for (name, timeline) in &panels {
+        println!("{}\n{timeline}", Printable::new(name));
+    }
+    fs::write(picture, draw(&comparison.pool, &panels)?)
+        .map_err(|error| format!("{picture}: {error}"))?;
     println!("{picture} compares them");
-    Ok(())
+    Ok(ExitCode::SUCCESS)
 }
 
 const LAYERS: [(&str, &str); 4] = [
@@ -79,6 +75,7 @@ fn draw(pool: &Scenario, panels: &[(String, Timeline)]) -> Result<String> {
         let done = if timeline.finished { "done" } else { "not done" };
         let took = format!("{done} after {} minutes", timeline.minutes.len());
         let counts = format!("at least {least} in service, up to {most} machines");
+        let name = Printable::new(name).to_xml();
         let (line, name) = (bottom - 60, format!("<tspan font-weight='bold'>{name}</tspan>"));
         writeln!(svg, "<path d='M310 {line}h580' stroke='black' stroke-dasharray='5 4'/>")?;
         writeln!(svg, "<text x='896' y='{}'>{wanted} wanted</text>", line + 5)?;
@@ -90,7 +87,8 @@ fn draw(pool: &Scenario, panels: &[(String, Timeline)]) -> Result<String> {
         let x = 310 + minute * 580 / longest;
         writeln!(svg, "<text x='{x}' y='{}'>{minute} min</text>", bottom + 20)?;
     }
-    let (Scenario { from, to, .. }, height) = (pool, bottom + 36);
+    let [from, to] = [&pool.from, &pool.to].map(|text| Printable::new(text).to_xml());
+    let height = bottom + 36;
     Ok(format!(
         "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 980 {height}' font-family='sans-serif'
  font-size='13' shape-rendering='crispEdges'><path d='M0 0h980v{height}H0z' fill='white'/><text x='24' y='36' font-size='20'

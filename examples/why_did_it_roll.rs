@@ -4,51 +4,39 @@
 //! cargo run -p hcp-examples --example why_did_it_roll -- [BEFORE.yaml AFTER.yaml]
 //! ```
 //!
-//! Each file contains `HostedCluster`s, `NodePool`s and ConfigMaps, as `oc get -o yaml` prints them. The exit code is 2
-//! if a file cannot be read.
+//! Each file contains `HostedCluster`s, `NodePool`s and ConfigMaps, as `oc get -o yaml` prints them. It may be a
+//! directory, or `-`. The exit code is 2 if something cannot be read, or if a pool has no preview.
 
 #![expect(clippy::print_stdout, reason = "an example prints")]
+
+mod usage;
 
 use std::error::Error;
 use std::process::ExitCode;
 
-use hcp_nodepool::{Manifests, check_tuning, preview};
+use hcp_core::input::Input;
+use hcp_nodepool::{Manifests, preview_all};
 
 const BEFORE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/data/pools-before.yaml");
 const AFTER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/data/pools-after.yaml");
 
 fn main() -> ExitCode {
-    let files: Vec<_> = std::env::args().skip(1).collect();
-    let result = match &*files {
-        [] => explain(BEFORE, AFTER),
-        [before, after] => explain(before, after),
-        _ => Err("give two files: BEFORE.yaml AFTER.yaml".into()),
-    };
-    if let Err(error) = result {
+    let mut files =
+        usage::arguments(include_str!("why_did_it_roll.rs"), |words| matches!(words, [] | [_, _]));
+    if files.is_empty() {
+        eprintln!("This run uses sample data. See --help.");
+        files = vec![BEFORE.to_owned(), AFTER.to_owned()];
+    }
+    explain(&files[0], &files[1]).unwrap_or_else(|error| {
         eprintln!("{error}");
-        return ExitCode::from(2);
-    }
-    ExitCode::SUCCESS
+        ExitCode::from(2)
+    })
 }
 
-fn explain(before: &str, after: &str) -> Result<(), Box<dyn Error>> {
-    let (before, after) = (read(before)?, read(after)?);
-    for preview in preview(&before, &after)? {
-        println!("{preview}");
-        for change in preview.changes.iter().filter(|change| change.effect < preview.effect()) {
-            println!("  not the cause: {change}");
-        }
-    }
-    for tuning in check_tuning(&after)? {
-        println!("{} runs the TuneD profile {}", tuning.pool, tuning.profile);
-        for finding in tuning.findings {
-            println!("  {finding}");
-        }
-    }
-    Ok(())
-}
-
-fn read(file: &str) -> Result<Manifests, Box<dyn Error>> {
-    let text = std::fs::read_to_string(file).map_err(|error| format!("{file}: {error}"))?;
-    Ok(Manifests::from_yaml(&text).map_err(|error| format!("{file}: {error}"))?)
+fn explain(before: &str, after: &str) -> Result<ExitCode, Box<dyn Error>> {
+    let before = Manifests::from_input(&Input::read([before])?)?;
+    let after = Manifests::from_input(&Input::read([after])?)?;
+    let previews = preview_all(&before, &after)?;
+    print!("{previews}");
+    Ok(ExitCode::from(if previews.is_complete() { 0 } else { 2 }))
 }

@@ -31,6 +31,8 @@ spec:
         github: {clientID: "4711", clientSecret: {name: github}, hostname: github.com}
       tokenConfig:
         accessTokenInactivityTimeout: 60s
+status:
+  oauthCallbackURLTemplate: https://oauth-clusters-prod.apps.example.com:443/oauth2callback/[identity-provider-name]
 ---
 apiVersion: v1
 kind: Secret

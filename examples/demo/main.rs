@@ -7,6 +7,9 @@
 //! The examples `quickstart`, `backup_restore`, `preflight_upgrade` and `simulate_rollout` show each part in full.
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
+#[path = "../usage.rs"]
+mod usage;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -42,6 +45,8 @@ struct Rollout {
 
 #[tokio::main]
 async fn main() -> Result {
+    usage::arguments(include_str!("main.rs"), |words| matches!(words, []));
+    eprintln!("This tour uses sample data, and servers of its own.");
     heading("One of three real etcd members loses its data while a client writes");
     let cluster = EtcdCluster::builder().members(3).start().await?;
     let ledger = Box::pin(repair(&cluster)).await?;
@@ -138,7 +143,9 @@ fn check_upgrades() -> Result {
 
 fn simulate_rollouts() -> Result {
     let Rollouts { mut pool, minutes, runs } =
-        serde_saphyr::from_str(include_str!("../data/rollout.yaml"))?;
+        hcp_core::input::Input::from_text(include_str!("../data/rollout.yaml"))
+            .single()?
+            .parse()?;
     println!("{:<35} minutes  fewest in service  most machines", "strategy");
     for Rollout { name, strategy, events } in runs {
         pool.events = events;

@@ -33,6 +33,7 @@ mod suite;
 mod summary;
 mod test;
 mod test_programs;
+mod usage;
 mod version;
 
 use std::process::ExitCode;
