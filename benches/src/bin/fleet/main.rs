@@ -1,8 +1,10 @@
-//! `cargo xtask bench fleet`: the number of upgrades that one core checks per second, and the memory of a fleet.
+//! `cargo xtask bench fleet`: the number of upgrades that one core checks per second, the memory of a fleet, and how
+//! the cost of checking files grows. With the argument `growth`, the program measures only the last.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
 #[path = "../relabel/core.rs"]
 mod core;
+mod growth;
 mod memory;
 mod objects;
 mod verdicts;
@@ -22,8 +24,14 @@ static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 fn main() -> Result<(), Failure> {
     core::pin()?;
     let mut report = Report::new("fleet");
-    report.rows.extend(verdicts::rows()?);
-    report.rows.extend(memory::rows()?);
+    let arguments: Vec<_> = std::env::args().skip(1).collect();
+    match &*arguments {
+        [] => report.rows.extend([verdicts::rows()?, memory::rows()?].concat()),
+        [part] if part == "growth" => {}
+        [part, task, folder] if part == "growth" => return growth::work(task, folder.as_ref()),
+        _ => return Err("give no argument, or growth".into()),
+    }
+    report.rows.extend(growth::rows()?);
     println!("{report}");
     println!("written to {}", report.write()?.display());
     Ok(())
