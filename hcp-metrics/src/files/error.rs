@@ -89,7 +89,9 @@ hcp_core::rules! {
         /// The text is UTF-16.
         Utf16 = "utf-16", "Prometheus refuses UTF-16", "save the payload with `curl --output FILE`";
         /// Lines end with a carriage return.
-        Crlf = "crlf", "Prometheus refuses lines that end with CRLF", "convert the file with dos2unix";
+        Crlf = "crlf", "Prometheus refuses lines that end with CRLF or CR", "convert the line ends to LF";
+        /// White space follows the last line of OpenMetrics.
+        AfterEof = "after-eof", "OpenMetrics allows nothing after # EOF", "remove the empty lines and spaces at the end";
         /// The text begins with HTTP headers.
         Headers = "http-headers", "the payload begins with HTTP headers", "save only the body";
         /// The server sent a page or an object, such as a refusal.

@@ -143,9 +143,15 @@ impl Payload {
         if head.is_empty() {
             return Err(FileError::Form { file: payload.name, form: PayloadForm::Empty });
         }
+        // The parser would take such a file for one long comment.
+        if head.starts_with(b"#") && head.contains(&b'\r') && !head.contains(&b'\n') {
+            return Err(FileError::Form { file: payload.name, form: PayloadForm::Crlf });
+        }
         let has_eof = tail.strip_suffix(b"\n").unwrap_or(&tail).ends_with(EOF);
         let format = if has_eof { Format::OpenMetrics } else { Format::Text };
-        Ok(Self { format, suspicion: suspect(&head), ..payload })
+        let after_eof =
+            (!has_eof && tail.trim_ascii_end().ends_with(EOF)).then_some(PayloadForm::AfterEof);
+        Ok(Self { format, suspicion: suspect(&head).or(after_eof), ..payload })
     }
 }
 

@@ -131,6 +131,8 @@ fn the_content_shows_the_form_of_a_payload() {
         (b"\xef\xbb\xbfa 1\n", "BOM"),
         (b"\xff\xfea\0 \x001\0\n\0", "UTF-16"),
         (b"a 1\r\n", "CRLF"),
+        (b"# HELP a b\ra 1\r", "or CR"),
+        (b"a_total 1 # {b=\"c\"} 1\n# EOF\n\n", "after # EOF"),
         (b"HTTP/1.1 200 OK\r\n", "headers"),
         (b"<html>\n", "HTML"),
         (b"{\n \"kind\": \"Status\"}\n", "JSON"),

@@ -1,4 +1,4 @@
-//! The previews of all pools, of which some may be broken.
+//! The previews of all pools. A broken pool does not hide the others.
 
 use std::collections::BTreeSet;
 use std::fmt;
