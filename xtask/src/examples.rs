@@ -69,7 +69,7 @@ pub(crate) fn run(extent: Extent, assets: &Folders, notes: &Notes) -> Result<()>
     }
     // Start the programs without cargo, because several cargo processes would wait for each other.
     let folder = root().join("target/debug/examples");
-    for (name, _) in of(extent).iter().filter(|(name, _)| *name != "snapshot_inspect") {
+    for (name, _) in of(extent) {
         crate::usage::check(&folder.join(name))?;
     }
     let programs = of(extent).into_iter().map(|(name, args)| {
