@@ -1,7 +1,7 @@
 //! Applies the rules to one sample.
 
-use std::borrow::Cow;
-
+use super::change::{Changer, Effect};
+use super::escape::Unescaped;
 use super::lexer::{LabelToken, SampleTokens};
 use super::quick::{Quick, QuickLine};
 use super::rewrite::written;
@@ -17,7 +17,7 @@ const EXPORTED: &str = "exported_";
 pub(crate) enum Decision {
     /// Keep the line as it is.
     Keep,
-    /// Keep the sample, but with the labels in [`Decider::labels`].
+    /// Keep the sample, but with the labels in [`Decider::labels`]. From a quick decision: apply the rules that change labels.
     Rewrite,
     /// Drop the sample because of the rule with this index.
     Drop(usize),
@@ -25,6 +25,16 @@ pub(crate) enum Decision {
     NoLabels,
     /// Treat the line as malformed, because its labels are invalid or the rules have made them invalid.
     Invalid(ErrorKind),
+}
+
+impl From<End> for Decision {
+    fn from(end: End) -> Self {
+        match end {
+            End::Keep => Self::Keep,
+            End::Drop(rule) => Self::Drop(rule),
+            End::Apply(_) => Self::Rewrite,
+        }
+    }
 }
 
 /// Decides about samples one by one, and reuses its memory for each.
@@ -44,6 +54,7 @@ pub(crate) struct Decider {
     /// The plan for the metric name of the last line.
     plan: PlanId,
     form: String,
+    pub(super) changer: Changer,
     /// Remembered decisions for short values of the last label.
     known: Box<[Known; KNOWN]>,
 }
@@ -87,6 +98,7 @@ impl Decider {
             normalised: None,
             plan: PlanId::default(),
             form: String::new(),
+            changer: Changer::default(),
             known: Box::new([unknown; KNOWN]),
         }
     }
@@ -101,16 +113,17 @@ impl Decider {
         &self.added
     }
 
-    /// Decides about the sample that `quick` has just read. Returns `None` if rules can change its labels; then call [`Self::decide`].
+    /// Decides about the sample that `quick` has just read. After [`Decision::Rewrite`], call [`Self::change`].
     /// Reads only the labels that the rules need, and none if the metric name settles the decision.
-    #[inline]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "for most lines, this is two comparisons")]
     pub(crate) fn decide_quick(
         &mut self,
         text: &[u8],
         line: &QuickLine,
         quick: &Quick,
         kind: MetricKind,
-    ) -> Option<Decision> {
+    ) -> Decision {
         if line.is_likely {
             // This is the first sample of its family.
             self.plan = self.applier.plan_new(&text[line.name.clone()]);
@@ -118,10 +131,32 @@ impl Decider {
             self.plan = self.applier.plan(&text[line.name.clone()]);
         }
         if self.plan.is_keep() {
-            return Some(Decision::Keep);
+            return Decision::Keep;
         }
         let dropped = self.plan.drops(self.applier.rules().steps());
-        dropped.map(Decision::Drop).or_else(|| self.decide_open(text, quick, kind))
+        dropped.map_or_else(|| self.decide_open(text, quick, kind), Decision::Drop)
+    }
+
+    /// Applies the rules that change labels to the series that `quick` has just read. Returns `None` if it needs [`Self::decide`].
+    #[inline(never)]
+    pub(super) fn change(
+        &mut self,
+        series: &[u8],
+        quick: &Quick,
+        kind: MetricKind,
+    ) -> Option<Effect> {
+        self.changer.change(
+            &mut self.applier,
+            (quick, series),
+            &self.target.labels,
+            bound_label(self.compat, kind),
+        )
+    }
+
+    /// Returns `true` if the metric name has settled the decision about the current line.
+    #[inline]
+    pub(super) fn is_settled(&self) -> bool {
+        self.plan.is_keep() || self.plan.drops(self.applier.rules().steps()).is_some()
     }
 
     /// Returns the role of the last label in the decision about the current line.
@@ -149,33 +184,18 @@ impl Decider {
     }
 
     /// Applies the rules that the metric name does not settle.
-    pub(crate) fn decide_open(
-        &mut self,
-        text: &[u8],
-        quick: &Quick,
-        kind: MetricKind,
-    ) -> Option<Decision> {
-        let targets = &self.target.labels;
-        let target = |label: &str| targets.iter().find(|(name, _)| name == label);
-        let plain = |label: &str| match target(label) {
-            Some((_, value)) => Cow::Borrowed(value.as_str()),
-            None => quick.value(text, label),
+    pub(crate) fn decide_open(&mut self, text: &[u8], quick: &Quick, kind: MetricKind) -> Decision {
+        let normal = bound_label(self.compat, kind).and_then(|bound| {
+            // A value with escapes is not a number.
+            let value = std::str::from_utf8(quick.value(text, bound).text).ok()?;
+            Some((bound, number::normalise(value, &mut self.form)?))
+        });
+        let value = |label: &str| match (self.target.get(label), normal) {
+            (Some(value), _) => Unescaped::from(value),
+            (None, Some((bound, normal))) if label == bound => normal.into(),
+            (None, _) => quick.value(text, label),
         };
-        let bound = bound_label(self.compat, kind).filter(|bound| target(bound).is_none());
-        let end = if let Some(bound) = bound {
-            let value = quick.value(text, bound);
-            let normal = number::normalise(&value, &mut self.form).unwrap_or(&value);
-            let value =
-                |label: &str| if label == bound { Cow::Borrowed(normal) } else { plain(label) };
-            self.applier.decide(self.plan, value)
-        } else {
-            self.applier.decide(self.plan, plain)
-        };
-        match end {
-            End::Keep => Some(Decision::Keep),
-            End::Drop(rule) => Some(Decision::Drop(rule)),
-            End::Apply(_) => None,
-        }
+        self.applier.decide(self.plan, value).into()
     }
 
     /// Returns the labels of the last sample, as the rules have left them.

@@ -1,15 +1,20 @@
 //! Filters buffers that begin at the start of a line.
 
-use std::ops::Range;
+mod run;
+#[cfg(test)]
+mod tests;
+
+use fearless_simd::Level;
 
 use super::decide::{Decider, Decision};
 use super::family::{Childless, Family};
 use super::lexer::{self, Line, LineKind, SampleTokens, Span, Stop};
-use super::quick::{self, Quick};
+use super::quick::Quick;
 use super::rewrite::{insertion, rewrite};
+use super::scan::with_level;
 use super::{Counts, ErrorKind, ExpositionError, FilterOptions, Format, MetricKind, OnMalformed};
 use crate::label::METRIC_NAME;
-use crate::relabel::{Part, Rules};
+use crate::relabel::Rules;
 
 /// The filter for whole lines. [`Filter`](super::Filter) adds the handling of chunks.
 #[derive(Debug)]
@@ -18,6 +23,8 @@ pub(crate) struct Engine {
     decider: Decider,
     tokens: SampleTokens,
     quick: Quick,
+    /// The instructions of the quick lexer. Tests use `None` to leave all lines to the exact lexer.
+    level: Option<Level>,
     family: Family,
     /// The type in the last `TYPE` line, whatever family that line is about.
     last_kind: MetricKind,
@@ -39,6 +46,7 @@ impl Engine {
             decider,
             tokens: SampleTokens::default(),
             quick,
+            level: Some(Level::new()),
             family: Family::default(),
             last_kind: MetricKind::Unknown,
             line: 1,
@@ -58,7 +66,9 @@ impl Engine {
         let mut start = 0;
         self.quick.reset();
         while start < buffer.len() {
-            start = self.quick_lines(buffer, start, out);
+            if let Some(level) = self.level.filter(|_| !self.eof) {
+                start = with_level!(level, simd => self.quick_lines(simd, buffer, start, out));
+            }
             if start == buffer.len() {
                 break;
             }
@@ -78,187 +88,6 @@ impl Engine {
             start = end;
         }
         Ok(start)
-    }
-
-    /// Filters lines from `start` on, up to the first one that needs the exact lexer. Returns the start of that line.
-    #[inline(never)]
-    fn quick_lines(&mut self, text: &[u8], start: usize, out: &mut Vec<u8>) -> usize {
-        if self.eof {
-            return start;
-        }
-        let mut run =
-            Run { kept: start, end: start, metadata: 0, announced: 0..0, same_family: false };
-        while let Some(first) = text.get(run.end) {
-            let filtered = match first {
-                b'#' => self.quick_metadata(text, &mut run, out),
-                _ => self.quick_sample(text, &mut run, out),
-            };
-            if filtered.is_none() {
-                break;
-            }
-            self.line += 1;
-        }
-        self.quick.reset();
-        self.hold_metadata(text, &mut run, out);
-        run.write(text, run.end, out);
-        self.counts.bytes_in += as_u64(run.end - start);
-        run.end
-    }
-
-    /// Filters the sample at the end of the run, and the following ones if they are alike. Returns `None` if the sample needs the exact
-    /// lexer or a full decision.
-    #[inline(never)]
-    fn quick_sample(&mut self, text: &[u8], run: &mut Run, out: &mut Vec<u8>) -> Option<()> {
-        let start = run.end;
-        let line = self.quick.lex(text, start, &text[std::mem::take(&mut run.announced)])?;
-        if line.end - 1 - start > self.options.max_line_bytes {
-            return None;
-        }
-        let decision = self.decider.decide_quick(text, &line, &self.quick, self.last_kind)?;
-        if !(line.is_likely || line.same_name && run.same_family) {
-            let name = &text[line.name.clone()];
-            if !self.family.has(name) {
-                self.quick_family(name, text, run, out);
-            }
-        }
-        self.counts.samples_in += 1;
-        self.family.sample();
-        run.same_family = true;
-        if decision != Decision::Keep || self.family.holds_any() {
-            self.hold_metadata(text, run, out);
-            run.write(text, start, out);
-        }
-        run.metadata = 0;
-        if let Decision::Drop(rule) = decision {
-            run.kept = line.end;
-            self.counts.dropped_by_rule[rule] += 1;
-        } else {
-            self.family.keep(out);
-            self.counts.samples_kept += 1;
-            if !self.decider.added().is_empty() {
-                self.add_labels(text, line.series, run, out);
-            }
-        }
-        run.end = line.end;
-        // The end of the head is a cheap test that most other lines fail.
-        if let Some(head) = self.quick.head(text)
-            && text.get(..run.end + head.len()).and_then(<[u8]>::last_chunk::<4>)
-                == head.last_chunk()
-        {
-            self.quick_alike(head, text, decision, run, out);
-        }
-        Some(())
-    }
-
-    /// Filters the next samples as long as each differs from the previous one only in its value and in the value of the last label.
-    /// This covers most lines of a histogram.
-    #[inline(never)]
-    fn quick_alike(
-        &mut self,
-        head: &[u8],
-        text: &[u8],
-        first: Decision,
-        run: &mut Run,
-        out: &mut Vec<u8>,
-    ) {
-        let (kind, limit) = (self.last_kind, self.options.max_line_bytes);
-        let (holds_any, adds_any) = (self.family.holds_any(), !self.decider.added().is_empty());
-        let part = self.decider.part_of_last(text, &self.quick);
-        let (mut start, mut kept, mut dropped) = (run.end, 0, 0);
-        let alike =
-            |start| quick::alike(head, text, start).filter(|line| line.end - 1 - start <= limit);
-        let keeps_all = part == Part::None && first == Decision::Keep && !adds_any;
-        while let Some(line) = alike(start) {
-            if keeps_all {
-                (start, kept) = (line.end, kept + 1);
-                continue;
-            }
-            let quick = &mut self.quick;
-            let mut decide =
-                |decider: &mut Decider| decider.decide_open(text, quick.follow(start, line)?, kind);
-            let decision = match part {
-                Part::None => Some(first),
-                Part::Sole => self.decider.decide_last(line.value, kind, decide),
-                Part::Shared => decide(&mut self.decider),
-            };
-            match decision {
-                Some(Decision::Drop(rule)) => {
-                    run.write(text, start, out);
-                    run.kept = line.end;
-                    self.counts.dropped_by_rule[rule] += 1;
-                    dropped += 1;
-                }
-                // If metadata is held back, a kept sample must first write it; `quick_sample` does that.
-                Some(_) if !holds_any => {
-                    if adds_any {
-                        run.write(text, line.series - 1, out);
-                        out.push(b',');
-                        out.extend_from_slice(self.decider.added());
-                    }
-                    kept += 1;
-                }
-                _ => break,
-            }
-            start = line.end;
-        }
-        run.end = start;
-        if kept > 0 {
-            self.family.keep(out);
-        }
-        self.line += kept + dropped;
-        self.counts.samples_in += kept + dropped;
-        self.counts.samples_kept += kept;
-    }
-
-    /// Writes the sample at the end of the run up to the place for the target's labels, and then these labels.
-    fn add_labels(&self, text: &[u8], series: usize, run: &mut Run, out: &mut Vec<u8>) {
-        let (at, before, behind) = insertion(&text[run.end..series]);
-        run.write(text, run.end + at, out);
-        out.extend_from_slice(before);
-        out.extend_from_slice(self.decider.added());
-        out.extend_from_slice(behind);
-    }
-
-    /// Processes the metadata line at the end of the run. Returns `None` if the line needs the exact lexer.
-    fn quick_metadata(&mut self, text: &[u8], run: &mut Run, out: &mut Vec<u8>) -> Option<()> {
-        let start = run.end;
-        let line = quick::metadata(text, start, &text[run.announced.clone()])?;
-        // The limit also covers the lines that are already held back.
-        let length = self.family.held_bytes() + run.metadata + line.end - start;
-        if length > self.options.max_line_bytes {
-            return None;
-        }
-        self.last_kind = line.kind.unwrap_or(self.last_kind);
-        let name = &text[line.name.clone()];
-        if !line.is_likely && !self.family.is_about(name) {
-            self.quick_family(name, text, run, out);
-        }
-        if self.family.describe(line.kind) {
-            run.metadata += line.end - start;
-        }
-        (run.end, run.announced, run.same_family) = (line.end, line.name, false);
-        Some(())
-    }
-
-    /// Begins a family at the end of the run.
-    #[inline]
-    fn quick_family(&mut self, name: &[u8], text: &[u8], run: &mut Run, out: &mut Vec<u8>) {
-        self.hold_metadata(text, run, out);
-        if self.family.holds_any() {
-            run.write(text, run.end, out);
-        }
-        self.close_family(out);
-        self.family.begin(name);
-    }
-
-    /// Moves the metadata lines at the end of the run to the family, which holds them back.
-    #[inline]
-    fn hold_metadata(&mut self, text: &[u8], run: &mut Run, out: &mut Vec<u8>) {
-        if run.metadata > 0 {
-            run.write(text, run.end - run.metadata, out);
-            self.family.hold(&text[run.kept..run.end], true);
-            (run.kept, run.metadata) = (run.end, 0);
-        }
     }
 
     /// Reads a line with the exact lexer, and checks its length and that nothing follows `# EOF`.
@@ -443,30 +272,6 @@ impl Engine {
     /// Returns `true` if the line that was skipped last continues after the end of the buffer, and resets this flag.
     pub(crate) const fn take_unfinished(&mut self) -> bool {
         std::mem::replace(&mut self.unfinished, false)
-    }
-}
-
-/// A run of lines that the quick lexer has read.
-///
-/// The kept lines are written in as few pieces as possible.
-struct Run {
-    /// The place up to which all lines have been written or dropped.
-    kept: usize,
-    end: usize,
-    /// The length of the metadata lines before `end` that wait for a kept sample. If one follows at once, they need no copy.
-    metadata: usize,
-    /// The name of the family if the last line was metadata, or else an empty range.
-    announced: Range<usize>,
-    /// `true` if the last line was a sample.
-    same_family: bool,
-}
-
-impl Run {
-    /// Writes the kept lines before `end`.
-    #[inline]
-    fn write(&mut self, bytes: &[u8], end: usize, out: &mut Vec<u8>) {
-        out.extend_from_slice(&bytes[self.kept..end]);
-        self.kept = end;
     }
 }
 

@@ -24,17 +24,45 @@ pub(crate) fn unescape(text: &str) -> Cow<'_, str> {
     Cow::Owned(plain)
 }
 
+/// The bytes of a value, one by one, as [`unescape`] returns them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Unescaped<'a> {
+    pub(super) text: &'a [u8],
+    /// `false` if backslashes stand for themselves.
+    pub(super) escaped: bool,
+}
+
+impl<'a> From<&'a str> for Unescaped<'a> {
+    fn from(plain: &'a str) -> Self {
+        Self { text: plain.as_bytes(), escaped: false }
+    }
+}
+
+impl Iterator for Unescaped<'_> {
+    type Item = u8;
+
+    #[inline]
+    fn next(&mut self) -> Option<u8> {
+        let (byte, rest) = match self.text.split_first()? {
+            (b'\\', [b'n', rest @ ..]) if self.escaped => (b'\n', rest),
+            (b'\\', [byte @ (b'"' | b'\\'), rest @ ..]) if self.escaped => (*byte, rest),
+            (byte, rest) => (*byte, rest),
+        };
+        self.text = rest;
+        Some(byte)
+    }
+}
+
 /// Writes `text` in quotes, with escapes where necessary.
 pub(crate) fn quote(text: &str, out: &mut Vec<u8>) {
     out.push(b'"');
-    for &byte in text.as_bytes() {
-        match byte {
-            b'"' => out.extend_from_slice(b"\\\""),
-            b'\\' => out.extend_from_slice(b"\\\\"),
-            b'\n' => out.extend_from_slice(b"\\n"),
-            _ => out.push(byte),
-        }
+    let mut rest = text.as_bytes();
+    while let Some(at) = memchr::memchr3(b'"', b'\\', b'\n', rest) {
+        out.extend_from_slice(&rest[..at]);
+        out.extend([b'\\', if rest[at] == b'\n' { b'n' } else { rest[at] }]);
+        rest = &rest[at + 1..];
     }
+    out.extend_from_slice(rest);
     out.push(b'"');
 }
 

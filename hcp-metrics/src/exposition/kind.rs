@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::Format;
+use crate::label::is_same;
 
 /// The type of a metric family, from its `TYPE` line.
 ///
@@ -82,8 +83,10 @@ impl MetricKind {
 
     /// Returns `true` if a sample called `sample` belongs to the family called `family`.
     pub(crate) fn has_sample(self, family: &[u8], sample: &[u8]) -> bool {
-        let is_known = |suffix| self.suffixes().iter().any(|known| known.as_bytes() == suffix);
-        sample.strip_prefix(family).is_some_and(|suffix| suffix.is_empty() || is_known(suffix))
+        let is_known =
+            |suffix| self.suffixes().iter().any(|known| is_same(known.as_bytes(), suffix));
+        let Some((name, suffix)) = sample.split_at_checked(family.len()) else { return false };
+        is_same(name, family) && (suffix.is_empty() || is_known(suffix))
     }
 
     /// Returns the suffixes of the samples that every family of this type has. "" stands for the name without a suffix.

@@ -7,6 +7,7 @@
 //! - A quoted name that is not UTF-8. The parser of Prometheus accepts it, but the scrape then fails unless a rule drops the series.
 //! - A series with neither a name nor a label, which Prometheus silently drops. ([`Filter`] only.)
 
+mod change;
 mod counts;
 mod decide;
 mod engine;

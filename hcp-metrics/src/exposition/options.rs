@@ -35,6 +35,11 @@ impl TargetLabels {
         Self { labels: labels.collect(), honor: false }
     }
 
+    #[inline]
+    pub(super) fn get(&self, label: &str) -> Option<&str> {
+        self.labels.iter().find(|(name, _)| name == label).map(|(_, value)| value.as_str())
+    }
+
     /// Sets [`Self::honor`].
     #[must_use]
     pub const fn with_honor(mut self, honor: bool) -> Self {

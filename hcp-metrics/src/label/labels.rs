@@ -156,6 +156,9 @@ impl Labels {
 
     /// Copies the text in use into a new buffer if most of the old one is unused.
     fn reclaim(&mut self) {
+        if self.text.len() <= SLACK {
+            return;
+        }
         let used: usize =
             self.spans().iter().map(|span| span.name().len() + span.value().len()).sum();
         if self.text.len() <= SLACK + 2 * used {
@@ -232,7 +235,7 @@ impl Labels {
         self.table.of_length(least).any(|at| good(&self.name(at)))
     }
 
-    fn name(&self, at: usize) -> Name<'_> {
+    pub(crate) fn name(&self, at: usize) -> Name<'_> {
         Name { text: &self.text, place: self.spans()[at].name() }
     }
 
@@ -255,6 +258,28 @@ impl Labels {
         self.unsettled = false;
         self.table.forget_struck();
         self.table.sort(&self.text);
+        self.reclaim();
+    }
+
+    /// Fills `values` with the places of all values, and returns their text. The caller may only append to it.
+    pub(crate) fn lend(&mut self, values: &mut Vec<Range<usize>>) -> &mut String {
+        values.clear();
+        values.extend(self.spans().iter().map(|span| span.value()));
+        &mut self.text
+    }
+
+    /// Replaces all labels. Each new one is a place in `names` and a place in the lent text. They must be sorted by name.
+    pub(crate) fn rebuild(
+        &mut self,
+        names: &str,
+        labels: impl Iterator<Item = (Range<usize>, Range<usize>)>,
+    ) {
+        let base = self.append(names).start;
+        self.table.clear();
+        for (name, value) in labels.filter(|(_, value)| !value.is_empty()) {
+            let span = Span::new(&(base + name.start..base + name.end), &value);
+            self.table.push(&names[name], span);
+        }
         self.reclaim();
     }
 

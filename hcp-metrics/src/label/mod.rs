@@ -15,6 +15,26 @@ pub(crate) const METRIC_NAME: &str = "__name__";
 
 const METRIC_BYTES: &[u8; 8] = b"__name__";
 
+/// Compares two names. For the usual lengths, this is faster than a call of `memcmp`.
+#[inline(always)]
+#[expect(clippy::inline_always, reason = "a call would cost more than the comparison")]
+pub(crate) fn is_same(one: &[u8], other: &[u8]) -> bool {
+    #[inline(always)]
+    fn has_same_ends<const N: usize>(one: &[u8], other: &[u8]) -> bool {
+        one.last_chunk::<N>() == other.last_chunk() && one.first_chunk::<N>() == other.first_chunk()
+    }
+    match one.len() {
+        length if length != other.len() => false,
+        65.. => one == other,
+        32.. => has_same_ends::<32>(one, other),
+        16.. => has_same_ends::<16>(one, other),
+        8.. => has_same_ends::<8>(one, other),
+        4.. => has_same_ends::<4>(one, other),
+        2.. => has_same_ends::<2>(one, other),
+        _ => one.first() == other.first(),
+    }
+}
+
 /// The rules for valid names of metrics and labels.
 ///
 /// Source: Prometheus, `common/model` (`LegacyValidation`, `UTF8Validation`).

@@ -67,6 +67,7 @@ impl Table {
         self.marks.clear();
     }
 
+    #[inline]
     pub(super) fn push(&mut self, name: &str, span: Span) {
         self.spans.push(span);
         self.marks.push(mark(name.as_bytes()));

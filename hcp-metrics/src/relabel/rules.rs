@@ -1,11 +1,13 @@
 //! A compiled list of rules.
 
+use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::plan::{End, Part, PlanId, Planner, Plans};
+use super::program::{Programs, Runner};
 use super::step::{Scratch, Step};
 use super::{CompileError, Rule};
-use crate::label::{Labels, LabelsView, METRIC_NAME, NameScheme};
+use crate::label::{Labels, LabelsView, METRIC_NAME, NameScheme, is_same};
 
 /// The options for compiling rules. Source: Prometheus, `metric_name_validation_scheme`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -59,11 +61,13 @@ struct Shared {
 struct Memory {
     plans: Plans,
     /// The last names and their plans, in a ring. The samples of a histogram alternate between three names.
-    latest: [(Vec<u8>, PlanId); 3],
+    latest: [(Vec<u8>, Option<PlanId>); 3],
     /// The index of the last name in the ring.
     last: usize,
     labels: Labels,
     scratch: Scratch,
+    programs: Programs,
+    values: Vec<Range<usize>>,
 }
 
 /// [`Rules`] with memory for one thread. This is the fastest way to apply rules to many series.
@@ -164,8 +168,8 @@ impl Memory {
     #[inline]
     fn last_plan(&self, name: &[u8]) -> Option<PlanId> {
         let (known, plan) = &self.latest[self.last];
-        // Empty texts are not compared; `Memo::get` explains why.
-        (!name.is_empty() && self.plans.have(*plan) && known == name).then_some(*plan)
+        let plan = (*plan)?;
+        (is_same(known, name) && self.plans.have(plan)).then_some(plan)
     }
 }
 
@@ -173,7 +177,7 @@ impl Applier {
     /// Does the same as [`Rules::apply`].
     pub fn apply(&mut self, labels: &mut Labels) -> Verdict {
         let plan = self.plan(labels.get(METRIC_NAME).unwrap_or("").as_bytes());
-        let end = self.decide(plan, |name| labels.get(name).unwrap_or(""));
+        let end = self.decide(plan, |name| labels.get(name).unwrap_or("").bytes());
         match end {
             End::Drop(rule) => Verdict::Drop(rule),
             End::Keep if labels.is_empty() => Verdict::NoLabels,
@@ -193,7 +197,7 @@ impl Applier {
     }
 
     fn keep_by_labels(&mut self, plan: PlanId, labels: &LabelsView<'_>) -> bool {
-        match self.decide(plan, |name| labels.get(name)) {
+        match self.decide(plan, |name| labels.get(name).bytes()) {
             End::Drop(_) => false,
             End::Keep => !labels.is_empty(),
             End::Apply(from) => {
@@ -217,21 +221,24 @@ impl Applier {
         self.memory.last_plan(name).unwrap_or_else(|| self.plan_next(name))
     }
 
-    /// Does the same as [`Self::plan`] with the next place in the ring of names.
+    /// Does the same as [`Self::plan`] with the other places in the ring of names.
     #[inline(never)]
     fn plan_next(&mut self, name: &[u8]) -> PlanId {
-        self.memory.last = (self.memory.last + 1) % self.memory.latest.len();
-        self.memory.last_plan(name).unwrap_or_else(|| {
-            let Shared { planner, steps, .. } = &*self.rules.0;
-            let plan = self.memory.plans.plan(planner, steps, name);
-            let (known, its_plan) = &mut self.memory.latest[self.memory.last];
-            *its_plan = plan;
-            known.clear();
-            if name.len() <= LONGEST_NAME {
-                known.extend_from_slice(name);
+        let memory = &mut self.memory;
+        for _ in 1..memory.latest.len() {
+            memory.last = memory.last.checked_sub(1).unwrap_or(memory.latest.len() - 1);
+            if let Some(plan) = memory.last_plan(name) {
+                return plan;
             }
-            plan
-        })
+        }
+        let Shared { planner, steps, .. } = &*self.rules.0;
+        let plan = memory.plans.plan(planner, steps, name);
+        if name.len() <= LONGEST_NAME {
+            let (known, its_plan) = &mut memory.latest[memory.last];
+            name.clone_into(known);
+            *its_plan = Some(plan);
+        }
+        plan
     }
 
     /// Does the same as [`Self::plan`] for a name that is probably new.
@@ -243,7 +250,11 @@ impl Applier {
 
     /// Decides about a series with this plan. `value` returns the value of a label, or "" if the series does not have it.
     #[inline]
-    pub(crate) fn decide<V: AsRef<str>>(&mut self, plan: PlanId, value: impl Fn(&str) -> V) -> End {
+    pub(crate) fn decide<V: Iterator<Item = u8>>(
+        &mut self,
+        plan: PlanId,
+        value: impl Fn(&str) -> V,
+    ) -> End {
         let Shared { planner, steps, .. } = &*self.rules.0;
         self.memory.plans.decide(planner, steps, plan, value)
     }
@@ -254,8 +265,33 @@ impl Applier {
         self.memory.plans.part(planner, steps, plan, name)
     }
 
-    /// Applies the steps from the index `from` on, one by one.
+    /// Returns the steps after the leading filters for `count` labels, whose names `name` returns, if they can be specialised.
+    #[inline]
+    pub(crate) fn runner<'n>(
+        &mut self,
+        count: usize,
+        name: impl Fn(usize) -> &'n [u8],
+    ) -> Option<Runner<'_>> {
+        let (steps, Memory { programs, scratch, .. }) = (self.rules.steps(), &mut self.memory);
+        Some(Runner { program: programs.get(steps, count, name)?, steps, scratch })
+    }
+
+    /// Applies the steps after the leading filters, which end at the index `from`.
     fn change(&mut self, from: usize, labels: &mut Labels) -> Verdict {
+        let (steps, Memory { programs, scratch, values, .. }) =
+            (self.rules.steps(), &mut self.memory);
+        let Some(program) = programs.get(steps, labels.len(), |at| labels.name(at).bytes()) else {
+            return self.step_by_step(from, labels);
+        };
+        match (Runner { program, steps, scratch }).run_on(labels, values) {
+            Some(index) => Verdict::Drop(index),
+            None if labels.is_empty() => Verdict::NoLabels,
+            None => Verdict::Keep,
+        }
+    }
+
+    /// Applies the steps from the index `from` on, one by one.
+    fn step_by_step(&mut self, from: usize, labels: &mut Labels) -> Verdict {
         let mut steps = self.rules.0.steps.iter().enumerate().skip(from);
         let dropped = steps.find(|(_, step)| !step.apply(labels, &mut self.memory.scratch));
         labels.settle();
@@ -288,7 +324,7 @@ mod tests {
 
     /// Applies the rules one by one, without a plan.
     fn one_by_one(rules: &Rules, labels: &mut Labels) -> Verdict {
-        rules.applier().change(0, labels)
+        rules.applier().step_by_step(0, labels)
     }
 
     fn rule() -> impl Strategy<Value = Rule> {

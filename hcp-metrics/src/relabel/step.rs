@@ -23,6 +23,8 @@ pub(crate) struct Step {
     pub(crate) separator: Box<str>,
     pub(crate) pattern: Pattern,
     pub(crate) target: Box<str>,
+    /// `true` if the step always sets the target to the joined sources.
+    pub(super) copies: bool,
     index: usize,
     matcher: Matcher,
     hint: Hint,
@@ -36,16 +38,16 @@ pub(crate) struct Step {
 /// Memory that the steps of one list reuse for every series.
 #[derive(Debug, Default)]
 pub(crate) struct Scratch {
-    joined: String,
-    value: String,
+    pub(super) joined: String,
+    pub(super) value: String,
     spans: Vec<Span>,
     /// The memory of each step that needs it, by the index of the step.
-    engines: Vec<EngineScratch>,
+    pub(super) engines: Vec<EngineScratch>,
 }
 
 /// The memory of a step that uses the regex engine or computes a hash.
 #[derive(Debug, Default)]
-struct EngineScratch {
+pub(super) struct EngineScratch {
     captures: Option<Captures>,
     recall: Recall,
 }
@@ -98,6 +100,8 @@ impl Step {
             sources: rule.source_labels.iter().flatten().map(|name| name.as_str().into()).collect(),
             separator: rule.separator.as_deref().unwrap_or(validate::SEPARATOR).into(),
             target: rule.target_label.as_str().into(),
+            copies: (rule.action, regex, replacement)
+                == (Action::Replace, validate::REGEX, validate::REPLACEMENT),
             index,
             target_template: is_template.then(|| Template::new(&rule.target_label, names)),
             replacement: Template::new(replacement, names),
@@ -124,34 +128,55 @@ impl Step {
             && self.sources.iter().all(|name| **name == *METRIC_NAME)
     }
 
-    /// Returns `true` if the filter drops a series. `value` returns the value of a label.
-    pub(super) fn drops<V: AsRef<str>>(
+    /// Returns `true` if the filter drops a series. `value` returns the value of a label, in UTF-8.
+    pub(super) fn drops<V: Iterator<Item = u8>>(
         &self,
         value: impl Fn(&str) -> V,
-        joined: &mut String,
+        joined: &mut Vec<u8>,
     ) -> bool {
         joined.clear();
         for (index, name) in self.sources.iter().enumerate() {
-            joined.push_str(if index == 0 { "" } else { &self.separator });
-            joined.push_str(value(name).as_ref());
+            joined.extend_from_slice(if index == 0 { b"" } else { self.separator.as_bytes() });
+            joined.extend(value(name));
         }
+        let joined = std::str::from_utf8(joined).unwrap_or_default();
+        self.drops_value(joined, || value(&self.target).eq(joined.bytes()))
+    }
+
+    /// Returns `true` if the filter drops a series with these joined sources.
+    pub(super) fn drops_value(&self, value: &str, equals_target: impl FnOnce() -> bool) -> bool {
+        self.drops_on(if self.action.compares_target() {
+            equals_target()
+        } else {
+            self.matches(value)
+        })
+    }
+
+    /// Returns `true` if the name of the target depends on the sources.
+    pub(super) const fn has_target_template(&self) -> bool {
+        self.target_template.is_some()
+    }
+
+    /// Returns `true` if the step certainly does not read, write or remove the label.
+    pub(crate) fn ignores(&self, label: &str) -> bool {
         match self.action {
-            Action::DropEqual | Action::KeepEqual => {
-                self.drops_on(value(&self.target).as_ref() == joined)
+            Action::LabelDrop => !self.matches(label),
+            Action::LabelKeep => self.matches(label),
+            Action::LabelMap => false,
+            _ => {
+                !self.has_target_template()
+                    && self.sources.iter().chain([&self.target]).all(|name| **name != *label)
             }
-            _ => self.drops_on(self.matches(joined)),
         }
     }
 
     /// Changes `labels`. Returns `true` if the series is kept. Call [`Labels::settle`] after the last step.
     pub(crate) fn apply(&self, labels: &mut Labels, scratch: &mut Scratch) -> bool {
         match self.action {
-            Action::Drop | Action::Keep => {
-                return !self.drops_on(self.matches(self.value(labels, &mut scratch.joined)));
-            }
-            Action::DropEqual | Action::KeepEqual => {
-                let target = labels.slice(labels.locate(&self.target));
-                return !self.drops_on(target == self.value(labels, &mut scratch.joined));
+            Action::Drop | Action::Keep | Action::DropEqual | Action::KeepEqual => {
+                let value = self.value(labels, &mut scratch.joined);
+                return !self
+                    .drops_value(value, || labels.slice(labels.locate(&self.target)) == value);
             }
             Action::LabelMap => self.map_names(labels, scratch),
             Action::LabelDrop | Action::LabelKeep => {
@@ -159,82 +184,89 @@ impl Step {
                     self.matches_name(name) == (self.action == Action::LabelDrop)
                 });
             }
-            Action::Replace => self.replace(labels, scratch),
-            Action::HashMod | Action::Lowercase | Action::Uppercase => {
-                self.compute(labels, scratch);
+            Action::Replace | Action::HashMod | Action::Lowercase | Action::Uppercase => {
+                self.set_target(labels, scratch)
             }
         }
         true
     }
 
-    fn compute(&self, labels: &mut Labels, scratch: &mut Scratch) {
+    fn set_target(&self, labels: &mut Labels, scratch: &mut Scratch) {
         let Scratch { joined, value: out, engines, .. } = scratch;
-        out.clear();
         let value = self.value(labels, joined);
+        if self.has_target_template() {
+            let expansion = self.recall(value, engines);
+            if expansion.matches && self.scheme.allows_label(expansion.target) {
+                labels.put(expansion.target, expansion.text);
+            }
+        } else if let Some(result) = self.result(value, out, engines) {
+            labels.put(&self.target, result);
+        }
+    }
+
+    /// Returns the new value of the target for these joined sources, or `None` if the target stays as it is.
+    pub(super) fn result<'r>(
+        &'r self,
+        value: &str,
+        out: &'r mut String,
+        engines: &'r mut Vec<EngineScratch>,
+    ) -> Option<&'r str> {
+        out.clear();
         match self.action {
             Action::Lowercase => push_lower(out, value),
             Action::Uppercase => push_upper(out, value),
-            _ => {
-                let recall = &mut Scratch::engine(engines, self.index).recall;
-                let hash = |expansion: &mut Expansion| {
-                    push_hash(&mut expansion.text, value, self.modulus);
-                };
-                return labels.put(&self.target, recall.of(value, hash).text);
+            Action::HashMod => {
+                let hash =
+                    |expansion: &mut Expansion| push_hash(&mut expansion.text, value, self.modulus);
+                return Some(Scratch::engine(engines, self.index).recall.of(value, hash).text);
             }
+            _ if self.copies => out.push_str(value),
+            _ => match (self.replacement.as_text(), self.matcher.groups(value)) {
+                (Some(text), _) => return self.matches(value).then_some(text),
+                (None, Some(groups)) if self.matches(value) => {
+                    self.replacement.expand(value, &groups, out)
+                }
+                (None, Some(_)) => return None,
+                (None, None) => {
+                    let expansion = self.recall(value, engines);
+                    return expansion.matches.then_some(expansion.text);
+                }
+            },
         }
-        labels.put(&self.target, out);
+        Some(out)
     }
 
     /// Returns the joined values of the sources.
     fn value<'v>(&self, labels: &'v Labels, joined: &'v mut String) -> &'v str {
-        if let [source] = &*self.sources {
-            return labels.slice(labels.locate(source));
+        self.join(self.sources.iter().map(|source| labels.slice(labels.locate(source))), joined)
+    }
+
+    /// Joins values with the separator. A single value is not copied.
+    #[inline]
+    pub(super) fn join<'v>(
+        &self,
+        mut values: impl ExactSizeIterator<Item = &'v str>,
+        joined: &'v mut String,
+    ) -> &'v str {
+        let first = values.next().unwrap_or_default();
+        if values.len() == 0 {
+            return first;
         }
         joined.clear();
-        for (index, source) in self.sources.iter().enumerate() {
-            joined.push_str(if index == 0 { "" } else { &self.separator });
-            joined.push_str(labels.slice(labels.locate(source)));
+        joined.push_str(first);
+        for value in values {
+            joined.push_str(&self.separator);
+            joined.push_str(value);
         }
         joined
     }
 
-    fn matches(&self, value: &str) -> bool {
+    pub(super) fn matches(&self, value: &str) -> bool {
         self.matcher.test(value).unwrap_or_else(|| self.pattern.is_match(value))
     }
 
     fn matches_name(&self, name: &Name<'_>) -> bool {
         self.hint.admits(name.bytes()) && self.matches(name.text())
-    }
-
-    fn replace(&self, labels: &mut Labels, scratch: &mut Scratch) {
-        let Scratch { joined, value: out, engines, .. } = scratch;
-        let value = self.value(labels, joined);
-        if self.target_template.is_none() {
-            if let Some(text) = self.replacement.as_text() {
-                if self.matches(value) {
-                    labels.put(&self.target, text);
-                }
-                return;
-            }
-            if let Some(groups) = self.matcher.groups(value) {
-                if self.matches(value) {
-                    out.clear();
-                    self.replacement.expand(value, &groups, out);
-                    labels.put(&self.target, out);
-                }
-                return;
-            }
-        }
-        let expansion = self.recall(value, engines);
-        if expansion.matches {
-            match self.target_template {
-                None => labels.put(&self.target, expansion.text),
-                Some(_) if self.scheme.allows_label(expansion.target) => {
-                    labels.put(expansion.target, expansion.text);
-                }
-                Some(_) => {}
-            }
-        }
     }
 
     fn recall<'e>(&self, value: &str, engines: &'e mut Vec<EngineScratch>) -> Recalled<'e> {
@@ -287,6 +319,13 @@ impl Step {
                 labels.put_span(renamed.text, &span.value());
             }
         }
+    }
+
+    /// Returns the name that `labelmap` makes of a matching name.
+    pub(super) fn renamed(&self, name: &str) -> String {
+        let mut renamed = String::new();
+        self.rename(name, &mut None, &mut renamed);
+        renamed
     }
 
     /// Writes the new name for a matching name to `out`.

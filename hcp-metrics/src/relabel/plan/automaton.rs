@@ -7,6 +7,7 @@ use regex_automata::util::primitives::StateID;
 use regex_automata::util::start;
 use regex_automata::{Anchored, MatchKind};
 use regex_syntax::hir::{Hir, Look};
+use regex_syntax::utf8::{Utf8Range, Utf8Sequences};
 
 use super::super::matcher::is_low;
 
@@ -21,6 +22,8 @@ pub(super) struct Automaton {
     start: State,
     /// The answer of [`Self::first`] for each state, or `None` if no text leads to the state.
     firsts: Vec<Option<usize>>,
+    /// The answer of [`Self::is_settled`] for each state.
+    settled: Vec<bool>,
 }
 
 /// The state of an automaton after the bytes that it has read.
@@ -48,7 +51,7 @@ impl Automaton {
         let dfa = dense::Builder::new().configure(config).build_from_nfa(&nfa).ok()?;
         let config = start::Config::new().anchored(Anchored::Yes);
         let start = State(dfa.start_state(&config).ok()?);
-        let mut this = Self { dfa, start, firsts: Vec::new() };
+        let mut this = Self { dfa, start, firsts: Vec::new(), settled: Vec::new() };
         this.find_firsts(matching);
         Some(this)
     }
@@ -65,11 +68,30 @@ impl Automaton {
                 let others =
                     (0..self.dfa.pattern_len()).take_while(|at| matches.contains(at) != matching);
                 self.firsts[index] = Some(others.count());
-                open.extend(bytes.iter().map(|byte| self.feed(state, &[*byte])));
+                self.settled.resize(self.firsts.len(), false);
+                self.settled[index] = self.is_loop(state);
+                open.extend(bytes.iter().map(|byte| self.next(state, *byte)));
             }
         }
     }
 
+    /// Returns `true` if every character leads back to the state, as after a mismatch or within a final `.*`.
+    fn is_loop(&self, state: State) -> bool {
+        let step = |from: State, bytes: &Utf8Range| {
+            let to = self.next(from, bytes.start);
+            (bytes.start..=bytes.end).all(|byte| self.next(from, byte) == to).then_some(to)
+        };
+        self.next(state, 0) == state
+            && Utf8Sequences::new('\0', char::MAX)
+                .all(|characters| characters.as_slice().iter().try_fold(state, step) == Some(state))
+    }
+
+    #[inline]
+    fn next(&self, state: State, byte: u8) -> State {
+        State(self.dfa.next_state(state.0, byte))
+    }
+
+    #[inline]
     fn index(&self, state: State) -> usize {
         state.0.as_usize() >> self.dfa.stride2()
     }
@@ -85,21 +107,29 @@ impl Automaton {
         self.start
     }
 
-    /// Returns the state after reading `bytes`.
+    /// Returns the state after reading `text`, which must be UTF-8.
     #[inline]
-    pub(super) fn feed(&self, State(mut state): State, bytes: &[u8]) -> State {
-        for &byte in bytes {
-            state = self.dfa.next_state(state, byte);
-            if self.dfa.is_dead_state(state) {
+    pub(super) fn feed(&self, state: State, text: &[u8]) -> State {
+        self.feed_from(state, text.iter().copied())
+    }
+
+    /// Does the same as [`Self::feed`]. Takes only the bytes that matter.
+    #[inline]
+    pub(super) fn feed_from(&self, mut state: State, text: impl Iterator<Item = u8>) -> State {
+        for byte in text {
+            let before = state;
+            state = self.next(before, byte);
+            if state == before && self.is_settled(state) {
                 break;
             }
         }
-        State(state)
+        state
     }
 
-    /// Returns `true` if no further bytes can lead to a match.
-    pub(super) fn is_dead(&self, state: State) -> bool {
-        self.dfa.is_dead_state(state.0)
+    /// Returns `true` if no further text can change the result.
+    #[inline]
+    pub(super) fn is_settled(&self, state: State) -> bool {
+        self.settled[self.index(state)]
     }
 
     /// Returns the indices of the patterns that match if the text ends here.
@@ -138,7 +168,21 @@ mod tests {
             let end = automaton.feed(prefix, rest.as_bytes());
             assert_eq!(automaton.matches(end).count() == 1, matches, "{rest}");
         }
-        assert!(automaton.is_dead(automaton.feed(automaton.start(), b"b")));
+        assert!(automaton.is_settled(automaton.feed(automaton.start(), b"b")));
+    }
+
+    #[test]
+    fn a_result_is_settled_only_if_no_character_can_change_it() {
+        for (pattern, settled) in
+            [("a.*", true), ("a[^é]*", false), ("a[[:ascii:]]*", false), ("a.*x", false)]
+        {
+            let automaton = automaton(&[pattern]).unwrap();
+            assert_eq!(
+                automaton.is_settled(automaton.feed(automaton.start(), b"abc")),
+                settled,
+                "{pattern}"
+            );
+        }
     }
 
     #[test]

@@ -97,7 +97,7 @@ pub(crate) struct Plans {
     made: Vec<Plan>,
     open: Vec<Open>,
     round: u32,
-    joined: String,
+    joined: Vec<u8>,
 }
 
 /// The maximum number of patterns in one automaton. Building a larger one could take seconds.
@@ -142,7 +142,7 @@ impl Planner {
         for group in &self.groups {
             let automaton = (group.known == 1).then_some(&group.automaton)?;
             let state = automaton.feed(automaton.start(), name);
-            if !group.by_name && !automaton.is_dead(state) {
+            if !group.by_name && !automaton.is_settled(state) {
                 return None;
             }
             first = first.min(group.drops(state).unwrap_or(usize::MAX));
@@ -173,6 +173,7 @@ impl Planner {
 
 impl Group {
     /// Returns the state after some of the sources and the separators that follow them. `add` feeds the value of a source.
+    #[inline]
     fn feed(
         &self,
         steps: &[Step],
@@ -182,6 +183,9 @@ impl Group {
     ) -> State {
         let step = &steps[self.steps[0]];
         for index in sources {
+            if self.automaton.is_settled(state) {
+                break;
+            }
             state = add(state, &step.sources[index]);
             if index + 1 < step.sources.len() {
                 state = self.automaton.feed(state, step.separator.as_bytes());
@@ -245,7 +249,7 @@ impl Plans {
             let (automaton, known) = (&group.automaton, 0..group.known);
             let add = |state, _: &str| automaton.feed(state, name);
             let state = group.feed(steps, automaton.start(), known, add);
-            if group.by_name || automaton.is_dead(state) {
+            if group.by_name || automaton.is_settled(state) {
                 drops = first(drops, group.drops(state));
             } else {
                 self.open.push(Open::Group(index, state));
@@ -254,8 +258,10 @@ impl Plans {
         for &index in &planner.singles {
             let step = &steps[index];
             if step.reads_only_the_name() {
-                let name = std::str::from_utf8(name).unwrap_or_default();
-                drops = first(drops, step.drops(|_| name, &mut self.joined).then_some(index));
+                drops = first(
+                    drops,
+                    step.drops(|_| name.iter().copied(), &mut self.joined).then_some(index),
+                );
             } else {
                 self.open.push(Open::Single(index));
             }
@@ -278,7 +284,7 @@ impl Plans {
     }
 
     /// Decides about a series with the plan `id`. `value` returns the value of a label, or "" if the series does not have it.
-    pub(crate) fn decide<V: AsRef<str>>(
+    pub(crate) fn decide<V: Iterator<Item = u8>>(
         &mut self,
         planner: &Planner,
         steps: &[Step],
@@ -294,9 +300,7 @@ impl Plans {
                 Open::Group(group, state) => {
                     let group = &planner.groups[group];
                     let open = group.known..steps[group.steps[0]].sources.len();
-                    let add = |state, name: &str| {
-                        group.automaton.feed(state, value(name).as_ref().as_bytes())
-                    };
+                    let add = |state, name: &str| group.automaton.feed_from(state, value(name));
                     group.drops(group.feed(steps, state, open, add))
                 }
                 Open::Single(index) => {
@@ -380,7 +384,7 @@ mod tests {
         for name in (0..32_000).map(|number| format!("name_{number}")) {
             for _ in 0..2 {
                 let plan = plans.plan(planner, steps, name.as_bytes());
-                let value = |label: &str| if label == "group" { "crd7" } else { "x" };
+                let value = |label: &str| if label == "group" { "crd7" } else { "x" }.bytes();
                 assert_eq!(plans.decide(planner, steps, plan, value), End::Drop(7));
                 assert!(plans.bytes() < LIMIT + LIMIT / 8, "{} bytes", plans.bytes());
             }

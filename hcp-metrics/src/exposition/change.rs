@@ -1,0 +1,221 @@
+//! Changes the labels of a line that the quick lexer has read, without sorting or searching them.
+
+use std::ops::Range;
+
+use super::escape::{quote, unescape};
+use super::number;
+use super::quick::Quick;
+use super::scan::copy;
+use crate::label::{METRIC_NAME, NameScheme};
+use crate::relabel::{Applier, Output, Program};
+
+/// The effect of the rules on a line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Effect {
+    Unchanged,
+    /// The new series is in [`Changer::series`].
+    Changed,
+    /// The rule with this index drops the line.
+    Dropped(usize),
+}
+
+/// Runs programs on lines, and reuses its memory. The inputs are the metric name, the labels of the line, and those of the target.
+#[derive(Debug, Default)]
+pub(super) struct Changer {
+    /// The series as it was read, followed by values that it does not contain.
+    text: String,
+    /// The length of the series in `text`. Values within it need no escapes.
+    verbatim: usize,
+    /// The places of the values before and after the rules.
+    inputs: Vec<Range<usize>>,
+    values: Vec<Range<usize>>,
+    form: String,
+    /// The slot of the metric name after the rules.
+    name: usize,
+    pub(super) series: Vec<u8>,
+    /// The place in `series` of the value that was the last one of the line.
+    last: Range<usize>,
+    /// The length of the metric name in `series`, if the rules have ignored it and it has no quotes.
+    reusable: Option<usize>,
+    /// The label that was normalised for `series`.
+    bound: Option<&'static str>,
+    /// The effect on lines that differ only in the value of the last label, if that value does not matter and is not empty.
+    pub(super) repeated: Option<Effect>,
+}
+
+impl Changer {
+    /// Applies the rules after the leading filters. `bound` is the label that Prometheus normalises. Returns `None` if the line needs
+    /// a full decision.
+    pub(super) fn change(
+        &mut self,
+        applier: &mut Applier,
+        (quick, series): (&Quick, &[u8]),
+        target: &[(String, String)],
+        bound: Option<&'static str>,
+    ) -> Option<Effect> {
+        if self.rename_previous(quick.name(), series, bound).is_some() {
+            return Some(Effect::Changed);
+        }
+        self.reusable = None;
+        let last = quick.label_count();
+        let name = |input: usize| match input {
+            0 => METRIC_NAME.as_bytes(),
+            _ if input <= last => &series[quick.label_name(input - 1)],
+            _ => target[input - last - 1].0.as_bytes(),
+        };
+        let mut runner = applier.runner(1 + last + target.len(), name)?;
+        let program = runner.program;
+        let is_untouched = |input| {
+            program.outputs.iter().any(|output| output.slot == input && output.is_untouched)
+        };
+        self.read(quick, std::str::from_utf8(series).ok()?, target);
+        let bound_input =
+            bound.and_then(|bound| (1..=last).rfind(|input| name(*input) == bound.as_bytes()));
+        let original = bound_input
+            .filter(|input| !is_untouched(*input))
+            .and_then(|input| Some((input, self.normalise(input)?)));
+        self.values.clone_from(&self.inputs);
+        let effect = match runner.run(&mut self.text, &mut self.values) {
+            Some(rule) => Effect::Dropped(rule),
+            None if self.is_unchanged(program) => Effect::Unchanged,
+            None => {
+                if let Some((input, value)) = original
+                    && let Some(output) =
+                        program.outputs.iter().find(|output| output.input == Some(input))
+                    && self.has_same_value(output)
+                {
+                    self.values[output.slot] = value;
+                }
+                self.write(program, last)?;
+                let name = quick.name();
+                (self.reusable, self.bound) =
+                    ((name.start == 0 && is_untouched(0)).then_some(name.end), bound);
+                Effect::Changed
+            }
+        };
+        let is_renamed = effect == Effect::Changed && self.new_name().is_some();
+        self.repeated =
+            (!is_renamed && !self.inputs[last].is_empty() && is_untouched(last)).then_some(effect);
+        Some(effect)
+    }
+
+    /// Reuses the previous result for a series that differs only in its name, as `_count` differs from `_sum`.
+    fn rename_previous(
+        &mut self,
+        name: Range<usize>,
+        series: &[u8],
+        bound: Option<&str>,
+    ) -> Option<()> {
+        let old = self.reusable?;
+        let labels = &self.text.as_bytes()[self.inputs[0].end..self.verbatim];
+        if name.start != 0 || series[name.end..] != *labels || bound != self.bound {
+            return None;
+        }
+        let length = self.series.len();
+        self.series.resize(length + name.end, 0);
+        self.series.copy_within(old..length, name.end);
+        self.series.truncate(length + name.end - old);
+        self.series[..name.end].copy_from_slice(&series[..name.end]);
+        (self.reusable, self.repeated) = (Some(name.end), None);
+        Some(())
+    }
+
+    /// Returns the metric name of a changed series if a rule has set it.
+    pub(super) fn new_name(&self) -> Option<&str> {
+        let name = &self.values[self.name];
+        (*name != self.inputs[0]).then(|| &self.text[name.clone()])
+    }
+
+    /// Writes the changed series with another value of the line's last label; see [`Self::repeated`].
+    #[inline]
+    pub(super) fn repeat(&self, text: &[u8], value: Range<usize>, out: &mut Vec<u8>) {
+        out.extend_from_slice(&self.series[..self.last.start]);
+        copy(text, value, out);
+        out.extend_from_slice(&self.series[self.last.end..]);
+    }
+
+    fn read(&mut self, quick: &Quick, series: &str, target: &[(String, String)]) {
+        self.text.clear();
+        self.text.push_str(series);
+        self.verbatim = series.len();
+        self.inputs.clear();
+        self.inputs.push(quick.name());
+        self.inputs.extend(quick.label_values().map(|(value, escaped)| {
+            if escaped { append(&mut self.text, &unescape(&series[value])) } else { value }
+        }));
+        self.inputs.extend(target.iter().map(|(_, value)| append(&mut self.text, value)));
+    }
+
+    /// Replaces the value of an input by its normal form, and returns the original.
+    fn normalise(&mut self, input: usize) -> Option<Range<usize>> {
+        number::normalise(&self.text[self.inputs[input].clone()], &mut self.form)?;
+        // The form stays empty if the value is already normal.
+        let form = (!self.form.is_empty()).then(|| append(&mut self.text, &self.form))?;
+        Some(std::mem::replace(&mut self.inputs[input], form))
+    }
+
+    fn has_same_value(&self, output: &Output) -> bool {
+        let (before, after) = (
+            output.input.map_or(0..0, |input| self.inputs[input].clone()),
+            self.values[output.slot].clone(),
+        );
+        before == after || self.text.as_bytes()[before] == self.text.as_bytes()[after]
+    }
+
+    fn is_unchanged(&self, program: &Program) -> bool {
+        let remaining =
+            program.outputs.iter().filter(|output| !self.values[output.slot].is_empty());
+        program.outputs.iter().all(|output| self.has_same_value(output))
+            && remaining.count()
+                == self.inputs.iter().filter(|value| value.start < value.end).count()
+    }
+
+    /// Writes the series as [`rewrite`](super::rewrite::rewrite) does. Returns `None` if it has no name.
+    fn write(&mut self, program: &Program, last: usize) -> Option<()> {
+        self.name = program.outputs.iter().find(|output| output.input == Some(0))?.slot;
+        let place = self.values[self.name].clone();
+        let name = self.text.get(place.clone()).filter(|name| !name.is_empty())?;
+        let out = &mut self.series;
+        out.clear();
+        // A name at the start of the line had no quotes.
+        let mut separator = if place.start == 0 || NameScheme::Legacy.allows_metric(name) {
+            out.extend_from_slice(name.as_bytes());
+            b'{'
+        } else {
+            out.push(b'{');
+            quote(name, out);
+            b','
+        };
+        for output in &program.outputs {
+            let value = self.values[output.slot].clone();
+            if value.is_empty() || output.slot == self.name {
+                continue;
+            }
+            out.push(std::mem::replace(&mut separator, b','));
+            if output.is_plain {
+                copy(program.names.as_bytes(), output.name.clone(), out);
+            } else {
+                quote(&program.names[output.name.clone()], out);
+            }
+            out.push(b'=');
+            let start = out.len();
+            if 0 < value.start && value.end < self.verbatim {
+                copy(self.text.as_bytes(), value.start - 1..value.end + 1, out);
+            } else {
+                quote(&self.text[value], out);
+            }
+            if output.slot == last {
+                self.last = start + 1..out.len() - 1;
+            }
+        }
+        if separator == b',' {
+            out.push(b'}');
+        }
+        Some(())
+    }
+}
+
+fn append(text: &mut String, value: &str) -> Range<usize> {
+    text.push_str(value);
+    text.len() - value.len()..text.len()
+}

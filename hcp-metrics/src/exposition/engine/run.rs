@@ -1,0 +1,326 @@
+//! Filters runs of lines that the quick lexer can read.
+#![expect(clippy::inline_always, reason = "see `scan`")]
+
+use std::ops::Range;
+
+use fearless_simd::Simd;
+
+use super::{Engine, as_u64};
+use crate::exposition::change::Effect;
+use crate::exposition::decide::{Decider, Decision};
+use crate::exposition::quick;
+use crate::exposition::rewrite::insertion;
+use crate::exposition::scan::{self, copy, vectorized};
+use crate::relabel::Part;
+
+/// A run of lines that the quick lexer has read.
+///
+/// The kept lines are written in as few pieces as possible.
+struct Run {
+    /// The place up to which all lines have been written or dropped.
+    kept: usize,
+    end: usize,
+    /// The length of the metadata lines before `end` that wait for a kept sample. If one follows at once, they need no copy.
+    metadata: usize,
+    /// The name of the family if the last line was metadata, or else an empty range.
+    announced: Range<usize>,
+    /// `true` if the last line was a sample.
+    same_family: bool,
+}
+
+impl Run {
+    /// Writes the kept lines before `end`.
+    #[inline(always)]
+    fn write(&mut self, bytes: &[u8], end: usize, out: &mut Vec<u8>) {
+        copy(bytes, self.kept..end, out);
+        self.kept = end;
+    }
+}
+
+impl Engine {
+    /// Filters lines from `start` on, up to the first one that needs the exact lexer. Returns the start of that line.
+    pub(super) fn quick_lines<S: Simd>(
+        &mut self,
+        simd: S,
+        text: &[u8],
+        start: usize,
+        out: &mut Vec<u8>,
+    ) -> usize {
+        vectorized!(simd, self.quick_run(simd, text, start, out))
+    }
+
+    #[inline(always)]
+    fn quick_run<S: Simd>(
+        &mut self,
+        simd: S,
+        text: &[u8],
+        start: usize,
+        out: &mut Vec<u8>,
+    ) -> usize {
+        let mut run =
+            Run { kept: start, end: start, metadata: 0, announced: 0..0, same_family: false };
+        while let Some(first) = text.get(run.end) {
+            let filtered = match first {
+                b'#' => self.quick_metadata(simd, text, &mut run, out),
+                _ => self.quick_sample(simd, text, &mut run, out),
+            };
+            if filtered.is_none() {
+                break;
+            }
+            self.line += 1;
+        }
+        self.quick.reset();
+        self.hold_metadata(text, &mut run, out);
+        run.write(text, run.end, out);
+        self.counts.bytes_in += as_u64(run.end - start);
+        run.end
+    }
+
+    /// Filters the sample at the end of the run, and the following ones if they are alike. Returns `None` if the sample needs the exact
+    /// lexer or a full decision.
+    #[inline(always)]
+    fn quick_sample<S: Simd>(
+        &mut self,
+        simd: S,
+        text: &[u8],
+        run: &mut Run,
+        out: &mut Vec<u8>,
+    ) -> Option<()> {
+        let start = run.end;
+        let line = self.quick.lex(simd, text, start, &text[std::mem::take(&mut run.announced)])?;
+        if line.end - 1 - start > self.options.max_line_bytes {
+            return None;
+        }
+        let decision = self.decider.decide_quick(text, &line, &self.quick, self.last_kind);
+        let effect = match decision {
+            Decision::Keep => Effect::Unchanged,
+            Decision::Drop(rule) => {
+                self.decider.changer.repeated = None;
+                Effect::Dropped(rule)
+            }
+            _ => self.decider.change(&text[start..line.series], &self.quick, self.last_kind)?,
+        };
+        if !(line.is_likely || line.same_name && run.same_family) {
+            let name = &text[line.name.clone()];
+            if !self.family.has(name) {
+                self.quick_family(name, text, run, out);
+            }
+        }
+        self.counts.samples_in += 1;
+        self.family.sample();
+        run.same_family = true;
+        if effect != Effect::Unchanged || self.family.holds_any() {
+            self.hold_metadata(text, run, out);
+            run.write(text, start, out);
+        }
+        run.metadata = 0;
+        match effect {
+            Effect::Dropped(rule) => {
+                run.kept = line.end;
+                self.counts.dropped_by_rule[rule] += 1;
+            }
+            Effect::Unchanged => {
+                self.family.keep(out);
+                self.counts.samples_kept += 1;
+                if !self.decider.added().is_empty() {
+                    self.add_labels(text, line.series, run, out);
+                }
+            }
+            Effect::Changed => {
+                self.write_changed(out);
+                run.kept = line.series;
+            }
+        }
+        run.end = line.end;
+        self.quick_followers(simd, text, (decision, line.same_name), run, out);
+        Some(())
+    }
+
+    /// Filters the samples that resemble the last one. `same_name` is `true` if that one had the name of the sample before it.
+    #[inline(always)]
+    fn quick_followers<S: Simd>(
+        &mut self,
+        simd: S,
+        text: &[u8],
+        (decision, same_name): (Decision, bool),
+        run: &mut Run,
+        out: &mut Vec<u8>,
+    ) {
+        let Some(head) = self.quick.head(text) else { return };
+        let (start, limit) = (run.end, self.options.max_line_bytes);
+        let is_alike =
+            text[start..].get(..head.len()).is_some_and(|next| scan::is_same(simd, head, next));
+        let needs_no_labels = self.decider.is_settled()
+            && (decision != Decision::Keep || self.decider.added().is_empty());
+        let (end, count) = match (is_alike, needs_no_labels) {
+            (true, true) => vectorized!(simd, quick::skip_alike(simd, head, text, start, limit)),
+            (true, false) => {
+                return vectorized!(simd, self.quick_alike(simd, head, text, decision, run, out));
+            }
+            (false, true) if same_name => {
+                vectorized!(simd, self.quick.skip_siblings(simd, text, start, limit))
+            }
+            (false, _) => return,
+        };
+        if let Decision::Drop(rule) = decision {
+            run.kept = end;
+            self.counts.dropped_by_rule[rule] += count;
+            self.count_alike(end, (0, count), run, out);
+        } else {
+            self.count_alike(end, (count, 0), run, out);
+        }
+    }
+
+    /// Filters the next samples as long as each differs from the previous one only in its value and in the value of the last label.
+    /// This covers most lines of a histogram.
+    #[inline(always)]
+    fn quick_alike<S: Simd>(
+        &mut self,
+        simd: S,
+        head: &[u8],
+        text: &[u8],
+        first: Decision,
+        run: &mut Run,
+        out: &mut Vec<u8>,
+    ) {
+        let (kind, limit) = (self.last_kind, self.options.max_line_bytes);
+        let (holds_any, adds_any) = (self.family.holds_any(), !self.decider.added().is_empty());
+        let part = self.decider.part_of_last(text, &self.quick);
+        let (mut start, mut kept, mut dropped) = (run.end, 0, 0);
+        if part == Part::None && first == Decision::Keep && !adds_any {
+            (start, kept) = quick::skip_alike(simd, head, text, start, limit);
+            return self.count_alike(start, (kept, 0), run, out);
+        }
+        while let Some(line) = quick::alike(simd, head, text, start)
+            && line.end - 1 - start <= limit
+        {
+            let quick = &mut self.quick;
+            let mut decide = |decider: &mut Decider| {
+                Some(decider.decide_open(text, quick.follow(start, line)?, kind))
+            };
+            let decision = match part {
+                Part::None => Some(first),
+                Part::Sole => self.decider.decide_last(line.value, kind, decide),
+                Part::Shared => decide(&mut self.decider),
+            };
+            let effect = match decision {
+                Some(Decision::Keep) => Some(Effect::Unchanged),
+                Some(Decision::Drop(rule)) => Some(Effect::Dropped(rule)),
+                Some(Decision::Rewrite) if line.value != 0 => self.decider.changer.repeated,
+                _ => None,
+            };
+            match effect {
+                Some(Effect::Changed) => {
+                    run.write(text, start, out);
+                    self.decider.changer.repeat(text, start + head.len()..line.series - 2, out);
+                    (run.kept, kept) = (line.series, kept + 1);
+                }
+                Some(Effect::Dropped(rule)) => {
+                    run.write(text, start, out);
+                    run.kept = line.end;
+                    self.counts.dropped_by_rule[rule] += 1;
+                    dropped += 1;
+                }
+                // If metadata is held back, a kept sample must first write it; `quick_sample` does that.
+                Some(Effect::Unchanged) if !holds_any => {
+                    if adds_any {
+                        run.write(text, line.series - 1, out);
+                        out.push(b',');
+                        out.extend_from_slice(self.decider.added());
+                    }
+                    kept += 1;
+                }
+                _ => break,
+            }
+            start = line.end;
+        }
+        self.count_alike(start, (kept, dropped), run, out);
+    }
+
+    #[inline]
+    fn count_alike(
+        &mut self,
+        end: usize,
+        (kept, dropped): (u64, u64),
+        run: &mut Run,
+        out: &mut Vec<u8>,
+    ) {
+        run.end = end;
+        if kept > 0 {
+            self.family.keep(out);
+        }
+        self.line += kept + dropped;
+        self.counts.samples_in += kept + dropped;
+        self.counts.samples_kept += kept;
+    }
+
+    /// Writes the series that the rules have just changed.
+    fn write_changed(&mut self, out: &mut Vec<u8>) {
+        let changer = &self.decider.changer;
+        if changer.new_name().is_none_or(|name| self.family.has(name.as_bytes())) {
+            self.family.keep(out);
+        } else {
+            self.family.keep_renamed();
+        }
+        out.extend_from_slice(&changer.series);
+        self.counts.samples_kept += 1;
+    }
+
+    /// Writes the sample at the end of the run up to the place for the target's labels, and then these labels.
+    fn add_labels(&self, text: &[u8], series: usize, run: &mut Run, out: &mut Vec<u8>) {
+        let (at, before, behind) = insertion(&text[run.end..series]);
+        run.write(text, run.end + at, out);
+        out.extend_from_slice(before);
+        out.extend_from_slice(self.decider.added());
+        out.extend_from_slice(behind);
+    }
+
+    /// Processes the metadata line at the end of the run. Returns `None` if the line needs the exact lexer.
+    #[inline(always)]
+    fn quick_metadata<S: Simd>(
+        &mut self,
+        simd: S,
+        text: &[u8],
+        run: &mut Run,
+        out: &mut Vec<u8>,
+    ) -> Option<()> {
+        let start = run.end;
+        let line = quick::metadata(simd, text, start, &text[run.announced.clone()])?;
+        // The limit also covers the lines that are already held back.
+        let length = self.family.held_bytes() + run.metadata + line.end - start;
+        if length > self.options.max_line_bytes {
+            return None;
+        }
+        self.last_kind = line.kind.unwrap_or(self.last_kind);
+        let name = &text[line.name.clone()];
+        if !line.is_likely && !self.family.is_about(name) {
+            self.quick_family(name, text, run, out);
+        }
+        if self.family.describe(line.kind) {
+            run.metadata += line.end - start;
+        }
+        (run.end, run.announced, run.same_family) = (line.end, line.name, false);
+        Some(())
+    }
+
+    /// Begins a family at the end of the run.
+    #[inline]
+    fn quick_family(&mut self, name: &[u8], text: &[u8], run: &mut Run, out: &mut Vec<u8>) {
+        self.hold_metadata(text, run, out);
+        if self.family.holds_any() {
+            run.write(text, run.end, out);
+        }
+        self.close_family(out);
+        self.family.begin(name);
+    }
+
+    /// Moves the metadata lines at the end of the run to the family, which holds them back.
+    #[inline]
+    fn hold_metadata(&mut self, text: &[u8], run: &mut Run, out: &mut Vec<u8>) {
+        if run.metadata > 0 {
+            run.write(text, run.end - run.metadata, out);
+            self.family.hold(&text[run.kept..run.end], true);
+            (run.kept, run.metadata) = (run.end, 0);
+        }
+    }
+}

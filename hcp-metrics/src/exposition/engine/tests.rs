@@ -1,0 +1,100 @@
+//! All quick paths, with each set of instructions, must give the bytes and counts of the exact lexer.
+
+use fearless_simd::Level;
+use proptest::prelude::*;
+use proptest::sample::{Index, select, subsequence};
+
+use super::Engine;
+use crate::LabelCompat;
+use crate::exposition::{FilterOptions, OnMalformed, TargetLabels};
+use crate::relabel::{Rule, Rules};
+
+const RULES: &[&str] = &[
+    r#"{"action": "drop", "source_labels": ["le"], "regex": "1\\.0|2"}"#,
+    r#"{"action": "drop", "source_labels": ["a", "le"], "regex": "x.*;0.5"}"#,
+    r#"{"action": "drop", "source_labels": ["b"], "regex": "\"\n.*"}"#,
+    r#"{"action": "dropequal", "source_labels": ["a"], "target_label": "b"}"#,
+    r#"{"action": "labeldrop", "regex": "a"}"#,
+    r#"{"action": "labeldrop", "regex": "le|pod"}"#,
+    r#"{"action": "labelmap", "regex": "(a|le)", "replacement": "z.$1"}"#,
+    r#"{"action": "labelmap", "regex": "a|b", "replacement": "le"}"#,
+    r#"{"action": "uppercase", "source_labels": ["b"], "target_label": "b"}"#,
+    r#"{"source_labels": ["a", "pod"], "target_label": "z"}"#,
+    r#"{"source_labels": ["le"], "target_label": "a"}"#,
+    r#"{"source_labels": ["a"], "target_label": "le"}"#,
+    r#"{"source_labels": ["a"], "target_label": "__name__"}"#,
+    r#"{"source_labels": ["__name__"], "target_label": "b"}"#,
+    r#"{"source_labels": ["a"], "regex": "(x)", "target_label": "${1}y"}"#,
+];
+
+/// Returns lines with the same label names, and sometimes metadata before them.
+fn lines() -> impl Strategy<Value = String> {
+    let metadata = select(
+        &["", "", "# TYPE h histogram\n", "# HELP g x\n# note\n", "g 1\n", "h_sum{a=\"x\"} 1.5\n"]
+            [..],
+    );
+    let name = select(&["h_bucket{", "h_count{", "g{", "{\"h.é\",", "{\"g\","][..]);
+    let names = subsequence(
+        &["e", "f", "g", "b", "a", "\"c.d\"", "a_label_whose_name_is_longer_than_a_block"][..],
+        0..7,
+    );
+    let value = select(
+        &["", "x", "X", "h_sum", "é", r#"\"\n\\\t"#, "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"][..],
+    );
+    let last = select(&["le", "le", "le", "a", "pod"][..]);
+    let bound = select(&["", "0.5", "1", "1.0", "2", "+Inf", "1e3", r"\n"][..]);
+    // Most lines repeat the name and the values of the line before them.
+    let change = prop::option::weighted(0.4, (0..7_usize, value));
+    let line = (prop::option::weighted(0.2, name), change, prop::option::weighted(0.7, bound));
+    (metadata, names, last, prop::collection::vec(line, 1..9)).prop_map(
+        |(metadata, names, last, lines)| {
+            let (mut name, mut values, mut bound) = ("h_bucket{", ["x"; 7], "1");
+            let mut text = vec![metadata.to_owned()];
+            for (new_name, change, new_bound) in lines {
+                (name, bound) = (new_name.unwrap_or(name), new_bound.unwrap_or(bound));
+                if let Some((index, value)) = change {
+                    values[index % names.len().max(1)] = value;
+                }
+                text.push(name.to_owned());
+                text.extend(
+                    names.iter().zip(values).map(|(name, value)| format!("{name}=\"{value}\",")),
+                );
+                text.push(format!("{last}=\"{bound}\"}} 12\n"));
+            }
+            text.concat()
+        },
+    )
+}
+
+proptest! {
+    #![proptest_config(crate::test_size::sized(4000))]
+
+    #[test]
+    fn quick_paths_agree_with_the_exact_lexer(
+        rules in prop::collection::vec(select(RULES), 0..4),
+        lines in prop::collection::vec(lines(), 1..10),
+        compat in select(&[LabelCompat::Raw, LabelCompat::Prometheus3][..]),
+        has_target in any::<bool>(),
+        damage in any::<(Index, u8)>(),
+        limit in select(&[80, 1 << 20, 1 << 20][..]),
+    ) {
+        let rules = Rule::list_from_json(&format!("[{}]", rules.join(","))).unwrap();
+        let rules = Rules::compile(&rules).unwrap();
+        let options = FilterOptions::default()
+            .with_max_line_bytes(limit)
+            .with_compat(compat)
+            .with_on_malformed(OnMalformed::Skip)
+            .with_target_labels(has_target.then(|| TargetLabels::new([("pod", "p\\n")])));
+        let mut text = lines.concat().into_bytes();
+        *damage.0.get_mut(&mut text) = damage.1;
+        let filter = |level| {
+            let mut engine = Engine { level, ..Engine::new(rules.clone(), options.clone()) };
+            let mut out = Vec::new();
+            let result = engine.lines(&text, true, &mut out).and_then(|_| engine.end(&mut out));
+            (out.escape_ascii().to_string(), result, engine.counts)
+        };
+        for level in [Level::baseline(), Level::new()] {
+            prop_assert_eq!(filter(Some(level)), filter(None));
+        }
+    }
+}
