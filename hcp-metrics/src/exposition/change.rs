@@ -5,7 +5,6 @@ use std::ops::Range;
 use super::escape::{quote, unescape};
 use super::number;
 use super::quick::Quick;
-use super::scan::copy;
 use crate::label::{METRIC_NAME, NameScheme};
 use crate::relabel::{Applier, Output, Program};
 
@@ -126,12 +125,9 @@ impl Changer {
         (*name != self.inputs[0]).then(|| &self.text[name.clone()])
     }
 
-    /// Writes the changed series with another value of the line's last label; see [`Self::repeated`].
-    #[inline]
-    pub(super) fn repeat(&self, text: &[u8], value: Range<usize>, out: &mut Vec<u8>) {
-        out.extend_from_slice(&self.series[..self.last.start]);
-        copy(text, value, out);
-        out.extend_from_slice(&self.series[self.last.end..]);
+    /// Returns the changed series before and after the value of the line's last label; see [`Self::repeated`].
+    pub(super) fn around_last(&self) -> (&[u8], &[u8]) {
+        (&self.series[..self.last.start], &self.series[self.last.end..])
     }
 
     fn read(&mut self, quick: &Quick, series: &str, target: &[(String, String)]) {
@@ -186,33 +182,61 @@ impl Changer {
             quote(name, out);
             b','
         };
+        // Labels that stay as they were written, and next to each other, are copied together.
+        let (line, mut pending) = (&self.text.as_bytes()[..self.verbatim], 0..0);
         for output in &program.outputs {
             let value = self.values[output.slot].clone();
             if value.is_empty() || output.slot == self.name {
                 continue;
             }
-            out.push(std::mem::replace(&mut separator, b','));
-            if output.is_plain {
-                copy(program.names.as_bytes(), output.name.clone(), out);
-            } else {
-                quote(&program.names[output.name.clone()], out);
-            }
-            out.push(b'=');
-            let start = out.len();
-            if 0 < value.start && value.end < self.verbatim {
-                copy(self.text.as_bytes(), value.start - 1..value.end + 1, out);
-            } else {
-                quote(&self.text[value], out);
-            }
+            let separator = std::mem::replace(&mut separator, b',');
+            let length = match written(line, output, &value) {
+                Some(label) if label.start == pending.end + 1 && !pending.is_empty() => {
+                    pending.end = label.end;
+                    value.len()
+                }
+                label => {
+                    out.extend_from_slice(&line[pending]);
+                    out.push(separator);
+                    pending = label.unwrap_or_default();
+                    if pending.is_empty() {
+                        write_label(program, output, &self.text[value], out)
+                    } else {
+                        value.len()
+                    }
+                }
+            };
             if output.slot == last {
-                self.last = start + 1..out.len() - 1;
+                let end = out.len() + pending.len() - 1;
+                self.last = end - length..end;
             }
         }
+        out.extend_from_slice(&line[pending]);
         if separator == b',' {
             out.push(b'}');
         }
         Some(())
     }
+}
+
+/// Returns the place of `name="value"` in the line, if the label is unchanged and has this form there.
+fn written(line: &[u8], output: &Output, value: &Range<usize>) -> Option<Range<usize>> {
+    let is_plain = output.is_original && value.end < line.len() && line[value.start - 3] != b'"';
+    is_plain.then(|| value.start - 2 - output.name.len()..value.end + 1)
+}
+
+/// Writes a label. Returns the length of its value with escapes.
+fn write_label(program: &Program, output: &Output, value: &str, out: &mut Vec<u8>) -> usize {
+    let name = &program.names[output.name.clone()];
+    if output.is_plain {
+        out.extend_from_slice(name.as_bytes());
+    } else {
+        quote(name, out);
+    }
+    out.push(b'=');
+    let start = out.len();
+    quote(value, out);
+    out.len() - start - 2
 }
 
 fn append(text: &mut String, value: &str) -> Range<usize> {

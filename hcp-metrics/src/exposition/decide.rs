@@ -2,7 +2,7 @@
 
 use super::change::{Changer, Effect};
 use super::escape::Unescaped;
-use super::lexer::{LabelToken, SampleTokens};
+use super::lexer::SampleTokens;
 use super::quick::{Quick, QuickLine};
 use super::rewrite::written;
 use super::{ErrorKind, FilterOptions, MetricKind, TargetLabels, number};
@@ -101,6 +101,11 @@ impl Decider {
             changer: Changer::default(),
             known: Box::new([unknown; KNOWN]),
         }
+    }
+
+    /// Returns the target's labels, sorted and without repeated names.
+    pub(super) const fn target(&self) -> &TargetLabels {
+        &self.target
     }
 
     /// Returns the names of the target's labels. Series with a label of such a name need [`Self::decide`].
@@ -214,7 +219,63 @@ impl Decider {
             return Decision::Invalid(ErrorKind::TooManyLabels);
         }
         let again = self.read(buffer, sample, kind);
-        let changed = self.merge_target(buffer, &sample.labels);
+        self.apply(&again, |name| sample.labels.iter().any(|label| label.name.text(buffer) == name))
+    }
+
+    /// Does the same as [`Self::decide`] with labels that are already decoded and normalised.
+    pub(super) fn decide_pairs<'p>(
+        &mut self,
+        name: &'p str,
+        pairs: &(impl Iterator<Item = (&'p str, &'p str)> + Clone),
+    ) -> Decision {
+        if !self.filters_only && pairs.size_hint().0 > MOST_LABELS {
+            return Decision::Invalid(ErrorKind::TooManyLabels);
+        }
+        let again = self.labels.read([(METRIC_NAME, name)].into_iter().chain(pairs.clone()));
+        self.normalised = None;
+        self.apply(&again, |name| pairs.clone().any(|pair| pair.0 == name))
+    }
+
+    /// Returns the decision about all series with this name, if their labels do not matter.
+    pub(super) fn decide_name(&mut self, name: &str) -> Option<Decision> {
+        let plan = self.applier.plan(name.as_bytes());
+        if plan.is_keep() {
+            Some(Decision::Keep)
+        } else {
+            plan.drops(self.applier.rules().steps()).map(Decision::Drop)
+        }
+    }
+
+    /// Applies the leading filters to a series without labels of the target. `value` returns the value of a label.
+    pub(super) fn decide_by<'v>(
+        &mut self,
+        name: &str,
+        value: impl Fn(&str) -> &'v [u8],
+    ) -> Decision {
+        let plan = self.applier.plan(name.as_bytes());
+        let value = |label: &str| match self.target.get(label) {
+            Some(value) => value.as_bytes(),
+            None if label == METRIC_NAME => name.as_bytes(),
+            None => value(label),
+        };
+        self.applier.decide(plan, |label| value(label).iter().copied()).into()
+    }
+
+    /// Returns the role of a label in the whole decision about series with this name.
+    pub(super) fn part(&mut self, name: &str, label: &str) -> Part {
+        let plan = self.applier.plan(name.as_bytes());
+        let mut changing =
+            self.applier.rules().steps().iter().skip_while(|step| step.action.is_filter());
+        match self.applier.part(plan, label.as_bytes()) {
+            part if self.filters_only => part,
+            Part::None if changing.all(|step| step.ignores(label)) => Part::None,
+            _ => Part::Shared,
+        }
+    }
+
+    /// Applies the rules to the labels that were read. `again` has the names that occurred more than once.
+    fn apply(&mut self, again: &[String], is_exposed: impl Fn(&str) -> bool) -> Decision {
+        let changed = self.merge_target(is_exposed);
         if self.labels.is_empty() {
             // Prometheus silently drops such a sample.
             return Decision::Invalid(ErrorKind::MissingName);
@@ -283,12 +344,11 @@ impl Decider {
     }
 
     /// Adds the labels of the target. Returns `true` if the exposition has a label of the same name.
-    fn merge_target(&mut self, buffer: &[u8], exposed: &[LabelToken]) -> bool {
+    fn merge_target(&mut self, is_exposed: impl Fn(&str) -> bool) -> bool {
         let mut conflicts = Vec::new();
         let mut any = false;
         for (name, value) in &self.target.labels {
-            let is_exposed =
-                name == METRIC_NAME || exposed.iter().any(|label| label.name.text(buffer) == *name);
+            let is_exposed = name == METRIC_NAME || is_exposed(name);
             any |= is_exposed;
             // An exposed label wins even if its value is empty. The series then has no label of that name.
             if self.target.honor && is_exposed {

@@ -83,10 +83,13 @@ impl MetricKind {
 
     /// Returns `true` if a sample called `sample` belongs to the family called `family`.
     pub(crate) fn has_sample(self, family: &[u8], sample: &[u8]) -> bool {
-        let is_known =
-            |suffix| self.suffixes().iter().any(|known| is_same(known.as_bytes(), suffix));
         let Some((name, suffix)) = sample.split_at_checked(family.len()) else { return false };
-        is_same(name, family) && (suffix.is_empty() || is_known(suffix))
+        let is_known = match (self, suffix) {
+            // Constants are compared faster than the entries of a list.
+            (_, b"") | (Self::Histogram, b"_bucket" | b"_sum" | b"_count") => true,
+            _ => self.suffixes().iter().any(|known| known.as_bytes() == suffix),
+        };
+        is_known && is_same(name, family)
     }
 
     /// Returns the suffixes of the samples that every family of this type has. "" stands for the name without a suffix.

@@ -1,4 +1,4 @@
-//! Text expositions: a parser and a streaming filter.
+//! Expositions: a parser for text, and streaming filters for text and for [protobuf](ProtobufFilter).
 //!
 //! [`Filter`] applies [`Rules`](crate::relabel::Rules) to a stream of bytes in Prometheus' text format or in `OpenMetrics`. [`samples`]
 //! reads a text sample by sample. Both accept exactly what Prometheus 3 accepts, with these exceptions, which are errors here:
@@ -20,6 +20,7 @@ mod kind;
 pub(crate) mod lexer;
 mod number;
 mod options;
+pub(crate) mod protobuf;
 mod quick;
 mod rewrite;
 mod samples;
@@ -33,5 +34,6 @@ pub use format::Format;
 pub use kind::MetricKind;
 pub(crate) use number::normalise;
 pub use options::{FilterOptions, OnMalformed, TargetLabels};
+pub use protobuf::{ProtobufError, ProtobufErrorKind, ProtobufFilter};
 pub use samples::{Sample, Samples, samples};
 pub(crate) use stream::{SampleStream, StreamedSample};

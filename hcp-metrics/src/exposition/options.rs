@@ -59,9 +59,15 @@ pub struct FilterOptions {
     /// The treatment of malformed lines. Default: fail.
     pub on_malformed: OnMalformed,
     /// The maximum length of a line in bytes, without its newline, and of all lines that are held back before a sample. Default: 1 MiB.
+    /// In protobuf, it limits one metric.
     pub max_line_bytes: usize,
     /// The labels to add to every series.
     pub target_labels: Option<TargetLabels>,
+    /// The maximum length of the kept part of a family in protobuf, in bytes. Default: 64 MiB.
+    pub max_family_bytes: usize,
+    /// Prometheus' setting of this name, for protobuf. If `true`, the default, the rules also see the classic series of a native histogram.
+    /// If `false`, its classic buckets are kept or dropped with it.
+    pub always_scrape_classic_histograms: bool,
 }
 
 impl Default for FilterOptions {
@@ -72,6 +78,8 @@ impl Default for FilterOptions {
             on_malformed: OnMalformed::default(),
             max_line_bytes: 1 << 20,
             target_labels: None,
+            max_family_bytes: 64 << 20,
+            always_scrape_classic_histograms: true,
         }
     }
 }

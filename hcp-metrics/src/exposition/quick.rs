@@ -86,6 +86,18 @@ impl Label {
         self.value..self.end
     }
 
+    /// Returns `true` if `text` begins with this label, and a plain value of the same length. Both must fit into a block.
+    #[inline(always)]
+    fn stays<S: Simd>(&self, simd: S, text: &[u8]) -> bool {
+        let (key, end) = (self.value - self.start, self.end - self.start);
+        let Some(bytes) = text.first_chunk().filter(|_| end < WIDTH) else { return false };
+        let block = Block::new(simd, bytes);
+        let in_key = (1 << key) - 1;
+        let stops = (block.differences(Block::new(simd, &self.key)) & in_key)
+            | (block.outside(Class::PlainUntil(b'"')) & !in_key);
+        stops.trailing_zeros() as usize >= end && bytes[end] == b'"'
+    }
+
     /// Returns the place of the closing quote if `text` begins with this label. Its name must be short, and its value short and plain.
     #[inline(always)]
     fn recurs<S: Simd>(&self, simd: S, text: &[u8]) -> Option<usize> {
@@ -199,11 +211,13 @@ impl Quick {
         {
             return None;
         }
+        // The end does not depend on the checks below, so the processor can already begin with the next line.
+        let end = start + self.block + scan::line_length(simd, text.get(start + self.block..)?)?;
         let mut rest = text.get(start + self.block..)?;
         for label in &self.labels {
             rest = &rest[label.recurs(simd, rest)? + 1..];
         }
-        skip_sample(simd, text, text.len() - rest.strip_prefix(b"} ")?.len())
+        skip_sample(simd, text, text.len() - rest.strip_prefix(b"} ")?.len()).and(Some(end))
     }
 
     /// Moves on to an [`Alike`] line that begins at `start`, so that its labels can be read.
@@ -433,7 +447,13 @@ fn move_labels<S: Simd>(
 ) -> (usize, usize) {
     let mut rest = &block[at..];
     for (count, label) in labels.iter_mut().enumerate() {
-        let Some(end) = label.recurs(simd, rest) else { return (count, at) };
+        // Ids, hashes and unchanged values keep their length. The processor then need not wait for the end of the value.
+        let end = if label.stays(simd, rest) {
+            Some(label.end - label.start)
+        } else {
+            label.recurs(simd, rest)
+        };
+        let Some(end) = end else { return (count, at) };
         (label.start, label.value) = (at, at + label.value - label.start);
         (label.end, label.escaped) = (at + end, false);
         (rest, at) = (&rest[end + 1..], at + end + 1);
@@ -464,7 +484,7 @@ pub(super) fn alike<S: Simd>(simd: S, head: &[u8], text: &[u8], start: usize) ->
         return None;
     }
     let digits = (block.outside(Class::Digit) >> (length + 3)).trailing_zeros() as usize;
-    if digits == 0 || length + 3 + digits != end {
+    if digits == 0 || length + 3 + digits < end || end == WIDTH {
         return None;
     }
     let mask = (u64::MAX << (4 * length)) << (4 * length);

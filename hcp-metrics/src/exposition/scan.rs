@@ -139,6 +139,18 @@ pub(super) fn skip<S: Simd>(simd: S, text: &[u8], mut at: usize, class: Class) -
     }
 }
 
+/// Returns the length of the first line with its newline, if the line ends within a whole block.
+#[inline(always)]
+pub(super) fn line_length<S: Simd>(simd: S, text: &[u8]) -> Option<usize> {
+    for (index, block) in text.as_chunks().0.iter().enumerate() {
+        let newlines = Block::new(simd, block).find(b'\n');
+        if newlines != 0 {
+            return Some(index * WIDTH + newlines.trailing_zeros() as usize + 1);
+        }
+    }
+    None
+}
+
 /// Returns the place of the first `end` that is not escaped, and `true` if there are escapes before it. Returns `None` for control
 /// characters, and for bytes that are not UTF-8.
 #[inline(always)]
@@ -237,7 +249,7 @@ pub(super) fn copy(text: &[u8], part: Range<usize>, out: &mut Vec<u8>) {
     match rest.first_chunk::<WIDTH>() {
         Some(block) if length <= WIDTH && out.capacity() - out.len() >= WIDTH => {
             let end = out.len() + length;
-            out.extend(*block);
+            out.extend_from_slice(block);
             out.truncate(end);
         }
         _ => out.extend_from_slice(&rest[..length]),

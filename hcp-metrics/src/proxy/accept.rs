@@ -4,6 +4,9 @@ use std::fmt;
 
 use crate::exposition::Format;
 
+const PROTOBUF: &str = "application/vnd.google.protobuf";
+const MESSAGE: &str = "io.prometheus.client.MetricFamily";
+
 /// A format with its version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Protocol {
@@ -11,6 +14,7 @@ pub(super) enum Protocol {
     Text1,
     OpenMetrics0,
     OpenMetrics1,
+    Protobuf,
 }
 
 /// The form of names with characters that Prometheus 2 does not allow.
@@ -36,25 +40,38 @@ pub(super) struct ContentType {
 pub(super) struct Accept(Vec<(ContentType, u16)>);
 
 impl Protocol {
-    pub(super) fn format(self) -> Format {
+    /// Returns the text format, or `None` for protobuf.
+    pub(super) fn format(self) -> Option<Format> {
         match self {
-            Self::Text0 | Self::Text1 => Format::Text,
-            Self::OpenMetrics0 | Self::OpenMetrics1 => Format::OpenMetrics,
+            Self::Text0 | Self::Text1 => Some(Format::Text),
+            Self::OpenMetrics0 | Self::OpenMetrics1 => Some(Format::OpenMetrics),
+            Self::Protobuf => None,
         }
     }
 
-    fn name(self) -> (&'static str, &'static str) {
-        match self {
+    /// Writes the media type and its parameters.
+    fn write(self, f: &mut fmt::Formatter<'_>, separator: &str) -> fmt::Result {
+        let (media, version) = match self {
             Self::Text0 => ("text/plain", "0.0.4"),
             Self::Text1 => ("text/plain", "1.0.0"),
             Self::OpenMetrics0 => ("application/openmetrics-text", "0.0.1"),
             Self::OpenMetrics1 => ("application/openmetrics-text", "1.0.0"),
-        }
+            Self::Protobuf => {
+                return write!(
+                    f,
+                    "{PROTOBUF}{separator}proto={MESSAGE}{separator}encoding=delimited"
+                );
+            }
+        };
+        write!(f, "{media}{separator}version={version}")
     }
 
     /// Parses a media type, as Prometheus' `expfmt` does. Without a version, it means the older one. Unknown versions return `None`.
-    fn parse(media: &str, version: Option<&str>) -> Option<Self> {
-        match (media.to_ascii_lowercase().as_str(), version) {
+    fn parse(element: &Element<'_>) -> Option<Self> {
+        let is_delimited = element.parameter("proto") == Some(MESSAGE)
+            && element.parameter("encoding") == Some("delimited");
+        match (element.media.to_ascii_lowercase().as_str(), element.parameter("version")) {
+            (PROTOBUF, _) if is_delimited => Some(Self::Protobuf),
             ("text/plain", None | Some("0.0.4")) => Some(Self::Text0),
             ("text/plain", Some("1.0.0")) => Some(Self::Text1),
             ("application/openmetrics-text", None | Some("0.0.1")) => Some(Self::OpenMetrics0),
@@ -94,13 +111,13 @@ impl ContentType {
 
     /// Parses the header `Content-Type`. Returns `None` for unsupported formats.
     pub(super) fn parse(text: &str) -> Option<Self> {
-        let format = Format::from_content_type(text)?;
         let element = Element::parse(text);
-        let protocol = match (format, element.parameter("version")) {
-            (Format::Text, Some("1.0.0")) => Protocol::Text1,
-            (Format::Text, _) => Protocol::Text0,
-            (Format::OpenMetrics, Some("1.0.0")) => Protocol::OpenMetrics1,
-            (Format::OpenMetrics, _) => Protocol::OpenMetrics0,
+        let protocol = match (Format::from_content_type(text), element.parameter("version")) {
+            (Some(Format::Text), Some("1.0.0")) => Protocol::Text1,
+            (Some(Format::Text), _) => Protocol::Text0,
+            (Some(Format::OpenMetrics), Some("1.0.0")) => Protocol::OpenMetrics1,
+            (Some(Format::OpenMetrics), _) => Protocol::OpenMetrics0,
+            (None, _) => Protocol::parse(&element)?,
         };
         Some(Self { protocol, escaping: element.parameter("escaping").and_then(Escaping::parse) })
     }
@@ -120,8 +137,10 @@ impl ContentType {
 
 impl fmt::Display for ContentType {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (media, version) = self.protocol.name();
-        write!(f, "{media}; version={version}; charset=utf-8")?;
+        self.protocol.write(f, "; ")?;
+        if self.protocol != Protocol::Protobuf {
+            f.write_str("; charset=utf-8")?;
+        }
         match self.escaping {
             Some(escaping) => write!(f, "; escaping={}", escaping.name()),
             None => Ok(()),
@@ -136,8 +155,8 @@ impl Accept {
         for element in elements(header) {
             let found = match element.media {
                 "*/*" | "text/*" => Some(ContentType::TEXT),
-                media => {
-                    let protocol = Protocol::parse(media, element.parameter("version"));
+                _ => {
+                    let protocol = Protocol::parse(&element);
                     let escaping = element.parameter("escaping").and_then(Escaping::parse);
                     protocol.map(|protocol| ContentType { protocol, escaping })
                 }
@@ -154,11 +173,22 @@ impl Accept {
         Self(wanted)
     }
 
-    /// Returns the accepted formats without OpenMetrics.
+    /// Returns the accepted versions of the text format.
     pub(super) fn text_only(&self) -> Self {
-        let is_text = |content: &ContentType| content.protocol.format() == Format::Text;
+        self.only(|protocol| protocol.format() == Some(Format::Text))
+    }
+
+    pub(super) fn without_protobuf(&self) -> Self {
+        self.only(|protocol| protocol != Protocol::Protobuf)
+    }
+
+    pub(super) fn has_protobuf(&self) -> bool {
+        self.0.iter().any(|(content, _)| content.protocol == Protocol::Protobuf)
+    }
+
+    fn only(&self, is_wanted: impl Fn(Protocol) -> bool) -> Self {
         let mut wanted = self.0.clone();
-        wanted.retain(|(content, _)| is_text(content));
+        wanted.retain(|(content, _)| is_wanted(content.protocol));
         if wanted.is_empty() {
             let escaping = self.0.first().and_then(|(content, _)| content.escaping);
             wanted.push((ContentType { escaping, ..ContentType::TEXT }, 1000));
@@ -170,9 +200,8 @@ impl Accept {
 impl fmt::Display for Accept {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (at, (content, weight)) in self.0.iter().enumerate() {
-            let (media, version) = content.protocol.name();
-            let comma = if at > 0 { "," } else { "" };
-            write!(f, "{comma}{media};version={version}")?;
+            f.write_str(if at > 0 { "," } else { "" })?;
+            content.protocol.write(f, ";")?;
             if let Some(escaping) = content.escaping {
                 write!(f, ";escaping={}", escaping.name())?;
             }
@@ -275,6 +304,10 @@ mod tests {
             ("", "text/plain;version=0.0.4;q=1.000"),
             (
                 "application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited",
+                "application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited;q=1.000",
+            ),
+            (
+                "application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=text",
                 "text/plain;version=0.0.4;q=1.000",
             ),
             (

@@ -15,6 +15,7 @@ use super::deadline::Deadline;
 use super::encoder::Encoder;
 use super::error::ScrapeError;
 use super::going::Going;
+use super::gunzip::PIECE;
 use super::pump::Pump;
 
 /// The body of a response.
@@ -67,6 +68,12 @@ impl Streaming {
                 return Ok(None);
             };
             let piece = match self.first.take() {
+                // Compressing a long piece at once would block the thread.
+                Some(mut first) if first.len() > 4 * PIECE => {
+                    self.first = Some(first.split_off(PIECE));
+                    tokio::task::yield_now().await;
+                    Some(first)
+                }
                 Some(first) => Some(first),
                 None => match self.source.next().await {
                     Ok(piece) => piece,

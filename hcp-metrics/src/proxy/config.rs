@@ -34,6 +34,8 @@ pub struct Endpoint {
     pub(super) on_malformed: OnMalformed,
     pub(super) compat: LabelCompat,
     pub(super) fallback: Option<Format>,
+    pub(super) protobuf: bool,
+    pub(super) always_scrape_classic_histograms: bool,
 }
 
 /// A process that serves metrics.
@@ -221,6 +223,8 @@ impl Endpoint {
             on_malformed: OnMalformed::default(),
             compat: LabelCompat::default(),
             fallback: None,
+            protobuf: true,
+            always_scrape_classic_histograms: true,
         }
     }
 
@@ -252,6 +256,21 @@ impl Endpoint {
     #[must_use]
     pub const fn with_fallback(mut self, format: Format) -> Self {
         self.fallback = Some(format);
+        self
+    }
+
+    /// If `false`, the proxy never asks for protobuf. This saves the second scrape if the rules always need text. The default is `true`.
+    #[must_use]
+    pub const fn with_protobuf(mut self, allowed: bool) -> Self {
+        self.protobuf = allowed;
+        self
+    }
+
+    /// Sets [`always_scrape_classic_histograms`](crate::exposition::FilterOptions::always_scrape_classic_histograms). Use `false` for a
+    /// Prometheus that stores only the native form of a histogram. The default is `true`.
+    #[must_use]
+    pub const fn with_always_scrape_classic_histograms(mut self, always: bool) -> Self {
+        self.always_scrape_classic_histograms = always;
         self
     }
 

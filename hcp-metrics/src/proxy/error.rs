@@ -4,7 +4,7 @@ use std::fmt;
 use std::io;
 use std::time::Duration;
 
-use crate::exposition::ExpositionError;
+use crate::exposition::{ExpositionError, ProtobufError, ProtobufErrorKind};
 
 use super::limits::Limit;
 
@@ -70,6 +70,9 @@ pub enum ScrapeError {
         "the target responded with OpenMetrics, and other targets of the component with text; make all of them use the same format"
     )]
     MixedFormats,
+    /// The protobuf is not valid, or cannot express the result of the rules.
+    #[error("cannot filter the response: {0}")]
+    Protobuf(#[source] ProtobufError),
 }
 
 /// The kind of a [`ScrapeError`]. `Display` writes the value of the label `kind`.
@@ -90,13 +93,21 @@ pub enum ScrapeErrorKind {
     Truncated,
     /// [`ScrapeError::Gzip`]
     Gzip,
-    /// [`ScrapeError::Malformed`]
+    /// [`ScrapeError::Malformed`], [`ScrapeError::Protobuf`]
     Malformed,
     /// [`ScrapeError::Limit`]
     Limit(Limit),
 }
 
 impl ScrapeError {
+    /// Returns `true` if the rules need a text format.
+    pub(super) const fn needs_text(&self) -> bool {
+        matches!(
+            self,
+            Self::Protobuf(ProtobufError { kind: ProtobufErrorKind::NeedsText { .. }, .. })
+        )
+    }
+
     /// Returns the kind of the error.
     #[must_use]
     pub const fn kind(&self) -> ScrapeErrorKind {
@@ -110,7 +121,7 @@ impl ScrapeError {
             }
             Self::Transport(_) | Self::Truncated => ScrapeErrorKind::Truncated,
             Self::Gzip(_) => ScrapeErrorKind::Gzip,
-            Self::Malformed(_) => ScrapeErrorKind::Malformed,
+            Self::Malformed(_) | Self::Protobuf(_) => ScrapeErrorKind::Malformed,
             Self::Limit { limit, .. } => ScrapeErrorKind::Limit(*limit),
         }
     }

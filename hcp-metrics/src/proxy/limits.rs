@@ -19,11 +19,11 @@ pub struct Limits {
     /// The memory for merging the filtered samples of several targets, in bytes, for each response. The default is 256 MiB.
     /// The labels of the targets count too, and can double the size of the samples. A target fails if it needs more than an equal share.
     ///
-    /// The samples of a single target are streamed. They need this memory only if the scraper uses HTTP/1.0.
+    /// The samples of a single target are streamed. They need this memory only for protobuf, or if the scraper uses HTTP/1.0.
     pub kept_bytes: usize,
     /// The largest number of samples in a response after filtering, as `sample_limit` in Prometheus. The default is 1,000,000.
     pub samples: u64,
-    /// The longest line in the response of a target, in bytes. The default is 1 MiB.
+    /// The longest line in the response of a target, or metric in protobuf, in bytes. The default is 1 MiB.
     pub line_bytes: usize,
     /// The largest size of all headers of a request or response, in bytes. The default is 64 KiB.
     pub header_bytes: usize,

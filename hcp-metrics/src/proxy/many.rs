@@ -1,6 +1,6 @@
 //! Scrapes several targets at the same time, and merges their samples.
 
-use std::fmt::Write;
+use std::fmt::{Display, Write};
 
 use futures_util::future::join_all;
 use tracing::Instrument;
@@ -44,6 +44,13 @@ struct Collected<'a> {
     counts: Counts,
 }
 
+impl Collected<'_> {
+    /// Returns the text format, or `None` for protobuf.
+    fn format(&self) -> Option<Format> {
+        self.content.protocol.format()
+    }
+}
+
 impl<'a> Round<'a> {
     /// Scrapes all targets. Counts and logs all errors.
     ///
@@ -70,31 +77,44 @@ impl<'a> Round<'a> {
         self.put_together(collected, &budget, &failures).await.inspect_err(blame).ok()
     }
 
-    /// Scrapes all targets. If some respond with OpenMetrics and others with text, scrapes the first ones again and asks for text.
+    /// Scrapes all targets. If their formats differ, or if the rules need text, asks again for text.
     async fn collect_all(self, budget: &Budget) -> (Vec<Collected<'a>>, Failures<'a>) {
         // A target that hangs must leave time to merge and send the samples of the others.
         let within = |eighths| Ask { deadline: self.ask.deadline.eighths(eighths), ..self.ask };
         let ask = within(6);
         let targets = ask.endpoint.targets.iter();
         let results = join_all(targets.map(|target| collect(ask, target, budget))).await;
-        let formats = results.iter().flatten().map(|one| one.content.protocol.format());
-        let (has_text, has_other) = formats.fold((false, false), |(text, other), format| {
-            (text || format == Format::Text, other || format != Format::Text)
-        });
-        let mixed = has_text && has_other;
+        let formats = || results.iter().flatten().map(Collected::format);
+        let mixed = formats().any(|format| Some(format) != formats().next());
+        let needs_text = results
+            .iter()
+            .any(|result| result.as_ref().is_err_and(|(_, error)| error.needs_text()));
         let text_only = ask.accept.text_only();
         let again = Ask { accept: &text_only, ..within(7) };
-        let results = results.into_iter().map(async |result| match result {
-            Ok(one) if mixed && one.content.protocol.format() != Format::Text => {
-                budget.give_back(one.text.len());
-                match collect(again, one.target, budget).await {
-                    Ok(one) if one.content.protocol.format() != Format::Text => {
-                        Err((one.target, ScrapeError::MixedFormats))
+        let results = results.into_iter().map(async |result| {
+            let target = match result {
+                Ok(one) if (mixed || needs_text) && one.format() != Some(Format::Text) => {
+                    budget.give_back(one.text.len());
+                    if one.format().is_none() {
+                        self.fall_back(
+                            one.target,
+                            &"another target of the component needs a text format",
+                        );
                     }
-                    result => result,
+                    one.target
                 }
+                Err((target, error)) if error.needs_text() => {
+                    self.fall_back(target, &error);
+                    target
+                }
+                result => return result,
+            };
+            match collect(again, target, budget).await {
+                Ok(one) if one.format() != Some(Format::Text) => {
+                    Err((target, ScrapeError::MixedFormats))
+                }
+                result => result,
             }
-            result => result,
         });
         let (mut collected, mut failures) = (Vec::new(), Vec::new());
         for result in join_all(results).await {
@@ -104,6 +124,13 @@ impl<'a> Round<'a> {
             }
         }
         (collected, failures)
+    }
+
+    /// Counts and logs that a target is scraped again without protobuf.
+    pub(super) fn fall_back(self, target: &Target, reason: &dyn Display) {
+        self.metrics.fell_back(self.component);
+        let (component, target) = (self.component, target.name.as_str());
+        tracing::warn!(component, target, %reason, "scraping again as text, without native histograms");
     }
 
     async fn put_together(
@@ -128,7 +155,10 @@ impl<'a> Round<'a> {
             // The first of two equal series counts, so no target can hide a failure.
             texts.insert(0, self.failure_series(failures, format));
         }
-        let merged = merge::merge(texts, format, budget, self.ask.deadline).await?;
+        let merged = match format {
+            Some(format) => merge::merge(texts, format, budget, self.ask.deadline).await?,
+            None => merge::protobuf::merge(texts, budget, self.ask.deadline).await?,
+        };
         self.metrics.merged(self.component, merged.conflicts, merged.duplicates);
         if merged.conflicts > 0 {
             let (component, conflicts) = (self.component, merged.conflicts);
@@ -142,7 +172,11 @@ impl<'a> Round<'a> {
     }
 
     /// Returns an exposition with the [`FailureSeries`].
-    fn failure_series(self, failures: &[(&'a Target, ScrapeError)], format: Format) -> Vec<u8> {
+    fn failure_series(
+        self,
+        failures: &[(&'a Target, ScrapeError)],
+        format: Option<Format>,
+    ) -> Vec<u8> {
         let component = self.component;
         let (name, label, lines): (_, _, Vec<(&str, u64)>) = match self.series {
             FailureSeries::Off => return Vec::new(),
@@ -161,10 +195,17 @@ impl<'a> Round<'a> {
         if lines.is_empty() {
             return Vec::new();
         }
+        let help = "Failed scrapes of a target, counted by the metrics proxy.";
+        let Some(format) = format else {
+            let metric = |(value, count)| ([("component", component), (label, value)], count);
+            return merge::protobuf::counters(
+                &format!("{name}_total"),
+                help,
+                lines.into_iter().map(metric),
+            );
+        };
         let family = if format == Format::OpenMetrics { "" } else { "_total" };
-        let mut text = format!(
-            "# HELP {name}{family} Failed scrapes of a target, counted by the metrics proxy.\n# TYPE {name}{family} counter\n"
-        );
+        let mut text = format!("# HELP {name}{family} {help}\n# TYPE {name}{family} counter\n");
         for (value, count) in lines {
             // Writing to a `String` cannot fail.
             let _ = writeln!(
@@ -193,7 +234,7 @@ async fn collect<'a>(
     target: &'a Target,
     budget: &Budget,
 ) -> Result<Collected<'a>, (&'a Target, ScrapeError)> {
-    let share = (ask.limits.kept_bytes / ask.endpoint.targets.len().max(1)) as u64;
+    let share = ask.share() as u64;
     let mut taken = 0;
     let collect = async {
         let mut pump = Pump::open(ask, target).await?;

@@ -2,6 +2,8 @@
 //!
 //! Each metric family becomes one block, with its metadata first. Blocks have the order in which the families first appear. Lines are copied unchanged.
 
+pub(super) mod protobuf;
+
 use std::borrow::Cow;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -23,7 +25,8 @@ const CHUNK: usize = 32 << 10;
 pub(super) struct Merged {
     inputs: Vec<Bytes>,
     families: Vec<Family>,
-    format: Format,
+    /// `true` if the format ends with `# EOF`.
+    has_eof: bool,
     /// The number of `TYPE` lines that contradict an earlier one.
     pub(super) conflicts: u64,
     /// The number of samples that were left out, because an earlier input has the same series.
@@ -125,7 +128,7 @@ pub(super) async fn merge(
     }
     let families = std::mem::take(&mut index.families);
     drop(index);
-    Ok(Merged { inputs, families, format, conflicts, duplicates })
+    Ok(Merged { inputs, families, has_eof: format == Format::OpenMetrics, conflicts, duplicates })
 }
 
 /// Returns the bytes that an input and its part of the index can take, if their tables have just doubled.
@@ -169,7 +172,7 @@ impl Budget {
 impl Merged {
     /// Returns the text in chunks.
     pub(super) fn into_chunks(self) -> impl Iterator<Item = Bytes> {
-        let Self { inputs, families, format, .. } = self;
+        let Self { inputs, families, has_eof, .. } = self;
         let places = families.into_iter().flat_map(|family| {
             let metadata = [family.help, family.kind, family.unit].into_iter().flatten();
             metadata.chain(family.samples)
@@ -179,7 +182,7 @@ impl Merged {
             let starts = (place.start..place.end).step_by(CHUNK);
             starts.map(move |start| input.slice(start..place.end.min(start + CHUNK)))
         };
-        let end = (format == Format::OpenMetrics).then(|| Bytes::from_static(b"# EOF\n"));
+        let end = has_eof.then(|| Bytes::from_static(b"# EOF\n"));
         gather(places.flat_map(slices).chain(end))
     }
 }

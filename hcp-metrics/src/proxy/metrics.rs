@@ -27,6 +27,7 @@ use super::error::{ScrapeError, ScrapeErrorKind};
 /// | `samples_total` | `component`, `verdict`: `kept`, `dropped` |
 /// | `malformed_lines_total` (skipped lines) | `component` |
 /// | `type_conflicts_total`, `duplicate_series_total` (see [Several targets](super#several-targets)) | `component` |
+/// | `protobuf_fallbacks_total` (see [Formats](super#formats)) | `component` |
 /// | `certificate_reloads_total` | `outcome`: `changed`, `failed` |
 #[derive(Clone)]
 pub struct ProxyMetrics {
@@ -41,6 +42,7 @@ pub struct ProxyMetrics {
     malformed: Family<ComponentLabels, Counter>,
     conflicts: Family<ComponentLabels, Counter>,
     duplicates: Family<ComponentLabels, Counter>,
+    fallbacks: Family<ComponentLabels, Counter>,
     reloads: Family<ReloadLabels, Counter>,
 }
 
@@ -103,6 +105,7 @@ impl Default for ProxyMetrics {
             malformed: Family::default(),
             conflicts: Family::default(),
             duplicates: Family::default(),
+            fallbacks: Family::default(),
             reloads: Family::default(),
         }
     }
@@ -144,6 +147,8 @@ impl ProxyMetrics {
         registry.register("type_conflicts", help, self.conflicts.clone());
         let help = "Series that were left out because another target of the component has them";
         registry.register("duplicate_series", help, self.duplicates.clone());
+        let help = "Scrapes of targets that were repeated in a text format instead of protobuf";
+        registry.register("protobuf_fallbacks", help, self.fallbacks.clone());
     }
 
     pub(super) fn failed(&self, component: &str, target: &str, error: &ScrapeError) {
@@ -189,6 +194,10 @@ impl ProxyMetrics {
     pub(super) fn merged(&self, component: &str, conflicts: u64, duplicates: u64) {
         self.conflicts.get_or_create(&of(component)).inc_by(conflicts);
         self.duplicates.get_or_create(&of(component)).inc_by(duplicates);
+    }
+
+    pub(super) fn fell_back(&self, component: &str) {
+        self.fallbacks.get_or_create(&of(component)).inc();
     }
 
     pub(super) fn reloaded(&self, outcome: &'static str) {

@@ -32,7 +32,7 @@
 //!   types in `type_conflicts_total`.
 //! - If two targets write a series with the same bytes, the proxy keeps the one of the first target, and counts the other in `duplicate_series_total`. This
 //!   happens only with `honor_labels` or with rules that remove labels, because each target has its own labels.
-//! - If some targets respond with OpenMetrics and others with text, the proxy scrapes the first ones again and asks for text.
+//! - If targets respond in different formats, the proxy asks those that did not use text again, for text.
 //! - If a target fails, the response has the samples of the others and a [`FailureSeries`].
 //!
 //! The targets of an endpoint share its timeout, its limit of samples and the types of its families. So a hostile target can disturb the
@@ -41,10 +41,14 @@
 //!
 //! # Formats
 //!
-//! The proxy supports the text format 0.0.4 and 1.0.0, and OpenMetrics 0.0.1 and 1.0.0. It asks targets for the formats that the scraper accepts, or for
+//! The proxy supports protobuf, text 0.0.4 and 1.0.0, and OpenMetrics 0.0.1 and 1.0.0. It asks targets for the formats that the scraper accepts, or for
 //! text 0.0.4 if it supports none of them. The target chooses the format of the response.
+//!
+//! Protobuf is filtered into memory, even for one target. If it cannot express the result of the rules, the proxy scrapes again in a text format,
+//! logs the family, and counts `protobuf_fallbacks_total`. That response has no native histograms.
 
 mod accept;
+mod any_filter;
 mod body;
 mod config;
 mod deadline;

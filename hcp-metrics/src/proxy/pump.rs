@@ -4,9 +4,13 @@ use bytes::Bytes;
 use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 
-use crate::exposition::{Counts, ErrorKind, ExpositionError, Filter, FilterOptions, TargetLabels};
+use crate::exposition::{
+    Counts, ErrorKind, ExpositionError, FilterOptions, ProtobufError, ProtobufErrorKind,
+    TargetLabels,
+};
 
-use super::accept::{Accept, ContentType};
+use super::accept::{Accept, ContentType, Protocol};
+use super::any_filter::AnyFilter;
 use super::config::{Endpoint, Target};
 use super::deadline::Deadline;
 use super::dial::Dialer;
@@ -32,7 +36,7 @@ pub(super) struct Pump {
     /// Received data that are not processed yet.
     arrived: Bytes,
     gunzip: Option<Gunzip>,
-    filter: Option<Filter>,
+    filter: Option<AnyFilter>,
     guard: Guard,
     deadline: Deadline,
     pub(super) content: ContentType,
@@ -45,11 +49,19 @@ struct Guard {
     allowed: u64,
     samples: u64,
     line_bytes: u64,
+    kept_bytes: u64,
     /// The number of bytes so far, after decompression.
     received: u64,
     /// `true` if only the end of the connection shows the end of the body.
     open_ended: bool,
     last: u8,
+}
+
+impl Ask<'_> {
+    /// Returns the memory that the kept samples of one target may take, in bytes.
+    pub(super) fn share(&self) -> usize {
+        self.limits.kept_bytes / self.endpoint.targets.len().max(1)
+    }
 }
 
 impl Pump {
@@ -62,12 +74,13 @@ impl Pump {
         if head.status != http::StatusCode::OK {
             return Err(ScrapeError::Status(head.status.as_u16()));
         }
-        let content = content_type(&head.headers, ask.endpoint)?;
+        let content = content_type(&head.headers, ask)?;
         let gunzip = is_gzip(&head.headers)?.then(Gunzip::new);
         let guard = Guard {
             allowed: ask.limits.decompressed_bytes,
             samples: ask.limits.samples,
             line_bytes: ask.limits.line_bytes as u64,
+            kept_bytes: ask.share() as u64,
             received: 0,
             open_ended: upstream.is_open_ended(&head.headers),
             last: b'\n',
@@ -76,6 +89,23 @@ impl Pump {
         let counts = Counts::default();
         let arrived = Bytes::new();
         Ok(Self { upstream, arrived, gunzip, filter, guard, deadline, content, counts })
+    }
+
+    /// Opens the response, and returns it with its first kept bytes. For protobuf these are all, because any family can need text.
+    pub(super) async fn begin(
+        ask: Ask<'_>,
+        target: &Target,
+    ) -> Result<(Self, Vec<u8>), ScrapeError> {
+        let (mut pump, mut kept) = (Self::open(ask, target).await?, Vec::new());
+        while pump.next(&mut kept).await? && pump.content.protocol == Protocol::Protobuf {
+            if kept.len() > ask.share() {
+                return Err(ScrapeError::Limit {
+                    limit: Limit::KeptBytes,
+                    allowed: pump.guard.kept_bytes,
+                });
+            }
+        }
+        Ok((pump, kept))
     }
 
     /// Appends the next filtered bytes to `out`. Returns `true` if there may be more.
@@ -110,7 +140,8 @@ impl Pump {
     }
 
     fn end(&mut self, out: &mut Vec<u8>) -> Result<(), ScrapeError> {
-        if self.guard.open_ended && self.guard.last != b'\n' {
+        let has_lines = self.content.protocol != Protocol::Protobuf;
+        if has_lines && self.guard.open_ended && self.guard.last != b'\n' {
             return Err(ScrapeError::Truncated);
         }
         if let Some(filter) = self.filter.take() {
@@ -122,14 +153,14 @@ impl Pump {
 
     /// Returns the current counts of the filter.
     pub(super) fn counts(&self) -> &Counts {
-        self.filter.as_ref().map_or(&self.counts, Filter::counts)
+        self.filter.as_ref().map_or(&self.counts, AnyFilter::counts)
     }
 }
 
 impl Guard {
     fn pass(
         &mut self,
-        filter: Option<&mut Filter>,
+        filter: Option<&mut AnyFilter>,
         text: &[u8],
         out: &mut Vec<u8>,
     ) -> Result<(), ScrapeError> {
@@ -151,20 +182,27 @@ impl Guard {
         Ok(())
     }
 
-    fn refuse(&self, error: ExpositionError) -> ScrapeError {
-        match error.kind {
-            ErrorKind::LineTooLong | ErrorKind::HeldTooLong => {
-                ScrapeError::Limit { limit: Limit::LineBytes, allowed: self.line_bytes }
-            }
-            _ => ScrapeError::Malformed(error),
+    /// Names the limit of the proxy that has caused an error of the filter.
+    fn refuse(&self, error: ScrapeError) -> ScrapeError {
+        match error {
+            ScrapeError::Malformed(ExpositionError {
+                kind: ErrorKind::LineTooLong | ErrorKind::HeldTooLong,
+                ..
+            })
+            | ScrapeError::Protobuf(ProtobufError {
+                kind: ProtobufErrorKind::MetricTooLong, ..
+            }) => ScrapeError::Limit { limit: Limit::LineBytes, allowed: self.line_bytes },
+            ScrapeError::Protobuf(ProtobufError {
+                kind: ProtobufErrorKind::FamilyTooLong, ..
+            }) => ScrapeError::Limit { limit: Limit::KeptBytes, allowed: self.kept_bytes },
+            error => error,
         }
     }
 }
 
-fn filter(ask: Ask<'_>, target: &Target, content: ContentType) -> Filter {
+fn filter(ask: Ask<'_>, target: &Target, content: ContentType) -> AnyFilter {
     let endpoint = ask.endpoint;
     let mut options = FilterOptions::default()
-        .with_format(content.protocol.format())
         .with_compat(endpoint.compat)
         .with_on_malformed(endpoint.on_malformed)
         .with_max_line_bytes(ask.limits.line_bytes);
@@ -172,13 +210,16 @@ fn filter(ask: Ask<'_>, target: &Target, content: ContentType) -> Filter {
         let labels = TargetLabels::new(target.labels.iter().cloned());
         options = options.with_target_labels(labels.with_honor(endpoint.honor_labels));
     }
-    Filter::new(endpoint.rules.clone(), options)
+    options.max_family_bytes = ask.share();
+    options.always_scrape_classic_histograms = endpoint.always_scrape_classic_histograms;
+    AnyFilter::new(content.protocol, endpoint.rules.clone(), options)
 }
 
-fn content_type(headers: &HeaderMap, endpoint: &Endpoint) -> Result<ContentType, ScrapeError> {
+fn content_type(headers: &HeaderMap, ask: Ask<'_>) -> Result<ContentType, ScrapeError> {
     let text = headers.get(CONTENT_TYPE).map_or("", |value| value.to_str().unwrap_or_default());
     ContentType::parse(text)
-        .or_else(|| endpoint.fallback.map(ContentType::of))
+        .filter(|content| content.protocol != Protocol::Protobuf || ask.accept.has_protobuf())
+        .or_else(|| ask.endpoint.fallback.map(ContentType::of))
         .ok_or_else(|| ScrapeError::ContentType(shown(text)))
 }
 

@@ -190,18 +190,15 @@ impl ProxyService {
         let timeout = scrape.timeout.map_or(own, |theirs| own.min(shortened(theirs, margin)));
         let (accept, deadline) = (&scrape.accept, Deadline::new(going.started, timeout));
         let ask = Ask { endpoint, limits, dialer, accept, deadline };
+        let (component, metrics) = (scrape.component, &self.shared.metrics);
+        let round = Round { ask, component, metrics, series: config.failure_series };
         match endpoint.targets.as_slice() {
             [] => {
                 going.succeeded();
                 exposition(ContentType::TEXT, false, ProxyBody::full(""))
             }
-            [target] if scrape.can_abort => stream(ask, target, scrape.gzip, going).await,
-            _ => {
-                let (component, metrics) = (scrape.component, &self.shared.metrics);
-                let series = config.failure_series;
-                let round = Round { ask, component, metrics, series };
-                merged(round, scrape.gzip, going).await
-            }
+            [target] if scrape.can_abort => stream(round, target, scrape.gzip, going).await,
+            _ => merged(round, scrape.gzip, going).await,
         }
     }
 }
@@ -226,11 +223,12 @@ impl<'a> Scrape<'a> {
             let text = format!("unknown component: {component}");
             return Err(Refusal::new("component", StatusCode::NOT_FOUND, text));
         };
+        let accept = Accept::parse(&joined(&head.headers, &ACCEPT));
         let accept_encoding = joined(&head.headers, &ACCEPT_ENCODING);
         Ok(Self {
             component,
             endpoint,
-            accept: Accept::parse(&joined(&head.headers, &ACCEPT)),
+            accept: if endpoint.protobuf { accept } else { accept.without_protobuf() },
             gzip: allows_gzip(&accept_encoding),
             timeout: timeout(&head.headers)?,
             can_abort: head.version >= Version::HTTP_11,
@@ -268,20 +266,22 @@ impl Refusal {
 
 /// Streams the response of a single target. If the target fails before its first samples, returns the status 502.
 async fn stream(
-    ask: Ask<'_>,
+    round: Round<'_>,
     target: &Target,
     gzip: bool,
     mut going: Going,
 ) -> Response<ProxyBody> {
     going.stream(target);
-    let mut text = Vec::new();
-    let begun = async {
-        let mut pump = Pump::open(ask, target).await?;
-        pump.next(&mut text).await?;
-        Ok(pump)
+    let begun = match Pump::begin(round.ask, target).await {
+        Err(error) if error.needs_text() => {
+            round.fall_back(target, &error);
+            let accept = round.ask.accept.without_protobuf();
+            Pump::begin(Ask { accept: &accept, ..round.ask }, target).await
+        }
+        begun => begun,
     };
-    match begun.await {
-        Ok(pump) => {
+    match begun {
+        Ok((pump, text)) => {
             let content = pump.content;
             let source = Source::Target(Box::new(pump));
             exposition(content, gzip, ProxyBody::stream(source, Some(text.into()), gzip, going))

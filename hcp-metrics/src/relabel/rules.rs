@@ -7,7 +7,7 @@ use super::plan::{End, Part, PlanId, Planner, Plans};
 use super::program::{Programs, Runner};
 use super::step::{Scratch, Step};
 use super::{CompileError, Rule};
-use crate::label::{Labels, LabelsView, METRIC_NAME, NameScheme, is_same};
+use crate::label::{Labels, LabelsView, METRIC_NAME, NameScheme};
 
 /// The options for compiling rules. Source: Prometheus, `metric_name_validation_scheme`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -61,7 +61,7 @@ struct Shared {
 struct Memory {
     plans: Plans,
     /// The last names and their plans, in a ring. The samples of a histogram alternate between three names.
-    latest: [(Vec<u8>, Option<PlanId>); 3],
+    latest: [(Vec<u8>, PlanId); 3],
     /// The index of the last name in the ring.
     last: usize,
     labels: Labels,
@@ -168,8 +168,8 @@ impl Memory {
     #[inline]
     fn last_plan(&self, name: &[u8]) -> Option<PlanId> {
         let (known, plan) = &self.latest[self.last];
-        let plan = (*plan)?;
-        (is_same(known, name) && self.plans.have(plan)).then_some(plan)
+        // Empty texts are not compared; `Memo::get` explains why.
+        (!name.is_empty() && self.plans.have(*plan) && known == name).then_some(*plan)
     }
 }
 
@@ -236,7 +236,7 @@ impl Applier {
         if name.len() <= LONGEST_NAME {
             let (known, its_plan) = &mut memory.latest[memory.last];
             name.clone_into(known);
-            *its_plan = Some(plan);
+            *its_plan = plan;
         }
         plan
     }

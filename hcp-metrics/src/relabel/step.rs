@@ -185,7 +185,7 @@ impl Step {
                 });
             }
             Action::Replace | Action::HashMod | Action::Lowercase | Action::Uppercase => {
-                self.set_target(labels, scratch)
+                self.set_target(labels, scratch);
             }
         }
         true
@@ -224,7 +224,7 @@ impl Step {
             _ => match (self.replacement.as_text(), self.matcher.groups(value)) {
                 (Some(text), _) => return self.matches(value).then_some(text),
                 (None, Some(groups)) if self.matches(value) => {
-                    self.replacement.expand(value, &groups, out)
+                    self.replacement.expand(value, &groups, out);
                 }
                 (None, Some(_)) => return None,
                 (None, None) => {

@@ -2,6 +2,8 @@
 
 #[path = "../../../fuzz/checks/lexer.rs"]
 mod lexer;
+#[path = "../../../fuzz/checks/protobuf.rs"]
+mod protobuf;
 #[cfg(feature = "proxy")]
 #[path = "../../../fuzz/checks/proxy.rs"]
 mod proxy;
@@ -26,6 +28,11 @@ fn replay(target: &str, check: fn(&[u8])) {
 #[test]
 fn chunks_of_a_body_do_not_change_the_result() {
     replay("lexer", lexer::check);
+}
+
+#[test]
+fn filtered_protobuf_is_valid_and_whole() {
+    replay("protobuf", protobuf::check);
 }
 
 #[test]

@@ -13,8 +13,11 @@ mod fuzz_corpus;
 mod lint;
 mod lint_properties;
 mod monitors;
+mod protobuf;
 #[cfg(feature = "yaml")]
 mod relabel;
 #[cfg(feature = "yaml")]
 mod rule_files;
 mod sre_config;
+#[cfg(feature = "usage")]
+mod usage;

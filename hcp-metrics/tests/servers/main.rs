@@ -1,6 +1,13 @@
 //! The tests that start servers or other programs.
 
 #[cfg(all(feature = "proxy", feature = "yaml"))]
+#[path = "../pure/protobuf/encode.rs"]
+mod encode;
+#[cfg(all(feature = "proxy", feature = "yaml"))]
 mod proxy;
 #[cfg(all(feature = "proxy", feature = "yaml"))]
 mod real_prometheus;
+
+#[cfg(all(feature = "proxy", feature = "yaml"))]
+const PROTOBUF: &str =
+    "application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited";

@@ -7,6 +7,7 @@ mod hostile;
 mod limits;
 mod many;
 mod own_metrics;
+mod protobuf;
 mod requests;
 mod secrets;
 mod streaming;

@@ -2,8 +2,11 @@
 //! with the same rules. Both ways must store the same series with the same values.
 
 mod bench;
+#[cfg(feature = "usage")]
+mod derived;
 mod edge;
 mod fixture;
+mod native;
 
 use std::collections::BTreeSet;
 use std::io::Read as _;

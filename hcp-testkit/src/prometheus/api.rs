@@ -15,7 +15,8 @@ use tokio::time::{Instant, sleep};
 use super::{POLL, Prometheus};
 use crate::TestkitError;
 
-/// A sample: its time in seconds, and its value as Prometheus prints it (`NaN`, `+Inf`, `1.5e+06`).
+/// A sample: its time in seconds, and its value as Prometheus prints it (`NaN`, `+Inf`, `1.5e+06`). The native histogram of an
+/// instant vector is in JSON.
 pub type PrometheusSample = (f64, String);
 
 /// A series in the result of a query.
@@ -42,6 +43,7 @@ struct QueryResult {
 struct Row {
     metric: BTreeMap<String, String>,
     value: Option<PrometheusSample>,
+    histogram: Option<(f64, serde_json::Value)>,
     #[serde(default)]
     values: Vec<PrometheusSample>,
 }
@@ -53,9 +55,10 @@ impl Prometheus {
     /// [`TestkitError`] with the message of Prometheus if it refuses the expression.
     pub async fn query(&self, expression: &str) -> Result<Vec<PrometheusSeries>, TestkitError> {
         let answer: QueryResult = self.api("/api/v1/query", &[("query", expression)]).await?;
-        let series = |row: Row| PrometheusSeries {
-            labels: row.metric,
-            samples: row.value.into_iter().chain(row.values).collect(),
+        let series = |row: Row| {
+            let histogram = row.histogram.map(|(time, histogram)| (time, histogram.to_string()));
+            let samples = row.value.or(histogram).into_iter().chain(row.values).collect();
+            PrometheusSeries { labels: row.metric, samples }
         };
         Ok(answer.result.into_iter().map(series).collect())
     }
@@ -102,6 +105,14 @@ impl Prometheus {
         Ok(answer.data)
     }
 
+    /// Returns the server's own metrics, in the format that the header `Accept` asks for.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if Prometheus does not answer.
+    pub async fn own_metrics(&self, accept: &str) -> Result<Vec<u8>, TestkitError> {
+        self.request("/metrics", accept).await
+    }
+
     /// Returns the body of a successful answer.
     pub(super) async fn get(
         &self,
@@ -115,9 +126,16 @@ impl Prometheus {
             target += "=";
             escape(value, &mut target);
         }
+        self.request(&target, "*/*").await
+    }
+
+    async fn request(&self, target: &str, accept: &str) -> Result<Vec<u8>, TestkitError> {
         // In HTTP/1.0, the server closes the connection after its answer.
-        let request = format!("GET {target} HTTP/1.0\r\nHost: {}\r\n\r\n", Ipv4Addr::LOCALHOST);
-        let failed = TestkitError::io("ask Prometheus", Path::new(path));
+        let request = format!(
+            "GET {target} HTTP/1.0\r\nHost: {}\r\nAccept: {accept}\r\n\r\n",
+            Ipv4Addr::LOCALHOST
+        );
+        let failed = TestkitError::io("ask Prometheus", Path::new(target));
         let answer = exchange(self.port, request.as_bytes()).await.map_err(failed)?;
         good_body(answer).map_err(|said| TestkitError::Unexpected(format!("{target}: {said}")))
     }

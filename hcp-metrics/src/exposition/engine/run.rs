@@ -191,6 +191,11 @@ impl Engine {
             (start, kept) = quick::skip_alike(simd, head, text, start, limit);
             return self.count_alike(start, (kept, 0), run, out);
         }
+        if (part, first, self.decider.changer.repeated)
+            == (Part::None, Decision::Rewrite, Some(Effect::Changed))
+        {
+            return vectorized!(simd, self.change_alike(simd, head, text, run, out));
+        }
         while let Some(line) = quick::alike(simd, head, text, start)
             && line.end - 1 - start <= limit
         {
@@ -212,7 +217,10 @@ impl Engine {
             match effect {
                 Some(Effect::Changed) => {
                     run.write(text, start, out);
-                    self.decider.changer.repeat(text, start + head.len()..line.series - 2, out);
+                    let (before, after) = self.decider.changer.around_last();
+                    for part in [before, &text[start + head.len()..line.series - 2], after] {
+                        out.extend_from_slice(part);
+                    }
                     (run.kept, kept) = (line.series, kept + 1);
                 }
                 Some(Effect::Dropped(rule)) => {
@@ -235,6 +243,33 @@ impl Engine {
             start = line.end;
         }
         self.count_alike(start, (kept, dropped), run, out);
+    }
+
+    /// Does the same as [`Self::quick_alike`] if the rules change all these lines in the same way.
+    #[inline(always)]
+    fn change_alike<S: Simd>(
+        &mut self,
+        simd: S,
+        head: &[u8],
+        text: &[u8],
+        run: &mut Run,
+        out: &mut Vec<u8>,
+    ) {
+        let (before, after) = self.decider.changer.around_last();
+        let (mut start, mut kept) = (run.end, 0);
+        run.write(text, start, out);
+        while let Some(line) = quick::alike(simd, head, text, start)
+            && line.end - 1 - start <= self.options.max_line_bytes
+            && line.value != 0
+        {
+            out.extend_from_slice(before);
+            copy(text, start + head.len()..line.series - 2, out);
+            out.extend_from_slice(after);
+            copy(text, line.series..line.end, out);
+            (start, kept) = (line.end, kept + 1);
+        }
+        run.kept = start;
+        self.count_alike(start, (kept, 0), run, out);
     }
 
     #[inline]

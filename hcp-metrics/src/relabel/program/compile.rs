@@ -104,6 +104,7 @@ impl Compiler {
                 is_plain: NameScheme::Legacy.allows_label(&name),
                 slot,
                 input: inputs.iter().position(|input| *input == name),
+                is_original: operations.iter().all(|operation| operation.target() != slot),
                 is_untouched: !operations.iter().any(|operation| operation.touches(slot)),
             }
         };
@@ -113,6 +114,11 @@ impl Compiler {
 }
 
 impl Operation {
+    const fn target(&self) -> usize {
+        let (Self::Copy { to, .. } | Self::Map { to, .. } | Self::Step { target: to, .. }) = self;
+        *to
+    }
+
     fn touches(&self, slot: usize) -> bool {
         match self {
             Self::Copy { from, to } | Self::Map { from, to } => *from == slot || *to == slot,

@@ -46,6 +46,8 @@ pub(crate) struct Output {
     pub(crate) slot: usize,
     /// The slot of the input with the same name.
     pub(crate) input: Option<usize>,
+    /// `true` if this is an input that no operation writes.
+    pub(crate) is_original: bool,
     /// `true` if this is an input that no operation reads or writes.
     pub(crate) is_untouched: bool,
 }
@@ -70,7 +72,7 @@ impl Runner<'_> {
             match *operation {
                 Operation::Map { from, .. } if values[from].is_empty() => {}
                 Operation::Copy { from, to } | Operation::Map { from, to } => {
-                    values[to] = values[from].clone()
+                    values[to] = values[from].clone();
                 }
                 Operation::Step { index, ref sources, target } => {
                     let (step, Scratch { joined, value: out, engines, .. }) =

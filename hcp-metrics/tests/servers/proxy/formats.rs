@@ -32,7 +32,8 @@ async fn the_proxy_requests_formats_that_it_and_the_scraper_can_read() {
         ("text/plain;version=0.0.4;q=1,*/*;q=0.1", "text/plain;version=0.0.4;q=1.000"),
         (
             "application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited;q=0.7,text/plain;q=0.3",
-            "text/plain;version=0.0.4;q=0.300",
+            "application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited;q=0.700,\
+             text/plain;version=0.0.4;q=0.300",
         ),
     ] {
         let answer = scrape(&proxy, &[("accept", accept)]).await;

@@ -98,7 +98,10 @@ impl Bench {
             let rules = Rule::list_from_yaml(page.rules).expect("rules that can be read");
             let rules = Rules::compile(&rules).expect("rules that compile");
             let url = format!("http://{direct}/{}", page.name);
-            let endpoint = Endpoint::new([Target::new(&url).expect("a URL")], rules);
+            let mut endpoint = Endpoint::new([Target::new(&url).expect("a URL")], rules);
+            if let Exposition::Protobuf { classic, .. } = page.exposition {
+                endpoint = endpoint.with_always_scrape_classic_histograms(classic);
+            }
             config = config.with_endpoint(page.name, endpoint.with_compat(compat));
             fixture.show(page.name, page.exposition.clone());
             text += &job(page, Way::Direct, &direct.to_string());
@@ -234,6 +237,10 @@ fn job(page: &Page, way: Way, address: &str) -> String {
         "- job_name: {job}\n  metrics_path: {path}\n  scrape_interval: {interval}s\n  \
          scrape_timeout: {interval}s\n  static_configs: [{{targets: ['{address}']}}]\n"
     );
+    if let Exposition::Protobuf { classic, .. } = page.exposition {
+        text += "  scrape_native_histograms: true\n";
+        writeln!(text, "  always_scrape_classic_histograms: {classic}").expect("memory");
+    }
     if matches!(way, Way::Direct) {
         text += "  metric_relabel_configs:\n";
         for line in page.rules.lines() {

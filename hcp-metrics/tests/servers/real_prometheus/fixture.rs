@@ -23,6 +23,8 @@ pub(crate) enum Exposition {
     Text(Bytes),
     /// OpenMetrics. Scrapers that do not accept it get the status 406.
     OpenMetrics(Bytes),
+    /// Protobuf, for jobs that store native histograms. `classic` is their `always_scrape_classic_histograms`.
+    Protobuf { body: Bytes, classic: bool },
 }
 
 type Pages = Arc<Mutex<BTreeMap<String, Exposition>>>;
@@ -74,6 +76,7 @@ fn answer(pages: &Pages, request: &Request<Incoming>) -> Response<Full<Bytes>> {
         Some(Exposition::OpenMetrics(body)) if wants_open_metrics => {
             ("application/openmetrics-text; version=1.0.0; charset=utf-8", body)
         }
+        Some(Exposition::Protobuf { body, .. }) => (crate::PROTOBUF, body),
         Some(_) => return refusal(StatusCode::NOT_ACCEPTABLE),
         None => return refusal(StatusCode::NOT_FOUND),
     };

@@ -1,0 +1,12 @@
+//! Prometheus' delimited protobuf format.
+
+mod error;
+mod family;
+mod filter;
+mod judge;
+pub(crate) mod metric;
+pub(crate) mod schema;
+pub(crate) mod wire;
+
+pub use error::{ProtobufError, ProtobufErrorKind};
+pub use filter::ProtobufFilter;
