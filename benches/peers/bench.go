@@ -22,7 +22,7 @@ type tally struct {
 	Dropped int `json:"dropped"`
 }
 
-// cases are the available benchmarks. Their functions are in bench_prometheus.go and bench_vm.go.
+// cases are the available benchmarks. Their functions are in the files bench_*.go.
 var cases = []struct {
 	name    string
 	prepare func(*workload) (pass, error)
@@ -31,6 +31,8 @@ var cases = []struct {
 	{"prometheus-built", prometheusBuilt},
 	{"prometheus-full", prometheusFull},
 	{"prometheus-warm", prometheusWarm},
+	{"prometheus-protobuf", prometheusProtobuf},
+	{"expfmt-proxy", expfmtProxy},
 	{"vm-relabel", vmRelabel},
 	{"vm-full", vmFull},
 }
@@ -68,6 +70,7 @@ func bench(args []string) error {
 	le := flags.String("le", "prometheus3", "how Prometheus' rules see le and quantile: prometheus3 (normalized), or raw (as written, like VictoriaMetrics)")
 	expect := flags.String("expect", "", "fail unless each case keeps and drops these numbers of series: KEPT/DROPPED")
 	rounds := flags.Int("rounds", 7, "measured rounds, after one that warms up")
+	turns := flags.Bool("turns", false, "measure one case in turns with the caller: each line of input is the length of a round in nanoseconds")
 	cpu := flags.Int("cpu", -1, "the core to run on; -1 is the last")
 	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
 		return nil
@@ -80,6 +83,9 @@ func bench(args []string) error {
 	load, err := readWorkload(*rules, *payload, *prebuilt, *le)
 	if err != nil {
 		return err
+	}
+	if *turns {
+		return takeTurns(*chosen, load)
 	}
 	if *chosen != "all" {
 		names = strings.Split(*chosen, ",")
@@ -100,14 +106,45 @@ func bench(args []string) error {
 	return nil
 }
 
+// takeTurns prints the tally of a pass that warms up, and then measures a round whenever the caller asks for one.
+func takeTurns(name string, load *workload) error {
+	run, err := prepare(name, load)
+	if err != nil {
+		return err
+	}
+	seen, err := run()
+	if err != nil {
+		return err
+	}
+	runtime.GC()
+	return converse(seen, func(length time.Duration) (any, error) {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		series, took := 0.0, time.Duration(0)
+		for start := worked(); took < length; took = worked() - start {
+			if again, err := run(); err != nil || again != seen {
+				return nil, errors.Join(err, fmt.Errorf("counted %+v, then %+v", seen, again))
+			}
+			series += float64(seen.Kept + seen.Dropped)
+		}
+		runtime.ReadMemStats(&after)
+		allocations := float64(after.Mallocs - before.Mallocs)
+		return measurement{Case: name, tally: seen, NsPerSeries: float64(took) / series, AllocsPerSeries: allocations / series}, nil
+	})
+}
+
 func measureCase(name string, load *workload, rounds int) (*measurement, error) {
+	run, err := prepare(name, load)
+	if err != nil {
+		return nil, err
+	}
+	return measure(name, run, len(load.payload), rounds)
+}
+
+func prepare(name string, load *workload) (pass, error) {
 	for _, known := range cases {
 		if known.name == name {
-			run, err := known.prepare(load)
-			if err != nil {
-				return nil, err
-			}
-			return measure(name, run, len(load.payload), rounds)
+			return known.prepare(load)
 		}
 	}
 	return nil, errors.New("unknown case; run `hcp-peers bench --help`")

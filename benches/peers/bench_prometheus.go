@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"io"
 
@@ -53,13 +54,27 @@ func prometheusBuilt(load *workload) (pass, error) {
 
 // prometheusFull parses and relabels every series, as in the first scrape of a target.
 func prometheusFull(load *workload) (pass, error) {
+	return prometheusScrape(load, load.forPrometheus, textType)
+}
+
+// prometheusProtobuf does the same with the payload in protobuf.
+func prometheusProtobuf(load *workload) (pass, error) {
+	var payload bytes.Buffer
+	if err := toProtobuf(bytes.NewReader(load.payload), &payload); err != nil {
+		return nil, err
+	}
+	return prometheusScrape(load, payload.Bytes(), protobufType)
+}
+
+func prometheusScrape(load *workload, payload []byte, contentType string) (pass, error) {
 	rules, err := prometheusRules(load.rules)
 	if err != nil {
 		return nil, err
 	}
 	builder := labels.NewBuilder(labels.EmptyLabels())
 	return func() (seen tally, _ error) {
-		err := eachSeries(load.forPrometheus, func(parser textparse.Parser) {
+		err := eachSeries(payload, contentType, func(parser textparse.Parser) {
+			parser.Series() // The parser of protobuf needs this call to end a summary.
 			var set labels.Labels
 			parser.Labels(&set)
 			seen.count(prometheusKeeps(builder, set, rules))
@@ -78,7 +93,7 @@ func prometheusWarm(load *workload) (pass, error) {
 	builder := labels.NewBuilder(labels.EmptyLabels())
 	kept := make(map[string]bool)
 	return func() (seen tally, _ error) {
-		err := eachSeries(load.forPrometheus, func(parser textparse.Parser) {
+		err := eachSeries(load.forPrometheus, textType, func(parser textparse.Parser) {
 			raw, _, _ := parser.Series()
 			keep, known := kept[string(raw)]
 			if !known {
@@ -110,7 +125,7 @@ func prometheusSets(load *workload) (sets []labels.Labels, err error) {
 	for _, pairs := range load.sets {
 		sets = append(sets, labelsOf(pairs))
 	}
-	err = eachSeries(load.forPrometheus, func(parser textparse.Parser) {
+	err = eachSeries(load.forPrometheus, textType, func(parser textparse.Parser) {
 		var set labels.Labels
 		parser.Labels(&set)
 		sets = append(sets, set)
@@ -124,8 +139,8 @@ func prometheusKeeps(builder *labels.Builder, set labels.Labels, rules []*relabe
 	return relabel.ProcessBuilder(builder, rules...)
 }
 
-func eachSeries(payload []byte, visit func(textparse.Parser)) error {
-	parser, err := textparse.New(payload, textType, labels.NewSymbolTable(), textparse.ParserOptions{})
+func eachSeries(payload []byte, contentType string, visit func(textparse.Parser)) error {
+	parser, err := textparse.New(payload, contentType, labels.NewSymbolTable(), textparse.ParserOptions{})
 	if err != nil {
 		return err
 	}

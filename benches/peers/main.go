@@ -13,6 +13,8 @@ const usage = `Usage: hcp-peers COMMAND
   relabel-oracle   reads rules and label sets as JSON lines, answers with Prometheus' verdicts
   parse-oracle     reads expositions as JSON lines, answers with what Prometheus' parsers yield
   bench            measures both peers on one core; hcp-peers bench --help
+  site             serves a payload and scrapes proxies, for the benchmarks of proxies
+  protobuf         converts an exposition from text to protobuf
   version          the versions of the peers
 `
 
@@ -29,6 +31,10 @@ func main() {
 		err = serve(os.Stdin, os.Stdout, answerParse)
 	case "bench":
 		err = bench(args)
+	case "site":
+		err = site(args)
+	case "protobuf":
+		err = toProtobuf(os.Stdin, os.Stdout)
 	case "version", "--version":
 		fmt.Println(versions())
 	default:

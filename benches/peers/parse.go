@@ -14,6 +14,7 @@ import (
 
 const (
 	textType        = "text/plain; version=0.0.4"
+	protobufType    = "application/vnd.google.protobuf"
 	openMetricsType = "application/openmetrics-text; version=1.0.0"
 )
 

@@ -15,6 +15,8 @@ type workload struct {
 	rules []byte
 	// payload is the exposition for VictoriaMetrics. It is empty if there are only label sets.
 	payload []byte
+	// payloadFile is the file that has the payload.
+	payloadFile string
 	// forPrometheus is the exposition for Prometheus. Without TYPE lines, Prometheus does not normalize le and quantile.
 	forPrometheus []byte
 	// sets are label sets, which replace an exposition.
@@ -25,7 +27,7 @@ func readWorkload(rules, payload, prebuilt, le string) (*workload, error) {
 	if rules == "" || (payload == "") == (prebuilt == "") {
 		return nil, errors.New("--rules and either --payload or --labels are required")
 	}
-	load := new(workload)
+	load := &workload{payloadFile: payload}
 	var err error
 	if load.rules, err = os.ReadFile(rules); err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ use hcp_metrics::{LabelCompat, Labels};
 use crate::Failure;
 use crate::ours::{self, Pass, Tally};
 use crate::peers::{Case, Files, Peers};
+use crate::proxy::Proxy;
 use crate::race::{Race, Side, race};
 use crate::scan;
 
@@ -57,13 +58,16 @@ pub(crate) fn rows(peers: &Peers, report: &mut Report, chart: &mut Chart) -> Res
     prometheus3(&mut sink, &apiserver, Tally { kept: 77_072, dropped: 4_635 })?;
     newline_scan(&mut sink, &apiserver)?;
     target_labels(&mut sink, &apiserver)?;
-    full_path(&mut sink, &etcd, Tally { kept: 1_028, dropped: 388 }, [None, None])?;
+    full_path(&mut sink, &etcd, Tally { kept: 1_028, dropped: 388 }, [Some(15.0), None])?;
     changing(&mut sink)?;
+    protobuf(&mut sink, &apiserver)?;
+    whole_scrape(&mut sink, &apiserver)?;
     for (workload, goal) in [
+        (ours::rewriting(&apiserver), 6.0),
         (Workload::distinct_names(), 4.0),
-        (Workload::escapes(), 2.0),
-        (Workload::quoted_names(), 2.0),
-        (Workload::many_labels(), 2.0),
+        (Workload::escapes(), 5.0),
+        (Workload::quoted_names(), 5.0),
+        (Workload::many_labels(), 5.0),
         (apiserver.with_200_rules(), 10.0),
     ] {
         adversarial(&mut sink, &workload, goal)?;
@@ -142,12 +146,10 @@ fn newline_scan(sink: &mut Sink<'_>, workload: &Workload) -> Result<(), Failure>
     let shown = Shown::Rate(workload.payload.len());
     let name = format!("text to kept text, {}", workload.name);
     for (against, scan, goal) in [
-        ("memchr, position of each newline", positions, Some(0.4)),
+        ("memchr, position of each newline", positions, Some(0.5)),
         ("memchr, newlines only counted", count, None),
     ] {
-        let theirs = shown.figure(&scan, Tally::default());
-        let ours = shown.figure(&ours, Tally::default());
-        let row = Row::faster(&name, shown.unit(), ours, (against, theirs), goal);
+        let row = shown.row(&name, Tally::default(), &ours, (against, &scan), goal);
         sink.report.rows.push(row);
     }
     Ok(())
@@ -177,6 +179,24 @@ fn changing(sink: &mut Sink<'_>) -> Result<(), Failure> {
     sink.run(name, Shown::PerSeries, ours::change(&rules, &sets), &files, &opponents).map(drop)
 }
 
+fn protobuf(sink: &mut Sink<'_>, workload: &Workload) -> Result<(), Failure> {
+    let (rules, files) = (workload.compile()?, sink.peers.payload(workload)?);
+    let payload = sink.peers.protobuf(workload)?;
+    let opponents = [against(PROMETHEUS, "prometheus-protobuf", "prometheus3", Some(20.0))];
+    let name = format!("protobuf to kept protobuf, {}", workload.name);
+    let pass = ours::filter_protobuf(&rules, &payload);
+    sink.run(&name, Shown::PerSeries, pass, &files, &opponents).map(drop)
+}
+
+fn whole_scrape(sink: &mut Sink<'_>, workload: &Workload) -> Result<(), Failure> {
+    let mut proxy = Proxy::start(sink.peers, workload, 1)?;
+    let files = sink.peers.payload(workload)?;
+    let opponents = [against(PROMETHEUS, "expfmt-proxy", "prometheus3", Some(10.0))];
+    let name = format!("proxy with TLS and gzip against expfmt, {}", workload.name);
+    let pass = Box::new(move || Ok(proxy.scrape()?.tally));
+    sink.run(&name, Shown::PerSeries, pass, &files, &opponents).map(drop)
+}
+
 impl Sink<'_> {
     /// Measures all sides. Adds a row for each opponent, and a group of bars.
     fn run(
@@ -190,18 +210,17 @@ impl Sink<'_> {
         let cases: Vec<_> = opponents.iter().map(|opponent| opponent.case).collect();
         let race = race(ours, self.peers, files, &cases)?;
         progress(name);
-        let mut bars = vec![bar(OURS, &race.ours, race.tally)];
+        let mut bars = vec![bar(OURS, &race, 1.0)];
         let figure = shown.figure(&race.ours, race.tally);
         for (opponent, side) in opponents.iter().zip(&race.theirs) {
             let row = match side {
                 Ok(side) => {
-                    bars.push(bar(opponent.who, side, race.tally));
-                    let theirs = (opponent.who, shown.figure(side, race.tally));
-                    Row::faster(name, shown.unit(), figure, theirs, opponent.goal)
+                    shown.row(name, race.tally, &race.ours, (opponent.who, side), opponent.goal)
                 }
                 Err(why) => Row::plain(name, shown.unit().0, figure.median)
                     .without(opponent.who, &why.replace('|', "/")),
             };
+            bars.extend(row.ratio.map(|ratio| bar(opponent.who, &race, ratio)));
             self.report.rows.push(row);
         }
         self.chart.push(Group::new(name, bars));
@@ -210,6 +229,20 @@ impl Sink<'_> {
 }
 
 impl Shown {
+    fn row(
+        self,
+        name: &str,
+        tally: Tally,
+        ours: &Side,
+        (who, theirs): (&str, &Side),
+        goal: Option<f64>,
+    ) -> Row {
+        let [own, other] =
+            ours.median_rounds(theirs).map(|round| self.figure(&round, tally).median);
+        let (own, other) = (Figure::new(own, ours.spread()), Figure::new(other, theirs.spread()));
+        Row::faster(name, self.unit(), own, (who, other), goal)
+    }
+
     const fn unit(self) -> (&'static str, Better) {
         match self {
             Self::PerSeries => ("ns/series", Better::Smaller),
@@ -226,10 +259,11 @@ impl Shown {
     }
 }
 
-fn bar(who: &str, side: &Side, tally: Tally) -> Bar {
+/// Returns the bar of a side that is slower than ours by this factor.
+fn bar(who: &str, race: &Race, slower: f64) -> Bar {
     #[expect(clippy::cast_precision_loss, reason = "far below 2⁵²")]
-    let millions = tally.series() as f64 / 1e6;
-    Bar::new(who, side.rate(millions).median)
+    let millions = race.tally.series() as f64 / 1e6;
+    Bar::new(who, race.ours.rate(millions).median / slower)
 }
 
 /// Compares our counts with known numbers. The counts of the peers are compared with ours.

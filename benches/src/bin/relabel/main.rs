@@ -5,9 +5,11 @@
 mod compare;
 mod core;
 mod curves;
+mod dialogue;
 mod memory;
 mod ours;
 mod peers;
+mod proxy;
 mod race;
 mod scan;
 
@@ -26,7 +28,11 @@ type Failure = Box<dyn Error + Send + Sync>;
 #[global_allocator]
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
+#[expect(clippy::disallowed_methods, reason = "a program chooses its crypto provider")]
 fn main() -> Result<(), Failure> {
+    rustls::crypto::ring::default_provider()
+        .install_default()
+        .map_err(|_| "two crypto providers")?;
     let mut report = Report::new("relabel");
     let peers = Peers::new(&argument()?, core::pin()?)?;
     let mut chart = Chart::new(
@@ -34,6 +40,7 @@ fn main() -> Result<(), Failure> {
         "million series per second, logarithmic; longer is faster",
     );
     compare::rows(&peers, &mut report, &mut chart)?;
+    report.rows.extend(proxy::many_targets(&peers)?);
     report.rows.extend(memory::rows()?);
     report.rows.extend(curves::rows()?);
     println!("\n{report}");

@@ -6,7 +6,7 @@ use hcp_benches::{Row, Workload};
 use hcp_metrics::exposition::{Filter, FilterOptions};
 use stats_alloc::Region;
 
-use crate::ours::CHUNK;
+use crate::ours::{CHUNK, rewriting};
 use crate::{ALLOCATOR, Failure};
 
 /// The goal for the peak memory: 1 MiB.
@@ -27,6 +27,12 @@ pub(crate) fn rows() -> Result<Vec<Row>, Failure> {
     Ok(vec![
         Row::within(name, "KiB", once, GOAL_KIB),
         Row::plain("the same, 10 payloads in one stream", "KiB", peak_kib(&workload, 10)?),
+        Row::within(
+            "the same, with labeldrop and replace",
+            "KiB",
+            peak_kib(&rewriting(&workload), 1)?,
+            GOAL_KIB,
+        ),
     ])
 }
 

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::hint::black_box;
 
 use hcp_benches::Workload;
-use hcp_metrics::exposition::{Filter, FilterOptions, Format, samples};
+use hcp_metrics::exposition::{Filter, FilterOptions, Format, ProtobufFilter, samples};
 use hcp_metrics::relabel::{Rules, Verdict};
 use hcp_metrics::{LabelCompat, Labels, LabelsView};
 use serde::Deserialize;
@@ -93,6 +93,32 @@ pub(crate) fn filter_with<'a>(
         let counts = filter.finish(&mut out)?;
         Ok(Tally { kept: counts.samples_kept, dropped: counts.samples_dropped() })
     })
+}
+
+/// Like [`filter`], for protobuf.
+pub(crate) fn filter_protobuf<'a>(rules: &'a Rules, payload: &'a [u8]) -> Pass<'a> {
+    let mut out = Vec::new();
+    Box::new(move || {
+        let mut filter = ProtobufFilter::new(rules.clone(), &FilterOptions::default());
+        for chunk in payload.chunks(CHUNK) {
+            out.clear();
+            filter.push(chunk, &mut out)?;
+            black_box(&out);
+        }
+        let counts = filter.finish()?;
+        Ok(Tally { kept: counts.samples_kept, dropped: counts.samples_dropped() })
+    })
+}
+
+/// Returns the same exposition with rules that change every series.
+pub(crate) fn rewriting(workload: &Workload) -> Workload {
+    let mut workload = workload.clone();
+    workload.name = "labeldrop and replace on every series, kube-apiserver";
+    workload.rules = String::from(
+        "- {action: labeldrop, regex: component|dry_run}\n\
+         - {source_labels: [group, resource], separator: /, target_label: api}\n",
+    );
+    workload
 }
 
 /// Returns the label sets of an exposition. They borrow from its text, as those of `VictoriaMetrics` do.

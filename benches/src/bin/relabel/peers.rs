@@ -10,9 +10,10 @@ use serde::Deserialize;
 use tempfile::TempDir;
 
 use crate::Failure;
+use crate::dialogue::Dialogue;
 use crate::ours::Tally;
 
-/// A runner of `hcp-peers`. It starts the program once for each round, so that our rounds and theirs alternate.
+/// A runner of `hcp-peers`.
 #[derive(Debug)]
 pub(crate) struct Peers {
     program: PathBuf,
@@ -84,27 +85,41 @@ impl Peers {
         Ok(file)
     }
 
-    /// Measures one round, after a warm-up. The error is the message of the peer, for example if it does not keep and
-    /// drop the `expected` numbers of series.
-    pub(crate) fn round(
+    /// Converts the exposition to protobuf.
+    pub(crate) fn protobuf(&self, workload: &Workload) -> Result<Vec<u8>, Failure> {
+        let text = fs::File::open(self.put("payload", &workload.payload)?)?;
+        let output = Command::new(&self.program).arg("protobuf").stdin(text).output()?;
+        if !output.status.success() {
+            return Err(String::from_utf8_lossy(&output.stderr).into());
+        }
+        Ok(output.stdout)
+    }
+
+    /// Returns the command that serves the exposition, and scrapes a proxy.
+    pub(crate) fn site(&self, workload: &Workload) -> Result<Command, Failure> {
+        let mut command = Command::new(&self.program);
+        command.arg("site").arg(self.put("payload", &workload.payload)?);
+        Ok(command)
+    }
+
+    /// Starts a peer that answers each duration in nanoseconds with a [`Round`]. Fails unless the peer keeps and drops the
+    /// `expected` numbers of series.
+    pub(crate) fn start(
         &self,
         case: Case,
         files: &Files,
         expected: Tally,
-    ) -> Result<Round, Failure> {
-        let Tally { kept, dropped } = expected;
+    ) -> Result<Dialogue, Failure> {
         let mut command = Command::new(&self.program);
-        command.args(["bench", "--case", case.name, "--le", case.le, "--rounds", "1"]);
-        command.args(["--expect", &format!("{kept}/{dropped}")]);
+        command.args(["bench", "--turns", "--case", case.name, "--le", case.le]);
         command.arg("--rules").arg(&files.rules).arg(files.input.0).arg(&files.input.1);
         if let Some(core) = self.core {
             command.args(["--cpu", &core.to_string()]);
         }
-        let output = command.output()?;
-        if !output.status.success() {
-            let said = String::from_utf8_lossy(&output.stderr);
-            return Err(said.lines().last().unwrap_or("it fails").to_owned().into());
+        let (peer, tally): (_, Tally) = Dialogue::start(&mut command)?;
+        if tally != expected {
+            return Err(format!("{tally:?}, but we have {expected:?}").into());
         }
-        Ok(serde_json::from_slice(&output.stdout)?)
+        Ok(peer)
     }
 }

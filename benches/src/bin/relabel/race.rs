@@ -1,20 +1,27 @@
 //! Measures our side and the peers in turns, so that other work on the machine affects them equally.
+//!
+//! Rounds are short, and a ratio is the median of the ratios of neighbouring rounds. A busy phase of the machine then
+//! slows both sides of a ratio, and a single disturbed round has no effect.
 
 use std::time::Duration;
 
-use hcp_benches::{Figure, median, spread};
+use hcp_benches::{Figure, median};
 
 use crate::Failure;
 use crate::core::worked;
 use crate::memory::allocations;
 use crate::ours::{Pass, Tally};
-use crate::peers::{Case, Files, Peers};
+use crate::peers::{Case, Files, Peers, Round};
 
 /// The number of rounds of each side, after a warm-up.
-pub(crate) const ROUNDS: usize = 7;
+pub(crate) const ROUNDS: usize = 21;
 
 /// The shortest duration of a round. Shorter rounds would measure the clock and the scheduler.
-const ROUND: Duration = Duration::from_millis(200);
+const ROUND: Duration = Duration::from_millis(20);
+
+/// The CPU time after which a slow peer gets no more rounds, if it has had the fewest rounds.
+const ENOUGH: Duration = Duration::from_secs(2);
+const FEWEST_ROUNDS: usize = 3;
 
 /// The measurements of one side.
 #[derive(Debug, Default)]
@@ -36,12 +43,33 @@ pub(crate) struct Race {
 impl Side {
     /// Returns an amount per second. `amount` is the number of bytes or series in one pass.
     pub(crate) fn rate(&self, amount: f64) -> Figure {
-        Figure::new(amount / median(self.passes.clone()).as_secs_f64(), spread(&self.passes))
+        Figure::new(amount / median(self.passes.clone()).as_secs_f64(), self.spread())
     }
 
     /// Returns the duration of a pass divided by `amount`, in nanoseconds.
     pub(crate) fn nanos(&self, amount: f64) -> Figure {
-        Figure::new(median(self.passes.clone()).as_secs_f64() * 1e9 / amount, spread(&self.passes))
+        Figure::new(median(self.passes.clone()).as_secs_f64() * 1e9 / amount, self.spread())
+    }
+
+    /// Returns the round of each side that has the median ratio.
+    pub(crate) fn median_rounds(&self, other: &Self) -> [Self; 2] {
+        let mut rounds: Vec<_> =
+            self.passes.iter().zip(&other.passes).map(<[_; 2]>::from).collect();
+        let ratio = |[own, other]: &[&Duration; 2]| other.div_duration_f64(**own);
+        rounds.sort_by(|one, next| ratio(one).total_cmp(&ratio(next)));
+        rounds[rounds.len() / 2].map(|pass| Self { passes: vec![*pass], ..Self::default() })
+    }
+
+    /// Returns the distance between the quartiles, divided by the median.
+    pub(crate) fn spread(&self) -> f64 {
+        let mut passes = self.passes.clone();
+        passes.sort_unstable();
+        let [low, middle, high] = [1, 2, 3].map(|quarter| passes[passes.len() * quarter / 4]);
+        high.saturating_sub(low).div_duration_f64(middle)
+    }
+
+    fn has_enough(&self) -> bool {
+        self.passes.len() >= FEWEST_ROUNDS && self.passes.iter().sum::<Duration>() > ENOUGH
     }
 
     /// Measures one round of our side: repeats the pass until the round is long enough, and records the mean.
@@ -66,20 +94,20 @@ pub(crate) fn race(
 ) -> Result<Race, Failure> {
     let tally = ours()?;
     let mut side = Side::default();
-    let mut theirs: Vec<Result<Side, String>> = cases.iter().map(|_| Ok(Side::default())).collect();
+    let start = |case: &Case| match peers.start(*case, files, tally) {
+        Ok(peer) => Ok((peer, Side::default())),
+        Err(why) => Err(why.to_string()),
+    };
+    let mut running: Vec<_> = cases.iter().map(start).collect();
     for _ in 0..ROUNDS {
         side.run(&mut ours)?;
-        for (case, entry) in cases.iter().zip(&mut theirs) {
-            let Ok(side) = entry else { continue };
-            match peers.round(*case, files, tally) {
-                Ok(round) => {
-                    side.passes.push(round.pass());
-                    side.allocations_per_series = round.allocs_per_series;
-                }
-                Err(why) => *entry = Err(why.to_string()),
-            }
+        for (peer, side) in running.iter_mut().flatten().filter(|(_, side)| !side.has_enough()) {
+            let round: Round = peer.ask(&ROUND.as_nanos())?;
+            side.passes.push(round.pass());
+            side.allocations_per_series = round.allocs_per_series;
         }
     }
+    let theirs = running.into_iter().map(|peer| peer.map(|(_, side)| side)).collect();
     let allocated = allocations(|| ours().map(drop))?;
     #[expect(clippy::cast_precision_loss, reason = "far below 2⁵²")]
     let per_series = allocated as f64 / tally.series() as f64;
