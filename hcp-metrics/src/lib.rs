@@ -24,8 +24,10 @@
 //! | --- | --- |
 //! | relabel or drop one series, and explain why | [`relabel::Rules::apply`], [`keep`](relabel::Rules::keep), [`explain`](relabel::Rules::explain) |
 //! | filter a payload, whole or in chunks | [`exposition::filter`], [`exposition::Filter`] |
+//! | filter protobuf, with native histograms | [`exposition::ProtobufFilter`] |
 //! | read the samples of a payload | [`exposition::samples`] |
 //! | find mistakes in rules | [`lint`] |
+//! | find the alerts that rules break, or derive rules from alerts and dashboards | `usage::Usage` |
 //! | get HyperShift's rules for a component | [`sets`] |
 //! | create monitors and dashboards for a control plane | [`monitors`], [`dashboards`] |
 //! | filter between Prometheus and its targets | `proxy::ProxyService` in your own server, or `proxy::serve` |
@@ -45,6 +47,7 @@
 //! | `yaml` | yes | reading rules and metric sets from YAML, and writing monitors as YAML; JSON needs no feature |
 //! | `files` | no | the module `files`: rules in monitors, ConfigMaps and `prometheus.yml`; saved payloads |
 //! | `proxy` | no | the module `proxy`, with tokio, hyper and rustls |
+//! | `usage` | no | the module `usage`, with a parser for PromQL |
 //!
 //! Without `files` and `proxy`, the crate does no I/O and reads no clock. The proxy installs no crypto provider, subscriber or signal handler, and leaves no task
 //! running.
@@ -63,6 +66,8 @@ pub mod relabel;
 pub mod sets;
 #[cfg(test)]
 mod test_size;
+#[cfg(feature = "usage")]
+pub mod usage;
 
 pub use cluster::{ClusterError, HostedClusterRef};
 pub use label::{LabelCompat, Labels, LabelsView, NameScheme};

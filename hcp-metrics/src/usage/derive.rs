@@ -1,0 +1,204 @@
+//! The metric set that keeps only what queries need.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt;
+
+use hcp_core::Printable;
+use hcp_core::yaml::{self, YamlError};
+use serde::Serialize;
+use serde_json::json;
+
+use super::error::UsageError;
+use super::keep;
+use super::query::{NotUnderstood, Query, Usage, User};
+use super::scrape::{Scrape, as_key, by_component, key};
+use super::selector::Selector;
+use crate::label::{LabelsView, METRIC_NAME};
+use crate::relabel::{RelabelConfig, Rule, Rules};
+use crate::sets::{Component, SreSource};
+
+/// The number of unused families that `Display` writes for each component.
+const LARGEST: usize = 10;
+
+/// The answer of [`Usage::smallest_set`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+#[must_use]
+pub struct DerivedSet {
+    /// The components that have a payload. The set does not filter the others.
+    pub components: Vec<ComponentSet>,
+    /// The queries whose needs are only [guessed](Usage::with_guesses).
+    pub guessed: Vec<NotUnderstood>,
+}
+
+/// The rules for one component, and their effect on its payloads.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ComponentSet {
+    /// The component.
+    #[serde(serialize_with = "as_key")]
+    pub component: Component,
+    /// The rules.
+    pub rules: Vec<RelabelConfig>,
+    /// The number of series in the payloads.
+    pub series: usize,
+    /// The number of series that the rules keep.
+    pub kept: usize,
+    /// The families of which nothing is kept. The largest comes first.
+    pub unused: Vec<UnusedFamily>,
+    /// The queries that can read metrics of any name. If there is one, there are no rules.
+    pub need_everything: Vec<User>,
+}
+
+/// A family that no query needs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct UnusedFamily {
+    /// The name.
+    pub name: String,
+    /// The number of series in the payloads.
+    pub series: usize,
+}
+
+impl Usage {
+    /// Derives rules for each component with a payload that keep what the queries need, and drop the rest.
+    ///
+    /// The rules also keep used metrics that are not in a payload, because many counters appear only after their first event. They do
+    /// not use the matchers `!=` and `!~`, so they can keep a few series too many.
+    ///
+    /// # Errors
+    ///
+    /// An error if a query is not understood and [guesses](Self::with_guesses) are not allowed, or if there is no usable payload.
+    pub fn smallest_set(&self, scrapes: &[Scrape]) -> Result<DerivedSet, UsageError> {
+        let guessed = self.not_understood();
+        if !self.guesses && !guessed.is_empty() {
+            return Err(UsageError::NotUnderstood(guessed));
+        }
+        let groups = by_component(scrapes)?.into_iter();
+        let components = groups.map(|(component, scrapes)| self.derive(component, &scrapes));
+        Ok(DerivedSet { components: components.collect::<Result<_, _>>()?, guessed })
+    }
+
+    fn derive(
+        &self,
+        component: Component,
+        scrapes: &[&Scrape],
+    ) -> Result<ComponentSet, UsageError> {
+        // Names with a colon are reserved for recording rules.
+        let is_only_recorded = |name: &str| {
+            name.contains(':')
+                && self.records(name)
+                && scrapes.iter().all(|scrape| !scrape.metrics.contains_key(name))
+        };
+        let is_relevant = |selector: &&Selector| {
+            scrapes.iter().any(|scrape| scrape.is_meant_by(selector))
+                && !selector.name().is_some_and(is_only_recorded)
+        };
+        let needs_everything = |query: &&Query| {
+            query
+                .selectors
+                .iter()
+                .filter(is_relevant)
+                .any(|selector| keep::regex(selector, METRIC_NAME).is_none())
+        };
+        let selectors: Vec<_> = self.selectors().filter(is_relevant).collect();
+        let mut set = ComponentSet {
+            component,
+            rules: keep::rule(&selectors, scrapes).into_iter().collect(),
+            series: 0,
+            kept: 0,
+            unused: Vec::new(),
+            need_everything: self
+                .queries
+                .iter()
+                .filter(needs_everything)
+                .map(|query| query.user.clone())
+                .collect(),
+        };
+        set.count(scrapes)?;
+        Ok(set)
+    }
+}
+
+impl ComponentSet {
+    fn count(&mut self, scrapes: &[&Scrape]) -> Result<(), UsageError> {
+        let rules: Vec<_> = self.rules.iter().cloned().map(Rule::from).collect();
+        let mut applier = Rules::compile(&rules)
+            .map_err(|error| UsageError::Rules(self.component, error))?
+            .applier();
+        let mut families: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
+        for metric in scrapes.iter().flat_map(|scrape| scrape.metrics.values()) {
+            let (series, kept) = families.entry(&metric.family).or_default();
+            *series += metric.series.len();
+            *kept += metric
+                .series
+                .iter()
+                .filter(|labels| applier.keep(&LabelsView::from(*labels)))
+                .count();
+        }
+        for (name, (series, kept)) in families {
+            self.series += series;
+            self.kept += kept;
+            self.unused.extend((kept == 0).then(|| UnusedFamily { name: name.to_owned(), series }));
+        }
+        self.unused.sort_by_key(|family| Reverse(family.series));
+        Ok(())
+    }
+}
+
+impl DerivedSet {
+    /// Returns the text for the key `config` of the ConfigMap.
+    ///
+    /// # Errors
+    ///
+    /// An error if the rules cannot be written as YAML.
+    pub fn config(&self) -> Result<String, YamlError> {
+        let lists = self.components.iter().map(|set| (key(set.component), &set.rules));
+        yaml::to_string(&lists.collect::<BTreeMap<_, _>>())
+    }
+
+    /// Returns the ConfigMap `sre-metric-set` in YAML. `namespace` is that of HyperShift's operator, usually `hypershift`.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Self::config`].
+    pub fn config_map(&self, namespace: &str) -> Result<String, YamlError> {
+        yaml::to_string(&json!({
+            "apiVersion": "v1",
+            "kind": "ConfigMap",
+            "metadata": { "name": SreSource::CONFIG_MAP, "namespace": namespace },
+            "data": { SreSource::KEY: self.config()? },
+        }))
+    }
+}
+
+impl fmt::Display for DerivedSet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.components.iter().try_for_each(|set| set.fmt(f))?;
+        self.guessed.iter().try_for_each(|query| writeln!(f, "{query}; its needs are guessed"))
+    }
+}
+
+impl fmt::Display for ComponentSet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { series, kept, unused, .. } = self;
+        writeln!(
+            f,
+            "{}: keeps {kept} of {series} series, and saves {}",
+            key(self.component),
+            series - kept
+        )?;
+        for user in &self.need_everything {
+            writeln!(f, "  {user} can read any metric; give its selector a metric name")?;
+        }
+        if !unused.is_empty() {
+            writeln!(f, "  unused families: {}; the largest:", unused.len())?;
+        }
+        unused.iter().take(LARGEST).try_for_each(|family| {
+            writeln!(f, "  {:>8}  {}", family.series, Printable::new(&family.name))
+        })
+    }
+}

@@ -1,0 +1,34 @@
+//! The reasons why a question has no answer.
+
+use super::query::NotUnderstood;
+use crate::relabel::CompileError;
+use crate::sets::Component;
+
+/// An error of [`Usage::breaks`](super::Usage::breaks) or [`Usage::smallest_set`](super::Usage::smallest_set).
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum UsageError {
+    /// Queries could need any series.
+    #[error("{}no set is safe for these queries; correct them, or allow a guess from their words", lines(.0))]
+    NotUnderstood(Vec<NotUnderstood>),
+    /// There is no payload.
+    #[error("there is no payload; give the output of /metrics for each component")]
+    NoPayload,
+    /// A payload has no samples.
+    #[error("the payload of {0} has no samples; give the output of its /metrics")]
+    EmptyPayload(Component),
+    /// HyperShift takes no rules for the component from the SRE configuration.
+    #[error("HyperShift uses no list of rules for {0} itself; leave its payload out")]
+    NotConfigurable(Component),
+    /// The rules of a component are invalid.
+    #[error("the rules of {0} are invalid: {1}")]
+    Rules(Component, CompileError),
+    /// A file cannot be used.
+    #[cfg(feature = "files")]
+    #[error(transparent)]
+    File(#[from] crate::files::FileError),
+}
+
+fn lines(queries: &[NotUnderstood]) -> String {
+    queries.iter().map(|query| query.to_string() + "\n").collect()
+}

@@ -1,0 +1,156 @@
+//! The effect of relabel rules on the series of one selector.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use super::scrape::{Metric, Scrape};
+use super::selector::Selector;
+use crate::label::{Labels, METRIC_NAME};
+use crate::relabel::{Rules, Scratch, Verdict};
+
+/// The effect of a relabel rule on series that a query needs.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case", tag = "kind", content = "label")]
+#[non_exhaustive]
+pub enum Harm {
+    /// The rule drops them.
+    Dropped,
+    /// The rule changes or removes this label, which the query reads.
+    Changed(String),
+    /// The rule makes different series identical. Prometheus then keeps only one of them.
+    Merged,
+}
+
+/// The harm that rules do to one selector.
+#[derive(Debug, Default)]
+pub(super) struct Damage {
+    /// The number of series that the selector matches.
+    pub(super) selected: usize,
+    /// The number of harmed series, by the index of the rule.
+    pub(super) harmed: BTreeMap<(usize, Harm), usize>,
+}
+
+/// A payload after the rules.
+pub(super) struct Outcome<'a> {
+    scrape: &'a Scrape,
+    rules: &'a Rules,
+    /// The fate of each series, in the order of the payload's metrics.
+    fates: Vec<Vec<Fate>>,
+}
+
+enum Fate {
+    Unchanged,
+    Changed(Labels),
+    Lost(usize, Harm),
+}
+
+impl<'a> Outcome<'a> {
+    pub(super) fn new(scrape: &'a Scrape, rules: &'a Rules) -> Self {
+        Self {
+            scrape,
+            rules,
+            fates: scrape.metrics.values().map(|metric| fates(metric, rules)).collect(),
+        }
+    }
+
+    /// Adds the harm to a selector.
+    pub(super) fn assess(&self, selector: &Selector, damage: &mut Damage) {
+        let metrics = self.scrape.metrics.iter().zip(&self.fates);
+        for ((_, metric), fates) in metrics.filter(|((name, _), _)| selector.admits_name(name)) {
+            for (before, fate) in metric.series.iter().zip(fates) {
+                let is_selected = metric.selects(selector, before);
+                let harm = match fate {
+                    Fate::Lost(rule, harm) if is_selected => Some((*rule, harm.clone())),
+                    Fate::Changed(after) if is_selected || metric.selects(selector, after) => {
+                        self.change(selector, before, after)
+                    }
+                    _ => None,
+                };
+                damage.selected += usize::from(is_selected || harm.is_some());
+                if let Some(harm) = harm {
+                    *damage.harmed.entry(harm).or_default() += 1;
+                }
+            }
+        }
+    }
+
+    /// Returns the rule that would drop the series of a selector once they appear, as counters of errors do. A metric that no payload
+    /// has counts as one of this component if the payload has a name with the same first word.
+    pub(super) fn would_drop(&self, selector: &Selector, is_unseen: bool) -> Option<usize> {
+        let (name, metrics) = (selector.name()?, &self.scrape.metrics);
+        let has_same_word = |known: &String| known.split('_').next() == name.split('_').next();
+        let is_own = metrics.contains_key(name) || (is_unseen && metrics.keys().any(has_same_word));
+        let fixed = selector
+            .matchers
+            .iter()
+            .filter(|matcher| !matcher.is_negated && matcher.pattern.is_none());
+        let labels: Labels = fixed
+            .map(|matcher| (&*matcher.label, &*matcher.value))
+            .chain(self.scrape.target.iter())
+            .collect();
+        if !is_own || !selector.admits(|label| labels.get(label)) {
+            return None;
+        }
+        let steps = self.rules.steps();
+        self.rules.applier().plan(name.as_bytes()).drops(steps).or_else(|| {
+            let Verdict::Drop(rule) = self.rules.apply(&mut labels.clone()) else { return None };
+            // The other labels of the series are not known.
+            steps[rule].sources.iter().all(|source| labels.get(source).is_some()).then_some(rule)
+        })
+    }
+
+    /// Finds a label of the series that the query reads, and the rule that changes it. New labels do no harm.
+    fn change(
+        &self,
+        selector: &Selector,
+        before: &Labels,
+        after: &Labels,
+    ) -> Option<(usize, Harm)> {
+        let (label, value) = before.iter().find(|&(label, old)| {
+            let new = after.get(label).unwrap_or_default();
+            let mut matchers = selector.matchers.iter().filter(|matcher| matcher.label == label);
+            old != new
+                && (selector.labels.contains(label)
+                    || matchers.any(|matcher| matcher.matches(old) != matcher.matches(new)))
+        })?;
+        let rule =
+            stages(self.rules, before).position(|labels| labels.get(label) != Some(value))?;
+        Some((rule, Harm::Changed(label.to_owned())))
+    }
+}
+
+fn fates(metric: &Metric, rules: &Rules) -> Vec<Fate> {
+    let (mut applier, mut owners) = (rules.applier(), BTreeMap::new());
+    let fate = |before| {
+        let mut after = Labels::clone(before);
+        if let Verdict::Drop(rule) = applier.apply(&mut after) {
+            return Fate::Lost(rule, Harm::Dropped);
+        }
+        if rules.is_filter() {
+            return Fate::Unchanged;
+        }
+        let owner: &Labels = owners.entry(after.to_string()).or_insert(before);
+        if owner != before
+            && after.get(METRIC_NAME).is_some()
+            && let Some(rule) = stages(rules, before)
+                .zip(stages(rules, owner))
+                .position(|(one, other)| one == other)
+        {
+            return Fate::Lost(rule, Harm::Merged);
+        }
+        Fate::Changed(after)
+    };
+    metric.series.iter().map(fate).collect()
+}
+
+/// Returns the labels of a kept series after each rule.
+fn stages(rules: &Rules, series: &Labels) -> impl Iterator<Item = Labels> {
+    let (mut labels, mut scratch) = (series.clone(), Scratch::default());
+    rules.steps().iter().map(move |step| {
+        step.apply(&mut labels, &mut scratch);
+        let mut stage = labels.clone();
+        stage.settle();
+        stage
+    })
+}

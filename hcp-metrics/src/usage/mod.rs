@@ -1,0 +1,43 @@
+//! Compares relabel rules with the queries that people use.
+//!
+//! [`Usage`] reads alerts, recording rules and dashboards, and answers two questions:
+//!
+//! - [`Usage::breaks`]: which queries do these relabel rules break?
+//! - [`Usage::smallest_set`]: which rules keep all queries working, and drop the rest?
+//!
+//! ```
+//! use hcp_core::input::Input;
+//! use hcp_metrics::sets::{Component, SreConfig};
+//! use hcp_metrics::usage::{Scrape, Usage};
+//!
+//! let alerts = "groups: [{name: etcd, rules: [{alert: NoLeader, expr: etcd_server_has_leader == 0}]}]";
+//! let usage = Usage::read(&Input::from_text(alerts))?;
+//! let scrapes = [Scrape::parse(Component::Etcd, b"etcd_server_has_leader 1\ngo_threads 9\n")?];
+//!
+//! let config = SreConfig::parse("etcd: [{action: drop, sourceLabels: [__name__], regex: etcd_.*}]")?;
+//! assert_eq!(usage.breaks(&config, &scrapes)?.broken[0].user.name, "NoLeader");
+//! assert_eq!(usage.smallest_set(&scrapes)?.components[0].kept, 1);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+
+mod breaks;
+mod derive;
+mod error;
+#[cfg(feature = "files")]
+mod files;
+mod grafana;
+mod harm;
+mod keep;
+mod promql;
+mod query;
+mod read;
+mod scrape;
+mod selector;
+mod variables;
+
+pub use breaks::{Break, Breaks};
+pub use derive::{ComponentSet, DerivedSet, UnusedFamily};
+pub use error::UsageError;
+pub use harm::Harm;
+pub use query::{NotUnderstood, Obstacle, Query, Usage, User, UserKind};
+pub use scrape::Scrape;

@@ -1,0 +1,136 @@
+//! Finds the selectors of a query.
+
+use std::collections::BTreeSet;
+
+use promql_parser::label::{self, MatchOp};
+use promql_parser::parser::{self, Expr, LabelModifier, VectorMatchCardinality, VectorSelector};
+
+use super::query::Obstacle;
+use super::selector::{Matcher, Selector};
+use super::variables::{PLACEHOLDER, Strings};
+use crate::label::{METRIC_NAME, NameScheme};
+use crate::relabel::Pattern;
+
+/// The maximum number of operators and brackets. The tree of a query is checked and dropped recursively.
+const MOST_OPERATORS: usize = 500;
+
+/// Returns the selectors of a query. Variables must have been replaced.
+pub(super) fn parse(query: &str) -> Result<Vec<Selector>, Obstacle> {
+    if operators(query) > MOST_OPERATORS {
+        return Err(Obstacle::TooComplex);
+    }
+    let root = parser::parse(query).map_err(|message| syntax(&message))?;
+    let (mut selectors, mut open) = (Vec::new(), vec![(&root, BTreeSet::new())]);
+    while let Some((expression, mut labels)) = open.pop() {
+        labels.extend(named_labels(expression));
+        let parts = match expression {
+            Expr::VectorSelector(vector)
+            | Expr::MatrixSelector(parser::MatrixSelector { vs: vector, .. }) => {
+                selectors.push(selector(vector, labels)?);
+                continue;
+            }
+            Expr::Aggregate(aggregate) => aggregate.param.iter().chain([&aggregate.expr]).collect(),
+            Expr::Binary(binary) => vec![&binary.lhs, &binary.rhs],
+            Expr::Unary(unary) => vec![&unary.expr],
+            Expr::Paren(paren) => vec![&paren.expr],
+            Expr::Subquery(subquery) => vec![&subquery.expr],
+            Expr::Call(call) => {
+                selectors
+                    .extend((call.func.name == "info").then(|| Selector::named("target_info")));
+                call.args.args.iter().collect()
+            }
+            Expr::NumberLiteral(_) | Expr::StringLiteral(_) => continue,
+            Expr::Extension(_) => return Err(syntax("this is not PromQL")),
+        };
+        open.extend(parts.into_iter().rev().map(|part| (&**part, labels.clone())));
+    }
+    Ok(selectors)
+}
+
+/// Takes every word as a metric name.
+pub(super) fn guess(query: &str) -> Vec<Selector> {
+    let words = query.split(|c: char| !c.is_ascii_alphanumeric() && !"_:".contains(c));
+    words.filter(|word| NameScheme::Legacy.allows_metric(word)).map(Selector::named).collect()
+}
+
+fn syntax(message: &str) -> Obstacle {
+    Obstacle::Syntax(message.replace(PLACEHOLDER, "$variable").chars().take(200).collect())
+}
+
+/// Returns an upper bound for the depth of a query.
+fn operators(query: &str) -> usize {
+    let mut strings = Strings::default();
+    let code = query.chars().filter(|c| strings.is_code(*c)).collect::<String>().to_lowercase();
+    let words = code.split(|c: char| !c.is_ascii_alphabetic());
+    let named = words.filter(|word| ["and", "or", "unless", "atan"].contains(word)).count();
+    named + code.matches(|c| "([+-*/%^<>!".contains(c)).count() + code.matches("==").count()
+}
+
+/// Returns the labels that an operation reads from its operands.
+fn named_labels(expression: &Expr) -> Vec<String> {
+    let included = |modifier: Option<&LabelModifier>| match modifier {
+        Some(LabelModifier::Include(labels)) => labels.labels.clone(),
+        _ => Vec::new(),
+    };
+    match expression {
+        Expr::Aggregate(aggregate) => included(aggregate.modifier.as_ref()),
+        Expr::Binary(parser::BinaryExpr { modifier: Some(modifier), .. }) => {
+            let mut labels = included(modifier.matching.as_ref());
+            if let VectorMatchCardinality::ManyToOne(group)
+            | VectorMatchCardinality::OneToMany(group) = &modifier.card
+            {
+                labels.extend_from_slice(&group.labels);
+            }
+            labels
+        }
+        Expr::Call(call) if call.func.name.starts_with("histogram_") => vec!["le".to_owned()],
+        // The sources of `label_replace` and `label_join` begin with the fourth argument.
+        Expr::Call(call) => {
+            let sources = call.args.args.iter().skip(3);
+            sources
+                .filter_map(|source| {
+                    if let Expr::StringLiteral(text) = &**source {
+                        Some(text.val.clone())
+                    } else {
+                        None
+                    }
+                })
+                .collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn selector(vector: &VectorSelector, mut labels: BTreeSet<String>) -> Result<Selector, Obstacle> {
+    if !vector.matchers.or_matchers.is_empty() {
+        return Err(syntax("`or` between matchers is not PromQL"));
+    }
+    let mut matchers: Vec<_> = vector.name.as_deref().map(Matcher::name).into_iter().collect();
+    for written in &vector.matchers.matchers {
+        matchers.push(matcher(written)?);
+    }
+    let has_variable = |matcher: &mut Matcher| {
+        matcher.value.contains(PLACEHOLDER) || matcher.label.contains(PLACEHOLDER)
+    };
+    for variable in matchers.extract_if(.., has_variable) {
+        if variable.label == METRIC_NAME {
+            return Err(Obstacle::VariableMetric);
+        }
+        labels.insert(variable.label);
+    }
+    matchers.sort_by_key(|matcher| matcher.label != METRIC_NAME);
+    Ok(Selector { matchers, labels })
+}
+
+/// The parser compiles regular expressions as Rust does. This compiles them again as Go does.
+fn matcher(written: &label::Matcher) -> Result<Matcher, Obstacle> {
+    let is_regex = matches!(written.op, MatchOp::Re(_) | MatchOp::NotRe(_))
+        && !written.value.contains(PLACEHOLDER);
+    let pattern = is_regex.then(|| Pattern::anchored(&written.value)).transpose();
+    Ok(Matcher {
+        label: written.name.clone(),
+        value: written.value.clone(),
+        pattern: pattern.map_err(|error| syntax(&error.message))?,
+        is_negated: matches!(written.op, MatchOp::NotEqual | MatchOp::NotRe(_)),
+    })
+}

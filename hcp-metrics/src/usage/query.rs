@@ -1,0 +1,162 @@
+//! Queries, and the alerts, recording rules and dashboards that have them.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use hcp_core::Printable;
+use hcp_core::input::Place;
+use serde::Serialize;
+
+use super::promql;
+use super::selector::Selector;
+
+/// The queries of alerts, recording rules and dashboards.
+#[derive(Clone, Debug)]
+pub struct Usage {
+    pub(super) queries: Vec<Query>,
+    pub(super) guesses: bool,
+}
+
+/// A query and its user.
+#[derive(Clone, Debug)]
+pub struct Query {
+    /// The rule or the part of a dashboard that has the query.
+    pub user: User,
+    /// The PromQL, with the variables of its dashboard.
+    pub text: String,
+    pub(super) selectors: Vec<Selector>,
+    pub(super) obstacle: Option<Obstacle>,
+    /// The labels that a rule sets on the series that it writes, including `__name__`. Empty for dashboards.
+    pub writes: BTreeMap<String, String>,
+}
+
+/// A rule, or a part of a dashboard.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct User {
+    /// The kind of user.
+    pub kind: UserKind,
+    /// The name of the rule, or `DASHBOARD: TITLE`.
+    pub name: String,
+    /// The place of the query.
+    pub place: Place,
+}
+
+/// The kinds of [`User`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum UserKind {
+    /// An alerting rule.
+    Alert,
+    /// A recording rule.
+    RecordingRule,
+    /// A panel or an annotation of a dashboard.
+    Panel,
+    /// A variable of a dashboard.
+    Variable,
+}
+
+/// A query whose series are not known.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct NotUnderstood {
+    /// The user of the query.
+    pub user: User,
+    /// The reason.
+    pub obstacle: Obstacle,
+}
+
+/// The reason why a query is not understood.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
+#[serde(rename_all = "kebab-case", tag = "kind", content = "message")]
+#[non_exhaustive]
+pub enum Obstacle {
+    /// The parser rejects the query with this message.
+    #[error("{}", Printable::new(.0))]
+    Syntax(String),
+    /// The query is too long or too deep for the parser.
+    #[error("the query has too many operators and brackets")]
+    TooComplex,
+    /// A variable of the dashboard stands for a metric name or an expression.
+    #[error("a variable chooses the metric")]
+    VariableMetric,
+    /// The file does not have the query, as for a library panel.
+    #[error("the text of the query is not in the file")]
+    Missing,
+}
+
+impl Usage {
+    /// Returns all queries, in the order of the input.
+    #[must_use]
+    pub fn queries(&self) -> &[Query] {
+        &self.queries
+    }
+
+    /// Returns the queries whose series are not known.
+    #[must_use]
+    pub fn not_understood(&self) -> Vec<NotUnderstood> {
+        let of = |query: &Query| {
+            Some(NotUnderstood { obstacle: query.obstacle.clone()?, user: query.user.clone() })
+        };
+        self.queries.iter().filter_map(of).collect()
+    }
+
+    /// Takes each word of a query that is not understood as the name of a needed metric. This can miss metrics, so the results still
+    /// name these queries.
+    #[must_use]
+    pub fn with_guesses(mut self) -> Self {
+        for query in self.queries.iter_mut().filter(|query| query.obstacle.is_some()) {
+            query.selectors = promql::guess(&query.text);
+        }
+        Self { guesses: true, ..self }
+    }
+
+    pub(super) fn selectors(&self) -> impl Iterator<Item = &Selector> {
+        self.queries.iter().flat_map(|query| &query.selectors)
+    }
+
+    /// Returns `true` if a rule writes series with this name.
+    pub(super) fn records(&self, name: &str) -> bool {
+        self.queries
+            .iter()
+            .any(|query| query.user.kind == UserKind::RecordingRule && query.user.name == name)
+    }
+}
+
+impl Query {
+    pub(super) fn new(user: User, text: &str, selectors: Result<Vec<Selector>, Obstacle>) -> Self {
+        let obstacle = selectors.as_ref().err().cloned();
+        Self {
+            user,
+            text: text.to_owned(),
+            selectors: selectors.unwrap_or_default(),
+            obstacle,
+            writes: BTreeMap::new(),
+        }
+    }
+
+    /// Returns `true` if this query can read series that `rule` writes.
+    pub(super) fn reads(&self, rule: &Self) -> bool {
+        let value = |label: &str| rule.writes.get(label).map(String::as_str);
+        !rule.writes.is_empty() && self.selectors.iter().any(|selector| selector.admits(value))
+    }
+}
+
+impl fmt::Display for User {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (name, place) = (Printable::new(&self.name), &self.place);
+        match self.kind {
+            UserKind::Alert => write!(f, "alert {name} ({place})"),
+            UserKind::RecordingRule => write!(f, "recording rule {name} ({place})"),
+            UserKind::Panel => write!(f, "panel \"{name}\" ({place})"),
+            UserKind::Variable => write!(f, "variable \"{name}\" ({place})"),
+        }
+    }
+}
+
+impl fmt::Display for NotUnderstood {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "not understood: {}: {}", self.user, self.obstacle)
+    }
+}

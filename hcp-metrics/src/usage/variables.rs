@@ -1,0 +1,89 @@
+//! Replaces the variables of Grafana, so that a query can be parsed.
+//!
+//! Source: Grafana, "Variable syntax": `$name`, `${name}`, `${name:format}` and `[[name]]`.
+
+use std::collections::BTreeSet;
+
+/// The word that stands for a variable whose value is not known.
+pub(super) const PLACEHOLDER: &str = "__grafana_variable__";
+
+/// The numbers and durations that Grafana defines.
+const BUILT_IN: [&str; 9] = [
+    "__from",
+    "__to",
+    "__interval",
+    "__interval_ms",
+    "__range",
+    "__range_s",
+    "__range_ms",
+    "__rate_interval",
+    "__rate_interval_ms",
+];
+
+/// Follows the strings and comments of a query, character by character.
+#[derive(Default)]
+pub(super) struct Strings {
+    /// The character that ends the current string or comment.
+    end: Option<char>,
+    is_escaped: bool,
+}
+
+impl Strings {
+    /// Reads a character. Returns `true` unless a string or a comment is open after it.
+    pub(super) fn is_code(&mut self, next: char) -> bool {
+        match (self.end, next) {
+            _ if self.is_escaped => self.is_escaped = false,
+            (None, '"' | '\'' | '`') => self.end = Some(next),
+            (None, '#') => self.end = Some('\n'),
+            (Some('"' | '\''), '\\') => self.is_escaped = true,
+            (Some('\n'), '\r') => self.end = None,
+            (Some(end), _) if end == next => self.end = None,
+            _ => {}
+        }
+        self.end.is_none()
+    }
+}
+
+/// Replaces each variable by a duration, a number or [`PLACEHOLDER`], as its place demands. `numbers` has the variables whose
+/// values are all numbers.
+pub(super) fn replace(query: &str, numbers: &BTreeSet<String>) -> String {
+    let (mut out, mut rest) = (String::new(), query);
+    let (mut strings, mut in_range) = (Strings::default(), false);
+    while let Some(next) = rest.chars().next() {
+        let Some((name, after)) = variable(rest) else {
+            if strings.is_code(next) && "[]".contains(next) {
+                in_range = next == '[';
+            }
+            out.push(next);
+            rest = &rest[next.len_utf8()..];
+            continue;
+        };
+        let is_duration = in_range || out.trim_end_matches([' ', '-']).ends_with(" offset");
+        let is_joined = out.ends_with(is_word) || after.starts_with(is_word);
+        let is_number = numbers.contains(name) || BUILT_IN.contains(&name);
+        out.push_str(match (strings.end, is_duration, is_joined) {
+            (None, true, false) => "5m",
+            (None, true, true) => "5",
+            (None, false, false) if is_number => "5",
+            _ => PLACEHOLDER,
+        });
+        rest = after;
+    }
+    out
+}
+
+/// Returns the name of the variable at the start of the text, and the text after it.
+fn variable(text: &str) -> Option<(&str, &str)> {
+    let brackets = [("${", "}"), ("[[", "]]"), ("$", "")];
+    let (inner, close) =
+        brackets.into_iter().find_map(|(open, close)| Some((text.strip_prefix(open)?, close)))?;
+    let (name, mut rest) = inner.split_at(inner.find(|c| !is_word(c)).unwrap_or(inner.len()));
+    if !close.is_empty() {
+        rest = rest.trim_start_matches(|c| is_word(c) || ":.-".contains(c)).strip_prefix(close)?;
+    }
+    (!name.is_empty()).then_some((name, rest))
+}
+
+fn is_word(character: char) -> bool {
+    character.is_ascii_alphanumeric() || character == '_'
+}
