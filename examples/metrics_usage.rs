@@ -46,9 +46,14 @@ fn main() -> ExitCode {
 
 fn run(args: &[String]) -> Result<bool, Box<dyn Error>> {
     let [json, guess, raw] = OPTIONS.map(|option| args.iter().any(|word| word == option));
-    let words = args.iter().map(String::as_str).filter(|word| !OPTIONS.contains(word) && !word.contains('='));
+    let words = args
+        .iter()
+        .map(String::as_str)
+        .filter(|word| !OPTIONS.contains(word) && !word.contains('='));
     let (rules, queries) = match &*words.collect::<Vec<_>>() {
-        ["breaks", rules, queries @ ..] if !queries.is_empty() => (Some(RuleFiles::find(&Input::read([rules])?)?), Input::read(queries)?),
+        ["breaks", rules, queries @ ..] if !queries.is_empty() => {
+            (Some(RuleFiles::find(&Input::read([rules])?)?), Input::read(queries)?)
+        }
         ["derive", queries @ ..] if !queries.is_empty() => (None, Input::read(queries)?),
         _ => return Err("write `breaks` or `derive`, and the files; see --help".into()),
     };
@@ -58,17 +63,29 @@ fn run(args: &[String]) -> Result<bool, Box<dyn Error>> {
     let mut scrapes = Vec::new();
     for (key, file) in args.iter().filter_map(|word| word.split_once('=')) {
         let keys: Vec<_> = Component::ALL.into_iter().filter_map(Component::config_key).collect();
-        let component = Component::from_config_key(key).ok_or_else(|| format!("there is no component {key:?}; use one of {}", keys.join(", ")))?;
+        let component = Component::from_config_key(key).ok_or_else(|| {
+            format!("there is no component {key:?}; use one of {}", keys.join(", "))
+        })?;
         scrapes.push(Scrape::read(component, &Payload::open(file)?, compat)?);
     }
 
     if let Some(rules) = rules {
         let breaks = usage.breaks_in(&rules, &scrapes)?;
-        print!("{}", if json { serde_json::to_string_pretty(&breaks)? + "\n" } else { breaks.to_string() });
+        print!(
+            "{}",
+            if json { serde_json::to_string_pretty(&breaks)? + "\n" } else { breaks.to_string() }
+        );
         return Ok(breaks.is_safe());
     }
     let set = usage.smallest_set(&scrapes)?;
-    print!("{}", if json { serde_json::to_string_pretty(&set)? + "\n" } else { set.config_map("hypershift")? });
+    print!(
+        "{}",
+        if json {
+            serde_json::to_string_pretty(&set)? + "\n"
+        } else {
+            set.config_map("hypershift")?
+        }
+    );
     eprint!("{set}");
     Ok(true)
 }

@@ -23,6 +23,7 @@ const SHORT: &[Example] = &[
         &[RULES, "benches/data/kube-apiserver.prom.gz", "target/kube-apiserver-kept.prom"],
     ),
     ("lint_sre_config", &[]),
+    ("metrics_usage", &["derive", "examples/data/usage", "etcd=benches/data/etcd.prom.gz"]),
     ("filtering_proxy", &[RULES, "once"]),
     ("preflight_upgrade", &["report"]),
     ("check_oauth", &[]),
