@@ -39,6 +39,19 @@ pub(super) fn read(document: &Document, queries: &mut Vec<Query>) {
     Dashboard { title, numbers, queries }.visit(document, "", "");
 }
 
+/// A variable of an unknown type counts, too, so that its query is not lost.
+fn is_query_variable(node: &Document) -> bool {
+    match node.text_at("type") {
+        Some("query") => true,
+        Some(
+            "adhoc" | "constant" | "custom" | "datasource" | "groupby" | "interval" | "switch"
+            | "textbox",
+        ) => false,
+        Some(_) => node.get("name").is_some() && node.get("query").is_some(),
+        None => node.kind() == "QueryVariable",
+    }
+}
+
 fn numeric(variable: &Document) -> Option<String> {
     let is_listed = matches!(variable.text_at("type")?, "constant" | "custom");
     let is_numeric =
@@ -71,7 +84,7 @@ impl Dashboard<'_> {
         };
         let query = if let Some(expr) = node.get("expr").filter(|expr| !expr.is_null()) {
             self.query(user(UserKind::Panel, &expr), expr.text())
-        } else if node.text_at("type") == Some("query") || node.kind() == "QueryVariable" {
+        } else if is_query_variable(node) {
             let fields = [
                 "query",
                 "query.query",

@@ -8,6 +8,7 @@ use super::scrape::{Metric, Scrape};
 use super::selector::Selector;
 use crate::label::{Labels, METRIC_NAME};
 use crate::relabel::{Rules, Scratch, Verdict};
+use crate::sets::Component;
 
 /// The effect of a relabel rule on series that a query needs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -80,7 +81,10 @@ impl<'a> Outcome<'a> {
     pub(super) fn would_drop(&self, selector: &Selector, is_unseen: bool) -> Option<usize> {
         let (name, metrics) = (selector.name()?, &self.scrape.metrics);
         let has_same_word = |known: &String| known.split('_').next() == name.split('_').next();
-        let is_own = metrics.contains_key(name) || (is_unseen && metrics.keys().any(has_same_word));
+        // API servers also have names with `etcd_`, for their client.
+        let is_foreign = name.starts_with("etcd_") && self.scrape.component != Component::Etcd;
+        let is_own = metrics.contains_key(name)
+            || (is_unseen && !is_foreign && metrics.keys().any(has_same_word));
         let fixed = selector
             .matchers
             .iter()

@@ -134,6 +134,18 @@ fn a_break_names_the_selector_and_the_rule() {
 }
 
 #[test]
+fn metrics_of_etcd_are_not_expected_from_an_api_server() {
+    let config = SreConfig::parse(
+        "kubeAPIServer: [{action: drop, sourceLabels: [__name__], regex: etcd_.*}]",
+    )
+    .unwrap();
+    let scrapes = [Scrape::parse(Component::KubeApiServer, b"etcd_requests_total 1\n").unwrap()];
+    for (query, is_safe) in [("etcd_server_has_leader", true), ("etcd_requests_total", false)] {
+        assert_eq!(panel(query).breaks(&config, &scrapes).unwrap().is_safe(), is_safe, "{query}");
+    }
+}
+
+#[test]
 fn breaks_follow_recording_rules_even_in_a_circle() {
     let usage = read(&json!({ "groups": [{ "rules": [
         { "record": "a:x", "expr": "go_threads or b:x", "labels": { "of": "go" } },
@@ -192,6 +204,7 @@ fn queries_are_found_in_all_wrappers() {
         json!({ "kind": "GrafanaDashboard", "spec": { "json": dashboard.to_string() } }),
         json!({ "kind": "List", "items": [config_map(&dashboard)] }),
         json!({ "kind": "PrometheusRule", "spec": rules }),
+        json!({ "templating": [{ "name": "v", "type": "Query", "query": "e_h_count or go_threads" }] }),
         config_map(&rules),
     ] {
         assert_eq!(kept(&derive(&read(&document), &scrapes(PAYLOAD)), PAYLOAD), "36", "{document}");
