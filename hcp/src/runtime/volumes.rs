@@ -9,6 +9,8 @@ use super::Runtime;
 
 /// The longest time for which a new volume is not protected.
 const INTERVAL: Duration = Duration::from_secs(60);
+/// The pause after another replica has changed a volume first.
+const CONFLICT_PAUSE: Duration = Duration::from_secs(5);
 
 impl Runtime {
     /// Keeps the old volume of a replaced member of etcd, even if HyperShift replaces it. The volumes are deleted with their
@@ -25,7 +27,15 @@ impl Runtime {
 
 async fn keep(keeper: VolumeKeeper) -> Result<(), KubeError> {
     loop {
-        keeper.reconcile().await?;
-        sleep(INTERVAL).await;
+        let pause = match keeper.reconcile().await {
+            Err(error) if is_conflict(&error) => CONFLICT_PAUSE,
+            done => done.map(|()| INTERVAL)?,
+        };
+        sleep(pause).await;
     }
+}
+
+fn is_conflict(error: &KubeError) -> bool {
+    let KubeError::Api { source, .. } = error else { return false };
+    matches!(&**source, kube::Error::Api(status) if status.code == 409)
 }

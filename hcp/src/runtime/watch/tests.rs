@@ -16,9 +16,9 @@ async fn a_silent_watch_is_stale_until_it_has_listed_again_and_a_quiet_one_is_no
     let fleet = Fleet::from_yaml(include_str!("../../../../examples/data/preflight.yaml")).unwrap();
     let mut prod = json!(fleet.clusters().next().unwrap().hosted_cluster.unwrap());
     let version = Arc::new(AtomicUsize::new(1));
-    let served = Arc::clone(&version);
+    let listed = Arc::clone(&version);
     let server = service_fn(move |request: Request<Body>| {
-        prod["metadata"]["resourceVersion"] = served.load(Ordering::SeqCst).to_string().into();
+        prod["metadata"]["resourceVersion"] = listed.load(Ordering::SeqCst).to_string().into();
         let list = json!({ "metadata": { "resourceVersion": "9" }, "items": [prod] });
         async move {
             if request.uri().to_string().contains("watch=true") {

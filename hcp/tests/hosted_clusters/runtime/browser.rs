@@ -45,6 +45,8 @@ fn upgrading(minutes: i64) -> impl Fn(&mut Value) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_person_finds_the_failed_member_and_the_next_command() {
     let Some(env) = crate::in_full_run(sample::management()).await else { return };
+    // Its start needs all cores, and would let probes time out.
+    let browser = Browser::start().await;
     let prod = sample::cluster(&env, "prod", 3, upgrading(5)).await;
     let mut others = vec![sample::cluster(&env, "shop", 3, upgrading(26 * 60)).await];
     for (name, members) in [("billing", 3), ("dev", 1), ("test", 1)] {
@@ -56,7 +58,7 @@ async fn a_person_finds_the_failed_member_and_the_next_command() {
         deployed(&env, &["backups"]).await,
         &Config::from_yaml(&config.to_string()).unwrap(),
     );
-    let (served, browser) = (Served::start(runtime.unwrap()).await, Browser::start().await);
+    let served = Served::start(runtime.unwrap()).await;
     browser.post("/url", json!({ "url": format!("http://127.0.0.1:{}/", served.port) })).await;
     browser
         .shows(".tile", &["5 all clusters", "0 critical", "1 warning", "0 unknown", "4 ok"])
