@@ -1,8 +1,9 @@
-// The server of a kubelet, as far as tests need it: port-forward and logs.
+// The server of a kubelet, as far as tests need it: port-forward, exec and logs.
 //
 // Kubernetes' own streaming code speaks the protocol. The pods are files in a directory:
 //
 //	NAMESPACE/POD/address                 the loopback address on which the pod's processes listen
+//	NAMESPACE/POD/CONTAINER.pid           the process of the last run
 //	NAMESPACE/POD/CONTAINER.log           the output of the last run
 //	NAMESPACE/POD/CONTAINER.previous.log  the output of the last run that has ended
 package main
@@ -41,6 +42,7 @@ func main() {
 	flag.Parse()
 
 	http.HandleFunc("/portForward/{namespace}/{pod}", pods(*dir).servePortForward)
+	http.HandleFunc("/exec/{namespace}/{pod}/{container}", pods(*dir).serveExec)
 	http.HandleFunc("/containerLogs/{namespace}/{pod}/{container}", pods(*dir).serveLogs)
 	log.Fatal(http.ListenAndServeTLS(fmt.Sprintf("127.0.0.1:%d", *port), *cert, *key, nil))
 }
