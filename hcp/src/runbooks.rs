@@ -14,6 +14,7 @@
 //! ```
 //!
 //! [`MoveCluster`] gives a hosted cluster its control plane on another management cluster, in the same way.
+//! [`RecoverCluster`] does so from a backup alone, and [`Salvage`] makes a backup of the last member of an etcd.
 //!
 //! A runbook is a table of steps. Each step compares the cluster with its goal and changes it, until
 //! the goal is reached, so a process can repeat a step at any time. The Lease `hcp-runbook` of the
@@ -22,7 +23,7 @@
 //!
 //! Before it stops an API, a runbook checks its permissions, the size of the volumes, and its way to
 //! the members. It also starts the pod `hcp-trial` with the image of etcd, where the data will
-//! arrive. This pod must read the backup from the store, and answer your program.
+//! arrive. This pod must get data on the [way of the backup](Delivery), and answer your program.
 //!
 //! `try_plan`, `try_run` and `try_undo` return each refusal as a [`Reason`] with an id, and
 //! [`Progress::reason`] does the same for waits. Each step has a `tracing` span, and each change an event.
@@ -30,8 +31,10 @@
 //! `docs/MOVE.md` says what people must not do during a run, and how to rescue a run by hand.
 
 mod adapter;
+mod archive;
 mod bundle;
 mod decision;
+mod delivery;
 mod effect;
 mod engine;
 mod error;
@@ -43,15 +46,24 @@ mod model;
 mod move_cluster;
 mod permissions;
 mod reason;
+mod recover;
 mod restore;
 mod rules;
+mod salvage;
 mod steps;
 mod timing;
 mod view;
+mod whole_backup;
 
 pub use bundle::Bundle;
+pub use delivery::Delivery;
 pub use error::{RunbookError, Stopped};
 pub use move_cluster::{MoveCluster, MovePlan};
 pub use reason::Reason;
+pub use recover::report::{Nodes, Recovered, SilentMachine};
+pub use recover::{RecoverCluster, SourceIsOff};
 pub use restore::RestoreInPlace;
+pub use salvage::Salvage;
 pub use steps::{PlannedStep, Progress, Steps};
+pub use view::survivors::{MemberData, Survivor, Survivors};
+pub use whole_backup::{back_up_cluster, cluster_objects};

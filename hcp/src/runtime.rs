@@ -168,6 +168,16 @@ impl Runtime {
         self
     }
 
+    /// Does the same as [`with_backups`](Self::with_backups), and saves the objects and keys of each cluster with its etcd, as
+    /// [`back_up_cluster`](crate::runbooks::back_up_cluster) does. The store must have `age` recipients.
+    #[cfg(feature = "runbooks")]
+    #[must_use]
+    pub fn with_whole_backups(mut self, store: BackupStore, schedule: Schedule) -> Self {
+        self.store = Some(store);
+        self.config.backups = vec![BackupRule { schedule, whole: true, ..BackupRule::default() }];
+        self
+    }
+
     /// Rolls out the node pools of each cluster, as [`Controller`](hcp_nodepool::kube::Controller) does.
     #[must_use]
     pub const fn with_node_pools(mut self) -> Self {

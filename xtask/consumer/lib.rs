@@ -9,7 +9,7 @@ use hcp::core::pause::{
 };
 use hcp::core::upgrade::{Fleet, Release, UpgradePolicy};
 use hcp::dump::Dump;
-use hcp::etcd::backup::{BackupStore, S3Config, Schedule};
+use hcp::etcd::backup::{BackupStore, Identities, Recipients, S3Config, Schedule};
 use hcp::etcd::kube::HostedEtcd;
 use hcp::etcd::recovery::Depth;
 use hcp::etcd::{DiagnosisPolicy, EtcdMetrics, History, Monitor, diagnose};
@@ -21,13 +21,40 @@ use hcp::metrics::relabel::{Rule, Rules};
 use hcp::nodepool::kube::{ClusterApi, Controller};
 use hcp::nodepool::{Manifests, preview};
 use hcp::objects::{Keys, Objects, Selector};
-use hcp::runbooks::{MoveCluster, MovePlan, RestoreInPlace};
+use hcp::runbooks::{
+    MoveCluster, MovePlan, RecoverCluster, RestoreInPlace, Salvage, SourceIsOff, back_up_cluster,
+};
 use hcp::runtime::Runtime;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 pub type Result<T = (), E = Box<dyn Error>> = std::result::Result<T, E>;
+
+pub async fn back_up_whole(client: Client) -> Result {
+    let store = BackupStore::directory("/backups")?.with_recipients(Recipients::read("key.pub")?);
+    println!("{}", back_up_cluster(&client, "clusters/prod", &store).await?);
+    Ok(())
+}
+
+pub async fn recover(destination: Client) -> Result {
+    let store = BackupStore::directory("/backups")?.with_identities(Identities::read("key.txt")?);
+    let recovery =
+        RecoverCluster::plan(&destination, "clusters/prod", &store, None, SourceIsOff).await?;
+    println!("{recovery}"); // every step, and the fate of the nodes
+    let result = recovery.run(|progress| println!("{progress}")).await?; // killed? run the program again
+    println!("{result}"); // the nodes that need you
+    Ok(())
+}
+
+pub async fn salvage(client: Client, store: BackupStore) -> Result {
+    let salvage = Salvage::plan(&client, "clusters/prod", &store).await?;
+    println!("{salvage}"); // the revision of each member and of the newest backup, and what each loses
+    let backup = salvage.save("etcd-0").await?;
+    let restore = RestoreInPlace::plan(&client, "clusters/prod", &store, Some(&backup)).await?;
+    restore.run(|progress| println!("{progress}")).await?;
+    Ok(())
+}
 
 pub async fn repair(
     client: Client,

@@ -99,12 +99,18 @@ impl Container {
         if fail {
             command.env("ETCD_CERT_FILE", "/etc/etcd/tls/server/missing.crt");
         }
-        self.process = Some(ServerProcess::start("etcd", command, &dir)?);
+        let process = self.process.insert(ServerProcess::start("etcd", command, &dir)?).id();
         self.started = Some((now(), Instant::now()));
         self.starts += 1;
         let Surroundings { node, pod, address, .. } = around;
-        self.logs =
-            Some(Logs::publish(&node.dir, pod, *address, &spec.name, &dir.join("etcd.log"))?);
+        self.logs = Some(Logs::publish(
+            &node.dir,
+            pod,
+            *address,
+            &spec.name,
+            process,
+            &dir.join("etcd.log"),
+        )?);
         Ok(())
     }
 

@@ -1,4 +1,4 @@
-//! [`KubeletServer`]: the end of a kubelet that the API server calls for port-forward and logs.
+//! [`KubeletServer`]: the end of a kubelet that the API server calls for port-forward, exec and logs.
 
 use std::fs;
 use std::net::Ipv4Addr;
@@ -70,12 +70,13 @@ impl KubeletServer {
 }
 
 impl Logs {
-    /// Tells the server the address of a pod, and the file to which one of its containers writes.
+    /// Tells the server the address of a pod, and the process and the log of one of its containers.
     pub(super) fn publish(
         dir: &Path,
         pod: &Pod,
         address: Ipv4Addr,
         container: &str,
+        process: u32,
         log: &Path,
     ) -> Result<Self, TestkitError> {
         let dir =
@@ -85,6 +86,7 @@ impl Logs {
         fs::create_dir_all(&dir)
             .and_then(|()| fs::write(&new, address.to_string()))
             .and_then(|()| fs::rename(&new, dir.join("address")))
+            .and_then(|()| fs::write(dir.join(format!("{container}.pid")), process.to_string()))
             .and_then(|()| std::os::unix::fs::symlink(log, &new))
             .and_then(|()| fs::rename(&new, dir.join(format!("{container}.log"))))
             .map_err(TestkitError::io("write to", &dir))?;

@@ -58,7 +58,7 @@ impl Program {
     pub(super) fn of(pod: &Pod) -> Option<(Self, &'static str)> {
         let labels = pod.metadata.labels.as_ref()?;
         Some(match labels.get("app").or_else(|| labels.get("job-name"))?.as_str() {
-            "etcd" | "hcp-trial" => (Self::Etcd, "etcd"),
+            "etcd" | "hcp-trial" | "hcp-reader" => (Self::Etcd, "etcd"),
             "etcd-recovery" => (Self::EtcdRecovery, "etcd-recovery"),
             "operator" => (Self::HyperShiftOperator, "operator"),
             "control-plane-operator" => (Self::ControlPlaneOperator, "control-plane-operator"),

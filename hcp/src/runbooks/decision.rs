@@ -20,7 +20,7 @@ use super::view::machines::CapiObject;
 use super::view::object::{Collection, Meta, Namespace, ObjectId};
 use super::view::roots::{Cluster, Reconciliation, Root, Roots};
 use super::view::settings::Setting;
-use super::view::workloads::{Claim, RecoveryJob, Workloads};
+use super::view::workloads::{Claim, Disk, RecoveryJob, Workloads};
 
 /// `Ok` means done. Otherwise, [`Next`] says what must happen first.
 pub(crate) type Decision<T = ()> = Result<T, Next>;
@@ -72,7 +72,11 @@ pub(crate) enum Probe {
     /// Admission accepts copies of these objects of the other side, with all their fields.
     AdmitsCopies(Vec<ObjectId>),
     AdmitsScript(Arc<Backup>),
-    StoreHasUrl(Arc<Backup>),
+    /// The members download the backup themselves. Otherwise, this process sends it.
+    UsesUrl(Arc<Backup>),
+    /// Refuses if the client must not use `pods/exec`.
+    MayExec,
+    /// This process can read the whole backup, and has its private key if it needs one.
     BackupIsIntact(Arc<Backup>),
 }
 
@@ -145,6 +149,8 @@ parts! {
     Routes routes: Vec<Meta>,
     Workloads workloads: Workloads,
     Claims claims: Vec<Claim>,
+    /// The volumes that could be measured.
+    Disks disks: Vec<Disk>,
     RecoveryJob recovery_job: RecoveryJob,
     Repairs repairs: Repairs,
     Etcd etcd: Etcd,
@@ -154,7 +160,9 @@ parts! {
     LastWrite last_write: Option<u64>,
     /// The nodes that have lately renewed their Leases in the etcd of this side.
     LiveNodes live_nodes: BTreeSet<String>,
-    /// `true` if this process has written the URL. An earlier one may have had wrong settings.
+    /// The time at which this process has first read `live_nodes`.
+    ListeningSince listening_since: Option<Timestamp>,
+    /// `true` if this process has lately written the URL. An earlier one may have had wrong settings.
     UrlIsFresh url_is_fresh: bool,
     /// `true` if the caller has named a place for bundles.
     WantsBundle wants_bundle: bool,

@@ -35,7 +35,10 @@ pub(crate) enum Effect {
     BackUp,
     WriteBundle(Arc<Backup>, Vec<ObjectId>),
     RunTrial(Arc<Backup>),
+    /// Tells the script its URL, or that it must wait for [`Self::SendBackup`].
     WriteUrl(Arc<Backup>),
+    /// Sends these pods the part of the backup that they lack.
+    SendBackup(Arc<Backup>, Vec<String>),
     DeleteUrl,
     AddScript(ScriptArguments),
     RemoveScript,
@@ -158,6 +161,7 @@ impl Effect {
                 | Self::WriteBundle(..)
                 | Self::RunTrial(_)
                 | Self::WriteUrl(_)
+                | Self::SendBackup(..)
                 | Self::DeleteUrl
                 | Self::RemoveSide(_)
                 | Self::DeleteLease(_)
@@ -194,6 +198,7 @@ impl fmt::Display for Effect {
             Self::WriteBundle(backup, _) => write!(f, "write the bundle for {}", backup.file),
             Self::RunTrial(backup) => write!(f, "run the trial pod with {}", backup.file),
             Self::WriteUrl(backup) => write!(f, "write the Secret with the URL of {}", backup.file),
+            Self::SendBackup(backup, pods) => write!(f, "send {} to {}", backup.file, joined(pods)),
             Self::DeleteUrl => f.write_str("delete the Secret with the URL"),
             Self::AddScript(_) => f.write_str("add the restore script to etcd"),
             Self::RemoveScript => f.write_str("remove the restore script from etcd"),

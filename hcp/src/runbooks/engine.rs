@@ -30,11 +30,11 @@ const MAX_ROUNDS: usize = 50;
 pub(crate) type Listener<'a> = &'a mut (dyn FnMut(&Progress<'_>) + Send);
 
 /// Does the work of one process in the span of its run, and describes a fault for the caller.
-pub(crate) async fn report<S: RunState>(
+pub(crate) async fn report<S: RunState, T>(
     location: &Location,
     state: &S,
-    work: BoxFuture<'_, Result<(), Fault>>,
-) -> Result<(), Stopped> {
+    work: BoxFuture<'_, Result<T, Fault>>,
+) -> Result<T, Stopped> {
     let span = info_span!("runbook", runbook = S::RUNBOOK, hosted_cluster = %location.target, run = state.run());
     let result = work.instrument(span.clone()).await.map_err(|fault| fault.describe(location));
     result.inspect_err(|stopped| {

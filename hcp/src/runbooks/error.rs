@@ -139,7 +139,7 @@ impl Fault {
                 RunbookError::Refused(_)
                 | RunbookError::Taken { .. }
                 | RunbookError::Stuck { .. }
-                | RunbookError::Backup(BackupError::Config(_)) => true,
+                | RunbookError::Backup(BackupError::Config(_) | BackupError::Key { .. }) => true,
                 RunbookError::Pause(error) => !error.is_retryable(),
                 RunbookError::Api { .. } | RunbookError::Backup(_) | RunbookError::Etcd(_) => false,
             },

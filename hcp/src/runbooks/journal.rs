@@ -5,6 +5,7 @@ mod released;
 #[cfg(test)]
 mod tests;
 pub(crate) mod v8;
+mod v9;
 
 use std::future::poll_fn;
 use std::hash::{BuildHasher as _, RandomState};

@@ -7,6 +7,7 @@ mod controllers;
 mod effects;
 mod move_refusals;
 pub(super) mod process;
+mod recovery;
 mod restore_refusals;
 pub(super) mod samples;
 mod scenarios;

@@ -2,7 +2,6 @@
 //!
 //! This file connects the pure decisions in its submodules to the engine. Begin with `table.rs`.
 
-mod configuration;
 pub(super) mod decide;
 pub(super) mod forward;
 mod guards;
@@ -30,6 +29,7 @@ use self::table::Step;
 use super::adapter::connection::Connections;
 use super::bundle::Bundle;
 use super::decision::Decision;
+use super::delivery::Delivery;
 use super::effect::joined;
 use super::engine::{self, Listener};
 use super::error::{Fault, RunbookError, Stopped};
@@ -118,7 +118,14 @@ impl MoveCluster {
         })))
     }
 
-    /// Sets the certificate authority of the store, in PEM, if the image of etcd does not trust it.
+    /// Chooses the way of the backup to the members. The default is [`Delivery::Auto`].
+    #[must_use]
+    pub const fn with_delivery(mut self, delivery: Delivery) -> Self {
+        self.connections.delivery = delivery;
+        self
+    }
+
+    /// Sets the certificate authority of the store, in PEM, if the members download the backup and do not trust it.
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
         self.connections.ca = Some(pem.into());

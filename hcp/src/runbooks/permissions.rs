@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::location::Location;
 use super::view::object::Collection;
 
-/// The verbs and the resources that both runbooks need in a control-plane namespace.
+/// The verbs and the resources that all runbooks need in a control-plane namespace.
 const REFILL: [(&str, &str); 7] = [
     ("get list create patch delete", "pods"),
     ("get create patch delete", "secrets"),
@@ -49,6 +49,13 @@ impl Permissions {
         for (verbs, resource) in REFILL {
             needed.add(verbs, resource, &location.namespace);
         }
+        needed
+    }
+
+    /// Returns what it takes to run a command in a pod. A WebSocket needs `get`, and newer servers also ask for `create`.
+    pub(crate) fn to_exec(location: &Location) -> Self {
+        let mut needed = Self(BTreeSet::new());
+        needed.add("get create", "pods/exec", &location.namespace);
         needed
     }
 

@@ -24,6 +24,7 @@ use self::state::{Phase, RestoreState};
 use self::table::Step;
 use super::adapter::connection::Connections;
 use super::decision::{Decision, Site};
+use super::delivery::Delivery;
 use super::engine::{self, Listener};
 use super::error::{Fault, RunbookError, Stopped};
 use super::journal::{Journal, new_run, unfinished};
@@ -31,6 +32,7 @@ use super::location::{Location, Side};
 use super::reason::{Refusal, Remedy};
 use super::rules::space::needed_space;
 use super::steps::{Progress, RunState as _, Steps};
+use super::view::survivors::{MemberData, Survivors};
 
 /// Replaces the data of a hosted cluster's etcd by those of a backup, in all members at once.
 ///
@@ -42,7 +44,7 @@ use super::steps::{Progress, RunState as _, Steps};
 /// with `autoRepair`, its machine is replaced instead. So may be that of a node that was not ready in the backup. Switch `autoRepair` off
 /// first if nodes have data of their own.
 ///
-/// The backup must be in S3, because the members download it themselves. Each pod of etcd
+/// The backup may be in any store: see [`Delivery`]. Each pod of etcd
 /// must be able to start: look at their nodes and volumes before you begin. The API servers start with their newest template,
 /// so first take back a change whose rollout fails. Choose a backup from the present release: the restore does not compare versions.
 /// Nor does it compare the size with the quota of etcd, so the backup of a full etcd gives a full one.
@@ -56,6 +58,8 @@ pub struct RestoreInPlace {
     /// The generation of etcd's StatefulSet at the time of the plan.
     etcd_generation: Option<i64>,
     hindrances: Vec<Hindrance>,
+    /// The data of the members, if they are not all healthy.
+    survivors: Option<Box<Survivors>>,
 }
 
 impl RestoreInPlace {
@@ -131,9 +135,9 @@ impl RestoreInPlace {
         // The generation is read before the journal, so that a restore that ends meanwhile changes it.
         let surroundings = engine::attempt(&connections, &run, |views, now| {
             let site = views.site(Side::Only, now);
-            Ok((hindrance::all(site)?, etcd_generation(site)?))
+            Ok((hindrance::all(site)?, etcd_generation(site)?, plan::survivors(site)?))
         });
-        let (hindrances, etcd_generation) = surroundings.await.map_err(describe)?;
+        let (hindrances, etcd_generation, survivors) = surroundings.await.map_err(describe)?;
         let found: Option<RestoreState> =
             unfinished(connections.home(), &location.namespace).await.map_err(describe)?;
         let is_continued = found.is_some();
@@ -149,10 +153,26 @@ impl RestoreInPlace {
             (Err(obstacle), _) => return Err(obstacle),
         };
         connections.location.target.uid = Some(state.uid.clone());
-        Ok(Self { connections, state, is_continued, obstacle, etcd_generation, hindrances })
+        let survivors = survivors.filter(|_| !state.has_begun()).map(Box::new);
+        Ok(Self {
+            connections,
+            state,
+            is_continued,
+            obstacle,
+            etcd_generation,
+            hindrances,
+            survivors,
+        })
     }
 
-    /// Sets the certificate authority of the store, in PEM, if the image of etcd does not trust it.
+    /// Chooses the way of the backup to the members. The default is [`Delivery::Auto`].
+    #[must_use]
+    pub const fn with_delivery(mut self, delivery: Delivery) -> Self {
+        self.connections.delivery = delivery;
+        self
+    }
+
+    /// Sets the certificate authority of the store, in PEM, if the members download the backup and do not trust it.
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
         self.connections.ca = Some(pem.into());
@@ -411,11 +431,29 @@ impl fmt::Display for RestoreInPlace {
         if let Some(obstacle) = &self.obstacle {
             return write!(f, "This plan can only be undone: {obstacle}");
         }
-        writeln!(
-            f,
-            "All writes since {:.0} are lost. If etcd serves, take a backup first, and name this one.",
-            backup.time
-        )?;
+        if let Some(survivors) = &self.survivors {
+            writeln!(f, "etcd is not healthy. These data are left:\n{survivors}")?;
+            let may_be_newer = |data: &MemberData| {
+                data.revision().is_none_or(|revision| revision > backup.revision)
+            };
+            if backup.imported.is_none()
+                && survivors.members.iter().any(|member| may_be_newer(&member.data))
+            {
+                writeln!(
+                    f,
+                    "To lose less, make a backup of the newest member with `Salvage`, and restore that."
+                )?;
+            }
+        }
+        if backup.imported.is_some() {
+            writeln!(f, "All writes after revision {} are lost.", backup.revision)?;
+        } else {
+            writeln!(
+                f,
+                "All writes since {:.0} are lost. If etcd serves, take a backup first, and name this one.",
+                backup.time
+            )?;
+        }
         let space = needed_space(backup).div_ceil(1_000_000);
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;
         f.write_str("The API is down from step 3 to step 9. ")?;

@@ -1,7 +1,13 @@
 //! The pure decisions that all runbooks share.
 
+pub(crate) mod configuration;
+pub(crate) mod contents;
+pub(crate) mod destination;
 pub(crate) mod fitness;
+pub(crate) mod machines;
 pub(crate) mod refill;
 pub(crate) mod repairs;
+pub(crate) mod sides;
 pub(crate) mod space;
+pub(crate) mod survivors;
 pub(crate) mod workloads;

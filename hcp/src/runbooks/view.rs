@@ -6,4 +6,5 @@ pub(crate) mod machines;
 pub(crate) mod object;
 pub(crate) mod roots;
 pub(crate) mod settings;
+pub(crate) mod survivors;
 pub(crate) mod workloads;

@@ -143,6 +143,21 @@ impl Config {
         if !self.backups.is_empty() && self.store.is_none() {
             return refuse("store", "backups need a store; set store.url");
         }
+        if self.backups.iter().any(|rule| rule.whole) {
+            if !cfg!(feature = "runbooks") {
+                return refuse("backups.whole", "build this program with the feature runbooks");
+            }
+            if self
+                .store
+                .iter()
+                .all(|store| store.recipients.is_empty() && store.recipients_file.is_none())
+            {
+                return refuse(
+                    "store.recipients",
+                    "whole backups have Secrets; name a public age key",
+                );
+            }
+        }
         if self.etcd.parallel_replacements == 0 {
             return refuse(
                 "etcd.parallel_replacements",

@@ -170,10 +170,19 @@ impl EtcdTask {
     }
 
     fn scheduler(&self, store: &BackupStore, client: Client, rule: &BackupRule) -> Backups {
-        Backups::new(store.clone(), self.cluster.id.clone(), client)
+        let backups = Backups::new(store.clone(), self.cluster.id.clone(), client)
             .with_schedule(rule.schedule)
             .with_retention(rule.retention.clone())
-            .with_metrics(&self.context.metrics)
+            .with_metrics(&self.context.metrics);
+        #[cfg(feature = "runbooks")]
+        if rule.whole {
+            let parts = (self.context.client.clone(), self.cluster.id.clone(), store.clone());
+            return backups.with_attachment(move || {
+                let (client, cluster, store) = parts.clone();
+                async move { Ok(crate::runbooks::cluster_objects(&client, &cluster, &store).await?) }
+            });
+        }
+        backups
     }
 
     /// Records each backup that is taken from now on.

@@ -1,11 +1,14 @@
 //! Works on hosted clusters of a real kube-apiserver, with real etcd.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[path = "../age_keys/mod.rs"]
+mod age_keys;
 mod move_cluster;
 #[path = "../../../hcp-core/tests/played_operator/mod.rs"]
 mod played_operator;
 #[path = "../recorded/mod.rs"]
 mod recorded;
+mod recover_cluster;
 mod restore_in_place;
 mod runtime;
 mod two_sides;

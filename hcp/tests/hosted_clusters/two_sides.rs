@@ -46,7 +46,7 @@ const OTHERS: [(&str, &str, Option<&str>); 2] = [
 /// The computers that run, and everything that was done to them.
 #[derive(Default)]
 pub(crate) struct Cloud {
-    running: BTreeSet<String>,
+    pub(crate) running: BTreeSet<String>,
     pub(crate) log: Vec<String>,
 }
 

@@ -3,14 +3,17 @@
 //! A client writes through the hosted API all the time, and no address of a pod can be reached.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[path = "../age_keys/mod.rs"]
+mod age_keys;
 mod bed;
+mod disasters;
 mod etcd;
 mod moves;
 mod pools;
 mod writer;
 
 use futures_util::FutureExt as _;
-use hcp_testkit::hypershift::ManagementCluster;
+use hcp_testkit::hypershift::{Cloud, ManagementCluster, isolate};
 
 use bed::Bed;
 
@@ -39,4 +42,24 @@ async fn a_pool_rolls_and_the_cluster_moves() {
         ("the cluster moves", moves::finish(&bed, &destination).boxed_local()),
     ])
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn a_cluster_survives_its_members_and_its_management_cluster() {
+    let Some(isolated) = isolate().unwrap() else { return };
+    let cloud = Cloud::start(isolated).await.unwrap();
+    // The first cluster has the webhook for both, so it must be the one that survives.
+    let destination = ManagementCluster::start(&cloud).boxed_local().await.unwrap();
+    let source = ManagementCluster::start(&cloud).boxed_local().await.unwrap();
+    source.create_cluster().boxed_local().await.unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let store = age_keys::reading(directory.path());
+    disasters::restore_from_survivor(&source, &store).boxed_local().await;
+    let secrets = disasters::back_up(&source, &destination, &age_keys::writing(directory.path()))
+        .boxed_local()
+        .await;
+    drop(source);
+    disasters::recover(&destination, &cloud, &store, &secrets).boxed_local().await;
+    disasters::recover_deleted(&destination, &cloud, &store, &secrets).boxed_local().await;
 }

@@ -5,7 +5,7 @@ use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::connection::{Connection, boxed};
-use super::{copy, etcd, pausing, remove, saved_roots, script, trial};
+use super::{copy, etcd, pausing, remove, saved_roots, script, send, trial};
 use crate::runbooks::effect::{Effect, Outcome, Scale};
 use crate::runbooks::error::Fault;
 use crate::runbooks::view::machines::PAUSED;
@@ -21,6 +21,7 @@ pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome
         Effect::Unpause => return boxed(|| pausing::unpause(at)).await,
         Effect::ResumeRecoveryJob => return boxed(|| resume_recovery_job(at)).await,
         Effect::BackUp => return boxed(|| etcd::back_up(at)).await,
+        Effect::SendBackup(backup, pods) => return boxed(|| send::to_pods(at, backup, pods)).await,
         Effect::RunTrial(_) if at.all.skips_trial => return Ok(Outcome::Unchanged),
         Effect::RunTrial(backup) => boxed(|| trial::run(at, backup)),
         Effect::SetPausedUntil(root, until) => {

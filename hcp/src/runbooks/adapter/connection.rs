@@ -1,7 +1,6 @@
 //! The clients of a run.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use futures_util::future::BoxFuture;
 use hcp_core::with_time_limit;
@@ -13,9 +12,12 @@ use kube::api::DynamicObject;
 use kube::discovery::{ApiGroup, Discovery, Scope, verbs};
 use kube::{Api, Client, Resource};
 use tokio::sync::{Mutex, OnceCell};
+use tokio::time::Instant;
 
 use super::objects::Objects;
+use crate::runbooks::archive::Archive;
 use crate::runbooks::bundle::Bundle;
+use crate::runbooks::delivery::Delivery;
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::{Location, Side};
 use crate::runbooks::reason::Refusal;
@@ -38,6 +40,7 @@ pub(crate) struct Connections {
     /// The certificate authority of the store, in PEM.
     pub(crate) ca: Option<String>,
     pub(crate) access: Access,
+    pub(crate) delivery: Delivery,
     pub(crate) skips_trial: bool,
     pub(crate) bundle: Option<Bundle>,
     sides: Vec<(Client, Memory)>,
@@ -49,7 +52,7 @@ pub(super) struct Memory {
     machine_kinds: OnceCell<Vec<Arc<Collection>>>,
     etcd: Mutex<Option<hcp_etcd::Client>>,
     pub(super) heartbeats: Mutex<Heartbeats>,
-    pub(super) has_written_url: AtomicBool,
+    pub(super) url_written: Mutex<Option<Instant>>,
 }
 
 /// One side of one run.
@@ -75,13 +78,32 @@ impl Connections {
             store: store.clone(),
             ca: None,
             access: Access::default(),
+            delivery: Delivery::Auto,
             skips_trial: false,
             bundle: None,
             sides: sides.collect(),
         }
     }
 
-    /// Returns the client of the side that has the journal.
+    /// Takes the objects in a backup for the source.
+    pub(crate) fn with_archive(
+        archive: Archive,
+        destination: &Client,
+        location: Location,
+        store: &BackupStore,
+    ) -> Self {
+        let mut kinds = archive.collections();
+        kinds.retain(|kind| MACHINE_GROUPS.contains(&kind.resource.group.as_str()));
+        let mut connections = Self::new(&[&archive.into_client(), destination], location, store);
+        connections.sides[Side::Source.index()].1.machine_kinds = kinds.into();
+        connections
+    }
+
+    pub(crate) fn client(&self, side: Side) -> &Client {
+        &self.sides[side.index()].0
+    }
+
+    /// Returns the client of the side that has the journal of a move or a restore.
     pub(crate) fn home(&self) -> &Client {
         &self.sides[0].0
     }
@@ -151,7 +173,7 @@ impl<'a> Connection<'a> {
         Ok(etcd.map_err(Fault::etcd)?.with_access(self.all.access))
     }
 
-    pub(super) async fn etcd(self) -> Result<hcp_etcd::Client, Fault> {
+    pub(crate) async fn etcd(self) -> Result<hcp_etcd::Client, Fault> {
         let mut cached = self.memory.etcd.lock().await;
         if let Some(client) = &*cached {
             return Ok(client.clone());

@@ -150,7 +150,7 @@ async fn original_root(
 }
 
 /// Reads the objects that still exist, in the same order, with one request for each kind.
-async fn fetch<'a>(
+pub(super) async fn fetch<'a>(
     at: Connection<'_>,
     ids: &'a [ObjectId],
 ) -> Result<Vec<(&'a ObjectId, DynamicObject)>, Fault> {

@@ -1,7 +1,6 @@
 //! Reads one part of a side into the views. Changes nothing.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
 
 use futures_util::future::{try_join, try_join_all};
 use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
@@ -14,11 +13,12 @@ use kube::api::{Api, ApiResource, ListParams};
 
 use super::connection::{Connection, boxed};
 use super::objects::Objects;
-use super::{copy, etcd, pausing, permissions, saved_roots, script};
+use super::{copy, disks, etcd, pausing, permissions, saved_roots, script};
 use crate::runbooks::decision::{Part, Probe, Seen, Views};
 use crate::runbooks::error::Fault;
 use crate::runbooks::failures::Failures;
 use crate::runbooks::location::JOURNAL_LEASE;
+use crate::runbooks::permissions::Permissions;
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::{
     HYPERSHIFT, Namespace, Object, REMOVED, RUN, is_true, items, text,
@@ -78,6 +78,10 @@ pub(crate) async fn read(
         Part::Routes => view.routes = seen!(at.in_plane("route.openshift.io/v1", "Route").views()),
         Part::Workloads => view.workloads = seen!(workloads(at)),
         Part::Claims => view.claims = seen!(claims(at)),
+        Part::Disks => view.disks = seen!(disks::measure(at)),
+        Part::ListeningSince => {
+            view.listening_since = Seen::Known(at.memory.heartbeats.lock().await.first_look);
+        }
         Part::RecoveryJob => view.recovery_job = seen!(recovery_job(at)),
         Part::Repairs => view.repairs = seen!(etcd::repairs(at)),
         Part::Etcd => view.etcd = seen!(etcd::view(at, Depth::Status)),
@@ -85,7 +89,7 @@ pub(crate) async fn read(
         Part::LastWrite => view.last_write = seen!(etcd::last_write(at)),
         Part::LiveNodes => view.live_nodes = seen!(etcd::live_nodes(at)),
         Part::UrlIsFresh => {
-            view.url_is_fresh = Seen::Known(at.memory.has_written_url.load(Ordering::Relaxed));
+            view.url_is_fresh = Seen::Known(script::url_is_fresh(at).await);
         }
         Part::WantsBundle => view.wants_bundle = Seen::Known(at.all.bundle.is_some()),
         Part::Backups => view.backups = seen!(at.all.store.list(cluster)),
@@ -121,11 +125,14 @@ async fn probe(at: Connection<'_>, probe: &Probe) -> Result<bool, Fault> {
         }
         Probe::AdmitsCopies(originals) => copy::try_copies(at, originals).await?,
         Probe::AdmitsScript(backup) => script::try_add(at, backup).await?,
-        Probe::StoreHasUrl(backup) => {
-            drop(at.all.store.presigned_url(backup, script::URL_LIFETIME).await?);
+        Probe::UsesUrl(backup) => {
+            return Ok(script::url(at, backup, script::URL_LIFETIME).await?.is_some());
+        }
+        Probe::MayExec => {
+            permissions::require_all(at, Permissions::to_exec(&at.all.location)).await?;
         }
         Probe::BackupIsIntact(backup) => {
-            at.all.store.verify(backup).await?;
+            at.all.store.copy_to(backup, &mut tokio::io::sink()).await?;
         }
     }
     Ok(true)

@@ -24,13 +24,20 @@ pub(super) async fn require(at: Connection<'_>, moved: &[Arc<Collection>]) -> Re
     if is_allowed(at.client, &everything).await? {
         return Ok(());
     }
-    let Permissions(needed) = match at.side {
+    let needed = match at.side {
         Side::Only => Permissions::to_restore(&at.all.location),
         Side::Source => Permissions::to_send(&at.all.location, moved.iter().map(Arc::as_ref)),
         Side::Destination => {
             Permissions::to_receive(&at.all.location, moved.iter().map(Arc::as_ref))
         }
     };
+    require_all(at, needed).await
+}
+
+pub(super) async fn require_all(
+    at: Connection<'_>,
+    Permissions(needed): Permissions,
+) -> Result<(), Fault> {
     let questions: Vec<_> = needed.iter().map(|request| is_allowed(at.client, request)).collect();
     let answers = try_join_all(questions).await?;
     let denied: Vec<_> = needed

@@ -1,9 +1,11 @@
 # Gives this member the data of a backup, or its old data back. Runs in each etcd pod before etcd, after each start of the pod.
 # Nothing is deleted but unfinished copies. A move is one step, so this may be killed at any point and run again.
 set -eu
+trap 'exit 143' TERM
 # Older releases give these values to etcd as flags.
 : "${ETCD_DATA_DIR:=/var/lib/data}" "${ETCD_INITIAL_CLUSTER:=$INITIAL_CLUSTER}"
 : "${ETCD_INITIAL_ADVERTISE_PEER_URLS:=https://$HOSTNAME.etcd-discovery.$NAMESPACE.svc:2380}"
+scratch=/etc/restore-scratch
 old=$ETCD_DATA_DIR.before-$RESTORE_RUN
 new=$ETCD_DATA_DIR.restored-$RESTORE_RUN
 
@@ -21,15 +23,27 @@ if [ -e "$old" ] && ! [ -e "$new" ]; then exit 0; fi
 if ! [ -e "$new" ]; then
   # The copies of an earlier attempt may have filled the volume.
   rm -rf "$ETCD_DATA_DIR".restored-*.part "$ETCD_DATA_DIR".restored-*.snapshot
-  # The URL is a secret: it must not be an argument.
-  curl --config /etc/restore/curl --fail --silent --show-error --retry 5 --output "$new.snapshot"
-  echo "$RESTORE_SHA256  $new.snapshot" | sha256sum --check --quiet
+  rm -f "$scratch/inbox" "$scratch/snapshot"
+  # If the volume has no room for the snapshot beside the data that are made of it, the node's disk holds it.
+  snapshot=$new.snapshot
+  free=$(df -B1 --output=avail "$(dirname "$ETCD_DATA_DIR")" | tail -n 1)
+  if [ "$free" -lt $((2 * RESTORE_SIZE + 256000000)) ]; then snapshot=$scratch/snapshot; fi
+  # Without a URL, the runbook writes to this link through pods/exec.
+  : >"$snapshot"
+  ln -s "$snapshot" "$scratch/inbox"
+  until [ -s /etc/restore/curl ] || [ "$(wc -c <"$snapshot")" -ge "$RESTORE_SIZE" ]; do sleep 1; done
+  rm "$scratch/inbox"
+  if [ -s /etc/restore/curl ]; then
+    # The URL is a secret: it must not be an argument.
+    curl --config /etc/restore/curl --fail --silent --show-error --retry 5 --output "$snapshot"
+  fi
+  echo "$RESTORE_SHA256  $snapshot" | sha256sum --check --quiet
   tool=etcdutl
   if ! command -v etcdutl >/dev/null; then tool=etcdctl; fi
-  "$tool" snapshot restore "$new.snapshot" --data-dir "$new.part" --name "$HOSTNAME" \
+  "$tool" snapshot restore "$snapshot" --data-dir "$new.part" --name "$HOSTNAME" \
     --initial-cluster "$ETCD_INITIAL_CLUSTER" --initial-advertise-peer-urls "$ETCD_INITIAL_ADVERTISE_PEER_URLS" \
     --initial-cluster-token "$RESTORE_RUN" --bump-revision "$RESTORE_BUMP" --mark-compacted
-  rm "$new.snapshot"
+  rm "$snapshot"
   sync
   mv "$new.part" "$new"
 fi

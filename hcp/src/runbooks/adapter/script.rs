@@ -1,15 +1,16 @@
 //! The init container that gives a member its data, and the Secret with the URL of the backup.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use hcp_etcd::backup::Backup;
+use hcp_etcd::backup::{Backup, BackupError};
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{DynamicObject, Patch, PatchParams};
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use super::connection::Connection;
+use crate::runbooks::delivery::Delivery;
 use crate::runbooks::effect::ScriptArguments;
 use crate::runbooks::error::Fault;
 use crate::runbooks::reason::{Refusal, Wait};
@@ -18,6 +19,11 @@ use crate::runbooks::view::workloads::{ETCD, RESTORE, STATEFUL_SET};
 
 /// The time in which all members must have downloaded the backup.
 pub(super) const URL_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
+/// The age at which a URL is replaced. It ends with the credentials that have signed it, and
+/// temporary ones may have only five minutes left.
+const URL_RENEWAL: Duration = Duration::from_secs(60);
+/// The name of the volume on the node's disk.
+const SCRATCH: &str = "hcp-restore-scratch";
 
 /// Adds the script to the template of etcd, or removes it. etcd must still be stopped.
 pub(super) async fn set(
@@ -57,24 +63,43 @@ pub(super) async fn try_add(at: Connection<'_>, backup: &Arc<Backup>) -> Result<
 /// Tells the pods where they get the backup.
 pub(super) async fn renew_url(at: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
     write_url(at, json!({ "name": RESTORE }), backup, URL_LIFETIME).await?;
-    at.memory.has_written_url.store(true, Ordering::Relaxed);
+    *at.memory.url_written.lock().await = Some(Instant::now());
     Ok(())
 }
 
-/// Writes a Secret with the settings that `curl` needs for the backup.
+pub(super) async fn url_is_fresh(at: Connection<'_>) -> bool {
+    at.memory.url_written.lock().await.is_some_and(|written| written.elapsed() < URL_RENEWAL)
+}
+
+/// Returns the URL of the backup, or `None` if it goes through the API server.
+pub(super) async fn url(
+    at: Connection<'_>,
+    backup: &Backup,
+    lifetime: Duration,
+) -> Result<Option<hcp_etcd::Secret>, Fault> {
+    if at.all.delivery != Delivery::ApiServer && backup.is_plain() {
+        match at.all.store.presigned_url(backup, lifetime).await {
+            Err(BackupError::Config(_)) => {}
+            signed => return Ok(Some(signed?)),
+        }
+    }
+    if at.all.delivery == Delivery::PresignedUrl { Err(Refusal::NoUrl.into()) } else { Ok(None) }
+}
+
+/// Writes a Secret with the settings that `curl` needs for the backup. They are empty if it has no URL.
 pub(super) async fn write_url(
     at: Connection<'_>,
     metadata: Value,
     backup: &Backup,
     lifetime: Duration,
 ) -> Result<(), Fault> {
-    let url = at.all.store.presigned_url(backup, lifetime).await?;
+    let url = url(at, backup, lifetime).await?;
     let ca = at.all.ca.as_deref();
     if ca.is_some_and(|ca| !ca.contains("-----BEGIN ")) {
         return Err(Refusal::NotPem.into());
     }
     let trust = ca.map_or("", |_| "cacert = \"/etc/restore/ca.crt\"\n");
-    let config = format!("url = \"{}\"\n{trust}", url.reveal());
+    let config = url.map(|url| format!("url = \"{}\"\n{trust}", url.reveal())).unwrap_or_default();
     let secret = json!({
         "apiVersion": "v1", "kind": "Secret", "metadata": metadata,
         "stringData": { "curl": config, "ca.crt": ca.unwrap_or_default() },
@@ -85,10 +110,10 @@ pub(super) async fn write_url(
     written.map(drop).map_err(Fault::api(format!("write Secret {name}")))
 }
 
-/// Returns a list of the pod template, without the entry that belongs to the script.
-fn list(set: &DynamicObject, name: &str) -> Vec<Value> {
+/// Returns a list of the pod template, without the entries that belong to the script.
+pub(super) fn list(set: &DynamicObject, name: &str) -> Vec<Value> {
     let list = items(&set.data["spec"]["template"]["spec"][name]);
-    list.iter().filter(|item| item["name"] != RESTORE).cloned().collect()
+    list.iter().filter(|item| item["name"] != RESTORE && item["name"] != SCRATCH).cloned().collect()
 }
 
 fn template(init_containers: &[Value], volumes: &[Value]) -> Value {
@@ -107,21 +132,23 @@ fn with_restore(set: &DynamicObject, data: &ScriptArguments) -> Option<Value> {
         [
             ("RESTORE_RUN", data.directory.clone()),
             ("RESTORE_SHA256", data.backup.sha256.to_string()),
+            ("RESTORE_SIZE", data.backup.size.to_string()),
             ("RESTORE_BUMP", (data.revision - data.backup.revision).to_string()),
             ("RESTORE_UNDO", data.undo.to_string()),
         ]
         .map(|(name, value)| json!({ "name": name, "value": value })),
     );
     let init_containers = [vec![restore], list(set, "initContainers")].concat();
-    Some(template(&init_containers, &[list(set, "volumes"), vec![url_volume(RESTORE)]].concat()))
+    Some(template(&init_containers, &[list(set, "volumes"), script_volumes(RESTORE)].concat()))
 }
 
-/// Returns a container like that of etcd, which runs a script and mounts the [`url_volume`].
+/// Returns a container like that of etcd, which runs a script and mounts the [`script_volumes`].
 pub(crate) fn script_container(set: &DynamicObject, script: &str) -> Option<Value> {
     let mut container =
         list(set, "containers").into_iter().find(|container| container["name"] == ETCD)?;
     let mut mounts = container["volumeMounts"].as_array().cloned().unwrap_or_default();
     mounts.push(json!({ "name": RESTORE, "mountPath": "/etc/restore", "readOnly": true }));
+    mounts.push(json!({ "name": SCRATCH, "mountPath": "/etc/restore-scratch" }));
     container["name"] = RESTORE.into();
     container["command"] = json!(["/bin/sh", "-c", script]);
     container["volumeMounts"] = mounts.into();
@@ -132,7 +159,10 @@ pub(crate) fn script_container(set: &DynamicObject, script: &str) -> Option<Valu
     Some(container)
 }
 
-/// Returns the volume for a Secret of [`write_url`].
-pub(crate) fn url_volume(secret: &str) -> Value {
-    json!({ "name": RESTORE, "secret": { "secretName": secret, "optional": true, "defaultMode": 0o440 } })
+/// Returns the volume for a Secret of [`write_url`], and one for temporary files.
+pub(crate) fn script_volumes(secret: &str) -> Vec<Value> {
+    vec![
+        json!({ "name": RESTORE, "secret": { "secretName": secret, "optional": true, "defaultMode": 0o440 } }),
+        json!({ "name": SCRATCH, "emptyDir": {} }),
+    ]
 }

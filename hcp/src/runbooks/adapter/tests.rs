@@ -9,11 +9,12 @@ use serde_json::{from_value, json};
 
 use super::connection::Connections;
 use super::objects::Objects;
+use super::script;
 use crate::runbooks::decision::{Decision, Site};
 use crate::runbooks::effect::Effect;
 use crate::runbooks::engine::attempt;
 use crate::runbooks::location::Side;
-use crate::runbooks::model::samples::location;
+use crate::runbooks::model::samples::{backup, location};
 use crate::runbooks::rules::workloads::{etcd_can_restart, stop_control_plane};
 use crate::runbooks::timing::STALL_TIMEOUT;
 use crate::runbooks::view::object::{Collection, RUN};
@@ -33,6 +34,7 @@ async fn effects_do_no_harm_on_a_real_server() {
     a_trial_finds_the_fields_that_a_crd_would_drop(&env).boxed_local().await;
     a_shard_is_refused_and_an_evicted_pod_has_ended(&env.client()).boxed_local().await;
     a_process_that_wakes_up_late_leaves_a_new_namespace_alone(&env.client()).boxed_local().await;
+    a_url_is_renewed_before_temporary_credentials_end(&env.client()).boxed_local().await;
     // The policy of this one stays.
     an_object_is_not_deleted_if_admission_gives_it_a_finalizer_back(&env).boxed_local().await;
 }
@@ -153,4 +155,17 @@ async fn an_object_is_not_deleted_if_admission_gives_it_a_finalizer_back(env: &K
     let refused = maps.forget("held", &uid).await.unwrap_err().describe(&location()).to_string();
     assert!(refused.contains("example.com/keep"), "{refused}");
     assert_eq!(maps.get("held").await.unwrap().unwrap().metadata.deletion_timestamp, None);
+}
+
+async fn a_url_is_renewed_before_temporary_credentials_end(client: &Client) {
+    let s3 = hcp_testkit::S3Server::start().await.unwrap();
+    let connections =
+        Connections::new(&[client], location(), &BackupStore::s3(s3.config()).unwrap());
+    let at = connections.to(Side::Only, "test");
+    script::renew_url(at, &backup(1)).await.unwrap();
+    assert!(script::url_is_fresh(at).await);
+    tokio::time::pause();
+    tokio::time::advance(std::time::Duration::from_secs(2 * 60)).await;
+    tokio::time::resume();
+    assert!(!script::url_is_fresh(at).await);
 }

@@ -9,13 +9,17 @@ use hcp_etcd::recovery::Depth;
 use hcp_etcd::{Topology, TopologyMember};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
-use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams};
+use kube::api::{Api, DynamicObject, Patch, PatchParams};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, sleep};
 
 use super::connection::Connection;
-use super::script::{script_container, url_volume, write_url};
+use super::exec::Container;
+use super::script::{url, write_url};
+use super::send;
+use super::side_pod::{self, phase};
+use crate::causes::causes;
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::JOURNAL_LEASE;
 use crate::runbooks::reason::Refusal;
@@ -33,22 +37,28 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The life of the pod and of its URL, in case this process is killed.
 const LIFETIME: Duration = Duration::from_secs(15 * 60);
 
-/// Refuses if a pod of etcd could not download this backup, or if this process could not reach such a pod.
+/// Refuses if a pod of etcd could not get this backup, or if this process could not reach such a pod.
 pub(super) async fn run(at: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
     let pods = at.typed::<Pod>();
     let result = async {
         start(at, &pods, backup).await?;
-        wait(at, &pods).await
+        wait(at, &pods).await?;
+        try_sending(at, backup).await
     };
     let result = result.await;
-    let removed = at.in_plane("v1", "Secret").delete(TRIAL, None).await.and(delete(&pods).await);
+    let removed = at
+        .in_plane("v1", "Secret")
+        .delete(TRIAL, None)
+        .await
+        .and(side_pod::delete(at, TRIAL).await);
     result.and(removed)
 }
 
 /// Creates the pod, unless a killed process has left one that tries the same.
 async fn start(at: Connection<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<(), Fault> {
     let failed = || Fault::api(format!("start pod {}/{TRIAL}", at.namespace));
-    let settings = format!("{} {:?} {:?}", backup.file, at.all.store, at.all.ca);
+    let settings =
+        format!("{} {:?} {:?} {:?}", backup.file, at.all.store, at.all.ca, at.all.delivery);
     let settings = format!("{:x?}", &Sha256::digest(settings)[..8]);
     match pods.get_opt(TRIAL).await.map_err(failed())? {
         Some(pod)
@@ -56,7 +66,7 @@ async fn start(at: Connection<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<(
         {
             return Ok(());
         }
-        Some(_) => delete(pods).await?,
+        Some(_) => side_pod::delete(at, TRIAL).await?,
         None => {}
     }
     // The Lease owns the pod and the Secret. If this process is killed, Kubernetes deletes them with the Lease.
@@ -66,8 +76,8 @@ async fn start(at: Connection<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<(
     });
     let metadata = json!({ "name": TRIAL, "ownerReferences": owner.as_slice(), "annotations": { TRIES: settings } });
     write_url(at, metadata.clone(), backup, LIFETIME).await?;
-    let pod =
-        pod(&at.etcd_set().await?, metadata).ok_or(Refusal::NoEtcdContainer { side: at.side })?;
+    let pod = pod(&at.etcd_set().await?, metadata, backup)
+        .ok_or(Refusal::NoEtcdContainer { side: at.side })?;
     pods.patch(TRIAL, &PatchParams::apply(MANAGER), &Patch::Apply(pod))
         .await
         .map(drop)
@@ -102,68 +112,34 @@ async fn wait(at: Connection<'_>, pods: &Api<Pod>) -> Result<(), Fault> {
     }
 }
 
-async fn delete(pods: &Api<Pod>) -> Result<(), Fault> {
-    match pods.delete(TRIAL, &DeleteParams::default().grace_period(0)).await {
-        Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
-        deleted => deleted.map(drop).map_err(Fault::api(format!("delete pod {TRIAL}"))),
-    }
-}
-
-fn phase(pod: &Pod) -> &str {
-    pod.status.as_ref().and_then(|status| status.phase.as_deref()).unwrap_or_default()
-}
-
 fn why_ended(at: Connection<'_>, pod: &Pod) -> Refusal {
-    let container =
-        pod.status.as_ref().and_then(|status| status.container_statuses.as_ref()?.first());
-    let exit = container.and_then(|container| container.state.as_ref()?.terminated.as_ref());
-    let mut lines =
-        exit.and_then(|exit| exit.message.as_deref()).unwrap_or_default().trim().lines();
-    // `curl` adds paragraphs of advice after the line with the cause.
-    let cause =
-        lines.clone().rfind(|line| line.starts_with("curl: (")).or_else(|| lines.next_back());
-    let output = cause.unwrap_or("it printed nothing").to_owned();
-    if exit.is_some_and(distrusts_store) {
+    let output = side_pod::last_words(pod);
+    if side_pod::exit(pod).is_some_and(distrusts_store) {
         return Refusal::StoreUntrusted { side: at.side, output };
     }
     Refusal::TrialFailed { side: at.side, problem: format!("cannot get the backup: {output}") }
 }
 
-/// Returns a pod with the image, the certificates and the nodes of etcd, but without its data and its place in the cluster.
-fn pod(set: &DynamicObject, mut metadata: Value) -> Option<Value> {
-    let template = &set.data["spec"]["template"];
-    // With the label of the members, the pod would join their Services and their disruption budget.
-    metadata["labels"] = template["metadata"]["labels"].clone();
-    metadata["labels"]["app"] = TRIAL.into();
-    // OpenShift would give the pod of an administrator other constraints than those of a StatefulSet.
-    metadata["annotations"]["openshift.io/required-scc"] = "restricted-v2".into();
+fn pod(set: &DynamicObject, metadata: Value, backup: &Backup) -> Option<Value> {
+    let mut pod = side_pod::like_etcd(set, metadata, TRIAL, include_str!("trial.sh"))?;
+    pod["spec"]["activeDeadlineSeconds"] = LIFETIME.as_secs().into();
+    pod["spec"]["containers"][0]["env"].as_array_mut()?.extend([
+        json!({ "name": "TRIAL_ADDRESS", "valueFrom": { "fieldRef": { "fieldPath": "status.podIP" } } }),
+        json!({ "name": "RESTORE_SIZE", "value": backup.size.to_string() }),
+    ]);
+    Some(pod)
+}
 
-    let mut container = script_container(set, include_str!("trial.sh"))?;
-    container["name"] = ETCD.into();
-    container["resources"]["requests"] = json!({ "cpu": "10m", "memory": "50Mi" });
-    let variables = container["env"].as_array_mut()?;
-    variables.retain(|variable| {
-        variable["name"].as_str().is_some_and(|name| !name.starts_with("ETCD_"))
-    });
-    variables.push(json!({ "name": "TRIAL_ADDRESS", "valueFrom": { "fieldRef": { "fieldPath": "status.podIP" } } }));
-
-    let claims = set.data["spec"]["volumeClaimTemplates"].as_array().into_iter().flatten();
-    let scratch = claims.map(|claim| json!({ "name": claim["metadata"]["name"], "emptyDir": {} }));
-    let url = url_volume(TRIAL);
-    let others = template["spec"]["volumes"]
-        .as_array()?
-        .iter()
-        .filter(|volume| volume["name"] != url["name"]);
-
-    let mut spec = template["spec"].clone();
-    spec["volumes"] = others.cloned().chain(scratch).chain([url.clone()]).collect();
-    spec["containers"] = json!([container]);
-    spec["initContainers"] = json!([]);
-    spec["restartPolicy"] = "Never".into();
-    spec["activeDeadlineSeconds"] = LIFETIME.as_secs().into();
-    // Each zone has a member already.
-    if let Some(affinity) = spec.get_mut("affinity").and_then(Value::as_object_mut) {
-        affinity.remove("podAntiAffinity");
+/// Refuses if the backup must go through the API server, and cannot.
+async fn try_sending(at: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
+    if url(at, backup, LIFETIME).await?.is_some() {
+        return Ok(());
     }
-    Some(json!({ "apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec }))
+    send::try_out(Container { at, pod: TRIAL, name: ETCD }).await.map_err(|fault| {
+        let problem = format!(
+            "gets no data through the API server: {}",
+            causes(&fault.describe(&at.all.location))
+        );
+        Refusal::TrialFailed { side: at.side, problem }.into()
+    })
 }

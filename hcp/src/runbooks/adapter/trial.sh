@@ -1,7 +1,13 @@
 # Tries what restore_member.sh needs, without any volume of a member. Then serves as an empty etcd, so that the runbook can try to connect.
 set -eu
-# The URL is a secret: it must not be an argument.
-curl --config /etc/restore/curl --fail --silent --show-error --connect-timeout 15 --retry 2 --range 0-0 --output /dev/null
+if [ -s /etc/restore/curl ]; then
+  # The URL is a secret: it must not be an argument.
+  curl --config /etc/restore/curl --fail --silent --show-error --connect-timeout 15 --retry 2 --range 0-0 --output /dev/null
+fi
+if [ "$(df -B1 --output=avail /etc/restore-scratch | tail -n 1)" -lt "$RESTORE_SIZE" ]; then
+  echo "the disk of its node has no room for $RESTORE_SIZE bytes" >&2
+  exit 1
+fi
 sha256sum /dev/null >/dev/null
 tool=etcdutl
 if ! command -v etcdutl >/dev/null; then tool=etcdctl; fi

@@ -22,7 +22,7 @@ fn a_record_of_another_version_is_refused_with_the_remedy() {
     let own: Value = serde_json::from_str(&state().encode().unwrap()).unwrap();
     let [mut older, mut newer, mut beyond] = [(); 3].map(|()| own.clone());
     older.as_object_mut().unwrap().remove("format");
-    newer["format"] = 9.into();
+    newer["format"] = 10.into();
     beyond["done"] = 14.into();
     MoveState::decode(&own.to_string()).unwrap();
     assert_eq!(RestoreState::decode(&own.to_string()).unwrap_err(), Refusal::OtherRunbook);

@@ -306,14 +306,21 @@ impl Stored for RestoreState {
 }
 
 fn parse<W: DeserializeOwned>(text: &str) -> Result<Record<W>, Refusal> {
-    let found: Value = serde_json::from_str(text).unwrap_or_default();
-    if found["format"] != FORMAT {
-        return Err(Refusal::OtherFormat);
-    }
-    serde_json::from_value(found).map_err(|_| Refusal::OtherRunbook)
+    parse_format(text, FORMAT)
 }
 
-fn step_at<Step: Copy, Guard>(
+pub(super) fn parse_format<R: DeserializeOwned>(text: &str, format: u32) -> Result<R, Refusal> {
+    let found: Value = serde_json::from_str(text).unwrap_or_default();
+    match found["format"].as_u64() {
+        Some(own) if own == u64::from(format) => {
+            serde_json::from_value(found).map_err(|_| Refusal::OtherRunbook)
+        }
+        Some(8 | 9) => Err(Refusal::OtherRunbook),
+        _ => Err(Refusal::OtherFormat),
+    }
+}
+
+pub(super) fn step_at<Step: Copy, Guard>(
     rows: &[Row<Step, Guard>],
     done: usize,
     end: Step,

@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::samples::{self, CLUSTER_API, DEPLOYMENTS, MACHINES};
 use super::world::{Broken, DESTINATION, Data, SOURCE, World};
+use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::{Meta, Object as _};
 use crate::runbooks::view::roots::Availability;
 use crate::runbooks::view::workloads::{Claim, DEPLOYMENT, PodView, Script, Workload};
@@ -102,7 +103,8 @@ impl World {
     fn kubelets(&mut self, side: usize) {
         let etcd = self.views.sites[side].workloads.etcd_workload();
         if let Some(etcd) = etcd.filter(|etcd| etcd.observed_generation < etcd.generation) {
-            let starts = etcd.pods.is_empty() && etcd.replicas > 0;
+            let starts =
+                etcd.pods.iter().all(|pod| pod.script == Script::Running) && etcd.replicas > 0;
             if !starts || self.run_script(side) {
                 let view = &mut self.views.sites[side];
                 view.etcd_set().workload.converge();
@@ -110,6 +112,9 @@ impl World {
                     view.claims.push(Claim { name: "data-etcd-0".to_owned(), ..Claim::default() });
                 }
                 self.show_data(side);
+            } else {
+                self.views.sites[side].etcd_set().workload.pods =
+                    vec![PodView { script: Script::Running, ..PodView::default() }];
             }
         }
         for workload in &mut self.views.sites[side].workloads.others {
@@ -146,10 +151,11 @@ impl World {
         }
         let arrive = self.dns == side && self.serves(side);
         let view = &mut self.views.sites[side];
+        view.listening_since.get_or_insert(self.now);
         if !arrive {
             view.live_nodes.clear();
         } else if view.live_nodes.is_empty() {
-            view.live_nodes.extend(MACHINES.map(str::to_owned));
+            view.live_nodes.extend(self.nodes.iter().copied().map(str::to_owned));
         }
         // The restored data show ready nodes, whether or not they reach this side.
         let reporting = view
@@ -165,8 +171,13 @@ impl World {
         if !self.manages_machines(side) {
             return;
         }
-        let nodes_look_dead = self.dns != side && self.serves(side);
         let objects = &self.views.sites[side].machines;
+        let has_dead_node = |object: &CapiObject| {
+            object.paused_by.is_none()
+                && object.node.as_deref().is_some_and(|node| !self.nodes.contains(&node))
+        };
+        let nodes_look_dead =
+            (self.dns != side || objects.iter().any(has_dead_node)) && self.serves(side);
         let count = objects.iter().filter(|object| object.node.is_some()).count();
         let mut active = objects.iter().filter(|object| object.paused_by.is_none());
         let broken = active.find_map(|object| match object.id().kind() {
@@ -192,6 +203,7 @@ impl Workload {
         self.observed_generation = self.generation;
         [self.existing, self.updated, self.ready] = [self.replicas; 3];
         let pod = PodView { is_ready: true, script: Script::Succeeded, ..PodView::default() };
+        self.pods.retain(|pod| pod.script != Script::Running);
         self.pods.resize(self.replicas.try_into().unwrap(), pod);
     }
 }

@@ -47,9 +47,12 @@ impl World {
             Effect::SuspendRecoveryJob => *view.recovery_job = RecoveryJob::Idle,
             Effect::SetHandsOff(reason) => view.repairs.hands_off.clone_from(reason),
             Effect::WriteUrl(backup) => {
-                hidden.url = Some(backup.clone());
+                if self.uses_urls {
+                    hidden.url = Some(backup.clone());
+                }
                 *view.url_is_fresh = true;
             }
+            Effect::SendBackup(backup, _) => hidden.url = Some(backup.clone()),
             Effect::DeleteUrl => hidden.url = None,
             Effect::AddScript(_) | Effect::RemoveScript => {
                 hidden.script = if let Effect::AddScript(script) = effect {

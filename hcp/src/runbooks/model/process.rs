@@ -13,6 +13,7 @@ use crate::runbooks::move_cluster::look::{Look, Overrides};
 use crate::runbooks::move_cluster::state::MoveState;
 use crate::runbooks::move_cluster::table::Guard;
 use crate::runbooks::reason::Reason;
+use crate::runbooks::recover::look::SilentNodes;
 use crate::runbooks::restore::plan::Unfinished;
 use crate::runbooks::restore::state::RestoreState;
 use crate::runbooks::restore::{self, resume};
@@ -38,6 +39,7 @@ pub(crate) enum Exit {
 #[derive(Clone, Default)]
 pub(crate) struct Options {
     pub(crate) overrides: Overrides,
+    pub(crate) silent_nodes: SilentNodes,
     /// A guard that is taken out of the table.
     pub(crate) without: Option<Guard>,
 }
@@ -47,6 +49,17 @@ pub(crate) type Hook<'a, S> = &'a mut dyn FnMut(&mut World, &S, &Effect) -> bool
 
 /// The decisions of a runbook.
 pub(crate) trait Modelled: Stored {
+    /// The side that has the journal.
+    const HOME: usize = SOURCE;
+    /// The id with which an undo is refused near the end.
+    const TOO_LATE: &str = "too-late-to-undo";
+    /// The number of steps that are left when the scenarios begin their late undo.
+    const STEPS_AFTER_LATE_UNDO: usize = 2;
+
+    fn world() -> World {
+        World::new()
+    }
+
     fn plan(views: &Views, now: Timestamp) -> Decision<Self>;
     fn turn(
         &self,
@@ -170,7 +183,7 @@ impl<S: Modelled> Run<S> {
 
     /// Returns a run that has come to this step.
     pub(crate) fn at(step: S::Step) -> Self {
-        Self::plan(World::new()).unwrap().until(Direction::Run, step)
+        Self::plan(S::world()).unwrap().until(Direction::Run, step)
     }
 
     pub(crate) fn until(mut self, direction: Direction, step: S::Step) -> Self {

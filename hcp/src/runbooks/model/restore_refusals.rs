@@ -12,8 +12,8 @@ use crate::runbooks::restore::table::Step::{
     self, AddScript, AllowRepairs, End, ForbidRepairs, Pause, RemoveScript, StartEtcd, StopEtcd,
     StopServers, Unpause,
 };
-use crate::runbooks::view::etcd::Member;
-use crate::runbooks::view::workloads::{API_SERVER, ETCD, RecoveryJob, Script};
+use crate::runbooks::view::etcd::{Member, MemberStatus};
+use crate::runbooks::view::workloads::{API_SERVER, Disk, ETCD, RecoveryJob, Script};
 
 type Restore = Run<RestoreState>;
 type Change = fn(&mut Restore);
@@ -30,6 +30,22 @@ fn use_and_break(run: &mut Restore) {
     run.source().workload(API_SERVER).generation += 2;
     run.source().workload(ETCD).scale(1);
     run.world.settle();
+}
+
+/// Gives a volume of 8 Gi a database, and perhaps a measurement of its free and left-over space, all in MB.
+fn fill(run: &mut Restore, size: u64, measured: Option<(u64, u64)>) {
+    const MB: u64 = 1_000_000;
+    let view = run.source();
+    view.backups[0].size = size * MB;
+    let status =
+        MemberStatus { cluster_id: view.backups[0].cluster_id, revision: 1, db_size: size * MB };
+    view.etcd.members.push(Member { name: "etcd-0".into(), status: Ok(status) });
+    view.claims[0].capacity = Some("8Gi".into());
+    view.disks.extend(measured.map(|(free, old)| Disk {
+        member: "etcd-0".into(),
+        free: free * MB,
+        left_over: old * MB,
+    }));
 }
 
 fn lose_member(run: &mut Restore) {
@@ -53,6 +69,11 @@ const OBSTACLES: &[(&str, Change)] = &[
         run.source().workload(ETCD).ready = 0;
         run.source().claims[0].capacity = Some("10Mi".into());
     }),
+    ("", |run| fill(run, 3_800, None)),
+    ("small-volume: to 9Gi", |run| fill(run, 4_000, None)),
+    ("", |run| fill(run, 4_000, Some((4_200, 0)))),
+    ("small-volume: to 12Gi", |run| fill(run, 4_000, Some((1_000, 0)))),
+    ("small-volume: earlier restores", |run| fill(run, 2_000, Some((1_000, 4_000)))),
     ("backup-key-missing", |run| {
         let keys = json!([{ "provider": "aescbc", "name": "key-1" }]);
         run.source().backups[0].encryption_keys = from_value(keys).unwrap();

@@ -13,6 +13,7 @@ use crate::runbooks::move_cluster::phase::{Phase, Route};
 use crate::runbooks::move_cluster::state::MoveState;
 use crate::runbooks::move_cluster::table::{Guard, Step};
 use crate::runbooks::reason::Refusal;
+use crate::runbooks::recover::state::RecoverState;
 use crate::runbooks::restore::state::RestoreState;
 use crate::runbooks::restore::table::Step as RestoreStep;
 use crate::runbooks::view::workloads::API_SERVER;
@@ -150,7 +151,7 @@ impl<S: Modelled> Schedule<'_, S> {
             match result {
                 Ok(()) => return run.state.check_end(&run.world),
                 // The journal has gone with the namespace, so the next plan finds a finished move.
-                Err(Exit::Killed) if run.source().namespace.is_none() => {
+                Err(Exit::Killed) if run.world.views.sites[S::HOME].namespace.is_none() => {
                     return run.state.check_end(&run.world);
                 }
                 Err(Exit::Killed) => {}
@@ -164,7 +165,9 @@ impl<S: Modelled> Schedule<'_, S> {
                             Refusal::TooLateToUndo
                             | Refusal::MustFinishUndo
                             | Refusal::RestoreBeingUndone
-                            | Refusal::RestoreComplete,
+                            | Refusal::RestoreComplete
+                            | Refusal::RecoveryServes
+                            | Refusal::RecoveryBeingUndone,
                         ) => self.turn(),
                         // The source has served again, so an undo can no longer be abandoned.
                         Some(Refusal::WritesOnBothSides { .. })
@@ -221,10 +224,10 @@ fn scenario<S: Modelled>(
 
 /// Returns an undisturbed run at the begin of each step, also of those of a late undo.
 fn starts<S: Modelled>() -> Vec<Run<S>> {
-    let planned = Run::<S>::plan(World::new()).unwrap();
+    let planned = Run::<S>::plan(S::world()).unwrap();
     let mut starts: Vec<Run<S>> =
         planned.state.rows().iter().map(|row| Run::at(row.step)).collect();
-    let mut undo = starts[starts.len() - 2].clone();
+    let mut undo = starts[starts.len() - S::STEPS_AFTER_LATE_UNDO].clone();
     undo.world.settle();
     undo.start(Direction::Undo, &mut |_, _, _| false).unwrap();
     while undo.state.row().is_some() {
@@ -269,7 +272,7 @@ fn assert_promises<S: Modelled>(meddler: Option<Meddler<S>>) {
                 }
                 false
             });
-            assert!(result.is_ok() || result.unwrap_err().reasons()[0].id == "too-late-to-undo");
+            assert!(result.is_ok() || result.unwrap_err().reasons()[0].id == S::TOO_LATE);
         }
     }
 }
@@ -282,6 +285,11 @@ fn a_move_keeps_its_promises_with_faults_at_every_effect() {
 #[test]
 fn a_restore_keeps_its_promises_with_faults_at_every_effect() {
     assert_promises::<RestoreState>(None);
+}
+
+#[test]
+fn a_recovery_keeps_its_promises_with_faults_at_every_effect() {
+    assert_promises::<RecoverState>(None);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::Backup;
 
 use super::samples;
-use crate::runbooks::decision::{Decision, Failure, Part, Seen, SiteView, Views};
+use crate::runbooks::decision::{Decision, Failure, Part, Probe, Seen, SiteView, Views};
 use crate::runbooks::effect::ScriptArguments;
 use crate::runbooks::location::Side;
 use crate::runbooks::move_cluster::state::Backups;
@@ -51,6 +51,7 @@ pub(crate) struct Hidden {
     /// The directories `data.before-…`.
     pub(crate) replaced: BTreeMap<String, Data>,
     pub(crate) script: Option<ScriptArguments>,
+    /// The backup that the script can get, from its URL or from the runbook.
     pub(crate) url: Option<Arc<Backup>>,
     /// The number of ticks until the side answers again.
     pub(crate) outage: u32,
@@ -64,6 +65,10 @@ pub(crate) struct World {
     pub(crate) rng: Rng,
     /// The side to which DNS leads nodes and users.
     pub(crate) dns: usize,
+    /// The nodes that run.
+    pub(crate) nodes: Vec<&'static str>,
+    /// `false` if backups must go through the API server.
+    pub(crate) uses_urls: bool,
     pub(crate) acknowledged: u32,
     pub(crate) store: Vec<(Arc<Backup>, Data)>,
     /// The manifests that new backups get, so that the world fits a frozen journal.
@@ -121,6 +126,8 @@ impl World {
                 now: "2026-01-01T00:00:00Z".parse().unwrap(),
                 rng: Rng::with_seed(0),
                 dns: SOURCE,
+                nodes: samples::MACHINES.into(),
+                uses_urls: true,
                 acknowledged: 0,
                 store: Vec::new(),
                 frozen: Backups::default(),
@@ -156,6 +163,9 @@ impl World {
     pub(super) fn answer(&mut self, side: Side, part: Part) {
         let side = side.index();
         match part {
+            Part::Probe(probe @ Probe::UsesUrl(_)) => {
+                self.views.probes[side].push((probe, Seen::Known(self.uses_urls)));
+            }
             Part::Probe(probe) => self.views.probes[side].push((probe, Seen::Known(true))),
             Part::Key(name) => self.views.sites[side].keys.push((name, Seen::Known(None))),
             Part::WriteAfter(revision) => {

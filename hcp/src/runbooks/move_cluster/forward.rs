@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use hcp_etcd::backup::Backup;
 
-use super::configuration::{self, roots_of};
 use super::guards::{expected, nodes, ownership, signers};
 use super::look::Look;
 use super::machines;
@@ -12,17 +11,24 @@ use super::state::Event;
 use crate::runbooks::decision::{Decision, Probe, Site, refuse};
 use crate::runbooks::effect::{Effect, Origin};
 use crate::runbooks::reason::{Refusal, Remedy};
+use crate::runbooks::rules::configuration::{self, roots_of};
+use crate::runbooks::rules::contents::machines_and_roots;
 use crate::runbooks::rules::fitness::has_lost;
-use crate::runbooks::rules::refill::Refill;
+use crate::runbooks::rules::machines::{is_held, set_pause};
+use crate::runbooks::rules::refill::{Refill, can_deliver};
 use crate::runbooks::rules::workloads::{no_claim_is_deleted, resume_stopped};
 use crate::runbooks::rules::{repairs, space};
 use crate::runbooks::view::machines::COPY_PAUSE;
-use crate::runbooks::view::object::{Object as _, ObjectId, ids, leaves_first};
+use crate::runbooks::view::object::{Object as _, leaves_first};
 use crate::runbooks::view::roots::Pool;
 
 pub(super) fn try_store(look: Look<'_>) -> Decision<Event> {
     let backup = back_up_with_bundle(look)?;
-    look.source.probe(Probe::StoreHasUrl(backup.clone()))?;
+    can_deliver(look.destination, &backup)?;
+    if !backup.is_plain() {
+        // Taking a backup needs no private key, but the next steps do.
+        look.source.probe(Probe::BackupIsIntact(backup.clone()))?;
+    }
     space::fits_template(look.source, &backup)?;
     Ok(Event::StoreTried(backup))
 }
@@ -37,7 +43,7 @@ pub(super) fn copy_configuration(look: Look<'_>) -> Decision<Event> {
     let Some(namespace) = ownership::own_namespace(look)? else {
         return refuse(Refusal::NamespaceTaken);
     };
-    configuration::copy(look)?;
+    copy_settings(look)?;
     destination.apply(Effect::CopyEtcd)?;
     destination.probe(Probe::AdmitsCopies(machines_and_roots(source)?))?;
     repairs::forbid(destination, "moves the cluster here")?;
@@ -103,7 +109,7 @@ pub(super) fn remove_script(look: Look<'_>) -> Decision<Event> {
 pub(super) fn copy_machines(look: Look<'_>) -> Decision<Event> {
     // A certificate may have been renewed since the first copy, but no CA.
     signers::can_be_copied(look)?;
-    configuration::copy(look)?;
+    copy_settings(look)?;
     let originals = look.source.machines()?;
     look.destination
         .apply(Effect::CopyMachines(leaves_first(originals).into_iter().rev().collect()))?;
@@ -147,7 +153,7 @@ pub(super) fn start_cluster(look: Look<'_>) -> Decision<Event> {
 fn copy_roots(look: Look<'_>) -> Decision {
     let Look { source, destination, .. } = look;
     // An undo that was abandoned has removed the routes.
-    machines::set_pause(destination, machines::health_checks(destination)?, Some(COPY_PAUSE))?;
+    set_pause(destination, machines::health_checks(destination)?, Some(COPY_PAUSE))?;
     let saved = destination.saved_roots()?;
     let unsaved = source.roots()?.all().filter(|root| root.counterpart(saved.all()).is_none());
     let originals: Vec<_> = unsaved
@@ -156,11 +162,11 @@ fn copy_roots(look: Look<'_>) -> Decision {
         .collect();
     let mut effects = Vec::new();
     if saved.is_empty() {
-        configuration::none_is_overwritten(look)?;
-        effects.push(configuration::lost_by_plane(look)?);
+        configuration::none_is_overwritten(look.sides())?;
+        effects.push(configuration::lost_by_plane(look.sides())?);
     }
     let roots: Vec<_> = originals.iter().map(|(_, root)| *root).collect();
-    effects.push(configuration::lost_by_roots(look, &roots)?);
+    effects.push(configuration::lost_by_roots(look.sides(), &roots)?);
     // The operator looks at the pools as soon as their cluster exists.
     let (pools, cluster): (Vec<_>, Vec<_>) =
         originals.into_iter().partition(|(_, root)| root.id().kind() == "NodePool");
@@ -183,26 +189,24 @@ pub(super) fn start_pools(look: Look<'_>) -> Decision<Event> {
     resume_stopped(destination)?;
     machines::copies_are_unchanged(look)?;
     let originals = look.source.machines()?;
-    let copies = destination
-        .machines()?
-        .iter()
-        .filter(|copy| !machines::is_held(copy, originals, look.run()));
+    let copies =
+        destination.machines()?.iter().filter(|copy| !is_held(copy, originals, look.run()));
     let (checks, others): (Vec<_>, Vec<_>) = copies.partition(|copy| copy.is_health_check());
-    machines::set_pause(destination, others, None)?;
+    set_pause(destination, others, None)?;
     release_pools(look)?;
     nodes::are_served(look)?;
-    machines::set_pause(destination, checks, None)?;
+    set_pause(destination, checks, None)?;
     Ok(Event::Done)
 }
 
 pub(super) fn remove_source(look: Look<'_>) -> Decision<Event> {
     let Look { source, destination, .. } = look;
-    destination.apply(configuration::lost_by_roots(look, &roots_of(destination)?)?)?;
+    destination.apply(configuration::lost_by_roots(look.sides(), &roots_of(destination)?)?)?;
     release_pools(look)?;
     nodes::are_served(look)?;
     machines::none_is_left_behind(look)?;
     no_claim_is_deleted(destination)?;
-    configuration::rebuild_owners(look)?;
+    configuration::rebuild_owners(look.sides())?;
     source
         .apply(Effect::RemoveSide(configuration::removal_of_side(source, &roots_of(source)?)?))?;
     // From now on, other runbooks can work on the cluster.
@@ -248,14 +252,19 @@ fn copy_missing_status(destination: Site<'_>, origin: Origin, originals: &[Pool]
 fn back_up_with_bundle(look: Look<'_>) -> Decision<Arc<Backup>> {
     let backup = look.source.back_up()?;
     if *look.source.wants_bundle()? {
-        let objects = [configuration::moving(look)?, machines_and_roots(look.source)?].concat();
+        let objects =
+            [configuration::moving(look.source)?, machines_and_roots(look.source)?].concat();
         look.source.apply(Effect::WriteBundle(backup.clone(), objects))?;
     }
     Ok(backup.clone())
 }
 
-fn machines_and_roots(site: Site<'_>) -> Decision<Vec<ObjectId>> {
-    Ok([ids(site.machines()?), ids(site.roots()?.all())].concat())
+/// Copies the settings, and the Lease that keeps other runbooks away from the destination.
+fn copy_settings(look: Look<'_>) -> Decision {
+    if !look.destination.lease()?.as_ref().is_some_and(|lease| lease.is_of(look.run())) {
+        look.destination.apply(Effect::CopyLease)?;
+    }
+    configuration::copy(look.sides())
 }
 
 fn refill(look: Look<'_>) -> Decision<Refill> {

@@ -9,6 +9,7 @@ use super::table::Step;
 use crate::runbooks::decision::{Decision, Site, Views};
 use crate::runbooks::location::Side;
 use crate::runbooks::reason::Remedy;
+use crate::runbooks::rules::sides::Sides;
 use crate::runbooks::steps::RunState as _;
 
 /// The choices of a person. They hold for one call.
@@ -59,14 +60,23 @@ impl<'a> Look<'a> {
         &self.state.run
     }
 
+    pub(super) fn sides(self) -> Sides<'a> {
+        Sides {
+            source: self.source,
+            destination: self.destination,
+            run: self.run(),
+            is_undo: self.state.is_undo(),
+        }
+    }
+
     /// Returns the side that keeps the cluster.
     pub(super) fn staying(self) -> Site<'a> {
-        if self.state.is_undo() { self.source } else { self.destination }
+        self.sides().staying()
     }
 
     /// Returns the side that the cluster leaves.
     pub(super) fn leaving(self) -> Site<'a> {
-        if self.state.is_undo() { self.destination } else { self.source }
+        self.sides().leaving()
     }
 
     /// Returns the advice to go in the other direction.

@@ -2,21 +2,12 @@
 
 use super::look::Look;
 use crate::runbooks::decision::{Decision, Site, refuse, refuse_each};
-use crate::runbooks::effect::{Effect, joined};
+use crate::runbooks::effect::joined;
 use crate::runbooks::reason::Refusal;
+use crate::runbooks::rules::machines::set_pause;
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::machines::{COPY_PAUSE, CapiObject};
-use crate::runbooks::view::object::{Object as _, leaves_first};
-
-/// Gives the objects that lack a pause this value, or ends their pauses. Machines come first.
-pub(super) fn set_pause<'a>(
-    site: Site<'_>,
-    objects: impl IntoIterator<Item = &'a CapiObject>,
-    value: Option<&str>,
-) -> Decision {
-    let wrong = objects.into_iter().filter(|object| object.paused_by.is_some() != value.is_some());
-    site.apply(Effect::SetMachinePause(leaves_first(wrong), value.map(str::to_owned)))
-}
+use crate::runbooks::view::object::Object as _;
 
 /// Returns the health checks. They delete machines whose nodes they do not see, so they must be
 /// paused until DNS leads the nodes to their side.
@@ -54,18 +45,6 @@ fn differs(original: &CapiObject, copy: Option<&CapiObject>) -> bool {
         })
 }
 
-/// Returns `true` for the copy of a machine or health check that a person has paused on either
-/// side. HyperShift pauses only other kinds.
-pub(super) fn is_held(copy: &CapiObject, originals: &[CapiObject], run: &str) -> bool {
-    let is_paused_by_other =
-        |object: &CapiObject, ours| object.paused_by.as_deref().is_some_and(|by| by != ours);
-    // An undo that was abandoned has paused the original health checks under the name of its run.
-    let original_is_held =
-        copy.counterpart(originals).is_some_and(|original| is_paused_by_other(original, run));
-    (copy.stands_for_instance() || copy.is_health_check())
-        && (original_is_held || is_paused_by_other(copy, COPY_PAUSE))
-}
-
 /// Refuses to remove a side that alone knows a machine, because nobody would ever end its instance.
 /// Terminating machines count, too: their controllers are stopped.
 pub(super) fn none_is_left_behind(look: Look<'_>) -> Decision {
@@ -87,28 +66,4 @@ pub(super) fn none_is_left_behind(look: Look<'_>) -> Decision {
         name: machine.id().name.clone(),
         provider_id: machine.provider_id.as_deref().unwrap_or("no providerID yet").to_owned(),
     }))
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-    use crate::runbooks::model::samples::read;
-
-    #[test]
-    fn the_copy_of_a_health_check_that_a_person_has_paused_stays_paused() {
-        for (copy, original, expected) in
-            [("true", "", true), ("", "run", true), ("true", "run", false)]
-        {
-            let found = ["MachineHealthCheck", "MachineSet"].map(|kind| {
-                let paused_by = |value: &str| CapiObject {
-                    paused_by: Some(value.to_owned()),
-                    ..read(kind, "prod", json!({}))
-                };
-                is_held(&paused_by(copy), &[paused_by(original)], "run")
-            });
-            assert_eq!(found, [expected, false]);
-        }
-    }
 }

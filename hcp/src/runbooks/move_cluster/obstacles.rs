@@ -1,20 +1,13 @@
 //! Finds all obstacles to a move.
 
-use std::collections::BTreeSet;
-
-use hcp_core::Operator;
-use hcp_core::platform::PlatformType;
-use hcp_core::version::ReleaseVersion;
-
-use super::configuration;
 use super::guards::{holds, ownership};
 use super::look::Look;
-use crate::runbooks::decision::{Decision, Probe, Site, all_of, if_answered, refuse, refuse_each};
+use crate::runbooks::decision::{Decision, Probe, Site, all_of, refuse, refuse_each};
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::rules::{fitness, workloads};
-use crate::runbooks::view::machines::CapiObject;
+use crate::runbooks::rules::machines::rolling_pools;
+use crate::runbooks::rules::{configuration, contents, destination, fitness, workloads};
 use crate::runbooks::view::object::Object;
-use crate::runbooks::view::roots::{Cluster, Pool};
+use crate::runbooks::view::roots::Cluster;
 
 /// Refuses with every obstacle to the begin of a move.
 pub(super) fn none(look: Look<'_>) -> Decision {
@@ -25,9 +18,9 @@ pub(super) fn none(look: Look<'_>) -> Decision {
         none_is_paused(look),
         kinds_are_usable(look),
         destination_is_free(look),
-        configuration::names_are_free(look),
+        configuration::names_are_free(look.sides()),
         etcd_can_move(look),
-        keys_exist(look),
+        contents::keys_exist(look.source, original(look)?),
     ])
 }
 
@@ -37,12 +30,12 @@ pub(super) fn can_start_again(look: Look<'_>) -> Decision {
     let cluster = original(look)?;
     all_of([
         refuse_each(of_cluster(cluster)),
-        is_supported(look, cluster),
+        destination::supports(look.sides(), cluster),
         is_unblocked(source),
         // Step 11 needs the Route API of the source, and the new control plane needs its own.
         holds::is_published(source).map(drop),
         holds::is_published(destination).map(drop),
-        operator_is_up(destination),
+        destination::operator_is_up(destination),
         workloads::etcd_can_restart(source),
         source.workloads().and_then(|found| workloads::none_rolls_out(source, found.deployments())),
         ownership::hosts_only(source, Some(&cluster.id().uid)),
@@ -57,11 +50,6 @@ pub(super) fn original(look: Look<'_>) -> Decision<&Cluster> {
         None if look.destination.cluster()?.is_some() => refuse(Refusal::OnlyOnDestination),
         None => refuse(Refusal::NoSuchCluster),
     }
-}
-
-/// Refuses to stop one side if no operator would start the cluster on this one.
-pub(super) fn operator_is_up(site: Site<'_>) -> Decision {
-    refuse_each(site.operator_is_down()?.then_some(Refusal::OperatorDown { side: site.side }))
 }
 
 /// Refuses if a condition keeps the operator from starting the control plane, here or elsewhere.
@@ -116,42 +104,6 @@ fn of_cluster(cluster: &Cluster) -> Vec<Refusal> {
     [platform, release, rotation].into_iter().flatten().chain(services).collect()
 }
 
-fn is_supported(look: Look<'_>, cluster: &Cluster) -> Decision {
-    // The version of the source matters only for a comparison.
-    let source = if_answered(look.source.operator())?.and_then(|found| found.clone()?.ok());
-    match look.destination.operator()? {
-        None => refuse(Refusal::NoSupportedVersions),
-        Some(Err(error)) => refuse(Refusal::BadSupportedVersions { error: error.clone() }),
-        Some(Ok(destination)) => refuse_each(unsupported(cluster, source, *destination)),
-    }
-}
-
-/// Returns the reason why the operator of the destination cannot look after the cluster.
-fn unsupported(
-    cluster: &Cluster,
-    source: Option<Operator>,
-    destination: Operator,
-) -> Option<Refusal> {
-    let version = match cluster.history.first()?.version.parse::<ReleaseVersion>() {
-        Ok(version) => version,
-        Err(error) => return Some(Refusal::UnknownVersion { error: error.to_string() }),
-    };
-    let oldest = destination.oldest(&PlatformType::from(cluster.platform.as_str()));
-    let newest = destination.newest();
-    if !(oldest..=newest).contains(&version.minor()) {
-        return Some(Refusal::UnsupportedVersion {
-            version: version.to_string(),
-            oldest: oldest.to_string(),
-            newest: newest.to_string(),
-        });
-    }
-    let source = source?.newest();
-    (source > newest).then(|| Refusal::OlderOperator {
-        source: source.to_string(),
-        destination: newest.to_string(),
-    })
-}
-
 /// Refuses while machines come or go. The destination would create or delete other ones instead.
 fn machines_are_settled(source: Site<'_>) -> Decision {
     let roots = source.roots()?;
@@ -167,22 +119,6 @@ fn machines_are_settled(source: Site<'_>) -> Decision {
     refuse_each(
         rolling.chain(unsettled.map(|object| Refusal::Unsettled { object: object.to_string() })),
     )
-}
-
-fn rolling_pools<'a>(pools: &'a [Pool], machines: &'a [CapiObject]) -> BTreeSet<&'a str> {
-    let reported = pools.iter().filter(|pool| pool.is_updating && pool.replicas != Some(0));
-    // No condition reports a rollout for a new proxy or registry. But the `MachineDeployment`, which
-    // has the name of its pool, then uses two sets.
-    let sets =
-        machines.iter().filter(|object| object.replicas > 0 && object.id().kind() == "MachineSet");
-    let mut seen = BTreeSet::new();
-    let with_two_sets = sets
-        .flat_map(|set| &set.meta.owners)
-        .filter(|owner| owner.kind == "MachineDeployment" && !seen.insert(&owner.name));
-    reported
-        .map(|pool| pool.id().name.as_str())
-        .chain(with_two_sets.map(|owner| owner.name.as_str()))
-        .collect()
 }
 
 fn none_is_paused(look: Look<'_>) -> Decision {
@@ -207,34 +143,21 @@ fn kinds_are_usable(look: Look<'_>) -> Decision {
 }
 
 fn destination_is_free(look: Look<'_>) -> Decision {
-    let destination = look.destination;
-    // A pool of another name would join the cluster.
-    let ours = look.source.roots()?.all().chain(destination.roots()?.all());
-    let taken =
-        destination.all_roots()?.iter().filter(|found| found.counterpart(ours.clone()).is_some());
-    let taken = taken.map(|found| Refusal::RootNameTaken { object: format!("{:#}", found.id()) });
-    refuse_each(taken.chain(destination.namespace()?.as_ref().map(|_| Refusal::NamespaceTaken)))
+    let namespace = look.destination.namespace()?.as_ref();
+    all_of([
+        destination::root_names_are_free(look.sides()),
+        refuse_each(namespace.map(|_| Refusal::NamespaceTaken)),
+    ])
 }
 
 fn etcd_can_move(look: Look<'_>) -> Decision {
-    let etcd = look.source.workloads()?.etcd.as_ref().filter(|set| set.workload.replicas > 0);
-    let Some(etcd) = etcd else { return refuse(Refusal::NoMembers) };
-    let classes = etcd.storage_classes.iter().map(|class| {
-        let exists = look.destination.probe(Probe::HasStorageClass(class.clone()))?;
-        refuse_each((!exists).then(|| Refusal::NoStorageClass { class: class.clone() }))
-    });
-    all_of(classes.chain([fitness::members_are_reachable(look.source)]))
-}
-
-fn keys_exist(look: Look<'_>) -> Decision {
-    let namespace = &look.source.location().target.namespace;
-    all_of(original(look)?.key_names.iter().map(|name| {
-        let is_missing = look.source.key(name)?.is_none();
-        refuse_each(
-            is_missing
-                .then(|| Refusal::KeyMissing { secret: format!("Secret {namespace}/{name}") }),
-        )
-    }))
+    if look.source.workloads()?.etcd_workload().is_none_or(|etcd| etcd.replicas == 0) {
+        return refuse(Refusal::NoMembers);
+    }
+    all_of([
+        destination::has_storage_classes(look.sides()),
+        fitness::members_are_reachable(look.source),
+    ])
 }
 
 #[cfg(test)]

@@ -4,12 +4,13 @@ use hcp_core::jiff::Timestamp;
 
 use super::guards::signers;
 use super::look::{Look, Overrides};
+use super::obstacles;
 use super::state::{Baseline, MoveState};
 use super::table::Step;
-use super::{configuration, obstacles};
 use crate::runbooks::decision::{Decision, Next, Site, Views, if_answered, refuse};
 use crate::runbooks::location::Side;
 use crate::runbooks::reason::Refusal;
+use crate::runbooks::rules::configuration;
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::object::Object as _;
 
@@ -136,5 +137,5 @@ pub(super) fn is_still_movable(look: Look<'_>) -> Decision {
     })?;
     // Step 9 would find these only when the API is down.
     signers::can_be_copied(look)?;
-    configuration::none_is_overwritten(look)
+    configuration::none_is_overwritten(look.sides())
 }

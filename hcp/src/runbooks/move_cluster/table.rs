@@ -100,12 +100,12 @@ pub(crate) const FORWARD: &[Row] = &[
     row(Step::TryStore, "back up etcd, to try the store", PREPARING).until(BACKUP_VERIFIED).slow(),
     row(Step::CopyConfiguration,
         "copy Secrets, ConfigMaps and the definition of etcd to the destination", PREPARING)
-        .until("a trial pod there reads the backup, and answers this program").slow(),
+        .until("a trial pod there gets data, and answers this program").slow(),
     row(Step::StopSource, "stop the control plane on the source, except for etcd", STOPPING)
         .until(PODS_ENDED),
     row(Step::BackUp, "back up etcd", STOPPING).until(BACKUP_VERIFIED).slow(),
     row(Step::AddScript, "give the backup to etcd on the destination", FILLING),
-    row(Step::StartEtcd, "start etcd on the destination", FILLING).until(DATA_IN_PLACE),
+    row(Step::StartEtcd, "start etcd on the destination", FILLING).until(DATA_IN_PLACE).slow(),
     row(Step::RemoveScript, "start etcd again, without the backup", FILLING)
         .until(HASHES_EQUAL).slow(),
     row(Step::CopyMachines, "copy the machines, paused", FILLING).slow(),
@@ -166,7 +166,7 @@ pub(super) const UNDO_WITH_REFILL: &[Row] = &[
         .slow(),
     row(Step::StopEtcd, "stop etcd on the source", FILLING_BACK).until(PODS_ENDED),
     row(Step::AddScript, "give the backup to etcd on the source", FILLING_BACK),
-    row(Step::StartEtcd, "start etcd on the source", FILLING_BACK).until(DATA_IN_PLACE),
+    row(Step::StartEtcd, "start etcd on the source", FILLING_BACK).until(DATA_IN_PLACE).slow(),
     row(Step::RemoveScript, "start etcd again, without the backup", FILLING_BACK)
         .until(HASHES_EQUAL)
         .slow(),

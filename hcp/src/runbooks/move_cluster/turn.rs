@@ -1,6 +1,5 @@
 //! The turns between the two directions. Each refuses before anything is stopped.
 
-use super::configuration;
 use super::guards::{expected, holds, ownership, writes};
 use super::look::Look;
 use super::obstacles;
@@ -11,7 +10,10 @@ use super::undo::source_can_read_data;
 use crate::runbooks::decision::{Decision, Next, Probe, if_answered, refuse, without_waiting};
 use crate::runbooks::effect::Effect;
 use crate::runbooks::reason::{Refusal, Remedy};
+use crate::runbooks::rules::configuration;
+use crate::runbooks::rules::destination::operator_is_up;
 use crate::runbooks::rules::fitness::{Needs, health};
+use crate::runbooks::rules::refill::can_deliver;
 use crate::runbooks::rules::{space, workloads};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::object::Object as _;
@@ -46,7 +48,8 @@ pub(crate) fn back(look: Look<'_>) -> Decision<MoveState> {
     // The checks below need the certificates of etcd, but must not wait for a dead destination.
     if turned_look.source_is_frozen()? && if_answered(look.destination.roots())?.is_some() {
         if_answered(
-            configuration::lost_by_plane(turned_look).and_then(|lost| look.source.apply(lost)),
+            configuration::lost_by_plane(turned_look.sides())
+                .and_then(|lost| look.source.apply(lost)),
         )?;
     }
     let state = routed(look)?;
@@ -150,7 +153,7 @@ fn source_has_operator(look: Look<'_>) -> Decision {
     if is_published && phase.route() != Some(Route::Refill) {
         return Ok(());
     }
-    obstacles::operator_is_up(look.source)?;
+    operator_is_up(look.source)?;
     obstacles::is_unblocked(look.source)
 }
 
@@ -195,7 +198,10 @@ fn try_refill(look: Look<'_>) -> Decision {
         backup = destination.back_up()?;
         source.apply(Effect::RunTrial(backup.clone()))?;
     }
-    source.probe(Probe::StoreHasUrl(backup.clone()))?;
+    can_deliver(source, backup)?;
+    if !backup.is_plain() {
+        source.probe(Probe::BackupIsIntact(backup.clone()))?;
+    }
     source.probe(Probe::AdmitsScript(backup.clone()))?;
     space::fits_volumes(source, backup)
 }

@@ -2,7 +2,6 @@
 
 use hcp_core::jiff::SignedDuration;
 
-use super::configuration::{self, roots_of};
 use super::guards::{expected, holds, needs, nodes, ownership, signers, writes};
 use super::look::Look;
 use super::machines;
@@ -12,6 +11,8 @@ use super::table::Step;
 use crate::runbooks::decision::{Decision, Next, refuse, wait};
 use crate::runbooks::effect::Effect;
 use crate::runbooks::reason::{Refusal, Remedy, Wait};
+use crate::runbooks::rules::configuration::{self, roots_of};
+use crate::runbooks::rules::machines::set_pause;
 use crate::runbooks::rules::{repairs, workloads};
 use crate::runbooks::view::roots::Cluster;
 use crate::runbooks::view::workloads::API_SERVER;
@@ -24,8 +25,8 @@ pub(super) fn stop_destination(look: Look<'_>) -> Decision<Event> {
     let Look { state, source, destination, .. } = look;
     // Without its configuration, the operator of the source would not start the cluster.
     source.apply_all([
-        configuration::lost_by_roots(look, &roots_of(source)?)?,
-        configuration::lost_by_plane(look)?,
+        configuration::lost_by_roots(look.sides(), &roots_of(source)?)?,
+        configuration::lost_by_plane(look.sides())?,
     ])?;
     signers::are_on_source(look)?;
     holds::destination_stopped(look)?;
@@ -75,7 +76,7 @@ pub(super) fn start_source(look: Look<'_>) -> Decision<Event> {
         return Ok(Event::Done);
     }
     if !state.phase.is_early_undo() {
-        machines::set_pause(source, machines::health_checks(source)?, Some(look.run()))?;
+        set_pause(source, machines::health_checks(source)?, Some(look.run()))?;
     }
     // The state lacks the workloads that were created or started after step 1.
     workloads::scale(
@@ -122,7 +123,7 @@ pub(super) fn start_checks(look: Look<'_>) -> Decision<Event> {
         return wait(Wait::NodesMustReport);
     }
     nodes::are_served(look)?;
-    machines::set_pause(source, checks, None)?;
+    set_pause(source, checks, None)?;
     Ok(Event::Done)
 }
 
@@ -132,9 +133,9 @@ pub(super) fn remove_destination(look: Look<'_>) -> Decision<Event> {
         // This step may come days later, if the destination was down.
         nodes::are_served(look)?;
     }
-    source.apply(configuration::lost_by_roots(look, &roots_of(source)?)?)?;
+    source.apply(configuration::lost_by_roots(look.sides(), &roots_of(source)?)?)?;
     let Some(namespace) = ownership::own_namespace(look)? else {
-        destination.apply(Effect::Delete(configuration::needless_copies(look, &[])?))?;
+        destination.apply(Effect::Delete(configuration::needless_copies(look.sides(), &[])?))?;
         return Ok(Event::Done);
     };
     machines::none_is_left_behind(look)?;
@@ -143,7 +144,7 @@ pub(super) fn remove_destination(look: Look<'_>) -> Decision<Event> {
     let roots = ownership::own_roots(look)?;
     destination.apply_all([
         Effect::RemoveSide(configuration::removal_of_side(destination, &roots)?),
-        Effect::Delete(configuration::needless_copies(look, &roots)?),
+        Effect::Delete(configuration::needless_copies(look.sides(), &roots)?),
         Effect::DeleteNamespace(namespace.uid.clone()),
     ])?;
     Ok(Event::Done)

@@ -62,8 +62,8 @@ reasons! {
     }
     OtherRunbook = "other-runbook" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "Lease {namespace}/hcp-runbook has an unfinished run of another runbook (a move \
-            or a restore)",
+        problem: "Lease {namespace}/hcp-runbook has an unfinished run of another runbook (a move, \
+                  a restore or a recovery)",
         remedy: "finish or undo the run with the program that began it, or {BY_HAND}",
     }
     NothingToUndo { runbook: &'static str } = "nothing-to-undo" {
@@ -134,12 +134,12 @@ reasons! {
         problem: "claim {claim} is being deleted, so a stop of etcd would destroy its data",
         remedy: "take a backup if etcd serves, then delete the pod that uses the claim",
     }
-    SmallVolume { side: Side, claim: String, capacity: u64, used: u64, needed: u64 }
+    SmallVolume { side: Side, claim: String, capacity: u64, free: u64, needed: u64, remedy: Remedy }
     = "small-volume" {
         place: "PersistentVolumeClaim {namespace}/{claim} on the {side}",
-        problem: "claim {namespace}/{claim} has {capacity} MB, of which etcd uses {used} MB, and \
-            the backup needs {needed} MB more",
-        remedy: "enlarge it",
+        problem: "claim {namespace}/{claim} has {capacity} MB, of which {free} MB are free, and \
+            the backup needs {needed} MB",
+        remedy: "{remedy}",
     }
     TrialFailed { side: Side, problem: String } = "trial-failed" {
         place: "Pod {namespace}/hcp-trial on the {side}",
@@ -151,7 +151,7 @@ reasons! {
         place: "Pod {namespace}/hcp-trial on the {side}",
         problem: "the trial pod {namespace}/hcp-trial cannot get the backup: {output}; no API was \
             stopped for this",
-        remedy: "etcd does not trust the store, so continue with `with_ca`",
+        remedy: "etcd does not trust the store, so continue with `with_ca` or `Delivery::ApiServer`",
     }
 
     // Obstacles to a move
@@ -358,12 +358,12 @@ reasons! {
         place: "StatefulSet {namespace}/etcd on the source",
         problem: "the volumes of etcd on the destination would have {size}, and the backup needs \
             {needed} MB",
-        remedy: "undo the move, then compact and defragment etcd",
+        remedy: "undo a run that has begun; compact and defragment etcd, or choose a smaller backup",
     }
     FieldsDropped { object: String, answer: String } = "fields-dropped" {
         place: "{object} on the destination",
         problem: "the destination would drop fields of {object} ({answer})",
-        remedy: "undo the move, and give the destination the same CRDs and feature gates as the \
+        remedy: "undo the run, and give the destination the same CRDs and feature gates as the \
             source",
     }
     SourceLostData { remedy: Remedy } = "source-lost-data" {
@@ -609,5 +609,94 @@ reasons! {
         problem: "etcd in {namespace} still has the restored data, because the directories \
             data.before-… are gone from its volumes",
         remedy: "{ANEW}",
+    }
+
+    // Backups and their way to the members
+    NoUrl = "no-url" {
+        place: "the option `with_delivery`",
+        problem: "members can download only a plain backup in S3",
+        remedy: "use `Delivery::ApiServer`",
+    }
+    MemberUnreadable { member: String, cause: String } = "member-unreadable" {
+        place: "Pod {namespace}/{member}",
+        problem: "{member} cannot be saved: {cause}",
+        remedy: "choose another member, or restore a backup",
+    }
+    NotWhole { state: &'static str } = "not-whole" {
+        place: "HostedCluster {cluster}",
+        problem: "the objects of {cluster} were not saved, because it {state}",
+        remedy: "check the name, and try again when the cluster runs normally",
+    }
+
+    // A recovery
+    NoWholeBackup = "no-whole-backup" {
+        place: "the store",
+        problem: "no backup of {cluster} with its objects and keys was found or named",
+        remedy: "check the store and the name; a backup of etcd alone can only be restored in \
+                 place",
+    }
+    SeveralClusters { ids: String } = "several-clusters" {
+        place: "the store",
+        problem: "the store has backups of several clusters with the name {cluster} (OpenShift \
+                  ids {ids})",
+        remedy: "name the right backup",
+    }
+    ArchiveUnreadable = "archive-unreadable" {
+        place: "the store",
+        problem: "the objects in the backup of {cluster} have a format that this version cannot \
+                  read",
+        remedy: "update this program, or name another backup",
+    }
+    KeyNotInBackup { key: String } = "key-not-in-backup" {
+        place: "the store",
+        problem: "Secrets in the backup need the encryption key {key}, which \
+                  spec.secretEncryption of the saved cluster does not name",
+        remedy: "name a backup from before or after the rotation of the key",
+    }
+    ClusterExists = "cluster-exists" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "the destination has {cluster} already",
+        remedy: "if it is being deleted, wait for the end; to give it older data, restore it in \
+                 place",
+    }
+    RecoveryUnfinished { backup: String } = "recovery-unfinished" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "a recovery from {backup} is not finished",
+        remedy: "continue it without naming a backup, or undo it",
+    }
+    RecoveryBeingUndone = "recovery-being-undone" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "this recovery is being undone",
+        remedy: "finish that with `undo`, and plan again",
+    }
+    RecoveryServes = "recovery-serves" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "{cluster} has started on the destination, and may have new writes that an undo \
+                  would lose",
+        remedy: "run the recovery to its end, or see \"If a recovery cannot end\" in \
+                 docs/RECOVER.md",
+    }
+    ClusterAppeared = "cluster-appeared" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "somebody has created {cluster} during its recovery, perhaps Argo CD",
+        remedy: "stop that tool, do not delete the cluster, and see \"If a recovery cannot end\" \
+                 in docs/RECOVER.md",
+    }
+    SourceRuns { time: Timestamp } = "source-runs" {
+        place: "the store",
+        problem: "the old etcd of {cluster} was backed up at {time:.0}, so the source is not off",
+        remedy: "undo the recovery; then move the cluster, or switch the source off and begin \
+                 again",
+    }
+    SignerDiffers { name: String } = "signer-differs" {
+        place: "Secret {namespace}/{name} on the destination",
+        problem: "Secret {namespace}/{name} is missing or differs from the backup, so \
+                  certificates or tokens of the cluster are invalid",
+        remedy: "write its data back from the objects in the backup, which `age --decrypt` opens",
+    }
+    MachinesGone { machines: String } = "machines-gone" {
+        place: "Namespace {namespace} on the destination",
+        problem: "somebody has deleted {machines}, so the pools would create new machines",
+        remedy: "if you want that, go on with `leaving_silent_nodes`",
     }
 }

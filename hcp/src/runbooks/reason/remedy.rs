@@ -59,6 +59,10 @@ pub(crate) enum Remedy {
     SaveVolumesAndRestoreAnew,
     UndoRestore,
     CloseRestore,
+    RecoverAgain,
+    /// The size in GiB.
+    EnlargeClaim(u64),
+    DeleteOldData(String),
 }
 
 impl fmt::Display for Remedy {
@@ -119,6 +123,9 @@ impl fmt::Display for Remedy {
                 "save the volume of each member that does not answer, which may still have the \
                  data; then {ANEW}"
             ),
+            Self::RecoverAgain => f.write_str("undo the recovery, and begin again; if that is refused, see \"If a recovery cannot end\" in docs/RECOVER.md"),
+            Self::EnlargeClaim(size) => write!(f, "enlarge it: set its spec.resources.requests.storage to {size}Gi"),
+            Self::DeleteOldData(pod) => write!(f, "delete the data of earlier restores, /var/lib/data.before-* and data.restored-* in pod {pod}"),
             Self::UndoRestore => f.write_str("undo it, and plan again if you still need a restore"),
             Self::CloseRestore => {
                 write!(f, "unpause the cluster and run again to close it, or {ANEW}")

@@ -181,4 +181,22 @@ reasons! {
         place: "HostedCluster {cluster} on the source",
         problem: "the nodes need two minutes to report",
     }
+
+    // A recovery
+    Listening = "listening" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "listening for the heartbeats of the nodes",
+    }
+    NodesSilent { machines: String } = "nodes-silent" {
+        place: "Namespace {namespace} on the destination",
+        problem: "the nodes of these machines have not reported: {machines}",
+        remedy: "check that DNS leads to the destination; if the instances are gone, run again \
+                 with `leaving_silent_nodes`",
+    }
+    MachineUnadopted { machine: String } = "machine-unadopted" {
+        place: "Machine {namespace}/{machine} on the destination",
+        problem: "Machine {machine} has no node with a heartbeat yet",
+        remedy: "if this lasts, look at its conditions; if its instance has died, delete the \
+                 Machine",
+    }
 }

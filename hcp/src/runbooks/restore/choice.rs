@@ -5,10 +5,10 @@ use std::sync::Arc;
 use hcp_etcd::ClusterId;
 use hcp_etcd::backup::Backup;
 
-use crate::runbooks::decision::{Decision, Probe, Site, all_of, refuse, refuse_each};
+use crate::runbooks::decision::{Decision, Probe, Site, all_of, refuse};
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::rules::fitness::{has_lost, members_are_reachable};
-use crate::runbooks::rules::{space, workloads};
+use crate::runbooks::rules::fitness::{has_lost, keys_are_known, members_are_reachable};
+use crate::runbooks::rules::{refill, space, workloads};
 
 /// Returns the named backup, or else the newest one. Refuses with all obstacles to its restore.
 pub(super) fn choose(site: Site<'_>, named: Option<&Backup>) -> Decision<Arc<Backup>> {
@@ -20,7 +20,7 @@ pub(super) fn choose(site: Site<'_>, named: Option<&Backup>) -> Decision<Arc<Bac
         chosen.clone().and_then(|backup| {
             all_of([space::fits_volumes(site, &backup), keys_are_known(site, &backup)])
         }),
-        chosen.clone().and_then(|backup| site.probe(Probe::StoreHasUrl(backup)).map(drop)),
+        chosen.clone().and_then(|backup| refill::can_deliver(site, &backup)),
         chosen.clone().and_then(|backup| site.probe(Probe::AdmitsScript(backup)).map(drop)),
     ])?;
     // This downloads the whole backup, so the quick answers do not wait for it.
@@ -84,14 +84,6 @@ fn newest_of(
         });
     }
     Ok(backups.into_iter().next())
-}
-
-/// Refuses if the API server could not read the Secrets in the backup.
-pub(super) fn keys_are_known(site: Site<'_>, backup: &Backup) -> Decision {
-    all_of(backup.encryption_keys.iter().map(|key| {
-        let is_known = site.probe(Probe::HasEncryptionKey(key.name.clone()))?;
-        refuse_each((!is_known).then(|| Refusal::BackupKeyMissing { key: key.name.clone() }))
-    }))
 }
 
 #[cfg(test)]

@@ -1,12 +1,11 @@
 //! The decision of a restore: the guards of its step, then the work of that step.
 
-use super::choice::keys_are_known;
 use super::state::{Event, OldData, Phase, Reached, RestoreState};
 use super::table::{Guard, Step};
 use crate::runbooks::decision::{Decision, Next, Site, if_answered, refuse, wait};
 use crate::runbooks::effect::{Effect, PauseProof};
 use crate::runbooks::reason::{Refusal, Wait};
-use crate::runbooks::rules::fitness::health;
+use crate::runbooks::rules::fitness::{health, keys_are_known};
 use crate::runbooks::rules::{repairs, workloads};
 use crate::runbooks::steps::RunState as _;
 

@@ -5,10 +5,12 @@ use hcp_etcd::backup::Backup;
 use super::choice::choose;
 use super::state::{OldData, Phase, RestoreState};
 use super::table::Step;
-use crate::runbooks::decision::{Decision, Site, all_of, refuse, refuse_each};
+use crate::runbooks::decision::{Decision, Site, all_of, if_answered, refuse, refuse_each};
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::rules::fitness::ESSENTIAL;
+use crate::runbooks::rules::fitness::{ESSENTIAL, health};
+use crate::runbooks::rules::survivors;
 use crate::runbooks::steps::RunState as _;
+use crate::runbooks::view::survivors::Survivors;
 use crate::runbooks::view::workloads::{API_SERVER, ETCD, SERVERS};
 
 /// The caller's wish for a restore that has begun.
@@ -100,4 +102,10 @@ fn replicas_are_known(site: Site<'_>) -> Decision {
 /// Returns the generation of etcd's StatefulSet. Every restore changes it.
 pub(super) fn etcd_generation(site: Site<'_>) -> Decision<Option<i64>> {
     Ok(site.workloads()?.etcd_workload().map(|etcd| etcd.generation))
+}
+
+/// Returns the data that are left, unless all members are healthy. A restore does not depend on this answer.
+pub(super) fn survivors(site: Site<'_>) -> Decision<Option<Survivors>> {
+    let members = site.workloads()?.etcd_workload().map_or(0, |etcd| etcd.replicas);
+    if health(site)?.healthy >= members { Ok(None) } else { if_answered(survivors::find(site)) }
 }

@@ -9,7 +9,7 @@ use crate::runbooks::decision::{Decision, Site, if_answered, refuse, without_wai
 use crate::runbooks::effect::Effect;
 use crate::runbooks::reason::{Refusal, Remedy};
 use crate::runbooks::rules::fitness::health;
-use crate::runbooks::rules::refill::etcd_set;
+use crate::runbooks::rules::refill::{can_deliver, etcd_set};
 use crate::runbooks::rules::{repairs, workloads};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::workloads::API_SERVER;
@@ -88,6 +88,7 @@ pub(crate) fn forward(state: &RestoreState, site: Site<'_>) -> Decision<RestoreS
     if state.is_undo() {
         return refuse(Refusal::RestoreBeingUndone);
     } else if !state.has_begun() {
+        can_deliver(site, &state.backup)?;
         site.apply(Effect::RunTrial(state.backup.clone()))?;
     } else if state.is_stale(site.now) {
         let has_script = etcd_set(site)?.has_script;

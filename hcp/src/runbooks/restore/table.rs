@@ -51,7 +51,8 @@ const fn rows(add_script: &'static str, starting: &'static [Guard]) -> [Row; 10]
         row(Step::StopEtcd, "stop etcd", API_DOWN).until("all pods have ended"),
         row(Step::AddScript, add_script, API_DOWN),
         row(Step::StartEtcd, "start etcd", API_DOWN)
-            .until("every member has put its data in place"),
+            .until("every member has put its data in place")
+            .slow(),
         row(Step::RemoveScript, "remove the restore from etcd's pods", API_DOWN)
             .until("the members serve, and their hashes are equal")
             .slow(),

@@ -3,9 +3,12 @@
 
 use hcp_etcd::backup::Backup;
 
-use crate::runbooks::decision::{Decision, Next, Site, if_answered, refuse, wait};
+use crate::runbooks::decision::{
+    Decision, Next, Probe, Site, all_of, if_answered, refuse, refuse_each, wait,
+};
 use crate::runbooks::reason::{Refusal, Remedy, Wait};
 use crate::runbooks::view::etcd::Health;
+use crate::runbooks::view::roots::Availability;
 use crate::runbooks::view::workloads::API_SERVER;
 
 /// The Deployments without which a cluster does not work. The operator reports `Available` before it creates most of them.
@@ -104,4 +107,24 @@ pub(crate) fn members_are_reachable(site: Site<'_>) -> Decision {
 /// Returns `true` if etcd has lost data between two backups, or has gone back to older ones.
 pub(crate) fn has_lost(older: &Backup, newer: &Backup) -> bool {
     older.revision > newer.revision || (older.born.is_some() && older.born != newer.born)
+}
+
+/// Refuses if the API server could not read the Secrets in the backup.
+pub(crate) fn keys_are_known(site: Site<'_>, backup: &Backup) -> Decision {
+    all_of(backup.encryption_keys.iter().map(|key| {
+        let is_known = site.probe(Probe::HasEncryptionKey(key.name.clone()))?;
+        refuse_each((!is_known).then(|| Refusal::BackupKeyMissing { key: key.name.clone() }))
+    }))
+}
+
+/// Waits until the operator reports that the API of the hosted cluster serves.
+pub(crate) fn is_available(site: Site<'_>) -> Decision {
+    match site.cluster()?.map(|cluster| &cluster.availability) {
+        Some(Availability::Available) => Ok(()),
+        Some(Availability::Unreported) | None => wait(Wait::ClusterUnseen { side: site.side }),
+        Some(Availability::Unavailable(message)) => {
+            let message = if message.is_empty() { "its operator names no reason" } else { message };
+            wait(Wait::ClusterUnavailable { side: site.side, message: message.to_owned() })
+        }
+    }
 }

@@ -1,8 +1,12 @@
 //! Gives all members of an etcd the data of one backup, or their old data back.
 
+use std::sync::Arc;
+
+use hcp_etcd::backup::Backup;
+
 use super::fitness::health;
 use super::workloads::{has_ready_pods, scale, states_of, stop_etcd};
-use crate::runbooks::decision::{Decision, Site, refuse, wait};
+use crate::runbooks::decision::{Decision, Probe, Site, refuse, wait};
 use crate::runbooks::effect::{Effect, ScriptArguments};
 use crate::runbooks::reason::{Refusal, Wait};
 use crate::runbooks::view::workloads::{EtcdSet, PodView, Script};
@@ -53,6 +57,7 @@ impl Refill {
         let set = etcd_set(site)?;
         self.renew_url(site)?;
         scale(site, [(&set.workload, self.replicas)])?;
+        self.send(site)?;
         has_ready_pods(site, &set.workload, self.ready)?;
         if self.script.undo {
             return if set.has_script { self.script_has_run(site) } else { Ok(()) };
@@ -85,6 +90,7 @@ impl Refill {
             // a member can join only when all start anew: the leader believes that it has more.
             if set.workload.replicas > 0 {
                 self.renew_url(site)?;
+                self.send(site)?;
                 self.script_has_run(site)?;
             }
             // A rolling update would wait for members that were broken before the run.
@@ -95,7 +101,23 @@ impl Refill {
         site.apply(Effect::DeleteUrl)
     }
 
-    /// Replaces the URL that an earlier process has given to the script.
+    /// Sends the backup to the pods that wait for it, unless they download it themselves.
+    fn send(&self, site: Site<'_>) -> Decision {
+        let set = etcd_set(site)?;
+        let backup = &self.script.backup;
+        let pods = set
+            .workload
+            .pods
+            .iter()
+            .filter(|pod| pod.script == Script::Running && pod.deleted.is_none());
+        let pods: Vec<_> = pods.map(|pod| pod.name.clone()).collect();
+        if self.script.undo || pods.is_empty() || site.probe(Probe::UsesUrl(backup.clone()))? {
+            return Ok(());
+        }
+        site.apply(Effect::SendBackup(backup.clone(), pods))
+    }
+
+    /// Replaces a URL that is old, or that an earlier process has given to the script.
     fn renew_url(&self, site: Site<'_>) -> Decision {
         if self.script.undo || !etcd_set(site)?.has_script || *site.url_is_fresh()? {
             return Ok(());
@@ -134,4 +156,12 @@ pub(crate) fn etcd_set(site: Site<'_>) -> Decision<&EtcdSet> {
         .etcd
         .as_ref()
         .map_or_else(|| refuse(Refusal::EtcdGone { side: site.side }), Ok)
+}
+
+/// Refuses if the backup has no way to the members of this side.
+pub(crate) fn can_deliver(site: Site<'_>, backup: &Arc<Backup>) -> Decision {
+    if !site.probe(Probe::UsesUrl(backup.clone()))? {
+        site.probe(Probe::MayExec)?;
+    }
+    Ok(())
 }

@@ -3,35 +3,46 @@
 use hcp_etcd::backup::Backup;
 
 use crate::runbooks::decision::{Decision, Site, if_answered, refuse, refuse_each};
-use crate::runbooks::reason::Refusal;
+use crate::runbooks::reason::{Refusal, Remedy};
 
-/// The size of the write-ahead log with which a restored member starts, in bytes.
+/// The size of one file of the write-ahead log, in bytes.
 const LOG: u64 = 64_000_000;
 
-/// Returns the free space that a restore needs on each volume, in bytes: for the download, and for the data that are made of it.
+/// Returns the free space that a restore needs on each volume, in bytes. etcd starts with two files of its log.
 pub(crate) const fn needed_space(backup: &Backup) -> u64 {
-    backup.size.saturating_mul(2).saturating_add(LOG)
+    backup.size.saturating_add(2 * LOG)
 }
 
-/// Refuses if a volume is certainly too small, so a size that cannot be read passes. Data of earlier
-/// restores may also take space there, but cannot be seen from here.
+/// Refuses if a volume is too small. If it cannot be measured, its claim must hold the old database
+/// with a full log, too. A size that cannot be read passes.
 pub(crate) fn fits_volumes(site: Site<'_>, backup: &Backup) -> Decision {
     let Some(etcd) = if_answered(site.etcd())? else { return Ok(()) };
     let Some(claims) = if_answered(site.claims())? else { return Ok(()) };
+    let disks = if_answered(site.disks())?;
     let needed = needed_space(backup);
     refuse_each(etcd.members.iter().filter_map(|member| {
         let claim =
             claims.iter().find(|claim| claim.name.strip_prefix("data-") == Some(&member.name))?;
-        let used = member.status.as_ref().map_or(0, |status| status.db_size);
-        let capacity = bytes(claim.capacity.as_ref()?)
-            .filter(|capacity| *capacity < used.saturating_add(needed))?;
-        let [capacity, used, needed] = [capacity, used, needed].map(|bytes| bytes / 1_000_000);
+        let capacity = bytes(claim.capacity.as_ref()?)?;
+        let disk = disks.into_iter().flatten().find(|disk| disk.member == member.name);
+        // A member that is down probably has as much data as the backup. The file system takes 3 %.
+        let database = member.status.as_ref().map_or(backup.size, |status| status.db_size);
+        let estimate = capacity.saturating_sub(database + 6 * LOG + capacity / 33);
+        let free = disk.map_or(estimate, |disk| disk.free.min(capacity));
+        let missing = needed.checked_sub(free).filter(|missing| *missing > 0)?;
+        let remedy = if disk.is_some_and(|disk| disk.left_over >= missing) {
+            Remedy::DeleteOldData(member.name.clone())
+        } else {
+            Remedy::EnlargeClaim((capacity + missing + missing / 10).div_ceil(1 << 30))
+        };
+        let [capacity, free, needed] = [capacity, free, needed].map(|bytes| bytes / 1_000_000);
         Some(Refusal::SmallVolume {
             side: site.side,
             claim: claim.name.clone(),
             capacity,
-            used,
+            free,
             needed,
+            remedy,
         })
     }))
 }

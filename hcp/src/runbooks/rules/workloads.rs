@@ -116,10 +116,6 @@ pub(crate) fn states_of<'a>(pods: impl Iterator<Item = &'a PodView>) -> String {
 /// would not start again.
 pub(crate) fn etcd_can_restart(site: Site<'_>) -> Decision {
     let workloads = site.workloads()?;
-    let shards = workloads
-        .others
-        .iter()
-        .filter(|set| set.kind == STATEFUL_SET && set.name.starts_with("etcd-"));
     // The new cluster has the members of the template, and needs one pod for each.
     let scaled = workloads.etcd.as_ref().and_then(|set| {
         let replicas = set.workload.replicas;
@@ -135,9 +131,7 @@ pub(crate) fn etcd_can_restart(site: Site<'_>) -> Decision {
             workloads.etcd_workload().filter(|etcd| etcd.ready > etcd.replicas / 2),
         ),
         no_claim_is_deleted(site),
-        refuse_each(
-            shards.map(|shard| Refusal::EtcdSharded { side: site.side, name: shard.name.clone() }),
-        ),
+        etcd_has_no_shards(site),
     ])
 }
 
@@ -173,5 +167,17 @@ pub(crate) fn no_claim_is_deleted(site: Site<'_>) -> Decision {
     let deleted = site.claims()?.iter().filter(|claim| claim.is_deleted);
     refuse_each(
         deleted.map(|claim| Refusal::ClaimDeleted { side: site.side, claim: claim.name.clone() }),
+    )
+}
+
+/// Refuses if a backup would lack a part of the data.
+pub(crate) fn etcd_has_no_shards(site: Site<'_>) -> Decision {
+    let shards = site
+        .workloads()?
+        .others
+        .iter()
+        .filter(|set| set.kind == STATEFUL_SET && set.name.starts_with("etcd-"));
+    refuse_each(
+        shards.map(|shard| Refusal::EtcdSharded { side: site.side, name: shard.name.clone() }),
     )
 }

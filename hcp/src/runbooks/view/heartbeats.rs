@@ -12,6 +12,7 @@ const HEARTBEAT_TIMEOUT: SignedDuration = SignedDuration::from_secs(90);
 /// The heartbeats that this process has seen.
 #[derive(Default)]
 pub(crate) struct Heartbeats {
+    pub(crate) first_look: Option<Timestamp>,
     last_look: Option<Timestamp>,
     /// The revision of each Lease, and the time of the look before its last change.
     leases: BTreeMap<String, (u64, Option<Timestamp>)>,
@@ -30,6 +31,7 @@ impl Heartbeats {
                 *known = (revision, self.last_look);
             }
         }
+        self.first_look.get_or_insert(now);
         self.last_look = Some(now);
         let is_recent = |heard| now.duration_since(heard) <= HEARTBEAT_TIMEOUT;
         let live = self.leases.iter().filter(|(_, (_, heard))| heard.is_some_and(is_recent));

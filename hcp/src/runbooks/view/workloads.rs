@@ -89,6 +89,7 @@ pub(crate) struct PodView {
 pub(crate) enum Script {
     #[default]
     Pending,
+    Running,
     DistrustsStore,
     Succeeded,
 }
@@ -99,6 +100,15 @@ pub(crate) struct Claim {
     pub(crate) name: String,
     pub(crate) is_deleted: bool,
     pub(crate) capacity: Option<String>,
+}
+
+/// The space on the volume of a member, in bytes.
+#[derive(Clone, Debug)]
+pub(crate) struct Disk {
+    pub(crate) member: String,
+    pub(crate) free: u64,
+    /// The data that earlier restores have kept.
+    pub(crate) left_over: u64,
 }
 
 /// The state of HyperShift's Job `etcd-recovery`.
@@ -245,6 +255,10 @@ impl PodView {
             is_outdated: template.zip(newest_template).is_some_and(|(own, newest)| own != newest),
             script: if exit.is_some_and(|exit| exit.exit_code == 0) {
                 Script::Succeeded
+            } else if script
+                .is_some_and(|script| script.state.iter().any(|state| state.running.is_some()))
+            {
+                Script::Running
             } else if exit.or(earlier_exit).is_some_and(distrusts_store) {
                 Script::DistrustsStore
             } else {

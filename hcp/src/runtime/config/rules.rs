@@ -52,6 +52,9 @@ pub struct BackupRule {
     /// The numbers of backups to keep.
     #[serde(default)]
     pub retention: Retention,
+    /// Also saves the objects and keys of the cluster, for a recovery. The store needs recipients. Default: `false`.
+    #[serde(default)]
+    pub whole: bool,
 }
 
 /// Clusters whose node pools are rolled out. Each pool has its strategy in an annotation. [`Default`] selects all clusters.

@@ -30,6 +30,7 @@ fn a_mistake_is_refused_with_its_place_or_remedy() {
         ("store: {url: 's3:/a'}", "s3://BUCKET"),
         ("store: {url: 's3://a'}", "region"),
         ("store: {url: a, region: b}", "s3://BUCKET"),
+        ("{store: {url: a}, backups: [{selector: {}, whole: true}]}", "whole"),
         ("store: {}", "s3://BUCKET"),
     ] {
         let error =

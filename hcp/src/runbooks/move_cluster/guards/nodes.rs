@@ -9,6 +9,7 @@ use super::expected::has_cluster;
 use crate::runbooks::decision::{Decision, Site, wait};
 use crate::runbooks::move_cluster::look::Look;
 use crate::runbooks::reason::Wait;
+use crate::runbooks::rules::fitness::is_available;
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::Object as _;
@@ -39,19 +40,12 @@ pub(crate) fn are_served(look: Look<'_>) -> Decision {
 /// Waits until the API of the hosted cluster serves from a side.
 pub(crate) fn api_is_available(look: Look<'_>, site: Site<'_>) -> Decision {
     has_cluster(look, site)?;
-    let Some(cluster) = site.cluster()? else {
-        return wait(Wait::ClusterUnseen { side: site.side });
-    };
-    let missing = match &cluster.availability {
-        Availability::Available => return Ok(()),
-        Availability::Unreported => Wait::ClusterUnseen { side: site.side },
-        Availability::Unavailable(message) => {
-            let message = if message.is_empty() { "its operator names no reason" } else { message };
-            Wait::ClusterUnavailable { side: site.side, message: message.to_owned() }
-        }
-    };
-    is_unpaused(look, site, &cluster.root)?;
-    wait(missing)
+    if let Some(cluster) =
+        site.cluster()?.filter(|cluster| cluster.availability != Availability::Available)
+    {
+        is_unpaused(look, site, &cluster.root)?;
+    }
+    is_available(site)
 }
 
 fn is_unpaused(look: Look<'_>, site: Site<'_>, root: &Root) -> Decision {

@@ -1,3 +1,4 @@
+use hcp_core::Operator;
 use hcp_core::conditions::names::node_pool_conditions::{UPDATING_CONFIG, UPDATING_VERSION};
 use hcp_core::jiff::Timestamp;
 use hcp_core::pause::MARKER_ANNOTATION;
@@ -5,6 +6,8 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::runbooks::model::samples::{location, read};
+use crate::runbooks::rules::destination::unsupported;
+use crate::runbooks::view::roots::Pool;
 use crate::runbooks::view::roots::{Root, references};
 
 fn text(refusal: Option<Refusal>) -> Option<String> {

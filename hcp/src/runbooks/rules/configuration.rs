@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 
-use super::look::Look;
+use super::sides::Sides;
 use crate::runbooks::decision::{Decision, Site, refuse_each};
 use crate::runbooks::effect::{Effect, Removal};
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::object::{HYPERSHIFT, Object as _, ObjectId, ids, leaves_first};
 use crate::runbooks::view::roots::Root;
 use crate::runbooks::view::settings::{SIGNERS, Setting};
@@ -27,11 +26,11 @@ fn of_roots<'a>(site: Site<'a>, roots: &[&Root]) -> Decision<Vec<&'a Setting>> {
     Ok(site.shared_settings()?.iter().filter(belongs).collect())
 }
 
-fn of_source(look: Look<'_>) -> Decision<Vec<&Setting>> {
-    of_roots(look.source, &roots_of(look.source)?)
+fn of_source(sides: Sides<'_>) -> Decision<Vec<&Setting>> {
+    of_roots(sides.source, &roots_of(sides.source)?)
 }
 
-pub(super) fn roots_of(site: Site<'_>) -> Decision<Vec<&Root>> {
+pub(crate) fn roots_of(site: Site<'_>) -> Decision<Vec<&Root>> {
     Ok(site.roots()?.all().collect())
 }
 
@@ -41,27 +40,24 @@ fn of_plane(site: Site<'_>) -> Decision<impl Iterator<Item = &Setting>> {
 }
 
 /// Returns all settings that move.
-pub(super) fn moving(look: Look<'_>) -> Decision<Vec<ObjectId>> {
-    Ok(ids(of_source(look)?.into_iter().chain(of_plane(look.source)?)))
+pub(crate) fn moving(site: Site<'_>) -> Decision<Vec<ObjectId>> {
+    Ok(ids(of_roots(site, &roots_of(site)?)?.into_iter().chain(of_plane(site)?)))
 }
 
-/// Copies the settings and the Lease of the run, or brings the copies up to date.
-pub(super) fn copy(look: Look<'_>) -> Decision {
-    let destination = look.destination;
-    if !destination.lease()?.as_ref().is_some_and(|lease| lease.is_of(look.run())) {
-        destination.apply(Effect::CopyLease)?;
-    }
-    none_is_overwritten(look)?;
-    let mut pairs = with_copies(of_plane(look.source)?, destination.plane_settings()?);
+/// Copies the settings, or brings the copies up to date.
+pub(crate) fn copy(sides: Sides<'_>) -> Decision {
+    let destination = sides.destination;
+    none_is_overwritten(sides)?;
+    let mut pairs = with_copies(of_plane(sides.source)?, destination.plane_settings()?);
     pairs.retain(|(original, copy)| {
-        !(may_be_injected(original) && copy.is_some_and(|copy| !copy.is_of(look.run())))
+        !(may_be_injected(original) && copy.is_some_and(|copy| !copy.is_of(sides.run)))
     });
-    pairs.extend(with_copies(of_source(look)?, destination.shared_settings()?));
-    refuse_each(conflicts(&pairs, |copy| !copy.is_of(look.run())))?;
+    pairs.extend(with_copies(of_source(sides)?, destination.shared_settings()?));
+    refuse_each(conflicts(&pairs, |copy| !copy.is_of(sides.run)))?;
     // A copy that another move has made must lose its mark, or the undo of that move deletes it.
     pairs.retain(|(original, copy)| {
         copy.is_none_or(|copy| {
-            copy.content != original.content || (copy.meta.run.is_some() && !copy.is_of(look.run()))
+            copy.content != original.content || (copy.meta.run.is_some() && !copy.is_of(sides.run))
         })
     });
     destination.apply(Effect::CopySettings(ids(pairs.iter().map(|(original, _)| *original))))
@@ -77,8 +73,8 @@ fn may_be_injected(original: &Setting) -> bool {
 
 /// Refuses if the destination has other data under a name that the cluster needs, or would delete
 /// them with another cluster.
-pub(super) fn names_are_free(look: Look<'_>) -> Decision {
-    let pairs = with_copies(of_source(look)?, look.destination.shared_settings()?);
+pub(crate) fn names_are_free(sides: Sides<'_>) -> Decision {
+    let pairs = with_copies(of_source(sides)?, sides.destination.shared_settings()?);
     let owned = pairs.iter().filter_map(|(original, found)| {
         let owner = hypershift_owner((*found)?)?;
         Some(Refusal::OwnedByNeighbour {
@@ -90,41 +86,41 @@ pub(super) fn names_are_free(look: Look<'_>) -> Decision {
 }
 
 /// Refuses if somebody has put other data under the name of a setting on the destination.
-pub(super) fn none_is_overwritten(look: Look<'_>) -> Decision {
-    let pairs = with_copies(of_source(look)?, look.destination.shared_settings()?);
+pub(crate) fn none_is_overwritten(sides: Sides<'_>) -> Decision {
+    let pairs = with_copies(of_source(sides)?, sides.destination.shared_settings()?);
     refuse_each(conflicts(&pairs, |copy| copy.has_foreign_data))
 }
 
 /// Returns the effect that gives the side that stays the settings of these roots that it has lost.
-pub(super) fn lost_by_roots(look: Look<'_>, roots: &[&Root]) -> Decision<Effect> {
-    Ok(lost(look, of_roots(look.leaving(), roots)?, look.staying().shared_settings()?))
+pub(crate) fn lost_by_roots(sides: Sides<'_>, roots: &[&Root]) -> Decision<Effect> {
+    Ok(lost(sides, of_roots(sides.leaving(), roots)?, sides.staying().shared_settings()?))
 }
 
 /// Does the same for the control plane. Its operator would make a new CA or signing key instead.
-pub(super) fn lost_by_plane(look: Look<'_>) -> Decision<Effect> {
-    Ok(lost(look, of_plane(look.leaving())?.collect(), look.staying().plane_settings()?))
+pub(crate) fn lost_by_plane(sides: Sides<'_>) -> Decision<Effect> {
+    Ok(lost(sides, of_plane(sides.leaving())?.collect(), sides.staying().plane_settings()?))
 }
 
-fn lost(look: Look<'_>, mut others: Vec<&Setting>, present: &[Setting]) -> Effect {
+fn lost(sides: Sides<'_>, mut others: Vec<&Setting>, present: &[Setting]) -> Effect {
     // On the destination, an object of that name may belong to somebody else.
     others.retain(|other| {
-        other.counterpart(present).is_none() && (!look.state.is_undo() || other.is_of(look.run()))
+        other.counterpart(present).is_none() && (!sides.is_undo || other.is_of(sides.run))
     });
     Effect::CopyMissing(ids(others))
 }
 
 /// Gives our copies the owners that their originals have, so that the next move finds them. Copies
 /// that others use or own get none.
-pub(super) fn rebuild_owners(look: Look<'_>) -> Decision {
-    let Look { source, destination, .. } = look;
+pub(crate) fn rebuild_owners(sides: Sides<'_>) -> Decision {
+    let Sides { source, destination, .. } = sides;
     let new_roots = roots_of(destination)?;
     let mut shared = used_by_others(destination, &new_roots)?;
     // A neighbour on the source may follow.
     shared.extend(used_by_others(source, &roots_of(source)?)?);
-    let pairs = with_copies(of_source(look)?, destination.shared_settings()?);
+    let pairs = with_copies(of_source(sides)?, destination.shared_settings()?);
     destination.apply_all(pairs.into_iter().filter_map(|(original, copy)| {
         let copy = copy.filter(|copy| {
-            copy.is_of(look.run())
+            copy.is_of(sides.run)
                 && copy.meta.owners.is_empty()
                 && !shared.contains(copy.id().name.as_str())
         })?;
@@ -141,11 +137,11 @@ pub(super) fn rebuild_owners(look: Look<'_>) -> Decision {
 
 /// Returns our copies on the destination that can go with these roots: nobody else uses or has
 /// written them, and the source has their data.
-pub(super) fn needless_copies(look: Look<'_>, removed: &[&Root]) -> Decision<Vec<ObjectId>> {
-    let used = used_by_others(look.destination, removed)?;
-    let originals = look.source.shared_settings()?;
-    Ok(ids(look.destination.shared_settings()?.iter().filter(|copy| {
-        copy.is_of(look.run())
+pub(crate) fn needless_copies(sides: Sides<'_>, removed: &[&Root]) -> Decision<Vec<ObjectId>> {
+    let used = used_by_others(sides.destination, removed)?;
+    let originals = sides.source.shared_settings()?;
+    Ok(ids(sides.destination.shared_settings()?.iter().filter(|copy| {
+        copy.is_of(sides.run)
             && !copy.has_foreign_data
             && !used.contains(copy.id().name.as_str())
             && copy.counterpart(originals).is_some_and(|original| original.content == copy.content)
@@ -153,7 +149,7 @@ pub(super) fn needless_copies(look: Look<'_>, removed: &[&Root]) -> Decision<Vec
 }
 
 /// Returns the removal of roots that may come back, so all their settings stay.
-pub(super) fn removal_of_roots(site: Site<'_>, roots: &[&Root]) -> Decision<Removal> {
+pub(crate) fn removal_of_roots(site: Site<'_>, roots: &[&Root]) -> Decision<Removal> {
     let mut needed = used_by_others(site, &[])?;
     needed.extend(of_roots(site, roots)?.iter().map(|setting| setting.id().name.as_str()));
     Ok(Removal {
@@ -163,7 +159,7 @@ pub(super) fn removal_of_roots(site: Site<'_>, roots: &[&Root]) -> Decision<Remo
 }
 
 /// Returns the removal of a whole side. Only the settings that other clusters use stay.
-pub(super) fn removal_of_side(site: Site<'_>, roots: &[&Root]) -> Decision<Removal> {
+pub(crate) fn removal_of_side(site: Site<'_>, roots: &[&Root]) -> Decision<Removal> {
     let objects =
         [leaves_first(site.machines()?), ids(site.planes()?), leaves_first(roots.iter().copied())]
             .concat();

@@ -1,0 +1,134 @@
+//! The reader: a pod that makes a snapshot from the volume of a member that does not run.
+
+use std::path::Path;
+use std::time::Duration;
+
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::{Patch, PatchParams};
+use serde_json::{Value, json};
+use tokio::fs::File;
+use tokio::time::{Instant, sleep};
+
+use super::connection::Connection;
+use super::exec::Container;
+use super::side_pod::{self, phase};
+use crate::runbooks::error::Fault;
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::timing::{POLL_INTERVAL, STEP_TIMEOUT};
+use crate::runbooks::view::object::{MANAGER, items};
+use crate::runbooks::view::survivors::MemberData;
+use crate::runbooks::view::workloads::{ETCD, failure};
+
+const READER: &str = "hcp-reader";
+const SCRATCH: &str = "/etc/restore-scratch";
+/// The time in which the pod must get its volume. The member's node may be dead.
+const START_TIMEOUT: Duration = Duration::from_secs(2 * 60);
+
+/// Reads the volume of a member, and downloads its snapshot if a file is given.
+pub(crate) async fn read(
+    at: Connection<'_>,
+    member: &str,
+    file: Option<&Path>,
+) -> Result<MemberData, Fault> {
+    if at.in_plane("v1", "PersistentVolumeClaim").get(&format!("data-{member}")).await?.is_none() {
+        return Ok(MemberData::Unreadable { cause: "it has no volume".to_owned() });
+    }
+    let pod = &format!("{READER}-{member}");
+    let container = Container { at, pod, name: ETCD };
+    side_pod::delete(at, pod).await?;
+    let result = async {
+        start(at, pod, member).await?;
+        let data = report(container).await?;
+        if let (Some(file), Some(_)) = (file, data.revision()) {
+            let mut file = File::create(file).await.map_err(Fault::etcd)?;
+            container.download(&format!("cat {SCRATCH}/snapshot.db"), &mut file).await?;
+        }
+        Ok(data)
+    }
+    .await;
+    let removed = side_pod::delete(at, pod).await;
+    result.and_then(|data| removed.map(|()| data))
+}
+
+async fn start(at: Connection<'_>, name: &str, member: &str) -> Result<(), Fault> {
+    let set = at.etcd_set().await?;
+    let pod =
+        side_pod::like_etcd(&set, json!({ "name": name }), READER, include_str!("read_volume.sh"));
+    let mut pod = pod.ok_or(Refusal::NoEtcdContainer { side: at.side })?;
+    let spec = &mut pod["spec"];
+    spec["activeDeadlineSeconds"] = STEP_TIMEOUT.as_secs().into();
+    // A volume can be mounted twice, but only on one node.
+    if let Some(running) = at.in_plane("v1", "Pod").get(member).await? {
+        spec["nodeName"] = running.data["spec"]["nodeName"].clone();
+    }
+    for volume in named(&mut spec["volumes"], "data") {
+        *volume = json!({ "name": "data", "persistentVolumeClaim": { "claimName": format!("data-{member}") } });
+    }
+    let container = &mut spec["containers"][0];
+    for mount in named(&mut container["volumeMounts"], "data") {
+        mount["readOnly"] = true.into();
+    }
+    let mut variables = items(&set.data["spec"]["template"]["spec"]["containers"])
+        .iter()
+        .flat_map(|container| items(&container["env"]));
+    let directory = variables
+        .find(|variable| variable["name"] == "ETCD_DATA_DIR")
+        .and_then(|variable| variable["value"].as_str());
+    container["env"] =
+        json!([{ "name": "READER_DATA", "value": directory.unwrap_or("/var/lib/data") }]);
+    let created =
+        at.typed::<Pod>().patch(name, &PatchParams::apply(MANAGER), &Patch::Apply(pod)).await;
+    created.map(drop).map_err(Fault::api(format!("start pod {}/{name}", at.namespace)))
+}
+
+fn named<'a>(list: &'a mut Value, name: &'a str) -> impl Iterator<Item = &'a mut Value> {
+    list.as_array_mut().into_iter().flatten().filter(move |item| item["name"] == name)
+}
+
+/// Waits for the result of the script.
+async fn report(container: Container<'_>) -> Result<MemberData, Fault> {
+    let Container { at, pod: name, .. } = container;
+    let mut last_answer = Instant::now();
+    loop {
+        sleep(POLL_INTERVAL).await;
+        let pod =
+            at.typed::<Pod>().get(name).await.map_err(Fault::api(format!("read pod {name}")))?;
+        let is_late = last_answer.elapsed() > START_TIMEOUT;
+        match phase(&pod) {
+            "Failed" | "Succeeded" => {
+                return Ok(MemberData::Unreadable { cause: side_pod::last_words(&pod) });
+            }
+            "Running" => {
+                match container.ask(&format!("cat {SCRATCH}/report 2>/dev/null || true")).await {
+                    Ok(text) if text.is_empty() => last_answer = Instant::now(),
+                    Ok(text) => {
+                        return Ok(parse(&text).unwrap_or(MemberData::Unreadable { cause: text }));
+                    }
+                    Err(fault) if is_late => return Err(fault),
+                    // The script may have ended just now.
+                    Err(_) => {}
+                }
+            }
+            _ if is_late => {
+                let state = failure(&pod)
+                    .unwrap_or_else(|| "does not start; its node may be down".to_owned());
+                return Ok(MemberData::Unreadable {
+                    cause: format!("a pod with its volume {state}"),
+                });
+            }
+            _ => {}
+        }
+    }
+}
+
+fn parse(report: &str) -> Option<MemberData> {
+    let (kind, status) = report.split_once('\n')?;
+    let revision = serde_json::from_str::<Value>(status).ok()?["revision"].as_u64()?;
+    Some(match kind.strip_prefix("replayed").map(str::trim) {
+        // etcd creates a database at each start, even if that start fails.
+        _ if revision <= 1 => MemberData::Unreadable { cause: "its database is empty".to_owned() },
+        Some("") => MemberData::Replayed { revision, uncommitted: 0 },
+        Some(count) => MemberData::Replayed { revision, uncommitted: count.parse().ok()? },
+        None => MemberData::DatabaseOnly { revision },
+    })
+}

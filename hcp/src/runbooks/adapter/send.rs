@@ -1,0 +1,56 @@
+//! Sends a backup through the API server to the pods in which `restore_member.sh` waits for it.
+
+use futures_util::future::{join_all, try_join};
+use hcp_etcd::backup::Backup;
+use tokio::io::{AsyncReadExt as _, copy, duplex, sink};
+
+use super::connection::Connection;
+use super::exec::{BUFFER, Container};
+use crate::runbooks::effect::Outcome;
+use crate::runbooks::error::Fault;
+use crate::runbooks::view::workloads::RESTORE;
+
+/// A link to the incomplete file. It leads nowhere unless the script waits.
+const INBOX: &str = "/etc/restore-scratch/inbox";
+
+pub(super) async fn to_pods(
+    at: Connection<'_>,
+    backup: &Backup,
+    pods: &[String],
+) -> Result<Outcome, Fault> {
+    let transfers: Vec<_> =
+        pods.iter().map(|pod| to_container(Container { at, pod, name: RESTORE }, backup)).collect();
+    let sent: Vec<bool> = join_all(transfers).await.into_iter().collect::<Result<_, _>>()?;
+    Ok(if sent.contains(&true) { Outcome::Changed } else { Outcome::Unchanged })
+}
+
+/// Sends the bytes that are missing. Returns `false` if there are none.
+async fn to_container(container: Container<'_>, backup: &Backup) -> Result<bool, Fault> {
+    let arrived = container.ask(&format!("if [ -e {INBOX} ]; then wc -c <{INBOX}; fi")).await?;
+    let Some(arrived) = arrived.parse::<u64>().ok().filter(|arrived| *arrived < backup.size) else {
+        return Ok(false);
+    };
+    tracing::info!(pod = container.pod, arrived, size = backup.size, "sending the backup");
+    let (mut writer, mut reader) = duplex(BUFFER);
+    let reading = async move { Ok(container.at.all.store.copy_to(backup, &mut writer).await?) };
+    let sending = async {
+        let skipped = copy(&mut (&mut reader).take(arrived), &mut sink()).await;
+        skipped.map_err(|error| container.failed(error))?;
+        container.upload(&receiver(INBOX, arrived, backup.size), &mut reader).await
+    };
+    try_join(reading, sending).await.map(|_| true)
+}
+
+/// Sends a few bytes in the same way, and drops them.
+pub(super) async fn try_out(container: Container<'_>) -> Result<(), Fault> {
+    container.upload(&receiver("/dev/null", 0, 5), &mut &b"trial"[..]).await
+}
+
+/// Returns the script that writes a part of a file. Each byte has its place, so the script of a
+/// killed process does no harm if it still runs.
+fn receiver(file: &str, from: u64, size: u64) -> String {
+    format!(
+        "head -c {} | dd of={file} bs=1M seek={from} oflag=seek_bytes conv=notrunc,nocreat status=none",
+        size - from
+    )
+}

@@ -1,0 +1,242 @@
+//! The recovery in the model: its world, and one row for each way in which it must refuse or wait.
+
+use std::sync::{Arc, LazyLock};
+
+use hcp_core::jiff::Timestamp;
+use hcp_etcd::backup::Backup;
+use serde_json::{from_value, json};
+
+use super::process::Direction::{self, Undo};
+use super::process::{Modelled, Options, Run, assert_rows};
+use super::samples::{self, MACHINES};
+use super::world::{Broken, DESTINATION, SOURCE, World};
+use crate::runbooks::decision::{Decision, Views};
+use crate::runbooks::journal::v8::Stored as _;
+use crate::runbooks::location::Side;
+use crate::runbooks::recover::look::{Look, SilentNodes};
+use crate::runbooks::recover::state::RecoverState;
+use crate::runbooks::recover::table::Step::{
+    self, AdoptMachines, AwaitNodes, CopyMachines, End, StartCluster, StartEtcd,
+};
+use crate::runbooks::recover::{adoption, decide, plan};
+use crate::runbooks::rules::contents;
+use crate::runbooks::view::object::{Namespace, Object as _};
+use crate::runbooks::{Nodes, Recovered};
+
+type Recovery = Run<RecoverState>;
+type Change<T> = fn(&mut T);
+const RUN: Direction = Direction::Run;
+
+/// Returns the name of each finished step, with the record that a real run has written then.
+fn frozen() -> Vec<(String, String)> {
+    let text = std::fs::read_to_string("tests/data/formats/journal-9.tsv").unwrap();
+    text.lines()
+        .map(|line| line.split_once('\t').unwrap())
+        .map(|(step, record)| (step.to_owned(), record.to_owned()))
+        .collect()
+}
+
+impl Modelled for RecoverState {
+    const HOME: usize = DESTINATION;
+    const TOO_LATE: &str = "recovery-serves";
+    const STEPS_AFTER_LATE_UNDO: usize = 3;
+
+    /// The source has died after a whole backup. Its views stay as they were, and play the archive.
+    fn world() -> World {
+        static BACKUP: LazyLock<Arc<Backup>> =
+            LazyLock::new(|| RecoverState::decode(&frozen()[0].1).unwrap().backup);
+        let mut world = World::new();
+        world.now = BACKUP.time;
+        world.store = vec![(BACKUP.clone(), world.hidden[SOURCE].data)];
+        world.uses_urls = false;
+        let [source, destination] = &mut world.views.sites;
+        *source.namespace = None;
+        source.load_balancers.clear();
+        source.etcd.health.revision = None;
+        source.reconciliation.is_paused = true;
+        destination.backups.push(Backup::clone(&BACKUP));
+        world
+    }
+
+    fn plan(views: &Views, now: Timestamp) -> Decision<Self> {
+        let state = plan::choose(None, None, samples::RUN, views.site(Side::Destination, now))?;
+        plan::has_no_obstacle(Look::new(&state, SilentNodes::Await, views, now))?;
+        Ok(state)
+    }
+
+    fn turn(
+        &self,
+        direction: Direction,
+        options: &Options,
+        views: &Views,
+        now: Timestamp,
+    ) -> Decision<Self> {
+        let look = Look::new(self, options.silent_nodes, views, now);
+        decide::create_namespace(look)?;
+        if direction == Undo { plan::back(look) } else { plan::forward(look) }
+    }
+
+    fn decide(&self, options: &Options, views: &Views, now: Timestamp) -> Decision<Self::Event> {
+        decide::decide(Look::new(self, options.silent_nodes, views, now))
+    }
+
+    fn clean_up(&self, views: &Views, now: Timestamp) -> Decision {
+        decide::remove_namespace(Look::new(self, SilentNodes::Await, views, now))
+    }
+
+    fn check_end(&self, world: &World) -> Result<(), Broken> {
+        world.broken.map_or(Ok(()), Err)?;
+        let view = &world.views.sites[DESTINATION];
+        // After an undo, the backup has the only data.
+        let data = if self.is_undo { world.store[0].1 } else { world.hidden[DESTINATION].data };
+        if data.writes != world.acknowledged {
+            return Err(Broken::WriteLost);
+        } else if self.is_undo {
+            let is_empty = view.namespace.is_none()
+                && view.roots.is_empty()
+                && view.shared_settings.is_empty();
+            return if is_empty { Ok(()) } else { Err(Broken::Leftover) };
+        }
+        let mut without_archive = world.clone();
+        std::mem::take(&mut *without_archive.views.sites[SOURCE].roots);
+        without_archive.check_end(DESTINATION)
+    }
+}
+
+fn result(run: &Recovery) -> Recovered {
+    adoption::report(Look::new(&run.state, SilentNodes::Await, &run.world.views, run.world.now))
+        .unwrap()
+}
+
+/// Adds a backup to the store, as its newest one.
+fn add_backup(world: &mut World, change: impl FnOnce(&mut Backup)) {
+    let backups = &mut world.views.sites[DESTINATION].backups;
+    backups[0].openshift_id.get_or_insert_default();
+    let mut backup = backups[0].clone();
+    change(&mut backup);
+    backups.insert(0, backup);
+}
+
+#[rustfmt::skip]
+const OBSTACLES: &[(&str, Change<World>)] = &[
+    ("no-whole-backup", |world| *world.views.sites[DESTINATION].backups = vec![samples::backup(9)]),
+    ("", |world| add_backup(world, |backup| *backup = samples::backup(9))),
+    ("newest-backup-lacks-data", |world| add_backup(world, |backup| backup.revision = 1)),
+    ("several-clusters", |world| add_backup(world, |backup| backup.openshift_id = Some("other".into()))),
+    ("newer-manifest", |world| world.views.sites[DESTINATION].newer_manifests.push("a.json".into())),
+    ("key-not-in-backup", |world| add_backup(world, |backup| {
+        backup.unsaved_keys = from_value(json!([{ "provider": "aescbc", "name": "key-1" }])).unwrap();
+    })),
+    ("cluster-exists", |world| world.views.sites[DESTINATION].roots.cluster = Some(samples::cluster())),
+    ("namespace-taken", |world| *world.views.sites[DESTINATION].namespace = Some(Namespace::default())),
+    ("", |world| world.views.sites[DESTINATION].namespace.get_or_insert_default().run = Some("killed".into())),
+    ("operator-down name-taken", |world| {
+        *world.views.sites[DESTINATION].operator_is_down = true;
+        world.views.sites[DESTINATION].shared_settings.push(samples::secret("key", "b3RoZXI="));
+    }),
+];
+
+#[rustfmt::skip]
+const DURING_RECOVERY: &[(Step, Direction, &str, Change<Recovery>)] = &[
+    (StartEtcd, RUN, "cluster-appeared", |run| run.destination().roots.cluster = Some(samples::cluster())),
+    (StartCluster, RUN, "cluster-appeared", |run| run.destination().roots.cluster = Some(samples::cluster())),
+    (CopyMachines, RUN, "source-runs", |run| run.destination().backups[0].time = run.world.now),
+    (StartCluster, RUN, "data-lost", |run| run.world.wipe(DESTINATION)),
+    (StartCluster, RUN, "signer-differs", |run| run.destination().signers.clear()),
+    (AwaitNodes, Undo, "recovery-serves", |_| {}),
+    (AwaitNodes, RUN, "machines-gone", |run| run.destination().machines.retain(|object| object.id().name != MACHINES[0])),
+    (StartCluster, RUN, "nodes-silent: computer-0, computer-1", |run| run.world.nodes.clear()),
+    (AdoptMachines, RUN, "machine-unadopted", |run| {
+        run.world.nodes.clear();
+        run.destination().live_nodes.clear();
+    }),
+    (End, RUN, "deployment-down", |run| run.destination().workload("openshift-apiserver").ready = 0),
+];
+
+#[test]
+fn a_plan_reports_all_obstacles() {
+    assert_rows(OBSTACLES.iter().map(|(expected, change)| {
+        let mut world = RecoverState::world();
+        change(&mut world);
+        (*expected, Recovery::plan(world).err())
+    }));
+}
+
+#[test]
+fn a_recovery_or_its_undo_stops_for_these_changes() {
+    assert_rows(DURING_RECOVERY.iter().map(|(step, direction, expected, change)| {
+        let mut run = Recovery::at(*step);
+        change(&mut run);
+        (*expected, run.finish(*direction).err())
+    }));
+}
+
+#[test]
+fn a_cluster_that_could_not_be_rebuilt_gets_no_whole_backup() {
+    let rows: [(&str, Change<World>); 4] = [
+        ("", |_| {}),
+        ("not-whole: being deleted", |world| {
+            world.views.sites[SOURCE].cluster().root.meta.is_deleted = true
+        }),
+        ("not-whole: unfinished", |world| {
+            *world.views.sites[SOURCE].lease =
+                Some(samples::read("Lease", "hcp-runbook", json!({})))
+        }),
+        ("key-missing", |world| *world.views.sites[SOURCE].keys[0].1 = None),
+    ];
+    assert_rows(rows.into_iter().map(|(expected, change)| {
+        let mut world = World::new();
+        change(&mut world);
+        (
+            expected,
+            contents::of_cluster(world.views.site(Side::Only, world.now))
+                .err()
+                .map(super::process::Exit::Stopped),
+        )
+    }));
+}
+
+#[test]
+fn nodes_that_have_appeared_or_vanished_are_named_and_left_alone() {
+    let mut run = Recovery::at(StartCluster);
+    run.world.nodes = vec![MACHINES[0], "newcomer"];
+    assert_eq!(run.finish(RUN).unwrap_err().reasons()[0].id, "nodes-silent");
+    assert!(run.destination().machines.iter().all(|object| object.paused_by.is_some()));
+    run.options.silent_nodes = SilentNodes::Leave;
+    run.finish(RUN).unwrap();
+    run.world.settle();
+    assert_eq!(run.world.broken, None);
+    let recovered = result(&run);
+    assert_eq!([recovered.adopted, recovered.without_machine], [[MACHINES[0]], ["newcomer"]]);
+    let paused = run.destination().machines.iter().filter(|object| object.paused_by.is_some());
+    assert!(paused.map(|object| &object.id().name).eq([&recovered.silent[0].name]));
+    assert_eq!(recovered.silent[0].name, MACHINES[1]);
+}
+
+#[test]
+fn on_agent_and_kubevirt_only_the_control_plane_comes_back() {
+    for (platform, nodes) in [("Agent", Nodes::Unmanaged), ("KubeVirt", Nodes::Lost)] {
+        let mut world = RecoverState::world();
+        world.views.sites[SOURCE].cluster().platform = platform.into();
+        let mut run = Recovery::plan(world).unwrap();
+        run.finish(RUN).unwrap();
+        run.world.settle();
+        assert!(run.destination().workloads.serves_api() && run.destination().machines.is_empty());
+        let recovered = result(&run);
+        assert_eq!(
+            (run.world.broken, recovered.nodes, recovered.paused_pools),
+            (None, nodes, vec!["workers".to_owned()])
+        );
+    }
+}
+
+#[test]
+fn each_record_of_format_9_names_its_step_and_is_written_back_unchanged() {
+    use crate::runbooks::steps::RunState as _;
+    assert_eq!(frozen().len(), 9);
+    for (step, record) in frozen() {
+        let state = RecoverState::decode(&record).unwrap();
+        assert_eq!(state.rows()[state.done() - 1].name, step);
+        assert_eq!(state.encode().unwrap(), record);
+    }
+}

@@ -1,0 +1,142 @@
+//! Gives the new control plane the machines whose nodes have reported. All others stay paused.
+//!
+//! A health check skips a paused machine, and its set still counts it. So nothing replaces it.
+
+use std::collections::BTreeSet;
+
+use super::look::{Look, SilentNodes};
+use super::report::{Nodes, Recovered, SilentMachine};
+use crate::runbooks::decision::{Decision, refuse, wait};
+use crate::runbooks::effect::{Effect, joined};
+use crate::runbooks::reason::{Refusal, Wait};
+use crate::runbooks::rules::machines::{is_held, set_pause};
+use crate::runbooks::view::machines::CapiObject;
+use crate::runbooks::view::object::Object as _;
+
+/// The seconds in which a kubelet that reaches the API has renewed its Lease twice.
+const LISTENING_SECONDS: i64 = 25;
+
+/// Returns the nodes that report, once none is missing or the caller goes on without them.
+pub(super) fn await_nodes(look: Look<'_>) -> Decision<BTreeSet<String>> {
+    let destination = look.destination;
+    // A set would replace a machine that is missing, and its instance would be forgotten.
+    let copies = destination.machines()?;
+    let lost = look.saved_machines()?.iter().filter(|saved| {
+        saved.stands_for_instance()
+            && saved.counterpart(copies).is_none_or(|copy| copy.meta.is_deleted)
+    });
+    let machines = joined(lost.map(CapiObject::id));
+    if !machines.is_empty() && look.silent_nodes == SilentNodes::Await {
+        return refuse(Refusal::MachinesGone { machines });
+    }
+    let live = destination.live_nodes()?;
+    if destination
+        .listening_since()?
+        .is_none_or(|since| destination.now.duration_since(since).as_secs() < LISTENING_SECONDS)
+    {
+        return wait(Wait::Listening);
+    }
+    let silent = silent_machines(look, live)?;
+    if look.silent_nodes == SilentNodes::Await && !silent.is_empty() {
+        return wait(Wait::NodesSilent {
+            machines: joined(silent.iter().map(|machine| &machine.id().name)),
+        });
+    }
+    Ok(live.clone())
+}
+
+/// Releases the machines and the pools, and the health checks when the machines have their nodes.
+pub(super) fn adopt(look: Look<'_>) -> Decision {
+    if look.nodes()? != Nodes::Adopted {
+        return Ok(());
+    }
+    let Look { state, archive, destination, .. } = look;
+    let saved = look.saved_machines()?;
+    let silent: Vec<_> = silent_machines(look, &state.nodes)?
+        .into_iter()
+        .flat_map(|machine| with_parts(machine, saved))
+        .collect();
+    let released = destination.machines()?.iter().filter(|copy| {
+        copy.is_of(&state.run)
+            && copy.counterpart(silent.iter().copied()).is_none()
+            && !is_held(copy, saved, &state.run)
+    });
+    let (checks, others): (Vec<_>, Vec<_>) = released.partition(|copy| copy.is_health_check());
+    set_pause(destination, others.iter().copied(), None)?;
+
+    let originals = &archive.roots()?.pools;
+    let paused = destination.roots()?.pools.iter().filter(|copy| copy.root.is_paused_copy());
+    destination.apply_all(paused.map(|copy| {
+        Effect::SetPausedUntil(
+            copy.id().clone(),
+            copy.counterpart(originals).and_then(|original| original.root.paused_until.clone()),
+        )
+    }))?;
+
+    // The run may have stood still since the nodes reported, so they must report again.
+    let live = destination.live_nodes()?;
+    let mut adopted = others.iter().filter(|copy| copy.is_machine() && !copy.meta.is_deleted);
+    if let Some(machine) =
+        adopted.find(|copy| copy.node.as_ref().is_none_or(|node| !live.contains(node)))
+    {
+        return wait(Wait::MachineUnadopted { machine: machine.id().name.clone() });
+    }
+    set_pause(destination, checks, None)
+}
+
+/// Returns the result of a finished recovery.
+pub(crate) fn report(look: Look<'_>) -> Decision<Recovered> {
+    let saved = look.saved_machines()?;
+    let copies = look.destination.machines()?;
+    let silent = silent_machines(look, &look.state.nodes)?
+        .into_iter()
+        .filter(|machine| machine.counterpart(copies).is_some());
+    let silent = silent.map(|machine| SilentMachine {
+        name: machine.id().name.clone(),
+        provider_id: machine.provider_id.clone(),
+        objects: with_parts(machine, saved)
+            .map(|part| {
+                let kind = &part.id().collection.resource;
+                format!("{}.{}/{}", kind.plural, kind.group, part.id().name)
+            })
+            .collect(),
+    });
+    let has_machine = |node: &String| {
+        saved.iter().any(|machine| {
+            machine.node.as_ref() == Some(node) && machine.counterpart(copies).is_some()
+        })
+    };
+    let (adopted, without_machine) = look.state.nodes.iter().cloned().partition(has_machine);
+    let paused = look
+        .destination
+        .roots()?
+        .pools
+        .iter()
+        .filter(|pool| pool.root.is_paused_by_other(&look.state.run, look.destination.now));
+    Ok(Recovered {
+        namespace: look.destination.location().namespace.clone(),
+        nodes: look.nodes()?,
+        adopted,
+        silent: silent.collect(),
+        without_machine,
+        paused_pools: paused.map(|pool| pool.id().name.clone()).collect(),
+    })
+}
+
+fn silent_machines<'a>(look: Look<'a>, live: &BTreeSet<String>) -> Decision<Vec<&'a CapiObject>> {
+    let machines = look.saved_machines()?.iter().filter(|object| object.is_machine());
+    Ok(machines
+        .filter(|machine| machine.node.as_ref().is_none_or(|node| !live.contains(node)))
+        .collect())
+}
+
+/// Returns a `Machine`, and the objects that it owns, such as its `AWSMachine`.
+fn with_parts<'a>(
+    machine: &'a CapiObject,
+    all: &'a [CapiObject],
+) -> impl Iterator<Item = &'a CapiObject> {
+    let parts = all
+        .iter()
+        .filter(|part| part.meta.owners.iter().any(|owner| owner.uid == machine.id().uid));
+    std::iter::once(machine).chain(parts)
+}

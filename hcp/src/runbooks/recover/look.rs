@@ -1,0 +1,72 @@
+//! [`Look`]: the input of every decision of a recovery.
+
+use hcp_core::jiff::Timestamp;
+
+use super::report::Nodes;
+use super::state::RecoverState;
+use crate::runbooks::decision::{Decision, Site, Views, refuse};
+use crate::runbooks::location::Side;
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::rules::sides::Sides;
+use crate::runbooks::view::machines::CapiObject;
+use crate::runbooks::view::roots::Cluster;
+
+/// The caller's wish for machines whose nodes do not report. It holds for one call.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) enum SilentNodes {
+    #[default]
+    Await,
+    Leave,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Look<'a> {
+    pub(crate) state: &'a RecoverState,
+    pub(crate) silent_nodes: SilentNodes,
+    /// The objects in the backup.
+    pub(crate) archive: Site<'a>,
+    pub(crate) destination: Site<'a>,
+}
+
+impl<'a> Look<'a> {
+    pub(crate) const fn new(
+        state: &'a RecoverState,
+        silent_nodes: SilentNodes,
+        views: &'a Views,
+        now: Timestamp,
+    ) -> Self {
+        Self {
+            state,
+            silent_nodes,
+            archive: views.site(Side::Source, now),
+            destination: views.site(Side::Destination, now),
+        }
+    }
+
+    pub(super) fn sides(self) -> Sides<'a> {
+        Sides {
+            source: self.archive,
+            destination: self.destination,
+            run: &self.state.run,
+            is_undo: false,
+        }
+    }
+
+    pub(super) fn original(self) -> Decision<&'a Cluster> {
+        self.archive.cluster()?.map_or_else(|| refuse(Refusal::ArchiveUnreadable), Ok)
+    }
+
+    pub(super) fn nodes(self) -> Decision<Nodes> {
+        let cluster = self.original()?;
+        Ok(match cluster.platform.as_str() {
+            "Agent" => Nodes::Unmanaged,
+            "KubeVirt" if !cluster.has_external_infra => Nodes::Lost,
+            _ => Nodes::Adopted,
+        })
+    }
+
+    /// Returns the objects of Cluster API that the destination gets.
+    pub(super) fn saved_machines(self) -> Decision<&'a [CapiObject]> {
+        Ok(if self.nodes()? == Nodes::Adopted { self.archive.machines()? } else { &[] })
+    }
+}

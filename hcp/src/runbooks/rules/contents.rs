@@ -1,0 +1,48 @@
+//! The objects of which a hosted cluster consists.
+
+use super::fitness::ESSENTIAL;
+use super::refill::etcd_set;
+use super::{configuration, workloads};
+use crate::runbooks::decision::{Decision, Site, all_of, refuse, refuse_each};
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::view::object::{Collection, Object as _, ObjectId, ids};
+use crate::runbooks::view::roots::Cluster;
+
+/// Returns the objects of a whole backup. Refuses if no cluster could be rebuilt from them.
+pub(crate) fn of_cluster(site: Site<'_>) -> Decision<Vec<ObjectId>> {
+    let Some(cluster) = site.cluster()? else {
+        return refuse(Refusal::NotWhole { state: "does not exist" });
+    };
+    if cluster.meta().is_deleted {
+        return refuse(Refusal::NotWhole { state: "is being deleted" });
+    } else if site.lease()?.is_some() {
+        return refuse(Refusal::NotWhole { state: "has an unfinished move, restore or recovery" });
+    }
+    all_of([keys_exist(site, cluster), workloads::etcd_has_no_shards(site)])?;
+    // A recovery starts etcd itself, and waits for those Deployments that the cluster has had.
+    let essential = site
+        .workloads()?
+        .deployments()
+        .filter(|deployment| ESSENTIAL.contains(&deployment.name.as_str()));
+    let workloads = essential.chain([&etcd_set(site)?.workload]).map(|workload| ObjectId {
+        collection: Collection::new(&site.location().namespace, "apps/v1", workload.kind),
+        name: workload.name.clone(),
+        uid: String::new(),
+    });
+    Ok([configuration::moving(site)?, machines_and_roots(site)?, workloads.collect()].concat())
+}
+
+pub(crate) fn machines_and_roots(site: Site<'_>) -> Decision<Vec<ObjectId>> {
+    Ok([ids(site.machines()?), ids(site.roots()?.all())].concat())
+}
+
+pub(crate) fn keys_exist(site: Site<'_>, cluster: &Cluster) -> Decision {
+    let namespace = &site.location().target.namespace;
+    all_of(cluster.key_names.iter().map(|name| {
+        let is_missing = site.key(name)?.is_none();
+        refuse_each(
+            is_missing
+                .then(|| Refusal::KeyMissing { secret: format!("Secret {namespace}/{name}") }),
+        )
+    }))
+}

@@ -1,0 +1,68 @@
+//! Checks that a management cluster can take a hosted cluster.
+
+use hcp_core::Operator;
+use hcp_core::platform::PlatformType;
+use hcp_core::version::ReleaseVersion;
+
+use super::refill::etcd_set;
+use super::sides::Sides;
+use crate::runbooks::decision::{Decision, Probe, Site, all_of, if_answered, refuse, refuse_each};
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::view::object::Object as _;
+use crate::runbooks::view::roots::Cluster;
+
+/// Refuses if no operator would start the cluster on this side.
+pub(crate) fn operator_is_up(site: Site<'_>) -> Decision {
+    refuse_each(site.operator_is_down()?.then_some(Refusal::OperatorDown { side: site.side }))
+}
+
+pub(crate) fn supports(sides: Sides<'_>, cluster: &Cluster) -> Decision {
+    // The version of the source matters only for a comparison.
+    let source = if_answered(sides.source.operator())?.and_then(|found| found.clone()?.ok());
+    match sides.destination.operator()? {
+        None => refuse(Refusal::NoSupportedVersions),
+        Some(Err(error)) => refuse(Refusal::BadSupportedVersions { error: error.clone() }),
+        Some(Ok(destination)) => refuse_each(unsupported(cluster, source, *destination)),
+    }
+}
+
+/// Returns the reason why the operator of the destination cannot look after the cluster.
+pub(crate) fn unsupported(
+    cluster: &Cluster,
+    source: Option<Operator>,
+    destination: Operator,
+) -> Option<Refusal> {
+    let version = match cluster.history.first()?.version.parse::<ReleaseVersion>() {
+        Ok(version) => version,
+        Err(error) => return Some(Refusal::UnknownVersion { error: error.to_string() }),
+    };
+    let oldest = destination.oldest(&PlatformType::from(cluster.platform.as_str()));
+    let newest = destination.newest();
+    if !(oldest..=newest).contains(&version.minor()) {
+        return Some(Refusal::UnsupportedVersion {
+            version: version.to_string(),
+            oldest: oldest.to_string(),
+            newest: newest.to_string(),
+        });
+    }
+    let source = source?.newest();
+    (source > newest).then(|| Refusal::OlderOperator {
+        source: source.to_string(),
+        destination: newest.to_string(),
+    })
+}
+
+pub(crate) fn root_names_are_free(Sides { source, destination, .. }: Sides<'_>) -> Decision {
+    // A pool of another name would join the cluster.
+    let ours = source.roots()?.all().chain(destination.roots()?.all());
+    let taken =
+        destination.all_roots()?.iter().filter(|found| found.counterpart(ours.clone()).is_some());
+    refuse_each(taken.map(|found| Refusal::RootNameTaken { object: format!("{:#}", found.id()) }))
+}
+
+pub(crate) fn has_storage_classes(sides: Sides<'_>) -> Decision {
+    all_of(etcd_set(sides.source)?.storage_classes.iter().map(|class| {
+        let exists = sides.destination.probe(Probe::HasStorageClass(class.clone()))?;
+        refuse_each((!exists).then(|| Refusal::NoStorageClass { class: class.clone() }))
+    }))
+}

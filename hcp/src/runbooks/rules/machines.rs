@@ -1,0 +1,74 @@
+//! The pauses and rollouts of the objects of Cluster API.
+
+use std::collections::BTreeSet;
+
+use crate::runbooks::decision::{Decision, Site};
+use crate::runbooks::effect::Effect;
+use crate::runbooks::view::machines::{COPY_PAUSE, CapiObject};
+use crate::runbooks::view::object::{Object as _, leaves_first};
+use crate::runbooks::view::roots::Pool;
+
+/// Gives the objects that lack a pause this value, or ends their pauses. Machines come first.
+pub(crate) fn set_pause<'a>(
+    site: Site<'_>,
+    objects: impl IntoIterator<Item = &'a CapiObject>,
+    value: Option<&str>,
+) -> Decision {
+    let wrong = objects.into_iter().filter(|object| object.paused_by.is_some() != value.is_some());
+    site.apply(Effect::SetMachinePause(leaves_first(wrong), value.map(str::to_owned)))
+}
+
+/// Returns `true` for the copy of a machine or health check that a person has paused on either
+/// side. HyperShift pauses only other kinds.
+pub(crate) fn is_held(copy: &CapiObject, originals: &[CapiObject], run: &str) -> bool {
+    let is_paused_by_other =
+        |object: &CapiObject, ours| object.paused_by.as_deref().is_some_and(|by| by != ours);
+    // An undo that was abandoned has paused the original health checks under the name of its run.
+    let original_is_held =
+        copy.counterpart(originals).is_some_and(|original| is_paused_by_other(original, run));
+    (copy.stands_for_instance() || copy.is_health_check())
+        && (original_is_held || is_paused_by_other(copy, COPY_PAUSE))
+}
+
+pub(crate) fn rolling_pools<'a>(
+    pools: &'a [Pool],
+    machines: &'a [CapiObject],
+) -> BTreeSet<&'a str> {
+    let reported = pools.iter().filter(|pool| pool.is_updating && pool.replicas != Some(0));
+    // No condition reports a rollout for a new proxy or registry. But the `MachineDeployment`, which
+    // has the name of its pool, then uses two sets.
+    let sets =
+        machines.iter().filter(|object| object.replicas > 0 && object.id().kind() == "MachineSet");
+    let mut seen = BTreeSet::new();
+    let with_two_sets = sets
+        .flat_map(|set| &set.meta.owners)
+        .filter(|owner| owner.kind == "MachineDeployment" && !seen.insert(&owner.name));
+    reported
+        .map(|pool| pool.id().name.as_str())
+        .chain(with_two_sets.map(|owner| owner.name.as_str()))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::runbooks::model::samples::read;
+
+    #[test]
+    fn the_copy_of_a_health_check_that_a_person_has_paused_stays_paused() {
+        for (copy, original, expected) in
+            [("true", "", true), ("", "run", true), ("true", "run", false)]
+        {
+            let found = ["MachineHealthCheck", "MachineSet"].map(|kind| {
+                let paused_by = |value: &str| CapiObject {
+                    paused_by: Some(value.to_owned()),
+                    ..read(kind, "prod", json!({}))
+                };
+                is_held(&paused_by(copy), &[paused_by(original)], "run")
+            });
+            assert_eq!(found, [expected, false]);
+        }
+    }
+}

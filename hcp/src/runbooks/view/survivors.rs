@@ -1,0 +1,194 @@
+//! [`Survivors`]: the data that are left in the members and in the store, and what each choice loses.
+
+use std::fmt;
+
+use hcp_etcd::backup::Backup;
+use serde::Serialize;
+
+use super::etcd::Etcd;
+
+/// The data from which a cluster can be restored. Prints as a table with the loss of each choice.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Survivors {
+    /// All members of etcd.
+    pub members: Vec<Survivor>,
+    /// The newest backup of the cluster.
+    pub backup: Option<Backup>,
+}
+
+/// One member among the [`Survivors`].
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Survivor {
+    /// The name of its pod.
+    pub name: String,
+    /// Its data.
+    pub data: MemberData,
+}
+
+/// The data of a member.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "state", rename_all = "kebab-case")]
+pub enum MemberData {
+    /// The member answers.
+    Running {
+        /// The last revision that it has applied.
+        revision: u64,
+    },
+    /// The member is down. etcd has replayed its write-ahead log on a copy.
+    Replayed {
+        /// The revision of the copy.
+        revision: u64,
+        /// The last entries of the log that the member does not know to be committed. etcd does
+        /// not replay them, though the leader may have acknowledged them.
+        uncommitted: u64,
+    },
+    /// The member is down, and etcd cannot replay its log. Writes that are only there are missing.
+    DatabaseOnly {
+        /// The revision of the database.
+        revision: u64,
+    },
+    /// The member is down, and its volume has not been read.
+    Unread,
+    /// The volume cannot be read, or has no usable data.
+    Unreadable {
+        /// The cause.
+        cause: String,
+    },
+}
+
+impl MemberData {
+    /// Returns the revision, if it is known.
+    #[must_use]
+    pub const fn revision(&self) -> Option<u64> {
+        match *self {
+            Self::Running { revision }
+            | Self::Replayed { revision, .. }
+            | Self::DatabaseOnly { revision } => Some(revision),
+            Self::Unread | Self::Unreadable { .. } => None,
+        }
+    }
+}
+
+impl Survivors {
+    pub(crate) fn read(etcd: &Etcd, backup: Option<&Backup>) -> Self {
+        let members = etcd.members.iter().map(|member| Survivor {
+            name: member.name.clone(),
+            data: member.status.as_ref().map_or(MemberData::Unread, |status| MemberData::Running {
+                revision: status.revision,
+            }),
+        });
+        Self { members: members.collect(), backup: backup.cloned() }
+    }
+
+    /// Returns the member with the highest revision, unless the backup is as new.
+    #[must_use]
+    pub fn newest_member(&self) -> Option<&Survivor> {
+        // An empty etcd has revision 1.
+        let saved = self.backup.as_ref().map_or(1, |backup| backup.revision);
+        let newer = self.members.iter().filter(|member| member.data.revision() > Some(saved));
+        newer.rev().max_by_key(|member| member.data.revision())
+    }
+
+    fn loss(&self, revision: u64) -> String {
+        let member = self
+            .newest_member()
+            .and_then(|member| Some((member.name.as_str(), member.data.revision()?)));
+        match member.or_else(|| Some(("the backup", self.backup.as_ref()?.revision))) {
+            _ if revision <= 1 => "is empty".to_owned(),
+            Some((holder, newest)) if newest > revision => {
+                format!("loses the writes up to revision {newest}, which {holder} has")
+            }
+            _ => "has the newest data that were found".to_owned(),
+        }
+    }
+}
+
+impl fmt::Display for MemberData {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Running { .. } => f.write_str("running"),
+            Self::Replayed { uncommitted: 0, .. } => f.write_str("down; its WAL was replayed"),
+            Self::Replayed { uncommitted, .. } => write!(
+                f,
+                "down; its WAL was replayed, but for the last {uncommitted} entries, which it does not know to be committed"
+            ),
+            Self::DatabaseOnly { .. } => f.write_str(
+                "down; its WAL cannot be replayed, so writes that are only there are missing",
+            ),
+            Self::Unread => f.write_str("down; its volume was not read, and may have newer data"),
+            Self::Unreadable { cause } => write!(f, "down; {cause}"),
+        }
+    }
+}
+
+impl fmt::Display for Survivors {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for Survivor { name, data } in &self.members {
+            match data.revision() {
+                Some(revision) => {
+                    writeln!(f, "  {name}  revision {revision}: {} ({data})", self.loss(revision))?;
+                }
+                None => writeln!(f, "  {name}  no revision ({data})")?,
+            }
+        }
+        match &self.backup {
+            Some(Backup { revision, time, .. }) => writeln!(
+                f,
+                "  backup  revision {revision}: {} (of {time:.0})",
+                self.loss(*revision)
+            )?,
+            None => writeln!(f, "  backup  none")?,
+        }
+        f.write_str("A member may have missed the last writes that the others have acknowledged.")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MemberData::{DatabaseOnly, Replayed, Running, Unread};
+    use super::*;
+    use crate::runbooks::model::samples::backup;
+
+    #[test]
+    fn each_choice_names_its_loss() {
+        for (data, saved, newest, text) in [
+            (
+                [Running { revision: 1 }, Running { revision: 9 }],
+                Some(5),
+                Some("b"),
+                "backup  revision 5: loses the writes up to revision 9, which b has",
+            ),
+            (
+                [Running { revision: 4 }, Unread],
+                Some(5),
+                None,
+                "a  revision 4: loses the writes up to revision 5, which the backup has",
+            ),
+            (
+                [Running { revision: 5 }, Unread],
+                Some(5),
+                None,
+                "was not read, and may have newer data",
+            ),
+            ([Running { revision: 1 }, Unread], None, None, "revision 1: is empty"),
+            (
+                [Replayed { revision: 9, uncommitted: 2 }, Running { revision: 8 }],
+                None,
+                Some("a"),
+                "but for the last 2 entries",
+            ),
+            ([DatabaseOnly { revision: 9 }, Unread], None, Some("a"), "only there are missing"),
+        ] {
+            let members = ["a", "b"]
+                .into_iter()
+                .zip(data)
+                .map(|(name, data)| Survivor { name: name.to_owned(), data });
+            let found = Survivors { members: members.collect(), backup: saved.map(backup) };
+            assert_eq!(found.newest_member().map(|member| member.name.as_str()), newest);
+            assert!(found.to_string().contains(text), "{found}");
+        }
+    }
+}

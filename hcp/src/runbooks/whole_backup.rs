@@ -1,0 +1,57 @@
+//! Backups of a whole hosted cluster: etcd, objects, machines, CAs and keys.
+
+use futures_util::FutureExt as _;
+use hcp_etcd::backup::{Attachment, Backup, BackupStore};
+use kube::Client;
+
+use super::adapter::capture;
+use super::adapter::connection::Connections;
+use super::engine;
+use super::error::{Fault, Stopped};
+use super::location::{Location, Side};
+use super::rules::contents;
+
+/// Takes a backup from which [`RecoverCluster`](super::RecoverCluster) can rebuild `cluster`, such as `clusters/prod`.
+///
+/// The objects include Secrets, so the store must have `age` recipients. It needs no private key.
+///
+/// # Errors
+/// [`Stopped`] as for [`cluster_objects`], or if etcd or the store fails.
+pub async fn back_up_cluster(
+    client: &Client,
+    cluster: &str,
+    store: &BackupStore,
+) -> Result<Backup, Stopped> {
+    let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
+    let connections = Connections::new(&[client], location, store);
+    let taking = async {
+        let objects = attachment(&connections).await?;
+        let etcd = connections.to(Side::Only, "").etcd().await?;
+        Ok(store.take_with(cluster, &etcd, objects).await?)
+    };
+    taking.boxed().await.map_err(|fault: Fault| fault.describe(&connections.location))
+}
+
+/// Reads all that a whole backup has besides etcd, for `Backups::with_attachment`. Changes nothing.
+///
+/// # Errors
+/// [`Stopped`] if a recovery would fail: the cluster is missing or being deleted, a runbook works on
+/// it, or its encryption key is gone.
+pub async fn cluster_objects(
+    client: &Client,
+    cluster: &str,
+    store: &BackupStore,
+) -> Result<Attachment, Stopped> {
+    let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
+    let connections = Connections::new(&[client], location, store);
+    attachment(&connections).boxed().await.map_err(|fault| fault.describe(&connections.location))
+}
+
+async fn attachment(connections: &Connections) -> Result<Attachment, Fault> {
+    let ids = engine::attempt(connections, "", |views, now| {
+        contents::of_cluster(views.site(Side::Only, now))
+    })
+    .await?;
+    let archive = capture::archive(connections.to(Side::Only, ""), &ids).await?;
+    Ok(Attachment::new(archive.to_json(), archive.saved_keys()))
+}

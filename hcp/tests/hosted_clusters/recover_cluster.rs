@@ -1,0 +1,152 @@
+//! Rebuilds a hosted cluster on another real kube-apiserver, from an encrypted backup in a directory.
+
+use futures_util::FutureExt as _;
+use hcp::etcd::backup::{BackupStore, Schedule};
+use hcp::runbooks::{Progress, RecoverCluster, SourceIsOff, Stopped};
+use hcp::runtime::Runtime;
+use hcp_testkit::eventually;
+use kube::ResourceExt as _;
+use kube::api::{Patch, PatchParams};
+use serde_json::json;
+use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
+
+use crate::age_keys::{reading, writing};
+use crate::two_sides::{PATIENCE, World};
+use crate::{forget_the_dead, keys};
+
+const PROD: &str = "clusters/prod";
+/// A key that was made for this test, and opens nothing.
+const OTHER_IDENTITY: &str =
+    "AGE-SECRET-KEY-1FNCYDGQCR0FYXKF565YUF3GD3SNLR7QWTSDYQKLK868HGMLQ9AKSJKFMMG";
+
+async fn plan(world: &World, store: &BackupStore) -> Result<RecoverCluster, Stopped> {
+    RecoverCluster::plan(&world.destination.env.client(), PROD, store, None, SourceIsOff).await
+}
+
+/// Runs a process until it reports such progress.
+async fn killed_at(world: &World, store: &BackupStore, is_last: fn(&Progress<'_>) -> bool) {
+    let dies = Notify::new();
+    let run = plan(world, store).await.unwrap().run(|progress| {
+        eprintln!("{progress}");
+        if is_last(progress) {
+            dies.notify_one();
+        }
+    });
+    tokio::select! {
+        ended = run => unreachable!("{ended:?}"),
+        () = dies.notified() => forget_the_dead(&world.destination.env).await,
+    }
+}
+
+async fn back_up_on_schedule(world: &World, store: &BackupStore) {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let runtime = Runtime::new(world.source.env.client())
+        .with_whole_backups(store.clone(), Schedule::default());
+    let taken = eventually("a backup", PATIENCE, async || store.list(PROD).await.unwrap().pop());
+    tokio::select! {
+        () = runtime.run(listener, CancellationToken::new()).boxed_local() => unreachable!("nobody stops it"),
+        backup = taken => assert!(backup.unwrap().has_attachment()),
+    }
+}
+
+/// Stops the source. Afterwards, one computer dies, and another one joins.
+async fn lose_source(world: &World) {
+    let paused = Patch::Merge(json!({ "spec": { "pausedUntil": "true" } }));
+    world
+        .source
+        .operator
+        .api("HostedCluster")
+        .patch("prod", &PatchParams::default(), &paused)
+        .await
+        .unwrap();
+    let stopped = Patch::Merge(json!({ "spec": { "replicas": 0 } }));
+    let is_off = async || {
+        for (kind, name) in [
+            ("Deployment", "kube-apiserver"),
+            ("Deployment", "cluster-api"),
+            ("StatefulSet", "etcd"),
+        ] {
+            world
+                .source
+                .objects("apps/v1", kind)
+                .patch(name, &PatchParams::default(), &stopped)
+                .await
+                .unwrap();
+        }
+        let plane = world.source.operator.api("HostedControlPlane").get("prod").await.unwrap();
+        (plane.data["spec"]["pausedUntil"] == "true" && !world.source.serves().await).then_some(())
+    };
+    eventually("the end of the source", PATIENCE, is_off).await.unwrap();
+    world.cloud.lock().unwrap().running = ["computer-0", "newcomer"].map(str::to_owned).into();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_have_changed() {
+    let Some(world) = World::new().boxed_local().await else { return };
+    let _kubelet = world.new.hide_pods().await.unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let (keyless, store) = (writing(directory.path()), reading(directory.path()));
+    let test = async {
+        world.is_ready().await;
+        world.old.client("etcd-0").await.unwrap().put("before", "value", None).await.unwrap();
+        back_up_on_schedule(&world, &keyless).boxed_local().await;
+        lose_source(&world).await;
+
+        for wrong in
+            [keyless.clone(), keyless.clone().with_identities(OTHER_IDENTITY.parse().unwrap())]
+        {
+            let refused = plan(&world, &wrong).await.unwrap_err().to_string();
+            assert!(refused.contains("identit"), "{refused}");
+        }
+        if hcp_testkit::is_full_run() {
+            killed_at(&world, &store, |progress| progress.number == 2).await;
+            plan(&world, &store)
+                .await
+                .unwrap()
+                .undo(|progress| eprintln!("{progress}"))
+                .await
+                .unwrap();
+            assert!(!plan(&world, &store).await.unwrap().is_continued());
+        }
+        eprintln!("{}", plan(&world, &store).await.unwrap());
+        killed_at(&world, &store, |progress| progress.number == 3).await;
+        killed_at(&world, &store, |progress| progress.number == 7).await;
+        assert!(
+            plan(&world, &store)
+                .await
+                .unwrap()
+                .undo(|_| ())
+                .await
+                .unwrap_err()
+                .has("recovery-serves")
+        );
+        plan(&world, &store)
+            .await
+            .unwrap()
+            .leaving_silent_nodes()
+            .run(|progress| eprintln!("{progress}"))
+            .await
+            .unwrap()
+    };
+    let (recovered, _) = world.with_operators(test.boxed_local()).await;
+    eprintln!("{recovered}");
+    assert_eq!([&recovered.adopted, &recovered.without_machine], [&["computer-0"], &["newcomer"]]);
+    assert_eq!((&*recovered.silent[0].name, recovered.silent[0].objects.len()), ("computer-1", 2));
+    for objects in [world.destination.machines(), world.destination.infrastructure()] {
+        for (name, is_paused) in [("computer-0", false), ("computer-1", true)] {
+            assert_eq!(
+                objects
+                    .get(name)
+                    .await
+                    .unwrap()
+                    .annotations()
+                    .contains_key("cluster.x-k8s.io/paused"),
+                is_paused
+            );
+        }
+    }
+    assert_eq!(world.cloud.lock().unwrap().log, ["started computer-0", "started computer-1"]);
+    assert!(plan(&world, &store).await.unwrap_err().has("cluster-exists"));
+    assert_eq!(keys(&world.new).await[0], "before");
+}

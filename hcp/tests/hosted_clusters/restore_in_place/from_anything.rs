@@ -1,0 +1,164 @@
+//! Restores without S3: from the last member, and from a file.
+
+use futures_util::FutureExt as _;
+use hcp::etcd::backup::{Backup, BackupStore, ImportOptions};
+use hcp::runbooks::{Delivery, MemberData, RestoreInPlace, Salvage};
+use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim};
+use kube::Api;
+
+use super::{NAMESPACE, PROD, World};
+use crate::age_keys::{reading, writing};
+use crate::{in_full_run, keys};
+
+impl World {
+    /// Returns the directory of a member's volume.
+    async fn volume(&self, member: &str) -> std::path::PathBuf {
+        let claim = Api::<PersistentVolumeClaim>::namespaced(self.env.client(), NAMESPACE)
+            .get(&format!("data-{member}"))
+            .await
+            .unwrap();
+        let volume = Api::<PersistentVolume>::all(self.env.client())
+            .get(&claim.spec.unwrap().volume_name.unwrap())
+            .await
+            .unwrap();
+        volume.spec.unwrap().host_path.unwrap().path.into()
+    }
+
+    async fn plan_from(&self, backup: &Backup) -> RestoreInPlace {
+        let plan = RestoreInPlace::plan(&self.env.client(), PROD, &self.store, Some(backup))
+            .await
+            .unwrap();
+        eprintln!("{plan}");
+        plan
+    }
+
+    async fn salvage(&self) -> Salvage {
+        let salvage = Salvage::plan(&self.env.client(), PROD, &self.store).await.unwrap();
+        eprintln!("{salvage}");
+        salvage
+    }
+
+    async fn crash(&self, member: &str) {
+        self.etcd.fail_starts(member, true).await.unwrap();
+        self.etcd.kill(member).await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
+    let Some(mut world) = World::new().boxed_local().await else { return };
+    let _kubelet = world.etcd.hide_pods().await.unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    world.store = reading(directory.path());
+    world.put("a").await;
+    let old = world.back_up().await;
+    let database = world.volume("etcd-0").await.join("data/member/snap/db");
+    // A hash commits the database.
+    world.etcd.client("etcd-0").await.unwrap().maintenance_client().hash_kv(0).await.unwrap();
+    let stale = std::fs::read(&database).unwrap();
+    world.put("b").await;
+    // The log notes the commit of an entry together with the next one.
+    world.put("/kubernetes.io/last").await;
+
+    let test = async {
+        world.crash("etcd-1").await;
+        world.crash("etcd-2").await;
+        world.etcd.destroy_volume("etcd-1").await.unwrap();
+        world.etcd.corrupt_database("etcd-2").await.unwrap();
+        assert!(world.plan_from(&old).await.to_string().contains(", which etcd-0 has"));
+        let running = world.salvage().await;
+        let revisions = running.survivors().members.iter().map(|member| member.data.revision());
+        assert!(revisions.eq([Some(old.revision + 2), None, None]));
+        assert_eq!(running.save("etcd-0").await.unwrap().revision, old.revision + 2);
+        assert!(running.save("etcd-1").await.unwrap_err().has("member-unreadable"));
+
+        world.crash("etcd-0").await;
+        std::fs::write(&database, &stale).unwrap();
+        let crashing = world.salvage().await;
+        let MemberData::Replayed { revision, uncommitted } = crashing.survivors().members[0].data
+        else {
+            unreachable!("{crashing}")
+        };
+        assert!(revision > old.revision && revision + uncommitted >= old.revision + 2);
+        let backup = crashing.save("etcd-0").await.unwrap();
+        assert!(std::fs::read(&database).unwrap() == stale);
+
+        let keyless = RestoreInPlace::plan(
+            &world.env.client(),
+            PROD,
+            &writing(directory.path()),
+            Some(&backup),
+        )
+        .await;
+        assert!(keyless.unwrap_err().to_string().contains("identit"));
+        let by_url = world.plan_from(&backup).await.with_delivery(Delivery::PresignedUrl);
+        assert!(
+            by_url.try_run(|progress| unreachable!("{progress}")).await.unwrap_err().has("no-url")
+        );
+        let plan = world.plan_from(&backup).await;
+        for member in ["etcd-0", "etcd-1", "etcd-2"] {
+            world.etcd.fail_starts(member, false).await.unwrap();
+        }
+        plan.run(|progress| eprintln!("{progress}")).await.unwrap();
+    };
+    world.with_operators(test.boxed_local()).await;
+    assert_eq!(keys(&world.etcd).await, ["a", "b"]);
+    world.is_as_before().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_packed_copy_of_a_database_is_restored_though_its_transfer_breaks() {
+    let Some(mut world) = in_full_run(World::new()).await else { return };
+    let _kubelet = world.etcd.hide_pods().await.unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    world.store = BackupStore::directory(directory.path().join("store")).unwrap();
+    let mut etcd = world.etcd.client("etcd-0").await.unwrap();
+    for number in 0..100 {
+        etcd.put("large", vec![number; 1 << 20], None).await.unwrap();
+    }
+    etcd.maintenance_client().hash_kv(0).await.unwrap();
+    let volume = world.volume("etcd-0").await;
+    let copy = directory.path().join("db");
+    std::fs::copy(volume.join("data/member/snap/db"), &copy).unwrap();
+    assert!(std::process::Command::new("gzip").arg(&copy).status().unwrap().success());
+    world.put("after").await;
+
+    let test = async {
+        // Without its log, a member still has its database.
+        world.crash("etcd-2").await;
+        std::fs::remove_dir_all(world.volume("etcd-2").await.join("data/member/wal")).unwrap();
+        assert!(matches!(
+            world.salvage().await.survivors().members[2].data,
+            MemberData::DatabaseOnly { revision: 90.. }
+        ));
+        world.etcd.fail_starts("etcd-2", false).await.unwrap();
+
+        let backup = world
+            .store
+            .import(PROD, &copy.with_extension("gz"), &ImportOptions::default())
+            .await
+            .unwrap();
+        let arrived = || {
+            let mut files = std::fs::read_dir(&volume).unwrap().flatten();
+            files
+                .find(|file| file.path().extension() == Some("snapshot".as_ref()))
+                .map_or(0, |file| file.metadata().unwrap().len())
+        };
+        let has_begun = async {
+            while arrived() == 0 {
+                tokio::time::sleep(std::time::Duration::from_millis(5)).await;
+            }
+        };
+        tokio::select! {
+            ended = world.plan_from(&backup).await.run(|progress| eprintln!("{progress}")) => unreachable!("{ended:?}"),
+            () = has_begun => crate::forget_the_dead(&world.env).await,
+        }
+        let plan = world.plan_from(&backup).await;
+        assert!((1..backup.size).contains(&arrived()));
+        plan.run(|progress| assert!(!progress.to_string().contains("sha256sum"), "{progress}"))
+            .await
+            .unwrap();
+    };
+    world.with_operators(test.boxed_local()).await;
+    assert_eq!(keys(&world.etcd).await, ["large"]);
+}

@@ -1,0 +1,113 @@
+//! The worst days of a site without S3: two members are lost, then the management cluster, then the cluster is deleted.
+
+use hcp::etcd::backup::BackupStore;
+use hcp::runbooks::{RecoverCluster, RestoreInPlace, Salvage, SourceIsOff, back_up_cluster};
+use hcp_testkit::hypershift::{CONTROL_PLANE, Cloud, ManagementCluster};
+use k8s_openapi::api::core::v1::Secret;
+use kube::api::{Api, DeleteParams, PostParams};
+use serde_json::{from_value, json};
+
+use crate::bed::{HYPERSHIFT, PROD, until};
+use crate::writer::Writer;
+
+pub(crate) async fn restore_from_survivor(management: &ManagementCluster, store: &BackupStore) {
+    let client = management.env().client();
+    back_up_cluster(&client, PROD, store).await.unwrap();
+    let hosted = management.hosted_client().await.unwrap();
+    let writer = Writer::start(&[&hosted]).await;
+    let after_backup = writer.acknowledged();
+    writer.wait_for_more().await;
+    for member in ["etcd-1", "etcd-2"] {
+        management.etcd().corrupt_database(member).await.unwrap();
+    }
+    management.etcd().fail_starts("etcd-0", true).await.unwrap();
+    management.etcd().kill("etcd-0").await.unwrap();
+    let salvage = Salvage::plan(&client, PROD, store).await.unwrap();
+    eprintln!("{salvage}");
+    let backup = salvage.save(&salvage.survivors().newest_member().unwrap().name).await.unwrap();
+    let plan = RestoreInPlace::plan(&client, PROD, store, Some(&backup)).await.unwrap();
+    eprintln!("{plan}");
+    management.etcd().fail_starts("etcd-0", false).await.unwrap();
+    plan.run(|progress| eprintln!("{progress}")).await.unwrap();
+    assert!(!after_backup.is_empty() && writer.lost_by(&hosted).await.is_disjoint(&after_backup));
+    management.wait_settled().await.unwrap();
+}
+
+/// Writes a Secret, and takes a whole backup. Returns the Secrets as the old kubeconfig will find them on the destination.
+pub(crate) async fn back_up(
+    source: &ManagementCluster,
+    destination: &ManagementCluster,
+    keyless: &BackupStore,
+) -> Api<Secret> {
+    let secret: Secret = from_value(
+        json!({ "metadata": { "name": "old" }, "stringData": { "word": "open sesame" } }),
+    )
+    .unwrap();
+    Api::namespaced(source.hosted_client().await.unwrap(), "default")
+        .create(&PostParams::default(), &secret)
+        .await
+        .unwrap();
+    let backup = back_up_cluster(&source.env().client(), PROD, keyless).await.unwrap();
+    assert_eq!((backup.encryption_keys.len(), backup.unsaved_keys.len()), (1, 0), "{backup}");
+    Api::namespaced(source.hosted_client_at(destination).await.unwrap(), "default")
+}
+
+pub(crate) async fn recover(
+    destination: &ManagementCluster,
+    cloud: &Cloud,
+    store: &BackupStore,
+    secrets: &Api<Secret>,
+) {
+    let instances = cloud.log();
+    let recovered =
+        plan(destination, store).await.run(|progress| eprintln!("{progress}")).await.unwrap();
+    eprintln!("{recovered}");
+    assert_eq!((recovered.adopted.len(), recovered.silent.len()), (3, 0));
+    destination.wait_settled().await.unwrap();
+    assert_eq!(secrets.get("old").await.unwrap().data.unwrap()["word"].0, b"open sesame");
+    assert_eq!(cloud.log(), instances);
+}
+
+/// The deletion ends all instances. The commands in the result must give the pools new ones.
+pub(crate) async fn recover_deleted(
+    management: &ManagementCluster,
+    cloud: &Cloud,
+    store: &BackupStore,
+    secrets: &Api<Secret>,
+) {
+    let clusters = management.objects("clusters", HYPERSHIFT, "HostedCluster");
+    clusters.delete("prod", &DeleteParams::default()).await.unwrap();
+    let planes = management.objects(CONTROL_PLANE, HYPERSHIFT, "HostedControlPlane");
+    until("the end of the instances", async || cloud.log().len() == 6).await;
+    until("the end of the cluster", async || {
+        // The played AWS cannot delete the security group, for which this finalizer waits.
+        if planes.get("prod").await.is_ok_and(|plane| plane.metadata.deletion_timestamp.is_some()) {
+            crate::bed::merge(&planes, "prod", json!({ "metadata": { "finalizers": null } })).await;
+        }
+        clusters.get_opt("prod").await.unwrap().is_none()
+    })
+    .await;
+    let recovered = plan(management, store)
+        .await
+        .leaving_silent_nodes()
+        .run(|progress| eprintln!("{progress}"))
+        .await
+        .unwrap();
+    eprintln!("{recovered}");
+    assert_eq!((recovered.silent.len(), cloud.log().len()), (3, 6));
+    assert_eq!(secrets.get("old").await.unwrap().data.unwrap()["word"].0, b"open sesame");
+    for (_, command) in recovered.to_string().lines().filter_map(|line| line.split_once("kubectl "))
+    {
+        eprintln!("{:?}", management.env().kubectl().args(command.split(' ')).output().unwrap());
+    }
+    until("new instances", async || cloud.log().len() >= 9).await;
+    management.wait_settled().await.unwrap();
+}
+
+async fn plan(destination: &ManagementCluster, store: &BackupStore) -> RecoverCluster {
+    let plan = RecoverCluster::plan(&destination.env().client(), PROD, store, None, SourceIsOff)
+        .await
+        .unwrap();
+    eprintln!("{plan}");
+    plan
+}
