@@ -355,11 +355,6 @@ impl MemberDiagnosis {
         })
     }
 
-    /// Returns `true` if the member could not be asked, because its tunnel does not work.
-    pub(crate) fn is_behind_broken_tunnel(&self) -> bool {
-        self.evidence.contains(&Evidence::NoAnswer { kind: ProbeErrorKind::Tunnel })
-    }
-
     /// Returns `true` if the supervisor says that the process does not run, and the member does not answer.
     pub(crate) fn is_stopped(&self) -> bool {
         self.answers_as.is_none()

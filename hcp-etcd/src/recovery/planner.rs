@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use crate::diagnosis::{
     ClusterState, Diagnosis, Evidence, MemberDiagnosis, MemberHistory, MemberState, Stores,
 };
-use crate::health::{AlarmKind, DataState, ProbeErrorKind, ProcessObservation, ProcessState};
+use crate::health::{AlarmKind, DataState, ProcessObservation, ProcessState};
 use crate::quorum::{Role, quorum_size};
 use crate::snapshot::Comparison;
 use crate::time::after;
@@ -92,11 +92,8 @@ fn blockers(diagnosis: &Diagnosis) -> Vec<Reason> {
     let lost = diagnosis.lost_history.as_ref();
     let lost = lost.map(|how| Reason::HistoryLost { how: how.clone() });
     let is_unknown = diagnosis.cluster == ClusterState::Unknown;
-    let hidden =
-        diagnosis.members.iter().filter(|member| is_unknown && member.is_behind_broken_tunnel());
-    let hidden = hidden.map(|member| Reason::FaultIsOurs {
-        member: member.name.clone(),
-        kind: Some(ProbeErrorKind::Tunnel),
+    let hidden = diagnosis.members.iter().filter(|_| is_unknown).filter_map(|member| {
+        Some(Reason::FaultIsOurs { member: member.name.clone(), kind: Some(member.hidden_by()?) })
     });
     split.into_iter().chain(lost).chain(hidden).collect()
 }

@@ -3,10 +3,10 @@
 use std::io;
 
 use futures_util::TryStreamExt;
-use futures_util::stream::BoxStream;
+use futures_util::stream::{BoxStream, try_unfold};
 use hyper::body::Bytes;
-use object_store::ObjectStoreExt;
-use tokio::io::{AsyncWrite, AsyncWriteExt};
+use object_store::{GetResult, GetResultPayload, ObjectStoreExt};
+use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::task::spawn_blocking;
 
 use crate::backup::BackupError;
@@ -15,6 +15,9 @@ use crate::backup::manifest::StoredFile;
 use crate::backup::pipe::{self, Tally};
 
 use super::BackupStore;
+
+/// The number of bytes that are read from a local file at once.
+const PIECE: usize = 1 << 20;
 
 /// The stream of a stored file. It ends without an error only if the file is unaltered.
 struct Download<'a> {
@@ -73,7 +76,7 @@ impl BackupStore {
 impl<'a> Download<'a> {
     async fn open(store: &'a BackupStore, file: &'a StoredFile) -> Result<Self, BackupError> {
         let found = store.ask("read", &file.path, store.objects.get(&file.path)).await?;
-        Ok(Self { store, file, pieces: found.into_stream(), tally: Tally::default() })
+        Ok(Self { store, file, pieces: pieces(found), tally: Tally::default() })
     }
 
     async fn next(&mut self) -> Result<Option<Bytes>, BackupError> {
@@ -87,6 +90,21 @@ impl<'a> Download<'a> {
         }
         Ok(Some(piece))
     }
+}
+
+/// The store itself would read a local file in pieces of 8 KiB, each on another thread.
+fn pieces(found: GetResult) -> BoxStream<'static, object_store::Result<Bytes>> {
+    let GetResultPayload::File(file, _) = found.payload else { return found.into_stream() };
+    Box::pin(try_unfold(tokio::fs::File::from_std(file), |mut file| async move {
+        let mut piece = Vec::with_capacity(PIECE);
+        match file.read_buf(&mut piece).await {
+            Ok(0) => Ok(None),
+            Ok(_) => Ok(Some((piece.into(), file))),
+            Err(error) => {
+                Err(object_store::Error::Generic { store: "directory", source: error.into() })
+            }
+        }
+    }))
 }
 
 fn damaged(file: &StoredFile, problem: String) -> BackupError {

@@ -1,7 +1,7 @@
 //! An etcd that keeps us out is not reported as broken.
 
 use hcp_etcd::backup::BackupStore;
-use hcp_etcd::recovery::{ApiErrorKind, Depth};
+use hcp_etcd::recovery::{ApiErrorKind, Depth, RecoveryPolicy, plan};
 use hcp_etcd::{Client, ClusterState, DiagnosisPolicy, History, Tls, diagnose};
 use hcp_testkit::EtcdCluster;
 
@@ -41,5 +41,7 @@ async fn a_missing_role_a_wrong_password_and_an_expired_certificate_are_named() 
         let diagnosis = diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
         assert_ne!(diagnosis.cluster, ClusterState::QuorumLost, "{diagnosis}");
         assert_eq!(diagnosis.cluster == ClusterState::Unknown, is_unknown, "{diagnosis}");
+        let advice = plan(&diagnosis, None, &RecoveryPolicy::default(), seen.at).to_string();
+        assert!(!advice.contains("quorum"), "{advice}");
     }
 }
