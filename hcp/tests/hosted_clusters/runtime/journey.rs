@@ -135,3 +135,24 @@ async fn a_frozen_api_server_is_one_problem_and_blocks_no_healthy_cluster() {
     switch.store(false, Ordering::SeqCst);
     served.until(|prod| prod.severity == Severity::Ok).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_role_for_whole_backups_is_enough() {
+    let Some(world) = in_full_run(crate::two_sides::World::new()).await else { return };
+    let client = deployed(&world.source.env, &["backups", "whole-backups"]).await;
+    let directory = tempfile::tempdir().unwrap();
+    let identity: hcp::etcd::backup::Identities =
+        include_str!("../../data/released/bundle/test-identity.txt").parse().unwrap();
+    let store = hcp::runtime::StoreConfig::new(directory.path().to_str().unwrap())
+        .open()
+        .unwrap()
+        .with_recipients(identity.recipients());
+    hcp::runbooks::cluster_objects(&client, "clusters/prod", &store).await.unwrap();
+    let served = Served::start(
+        Runtime::new(client).with_whole_backups(store, hcp::etcd::backup::Schedule::default()),
+    )
+    .await;
+    served
+        .until(|prod| prod.actions.iter().any(|action| action.message.ends_with("whole cluster")))
+        .await;
+}
