@@ -56,5 +56,8 @@ crate::rules! {
             successor: &'static str,
         } = "v1alpha1-credentials",
             "v1beta1 does not have this field", "set {successor} in a v1beta1 object";
+        /// A node pool or its hosted cluster has a namespace, and the other one has none.
+        NoNamespace = "no-namespace",
+            "the pool or its cluster has no namespace", "give both the same metadata.namespace";
     }
 }

@@ -1,8 +1,9 @@
 //! Finds files, and decodes their bytes.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::error::{InputError, InputRule, Place};
@@ -24,6 +25,8 @@ pub(super) struct File {
 pub(super) struct Reader {
     pub(super) files: Vec<File>,
     bytes: u64,
+    /// The directories below the present argument. Links may lead in a circle.
+    visited: BTreeSet<PathBuf>,
 }
 
 impl File {
@@ -65,6 +68,7 @@ impl Reader {
             return self.add_file(path);
         }
         let before = self.files.len();
+        self.visited.clear();
         self.add_directory(path)?;
         if self.files.len() == before {
             return Err(error(path, InputRule::Nothing { what: "file *.yaml, *.yml or *.json" }));
@@ -76,6 +80,9 @@ impl Reader {
     }
 
     fn add_directory(&mut self, directory: &Path) -> Result<(), InputError> {
+        if !self.visited.insert(directory.canonicalize().map_err(unreadable(directory))?) {
+            return Ok(());
+        }
         let entries = fs::read_dir(directory).and_then(Iterator::collect::<io::Result<Vec<_>>>);
         let mut entries = entries.map_err(unreadable(directory))?;
         entries.retain(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
@@ -83,9 +90,10 @@ impl Reader {
         for entry in entries {
             let path = entry.path();
             let ending = path.extension().unwrap_or_default();
-            if entry.file_type().map_err(unreadable(&path))?.is_dir() {
+            if path.is_dir() {
                 self.add_directory(&path)?;
             } else if ["yaml", "yml", "json"].iter().any(|known| ending.eq_ignore_ascii_case(known))
+                || is_rule_file(&path)
             {
                 self.add_file(&path)?;
             }
@@ -111,6 +119,13 @@ impl Reader {
         self.files.push(File::decode(&path.to_string_lossy(), bytes)?);
         Ok(())
     }
+}
+
+/// Returns `true` for a file `*.rules` of Prometheus. Those of udev and auditd have the same ending.
+fn is_rule_file(path: &Path) -> bool {
+    let has_groups = |text: String| text.contains("groups:");
+    path.extension().is_some_and(|ending| ending == "rules")
+        && fs::read_to_string(path).map_or(true, has_groups)
 }
 
 fn error(path: &Path, rule: InputRule) -> InputError {

@@ -45,8 +45,8 @@ pub struct Input {
 impl Input {
     /// Reads files, directories, and standard input for `-`.
     ///
-    /// A directory stands for all `*.yaml`, `*.yml` and `*.json` below it, in the order of their names. Hidden files and links
-    /// to directories are left out.
+    /// A directory stands for all `*.yaml`, `*.yml` and `*.json` below it and Prometheus' `*.rules`, in the order of their
+    /// names. Links are followed, and hidden files are left out.
     ///
     /// # Errors
     ///

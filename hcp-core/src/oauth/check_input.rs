@@ -78,6 +78,7 @@ fn check(
         object: object.object_name(),
         place: object.place(),
         login,
+        has_references: references.is_some(),
         findings,
         condition: used.as_ref().map(valid_idp_configuration),
         redirect_urls: names.map(|name| (name.to_owned(), url(name))).collect(),

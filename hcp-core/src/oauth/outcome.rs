@@ -31,6 +31,8 @@ pub struct OAuthCheck {
     pub place: Place,
     /// The way in which people log in.
     pub login: Login,
+    /// `false` if the input has no Secrets and ConfigMaps, so that references to them were not checked.
+    pub has_references: bool,
     /// The mistakes. The object of each finding is its file and line.
     pub findings: Report<OAuthRule>,
     /// The condition that HyperShift will report, if it uses the configuration.
@@ -70,6 +72,9 @@ impl fmt::Display for OAuthCheck {
         }
         if let Some(condition) = &self.condition {
             writeln!(f, "  findings: {}", self.findings.findings.len())?;
+            if !self.has_references {
+                writeln!(f, "  not checked: Secrets and ConfigMaps, because the input has none")?;
+            }
             let colon = if condition.errors.is_empty() { "" } else { ": " };
             writeln!(
                 f,

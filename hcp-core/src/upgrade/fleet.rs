@@ -1,6 +1,6 @@
 //! The hosted clusters of a management cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_core::Resource;
@@ -128,6 +128,7 @@ impl Fleet {
         });
         remove_duplicates(&mut clusters, |cluster| cluster.metadata.name.clone(), &mut unreadable);
         remove_duplicates(&mut pools, |pool| Some(pool.spec.cluster_name.clone()), &mut unreadable);
+        unreadable.extend(unplaced_pools(&clusters, &pools));
         let (operator, operator_error) = match read_operator(&maps) {
             Ok(operator) => (operator, None),
             Err((path, rule)) => {
@@ -176,6 +177,26 @@ impl Fleet {
             unreadable: Vec::new(),
         }))
     }
+}
+
+/// Reports the pools that miss their cluster only because one of the two has no namespace, as in the output of Helm.
+fn unplaced_pools(clusters: &[HostedCluster], pools: &[NodePool]) -> Vec<ReadError> {
+    let known: BTreeSet<_> = clusters
+        .iter()
+        .map(|cluster| (cluster.metadata.name.as_ref(), cluster.metadata.namespace.as_ref()))
+        .collect();
+    let unplaced = pools.iter().filter(|pool| {
+        let (name, namespace) = (Some(&pool.spec.cluster_name), pool.metadata.namespace.as_ref());
+        let namesake = known.range((name, None)..).next().filter(|(found, _)| *found == name);
+        !known.contains(&(name, namespace))
+            && namesake.is_some_and(|(_, other)| namespace.and(*other).is_none())
+    });
+    let report = |pool: &NodePool| {
+        let object = format!("NodePool {}", pool.metadata.name.as_deref().unwrap_or_default());
+        let error = ReadError::new(object, JsonPath::root(), ReadRule::NoNamespace);
+        ReadError { cluster_name: Some(pool.spec.cluster_name.clone()), ..error }
+    };
+    unplaced.map(report).collect()
 }
 
 /// Returns `true` if the object may belong to the hosted cluster. An object that does not tell its cluster may belong to any.

@@ -30,6 +30,7 @@ fn the_oauth_check_says_only_what_the_input_shows() {
     for (rest, is_allowed, expected) in [
         ("", true, "kubeadmin is the only user"),
         (&valid, true, "redirect URL of sso: unknown"),
+        (&valid, true, "not checked: Secrets"),
         (&format!("{valid}{status}"), true, "redirect URL of sso: https://lab/sso"),
         (
             "  configuration: {authentication: {type: OIDC}}",
@@ -86,4 +87,27 @@ fn a_fleet_ignores_other_kinds_and_names_the_line_of_a_mistake() {
         let said = errors[0].to_string();
         assert!(said.starts_with(place) && said.contains(words), "{said}");
     }
+}
+
+#[test]
+fn a_pool_without_a_namespace_is_not_overlooked() {
+    for (namespace, unreadable) in [("", 1), ("namespace: clusters", 0), ("namespace: other", 0)] {
+        let pool = format!(
+            "---\n{{apiVersion: hypershift.openshift.io/v1beta1, kind: NodePool, metadata: {{name: blue, {namespace}}}, spec: \
+             {{clusterName: lab, management: {{upgradeType: Replace}}, platform: {{type: None}}, release: {{image: r}}}}}}"
+        );
+        assert_eq!(Fleet::from_input(&file(&pool)).unwrap().unreadable.len(), unreadable, "{pool}");
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn a_directory_includes_rule_files_and_linked_directories_once() {
+    let [named, linked] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    std::fs::write(linked.path().join("etcd.rules"), "groups: []").unwrap();
+    std::fs::write(linked.path().join("audit.rules"), "-w /etc/passwd").unwrap();
+    for (from, to) in [(&named, &linked), (&linked, &named)] {
+        std::os::unix::fs::symlink(to, from.path().join("link")).unwrap();
+    }
+    assert!(Input::read([&named]).unwrap().single().unwrap().get("groups").is_some());
 }

@@ -1,10 +1,11 @@
 //! The objects of one state, as they are read.
 
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use hcp_core::api::read::{self, ApiObject, ReadError, ReadRule};
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::input::{self, Input, Place};
+use hcp_core::input::{self, Input, InputRule, Place};
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::document::full_name;
@@ -90,9 +91,13 @@ impl Manifests {
 
     fn collect(input: &Input) -> Result<Self, ConfigError> {
         let mut manifests = Self::default();
+        let mut versions = Versions::default();
         for read in read::from_input(input, &["ConfigMap", "Secret"]) {
             match read {
-                Ok((object, document)) => manifests.add(object, &document)?,
+                Ok((object, document)) => {
+                    versions.add(&document)?;
+                    manifests.add(object, &document)?;
+                }
                 Err(error) => manifests.unreadable.push(error),
             }
         }
@@ -122,6 +127,30 @@ impl Manifests {
             _ => {}
         }
         Ok(())
+    }
+}
+
+/// The file and a hash of the content of each object that a preview may use.
+#[derive(Default)]
+struct Versions(BTreeMap<String, (Place, u64)>);
+
+impl Versions {
+    /// Refuses another version from another file. The names of two files do not say which one counts.
+    fn add(&mut self, document: &input::Document) -> Result<(), ConfigError> {
+        let is_config =
+            |data: &input::Document| data.get("config").or_else(|| data.get("tuning")).is_some();
+        let Some(content) = document.get("spec").or_else(|| document.get("data").filter(is_config))
+        else {
+            return Ok(());
+        };
+        let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(content.to_json_lossy());
+        match self.0.insert(document.object_name(), (document.place(), hash)) {
+            Some((first, other)) if other != hash && first.file != document.place().file => {
+                let cause = format!("{first} has another version of {}", document.object_name());
+                Err(ConfigError::Read(document.error(InputRule::Value { cause }).into()))
+            }
+            _ => Ok(()),
+        }
     }
 }
 

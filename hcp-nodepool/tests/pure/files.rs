@@ -116,3 +116,15 @@ fn a_setting_of_a_simulation_is_used_or_refused() {
     assert_eq!(finishes("", "event: {}"), None);
     assert_eq!(finishes("nodes: 4000000000", ""), None);
 }
+
+#[test]
+fn a_stale_copy_in_another_file_does_not_hide_a_change() {
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("a.yaml"), pool("a", CONFIG)).unwrap();
+    let with_copy = |fields| {
+        std::fs::write(directory.path().join("z.yaml"), pool("a", fields)).unwrap();
+        Manifests::from_input(&Input::read([&directory]).unwrap())
+    };
+    with_copy(CONFIG).unwrap();
+    assert!(with_copy("").unwrap_err().to_string().contains("a.yaml, line 1 has another version"));
+}
