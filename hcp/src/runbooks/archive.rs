@@ -1,6 +1,6 @@
 //! [`Archive`]: the objects of a hosted cluster that are stored beside its snapshot, in format 1.
 //!
-//! It is no Kubernetes `List` on purpose. The objects have their old owners, so after
+//! The format differs from a Kubernetes `List` on purpose. The objects have their old owners, so after
 //! `kubectl create`, the garbage collector would delete the machines.
 
 use std::sync::Arc;

@@ -34,7 +34,7 @@ use super::steps::{Progress, RunState as _, Steps};
 
 /// Your statement that the old control plane is off, and cannot start again.
 ///
-/// Nothing can check this. If it runs, two control planes create and delete the same machines.
+/// A recovery cannot check this. If the source runs, two control planes create and delete the same machines.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::exhaustive_structs, reason = "callers make the statement by writing its name")]
 pub struct SourceIsOff;

@@ -1,4 +1,4 @@
-//! Pods that run a script in the image of etcd, and are no members.
+//! Helper pods that run a script in the image of etcd.
 
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, Pod};
 use kube::api::{DeleteParams, DynamicObject};

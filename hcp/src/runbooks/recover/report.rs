@@ -48,7 +48,7 @@ pub struct SilentMachine {
     pub objects: Vec<String>,
 }
 
-/// A fact that the caller must know before the recovery. It is no obstacle.
+/// A fact that the caller must know before the recovery. It does not stop the run.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Notice {
     Nodes(Nodes),

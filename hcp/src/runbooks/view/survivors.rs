@@ -113,7 +113,7 @@ impl fmt::Display for MemberData {
             Self::Replayed { uncommitted: 0, .. } => f.write_str("down; its WAL was replayed"),
             Self::Replayed { uncommitted, .. } => write!(
                 f,
-                "down; its WAL was replayed, but for the last {uncommitted} entries, which it does not know to be committed"
+                "down; its WAL was replayed, except for entries that it does not know to be committed: {uncommitted}"
             ),
             Self::DatabaseOnly { .. } => f.write_str(
                 "down; its WAL cannot be replayed, so writes that are only there are missing",
@@ -178,7 +178,7 @@ mod tests {
                 [Replayed { revision: 9, uncommitted: 2 }, Running { revision: 8 }],
                 None,
                 Some("a"),
-                "but for the last 2 entries",
+                "to be committed: 2",
             ),
             ([DatabaseOnly { revision: 9 }, Unread], None, Some("a"), "only there are missing"),
         ] {
