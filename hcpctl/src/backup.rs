@@ -1,0 +1,166 @@
+//! `hcpctl backup`
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+use hcp::core::Printable;
+use hcp::core::jiff::Timestamp;
+use hcp::etcd::backup::{Backup, ImportOptions};
+use hcp::runbooks::{Salvage, back_up_cluster};
+
+use crate::cluster::{ClusterArg, Kube, Route};
+use crate::consent::Consent;
+use crate::exit::Exit;
+use crate::objects::{Diff, Get};
+use crate::output::{Output, lines, note, print};
+use crate::store::{Store, find, id_of};
+
+#[derive(clap::Subcommand)]
+pub(crate) enum Command {
+    /// Take a backup, and verify it
+    Take {
+        #[command(flatten)]
+        cluster: ClusterArg,
+        /// Add the objects and keys that a recovery needs (`back_up_cluster`)
+        #[arg(long, requires = "recipients_file", conflicts_with = "access")]
+        whole: bool,
+        #[command(flatten)]
+        route: Route,
+        #[command(flatten)]
+        store: Store,
+    },
+    /// List the backups of a cluster with their ids, the newest first
+    List {
+        #[command(flatten)]
+        cluster: ClusterArg,
+        #[command(flatten)]
+        store: Store,
+    },
+    /// Without a quorum: compare the members, and make a backup of one
+    Salvage(Save),
+    /// Restore a backup into a temporary etcd on this machine
+    Drill {
+        #[command(flatten)]
+        cluster: ClusterArg,
+        /// The backup [default: the newest]
+        #[arg(long, value_name = "ID")]
+        backup: Option<String>,
+        /// The place of etcd and etcdutl, if they are not on PATH (`with_programs`)
+        #[arg(long, value_name = "DIRECTORY")]
+        programs: Option<PathBuf>,
+        #[command(flatten)]
+        store: Store,
+    },
+    /// Make a backup of a snapshot file, or of a copy of member/snap/db
+    Import {
+        #[command(flatten)]
+        cluster: ClusterArg,
+        /// The file; it may be packed with gzip, zip or zstd
+        file: PathBuf,
+        /// When the data were current, such as 2026-01-31T03:00:00Z (`ImportOptions::time`)
+        #[arg(long)]
+        time: Option<Timestamp>,
+        /// The largest size after unpacking (`ImportOptions::size_limit`)
+        #[arg(long, value_name = "BYTES", default_value_t = ImportOptions::default().size_limit)]
+        size_limit: u64,
+        #[command(flatten)]
+        store: Store,
+    },
+    /// List or print the objects in a backup
+    Get(Get),
+    /// Compare the objects in two backups
+    Diff(Diff),
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Save {
+    #[command(flatten)]
+    cluster: ClusterArg,
+    /// The member to save, such as etcd-0 (`save`) [default: only compare]
+    #[arg(long)]
+    member: Option<String>,
+    #[command(flatten)]
+    consent: Consent,
+    #[command(flatten)]
+    store: Store,
+}
+
+impl Command {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        match self {
+            Self::Take { cluster, whole, route, store } => {
+                let (cluster, store) = (cluster.id(kube)?, store.create()?);
+                let (name, management) = (cluster.to_string(), kube.connect().await?);
+                note(format!("management cluster: {management}"));
+                let backup = if whole {
+                    back_up_cluster(&management.client, &name, &store).await?
+                } else {
+                    store.take(&name, &route.etcd(&management, &cluster).await?.client()?).await?
+                };
+                output.either(row(&backup), &backup)?;
+            }
+            Self::List { cluster, store } => {
+                let cluster = cluster.id(kube)?.to_string();
+                let backups = store.open()?.list(&cluster).await?;
+                if backups.is_empty() {
+                    note(format!("the store has no backup of {cluster}"));
+                }
+                output.either(lines(backups.iter().map(row)), &backups)?;
+            }
+            Self::Drill { cluster, backup, programs, store } => {
+                output.only_text()?;
+                let (cluster, mut store) = (cluster.id(kube)?.to_string(), store.open()?);
+                if let Some(programs) = programs {
+                    store = store.with_programs(programs);
+                }
+                print(store.drill(&find(&store, &cluster, backup.as_deref()).await?).await?)?;
+            }
+            Self::Import { cluster, file, time, size_limit, store } => {
+                let (cluster, mut options) =
+                    (cluster.id(kube)?.to_string(), ImportOptions::default());
+                (options.time, options.size_limit) = (time, size_limit);
+                let backup = store.create()?.import(&cluster, &file, &options).await?;
+                output.either(row(&backup), &backup)?;
+            }
+            Self::Salvage(save) => Box::pin(save.run(kube, output)).await?,
+            Self::Get(get) => get.run(kube, output).await?,
+            Self::Diff(diff) => diff.run(kube, output).await?,
+        }
+        Ok(Exit::Done)
+    }
+}
+
+impl Save {
+    async fn run(self, kube: &Kube, output: Output) -> Result<()> {
+        let (cluster, store) = (self.cluster.id(kube)?.to_string(), self.store.open()?);
+        let management = kube.connect().await?;
+        // The comparison starts pods, so the question comes before it.
+        let then =
+            self.member.as_ref().map(|name| format!(", and save {name}")).unwrap_or_default();
+        let plan = format!(
+            "Compare the members of {cluster}{then}. A temporary pod reads the volume of each member that is down."
+        );
+        let json = serde_json::json!({ "cluster": cluster, "member": self.member });
+        if !self.consent.ask(&management, plan, &json, output).await? {
+            return Ok(());
+        }
+        let salvage = Salvage::plan(&management.client, &cluster, &store).await?;
+        let Some(member) = &self.member else {
+            output.either(&salvage, salvage.survivors())?;
+            note("next: run this command again with --member NAME");
+            return Ok(());
+        };
+        note(&salvage);
+        let backup = salvage.save(member).await?;
+        output.either(row(&backup), &backup)?;
+        note(format!(
+            "next, with the same store: hcpctl restore {cluster} --backup {}",
+            id_of(&backup.file)
+        ));
+        Ok(())
+    }
+}
+
+fn row(backup: &Backup) -> String {
+    format!("{}  {backup}", Printable::new(id_of(&backup.file)))
+}

@@ -1,0 +1,155 @@
+//! The flags that choose a management cluster, a hosted cluster, and the way to its etcd.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use hcp::core::{control_plane_namespace, with_time_limit};
+use hcp::etcd::kube::{Access, HostedEtcd};
+use kube::config::{KubeConfigOptions, Kubeconfig};
+use kube::{Client, Config};
+
+use crate::exit::Exit;
+
+#[derive(clap::Args)]
+#[command(next_help_heading = "Global options")]
+pub(crate) struct Kube {
+    /// The kubeconfig of the management cluster [default: as for kubectl]
+    #[arg(long, global = true, value_name = "FILE")]
+    pub(crate) kubeconfig: Option<PathBuf>,
+    /// The context in that kubeconfig
+    #[arg(long, global = true)]
+    context: Option<String>,
+    /// The namespace of the cluster or pool; for backup get and diff, that of the objects
+    #[arg(long, short, global = true)]
+    pub(crate) namespace: Option<String>,
+}
+
+/// A client, and the words by which a person knows its server.
+pub(crate) struct Connection {
+    pub(crate) client: Client,
+    description: String,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct ClusterArg {
+    /// The hosted cluster: NAMESPACE/NAME, or NAME with -n
+    cluster: String,
+}
+
+/// The name of an object in a namespace.
+pub(crate) struct Id {
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Route {
+    /// The way to the members of etcd (`with_access`)
+    #[arg(long, default_value = "auto")]
+    access: Way,
+}
+
+#[derive(Clone, Copy, clap::ValueEnum)]
+enum Way {
+    Auto,
+    Direct,
+    PortForward,
+}
+
+impl Kube {
+    pub(crate) async fn connect(&self) -> Result<Connection> {
+        Connection::open(self.kubeconfig.as_deref(), self.context.as_deref()).await
+    }
+
+    /// Reads a name. The namespace is never guessed.
+    pub(crate) fn id(&self, text: &str) -> Result<Id> {
+        let wrong = |problem: &str| Err(Exit::Usage.because(format!("{text:?} {problem}")));
+        let (namespace, name) = match (text.split_once('/'), self.namespace.as_deref()) {
+            (Some((own, _)), Some(flag)) if own != flag => {
+                return wrong("is not in the namespace of -n; leave out -n");
+            }
+            (Some(both), _) => both,
+            (None, Some(namespace)) => (namespace, text),
+            (None, None) => return wrong("has no namespace; write NAMESPACE/NAME, or add -n"),
+        };
+        if namespace.is_empty() || name.is_empty() || name.contains('/') {
+            return wrong("is not a name; write NAMESPACE/NAME");
+        }
+        Ok(Id { namespace: namespace.to_owned(), name: name.to_owned() })
+    }
+}
+
+impl Connection {
+    pub(crate) async fn open(file: Option<&Path>, context: Option<&str>) -> Result<Self> {
+        let config = configuration(file, context).await;
+        let config = config.context("cannot use the kubeconfig; check its path and the context")?;
+        // A URL can have a password before its host.
+        let server = config.cluster_url.authority().and_then(|it| it.as_str().rsplit('@').next());
+        let context = context.map(|name| format!(" (context {name})")).unwrap_or_default();
+        let description = format!("{}{context}", server.unwrap_or_default());
+        Ok(Self { client: Client::try_from(config)?, description })
+    }
+
+    /// Returns a client for single requests, for which a person waits.
+    pub(crate) fn impatient(&self) -> Client {
+        with_time_limit(&self.client, Duration::from_secs(20))
+    }
+}
+
+async fn configuration(file: Option<&Path>, context: Option<&str>) -> Result<Config> {
+    let options = KubeConfigOptions { context: context.map(str::to_owned), ..Default::default() };
+    Ok(match file {
+        Some(file) => {
+            Config::from_custom_kubeconfig(Kubeconfig::read_from(file)?, &options).await?
+        }
+        // A broken choice must not fall back to the cluster in which this program runs.
+        None if context.is_some()
+            || std::env::var_os("KUBECONFIG").is_some_and(|it| !it.is_empty()) =>
+        {
+            Config::from_kubeconfig(&options).await?
+        }
+        None => Config::infer().await?,
+    })
+}
+
+impl ClusterArg {
+    pub(crate) fn id(&self, kube: &Kube) -> Result<Id> {
+        kube.id(&self.cluster)
+    }
+}
+
+impl Id {
+    pub(crate) fn control_plane(&self) -> Result<String> {
+        Ok(control_plane_namespace(&self.namespace, &self.name)?)
+    }
+}
+
+impl Route {
+    pub(crate) const fn access(&self) -> Access {
+        match self.access {
+            Way::Auto => Access::Auto,
+            Way::Direct => Access::Direct,
+            Way::PortForward => Access::PortForward,
+        }
+    }
+
+    pub(crate) async fn etcd(&self, management: &Connection, cluster: &Id) -> Result<HostedEtcd> {
+        let etcd = HostedEtcd::of_namespace(&management.client, &cluster.control_plane()?).await;
+        let failed = || format!("cannot find the etcd of {cluster} on {management}");
+        Ok(etcd.with_context(failed)?.with_access(self.access()))
+    }
+}
+
+impl fmt::Display for Connection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.description)
+    }
+}
+
+impl fmt::Display for Id {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.namespace, self.name)
+    }
+}

@@ -1,0 +1,51 @@
+//! The question before a change.
+
+use std::fmt::Display;
+use std::io::{self, IsTerminal as _, Write as _};
+
+use anyhow::Result;
+use serde::Serialize;
+
+use crate::exit::Exit;
+use crate::hints::with_flags;
+use crate::output::{Output, note};
+
+#[derive(clap::Args)]
+pub(crate) struct Consent {
+    /// Do not ask
+    #[arg(long, short)]
+    yes: bool,
+    /// Only print the plan
+    #[arg(long)]
+    dry_run: bool,
+}
+
+impl Consent {
+    /// Shows a plan and its management cluster. Returns `false` in a dry run, whose result is the plan. A "no" is an error.
+    pub(crate) async fn ask(
+        &self,
+        management: impl Display,
+        plan: impl Display,
+        json: &impl Serialize,
+        output: Output,
+    ) -> Result<bool> {
+        let text = format!("{}\n\nmanagement cluster: {management}", with_flags(plan));
+        if self.dry_run {
+            output.either(text, json)?;
+            return Ok(false);
+        }
+        note(text);
+        if self.yes {
+            return Ok(true);
+        }
+        if !io::stdin().is_terminal() {
+            return Err(Exit::Usage.because("there is no terminal to ask; add --yes or --dry-run"));
+        }
+        write!(io::stderr(), "Go on? [y/N] ")?;
+        let answer = tokio::task::spawn_blocking(|| io::stdin().lines().next()).await?;
+        match answer.transpose()?.unwrap_or_default().trim().to_lowercase().as_str() {
+            "y" | "yes" => Ok(true),
+            _ => Err(Exit::Refused.because("you have not agreed, so the plan was not run")),
+        }
+    }
+}

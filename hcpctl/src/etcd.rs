@@ -1,0 +1,138 @@
+//! `hcpctl etcd`
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::Result;
+use hcp::core::jiff::SignedDuration;
+use hcp::etcd::ClusterState;
+use hcp::etcd::recovery::{Depth, Outcome, Progress, RecoveryPolicy, Turn};
+use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
+
+use crate::cluster::{ClusterArg, Kube, Route};
+use crate::consent::Consent;
+use crate::exit::Exit;
+use crate::output::{Output, note, print};
+
+const SNAPSHOTS: &str = "hcp-snapshots";
+/// The time that a repair gets after it has waited for the member.
+const PATIENCE: Duration = Duration::from_secs(30 * 60);
+
+#[derive(clap::Subcommand)]
+pub(crate) enum Command {
+    /// Show each member, and what a repair would do
+    Status {
+        #[command(flatten)]
+        cluster: ClusterArg,
+        #[command(flatten)]
+        route: Route,
+    },
+    /// Restart or replace failed members, until etcd is proved to be healthy
+    Repair(Repair),
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Repair {
+    #[command(flatten)]
+    cluster: ClusterArg,
+    /// The time that a failed member gets before it is replaced (`replace_after`)
+    #[arg(long, default_value = "30m", value_name = "DURATION", value_parser = duration)]
+    replace_after: Duration,
+    /// The place for the snapshot that is taken before a replacement
+    #[arg(long, default_value = SNAPSHOTS)]
+    directory: PathBuf,
+    #[command(flatten)]
+    route: Route,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+impl Command {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        match self {
+            Self::Repair(repair) => Box::pin(repair.run(kube, output)).await,
+            Self::Status { cluster, route } => {
+                let cluster = cluster.id(kube)?;
+                let etcd = route.etcd(&kube.connect().await?, &cluster).await?;
+                let turn = Box::pin(etcd.executor(SNAPSHOTS)?.look(Depth::Everyone)).await;
+                let (text, json) = describe(&turn);
+                output.either(text, &json)?;
+                Ok(match turn.diagnosis.cluster {
+                    ClusterState::Healthy => Exit::Done,
+                    ClusterState::Unknown => Exit::Failed,
+                    _ => Exit::Refused,
+                })
+            }
+        }
+    }
+}
+
+impl Repair {
+    async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        output.only_text()?;
+        let cluster = self.cluster.id(kube)?;
+        let management = kube.connect().await?;
+        let mut policy = RecoveryPolicy::default();
+        policy.replace_after = self.replace_after;
+        let executor = self.route.etcd(&management, &cluster).await?.executor(&self.directory)?;
+        let mut executor =
+            executor.with_policy(policy).with_deadline(self.replace_after + PATIENCE);
+        let (text, json) = describe(&Box::pin(executor.look(Depth::Everyone)).await);
+        let plan = format!(
+            "Repair the etcd of {cluster}.\n{text}\n\nThe plan follows the state of the members. One that has failed for {:#} \
+             (--replace-after) is replaced,\nafter a snapshot into {}.",
+            SignedDuration::try_from(self.replace_after)?,
+            self.directory.display()
+        );
+        if !self.consent.ask(&management, plan, &json, output).await? {
+            return Ok(Exit::Done);
+        }
+        let mut last = String::new();
+        let report = |progress: &Progress<'_>| {
+            if let Some(line) = line(progress).filter(|line| *line != last) {
+                note(&line);
+                last = line;
+            }
+        };
+        let outcome = Box::pin(executor.run(&CancellationToken::new(), report)).await?;
+        print(&outcome)?;
+        Ok(match outcome {
+            Outcome::Healthy(_) => Exit::Done,
+            Outcome::Refused(_) => Exit::Refused,
+            _ => Exit::Failed,
+        })
+    }
+}
+
+fn describe(Turn { diagnosis, plan, problem, .. }: &Turn) -> (String, Value) {
+    let problem = problem.as_ref().map(|error| {
+        anyhow::Chain::new(error).map(ToString::to_string).collect::<Vec<_>>().join(": ")
+    });
+    let remark = problem.as_ref().map(|text| format!("\nproblem: {text}")).unwrap_or_default();
+    (
+        format!("{diagnosis}\n{plan}{remark}"),
+        json!({ "diagnosis": diagnosis, "plan": plan, "problem": problem }),
+    )
+}
+
+fn line(progress: &Progress<'_>) -> Option<String> {
+    Some(match progress {
+        Progress::Decided { plan, .. } => format!("plan: {}", plan.action),
+        Progress::Begins { member, step, number, total, .. } => {
+            format!("[{number}/{total}] {member}: {step}")
+        }
+        Progress::CatchingUp { member, applied, target, .. } => {
+            format!("{member} has {applied} of {target} entries")
+        }
+        Progress::Restarted { member, .. } => format!("{member} was restarted"),
+        Progress::Retries { error, .. } => format!("trying again: {error}"),
+        _ => return None,
+    })
+}
+
+fn duration(text: &str) -> Result<Duration, &'static str> {
+    let signed =
+        text.parse::<SignedDuration>().ok().filter(|it| *it <= SignedDuration::from_hours(24));
+    signed.and_then(|it| it.try_into().ok()).ok_or("write a time up to 24h, such as 90s or 5m")
+}

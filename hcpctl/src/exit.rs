@@ -1,0 +1,86 @@
+//! Exit codes, and the last words of a command that has failed.
+
+use std::fmt;
+use std::io::{self, Write as _};
+use std::process::ExitCode;
+
+use anyhow::Error;
+use hcp::core::Severity;
+use hcp::core::pause::PauseError;
+use hcp::runbooks::{RunbookError, Stopped};
+
+use crate::hints::with_flags;
+
+pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
+                               3 failed or could not check, 130 interrupted";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Exit {
+    Done = 0,
+    Refused = 1,
+    Usage = 2,
+    Failed = 3,
+    Interrupted = 130,
+}
+
+/// An error that knows its exit code.
+#[derive(Debug)]
+struct Ended(Exit, String);
+
+#[derive(clap::Args)]
+pub(crate) struct Strictness {
+    /// Exit with 1 after a warning, too
+    #[arg(long)]
+    strict: bool,
+}
+
+impl Exit {
+    pub(crate) const fn refused_unless(is_good: bool) -> Self {
+        if is_good { Self::Done } else { Self::Refused }
+    }
+
+    pub(crate) fn because(self, message: impl Into<String>) -> Error {
+        Ended(self, message.into()).into()
+    }
+}
+
+impl Strictness {
+    pub(crate) fn judge(&self, worst: Option<Severity>) -> Exit {
+        let limit = if self.strict { Severity::Warning } else { Severity::Refusal };
+        Exit::refused_unless(worst < Some(limit))
+    }
+}
+
+/// Prints an error with its causes, and returns its code.
+pub(crate) fn report(error: &Error) -> Exit {
+    let mut text = format!("error: {error}");
+    for cause in error.chain().skip(1).map(ToString::to_string) {
+        if !text.contains(&cause) {
+            text = format!("{text}\n  because {cause}");
+        }
+    }
+    let _ = writeln!(io::stderr(), "{}", with_flags(text));
+    if let Some(Ended(exit, _)) = error.downcast_ref() {
+        return *exit;
+    }
+    let runbook = error.downcast_ref::<Stopped>().map(|stopped| &stopped.error);
+    match (runbook, error.downcast_ref()) {
+        (Some(RunbookError::Refused(_) | RunbookError::Taken { .. }), _)
+        | (_, Some(PauseError::Refused(_))) => Exit::Refused,
+        _ => Exit::Failed,
+    }
+}
+
+impl From<Exit> for ExitCode {
+    fn from(exit: Exit) -> Self {
+        Self::from(exit as u8)
+    }
+}
+
+impl fmt::Display for Ended {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.1)
+    }
+}
+
+impl std::error::Error for Ended {}

@@ -1,0 +1,146 @@
+//! The command line of the `hcp` crates. Each group of commands has a module, and uses only their public API.
+
+mod backup;
+mod check;
+mod cluster;
+mod consent;
+mod doctor;
+mod dump;
+mod etcd;
+mod exit;
+mod hints;
+mod metrics;
+mod objects;
+mod output;
+mod pause;
+mod pool;
+mod runbook;
+mod serve;
+mod signal;
+mod status;
+mod store;
+mod upgrade;
+
+use std::process::ExitCode;
+
+use anyhow::{Result, anyhow};
+use clap::{CommandFactory as _, Parser, Subcommand};
+use clap_complete::Shell;
+use tracing_subscriber::filter::LevelFilter;
+
+use crate::cluster::Kube;
+use crate::exit::Exit;
+use crate::output::{Output, print};
+use crate::signal::interruptible;
+
+/// Watch, repair, back up, restore and move hosted control planes
+#[derive(Parser)]
+#[command(name = "hcpctl", version, after_help = exit::HELP)]
+struct Cli {
+    #[command(subcommand)]
+    command: Command,
+    #[command(flatten)]
+    kube: Kube,
+    /// The format of the result
+    #[arg(long, short, global = true, default_value = "text", help_heading = "Global options")]
+    output: Output,
+    /// off, error, warn, info or debug [default: info for serve, otherwise off]
+    #[arg(long, global = true, value_name = "LEVEL", help_heading = "Global options")]
+    log: Option<LevelFilter>,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    /// Show what needs attention, and why
+    Status(status::Status),
+    /// Check the connection, your permissions, the way to etcd, and the store
+    Doctor(doctor::Doctor),
+    /// Diagnose or repair the etcd of a cluster
+    #[command(subcommand)]
+    Etcd(etcd::Command),
+    /// Take, try, import and read backups
+    #[command(subcommand)]
+    Backup(backup::Command),
+    /// Give a cluster the data of a backup; all later writes are lost
+    Restore(runbook::Restore),
+    /// Rebuild a cluster from a whole backup, without its old management cluster
+    Recover(runbook::Recover),
+    /// Move a cluster to another management cluster
+    Move(runbook::Move),
+    /// Pause a cluster and its pools, and wait for the proof
+    Pause(pause::Pause),
+    /// End a pause
+    Unpause(pause::Unpause),
+    /// Collect objects, events and logs for support, without Secrets
+    Dump(dump::Collect),
+    /// Check identity providers, feature sets, tuning and metric rules in files
+    Check(check::Check),
+    /// Check upgrades
+    #[command(subcommand)]
+    Upgrade(upgrade::Command),
+    /// Preview changes of node pools, or scale them to zero and back
+    #[command(subcommand)]
+    Pool(pool::Command),
+    /// Apply, check and derive relabel rules
+    #[command(subcommand)]
+    Metrics(metrics::Command),
+    /// Look after all clusters, and serve the status page and metrics
+    Serve(serve::Serve),
+    /// Print a completion script
+    Completion {
+        /// Your shell
+        shell: Shell,
+    },
+}
+
+fn main() -> ExitCode {
+    start(Cli::parse()).unwrap_or_else(|error| exit::report(&error)).into()
+}
+
+#[expect(clippy::disallowed_methods, reason = "this program is the host, and chooses its TLS")]
+fn start(cli: Cli) -> Result<Exit> {
+    let provider = rustls::crypto::ring::default_provider();
+    provider.install_default().map_err(|_| anyhow!("TLS is set up already"))?;
+    let serves = matches!(cli.command, Command::Serve(_));
+    let level = cli.log.unwrap_or(if serves { LevelFilter::INFO } else { LevelFilter::OFF });
+    // At the level `trace`, dependencies print the bytes on the wire, which include Secrets.
+    let log = tracing_subscriber::fmt().with_max_level(level.min(LevelFilter::DEBUG));
+    log.with_writer(std::io::stderr).log_internal_errors(false).init();
+
+    let runtime = tokio::runtime::Runtime::new()?;
+    let result = runtime.block_on(Box::pin(run(cli)));
+    // A thread may still wait for the answer to a question.
+    runtime.shutdown_timeout(std::time::Duration::from_secs(1));
+    result
+}
+
+async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
+    const AGAIN: &str = "to continue, run the same command again";
+    const ANEW: &str = "to begin anew, run the command again";
+    let kube = &kube;
+    match command {
+        Command::Status(it) => Box::pin(it.run(kube, output)).await,
+        Command::Doctor(it) => Box::pin(it.run(kube, output)).await,
+        Command::Etcd(it) => interruptible(it.run(kube, output), AGAIN).await,
+        Command::Backup(it) => interruptible(it.run(kube, output), ANEW).await,
+        Command::Restore(it) => interruptible(it.run(kube, output), runbook::CONTINUE).await,
+        Command::Recover(it) => interruptible(it.run(kube, output), runbook::CONTINUE).await,
+        Command::Move(it) => interruptible(it.run(kube, output), runbook::CONTINUE).await,
+        Command::Pause(it) => interruptible(it.run(kube, output), pause::CONTINUE).await,
+        Command::Unpause(it) => interruptible(it.run(kube, output), AGAIN).await,
+        Command::Dump(it) => interruptible(it.run(kube, output), ANEW).await,
+        Command::Check(it) => it.run(output),
+        Command::Upgrade(it) => Box::pin(it.run(kube, output)).await,
+        Command::Pool(pool::Command::Preview(it)) => it.run(output),
+        Command::Pool(pool::Command::Scale(it)) => interruptible(it.run(kube, output), AGAIN).await,
+        Command::Metrics(it) => it.run(output),
+        Command::Serve(it) => Box::pin(it.run(kube, output)).await,
+        Command::Completion { shell } => {
+            output.only_text()?;
+            let mut script = Vec::new();
+            clap_complete::generate(shell, &mut Cli::command(), "hcpctl", &mut script);
+            print(String::from_utf8(script)?)?;
+            Ok(Exit::Done)
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! `hcpctl metrics`
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+use hcp::core::OPERATOR_NAMESPACE;
+use hcp::core::input::Input;
+use hcp_metrics::LabelCompat;
+use hcp_metrics::exposition::FilterOptions;
+use hcp_metrics::files::{Payload, RuleFiles};
+use hcp_metrics::sets::Component;
+use hcp_metrics::usage::{Scrape, Usage};
+
+use crate::exit::{Exit, Strictness};
+use crate::output::{Output, note, print};
+
+#[derive(clap::Subcommand)]
+pub(crate) enum Command {
+    /// Filter a saved /metrics, and show what each rule drops
+    Filter {
+        #[command(flatten)]
+        rules: Rules,
+        /// The saved /metrics; it may be packed with gzip
+        payload: PathBuf,
+        /// The file for the remaining lines
+        out: PathBuf,
+        /// The list of rules, if there are several
+        #[arg(long, value_name = "NAME")]
+        list: Option<String>,
+        #[command(flatten)]
+        labels: Labels,
+    },
+    /// Find mistakes in rules
+    Lint {
+        #[command(flatten)]
+        rules: Rules,
+        /// A saved /metrics to try the rules on; can be repeated
+        #[arg(long, value_name = "[LIST=]FILE")]
+        payload: Vec<String>,
+        #[command(flatten)]
+        strictness: Strictness,
+    },
+    /// List the alerts, recording rules and dashboards that rules break
+    Breaks {
+        #[command(flatten)]
+        rules: Rules,
+        #[command(flatten)]
+        needs: Needs,
+    },
+    /// Print a sre-metric-set that keeps only what your queries need
+    Derive(Needs),
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Rules {
+    /// The relabel rules: a file, a directory, or -; can be repeated
+    #[arg(long, short, required = true, value_name = "FILE")]
+    filename: Vec<PathBuf>,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Labels {
+    /// Read `le` and `quantile` as Prometheus 2 does (`LabelCompat::Raw`)
+    #[arg(long)]
+    prometheus2: bool,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Needs {
+    /// Files or directories with alerts, recording rules and dashboards
+    #[arg(long, required = true, num_args = 1.., value_name = "FILE")]
+    queries: Vec<PathBuf>,
+    /// The unfiltered /metrics of a component; can be repeated
+    #[arg(long, required = true, value_name = "COMPONENT=FILE", value_parser = component_file)]
+    payload: Vec<(Component, PathBuf)>,
+    /// Take each word of a query that is not understood as a metric name (`with_guesses`)
+    #[arg(long)]
+    guess: bool,
+    #[command(flatten)]
+    labels: Labels,
+}
+
+impl Command {
+    pub(crate) fn run(self, output: Output) -> Result<Exit> {
+        match self {
+            Self::Filter { rules, payload, out, list, labels } => {
+                output.only_text()?;
+                let rules = RuleFiles::find(&Input::read(rules.filename)?)?;
+                let options = FilterOptions::default().with_compat(labels.compat());
+                print(rules.select(list.as_deref())?.filter_to_file(
+                    &Payload::open(payload)?,
+                    options,
+                    out,
+                )?)?;
+                Ok(Exit::Done)
+            }
+            Self::Lint { rules, payload, strictness } => {
+                let rules = RuleFiles::find_sre(&Input::read(rules.filename)?)?;
+                let mut opened = Vec::new();
+                for text in &payload {
+                    let (list, file) = text.split_once('=').unzip();
+                    opened.push((list, Payload::open(file.unwrap_or(text))?));
+                }
+                let payloads: Vec<_> =
+                    opened.iter().map(|(list, payload)| (*list, payload)).collect();
+                let report = rules.lint(&payloads)?;
+                output.show(&report)?;
+                note(format!("findings: {}", report.findings.len()));
+                Ok(strictness.judge(report.worst()))
+            }
+            Self::Breaks { rules, needs } => {
+                let rules = RuleFiles::find(&Input::read(rules.filename)?)?;
+                let (usage, scrapes) = needs.read()?;
+                let breaks = usage.breaks_in(&rules, &scrapes)?;
+                output.show(&breaks)?;
+                Ok(Exit::refused_unless(breaks.is_safe()))
+            }
+            Self::Derive(needs) => {
+                let (usage, scrapes) = needs.read()?;
+                let set = usage.smallest_set(&scrapes)?;
+                output.either(set.config_map(OPERATOR_NAMESPACE)?, &set)?;
+                note(set);
+                Ok(Exit::Done)
+            }
+        }
+    }
+}
+
+impl Labels {
+    const fn compat(&self) -> LabelCompat {
+        if self.prometheus2 { LabelCompat::Raw } else { LabelCompat::Prometheus3 }
+    }
+}
+
+impl Needs {
+    fn read(&self) -> Result<(Usage, Vec<Scrape>)> {
+        let usage = Usage::read(&Input::read(&self.queries)?)?;
+        let mut scrapes = Vec::new();
+        for (component, file) in &self.payload {
+            scrapes.push(Scrape::read(*component, &Payload::open(file)?, self.labels.compat())?);
+        }
+        Ok((if self.guess { usage.with_guesses() } else { usage }, scrapes))
+    }
+}
+
+fn component_file(text: &str) -> Result<(Component, PathBuf), String> {
+    let parts = text
+        .split_once('=')
+        .and_then(|(key, file)| Some((Component::from_config_key(key)?, file.into())));
+    parts.ok_or_else(|| {
+        let keys: Vec<_> = Component::ALL.into_iter().filter_map(Component::config_key).collect();
+        format!("write COMPONENT=FILE, with one of {}", keys.join(", "))
+    })
+}

@@ -1,0 +1,103 @@
+//! `hcpctl backup get` and `hcpctl backup diff`
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+use hcp::objects::{Keys, Objects, Selector};
+
+use crate::cluster::Kube;
+use crate::exit::Exit;
+use crate::output::{Output, lines, note};
+use crate::store::{Store, find};
+
+#[derive(clap::Args)]
+pub(crate) struct Get {
+    /// The backup [default: the newest]
+    #[arg(long, value_name = "ID")]
+    backup: Option<String>,
+    /// Print the form that `kubectl apply` accepts (`for_apply`)
+    #[arg(long)]
+    for_apply: bool,
+    #[command(flatten)]
+    source: Source,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Diff {
+    /// The older backup
+    #[arg(long, value_name = "ID")]
+    from: String,
+    /// The newer backup [default: the newest]
+    #[arg(long, value_name = "ID")]
+    to: Option<String>,
+    #[command(flatten)]
+    source: Source,
+}
+
+#[derive(clap::Args)]
+struct Source {
+    /// The hosted cluster: NAMESPACE/NAME
+    cluster: String,
+    /// RESOURCE or RESOURCE/NAME, such as deployment/web [default: all objects]
+    object: Option<String>,
+    /// An aescbc key, its Secret, or an encryption configuration; can be repeated (`with_keys`)
+    #[arg(long, value_name = "FILE")]
+    key_file: Vec<PathBuf>,
+    /// Print the values of Secrets (`show_secrets`)
+    #[arg(long)]
+    show_secrets: bool,
+    #[command(flatten)]
+    store: Store,
+}
+
+impl Get {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<()> {
+        let selector = self.source.selector(kube);
+        if self.for_apply && selector.name.is_none() {
+            return Err(Exit::Usage.because("--for-apply needs one object; write RESOURCE/NAME"));
+        }
+        let objects = self.source.fetch(self.backup.as_deref()).await?;
+        if selector.name.is_none() {
+            let entries = objects.list(&selector)?;
+            return output.either(lines(entries.iter().map(|entry| &entry.id)), &entries);
+        }
+        let object = objects.get(&selector)?;
+        let object = if self.for_apply { object.for_apply()? } else { object };
+        for remark in &object.notes {
+            note(format!("note: {remark}"));
+        }
+        output.either(object.to_yaml()?, &object.content)
+    }
+}
+
+impl Diff {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<()> {
+        let older = self.source.fetch(Some(&self.from)).await?;
+        let newer = self.source.fetch(self.to.as_deref()).await?;
+        let differences = older.diff(&newer, &self.source.selector(kube))?;
+        output.either(lines(&differences), &differences)
+    }
+}
+
+impl Source {
+    fn selector(&self, kube: &Kube) -> Selector {
+        let mut selector =
+            self.object.as_deref().map_or_else(Selector::all, |text| match text.split_once('/') {
+                Some((resource, name)) => Selector::of(resource).named(name),
+                None => Selector::of(text),
+            });
+        selector.namespace.clone_from(&kube.namespace);
+        selector
+    }
+
+    async fn fetch(&self, id: Option<&str>) -> Result<Objects> {
+        let store = self.store.open()?;
+        let backup = find(&store, &self.cluster, id).await?;
+        note(&backup);
+        let mut objects = Objects::fetch(&store, &backup).await?;
+        for file in &self.key_file {
+            objects = objects.with_keys(Keys::from_file(file)?);
+        }
+        Ok(objects.show_secrets(self.show_secrets))
+    }
+}

@@ -1,0 +1,90 @@
+//! `hcpctl pool`
+
+use std::path::PathBuf;
+
+use anyhow::{Context as _, Result};
+use hcp::core::api::NodePool;
+use hcp::core::input::Input;
+use hcp::nodepool::{Effect, Manifests, preview_all, scale};
+use kube::api::{Api, Patch, PatchParams};
+
+use crate::cluster::Kube;
+use crate::consent::Consent;
+use crate::exit::Exit;
+use crate::output::Output;
+
+#[derive(clap::Subcommand)]
+pub(crate) enum Command {
+    /// Explain what a change of manifests does to the nodes
+    Preview(Preview),
+    /// Scale a pool to zero nodes, or back to its earlier size
+    Scale(Scale),
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Preview {
+    /// The clusters, pools and ConfigMaps before the change: a file, a directory, or -
+    before: PathBuf,
+    /// The same after the change
+    after: PathBuf,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Scale {
+    /// The pool: NAMESPACE/NAME, or NAME with -n
+    pool: String,
+    /// The new size
+    #[arg(long)]
+    to: Size,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+#[derive(Clone, Copy, clap::ValueEnum)]
+enum Size {
+    Zero,
+    Previous,
+}
+
+impl Preview {
+    pub(crate) fn run(self, output: Output) -> Result<Exit> {
+        let before = Manifests::from_input(&Input::read([self.before])?)?;
+        let after = Manifests::from_input(&Input::read([self.after])?)?;
+        let previews = preview_all(&before, &after)?;
+        output.show(&previews)?;
+        let is_allowed = previews.pools.iter().all(|pool| pool.effect() != Effect::Refused);
+        Ok(if previews.is_complete() { Exit::refused_unless(is_allowed) } else { Exit::Failed })
+    }
+}
+
+impl Scale {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let id = kube.id(&self.pool)?;
+        let management = kube.connect().await?;
+        let pools = Api::<NodePool>::namespaced(management.impatient(), &id.namespace);
+        let pool = pools
+            .get(&id.name)
+            .await
+            .with_context(|| format!("cannot read NodePool {id} on {management}"))?;
+        let (patch, goal) = match self.to {
+            Size::Zero => (scale::to_zero(&pool), "zero, which deletes all its nodes"),
+            Size::Previous => (scale::restore(&pool)?, "its earlier size"),
+        };
+        let Some(patch) = patch else {
+            output.either(format!("NodePool {id} keeps its size"), &serde_json::json!({}))?;
+            return Ok(Exit::Done);
+        };
+        let patch = patch.merge_patch();
+        let plan = format!("Scale NodePool {id} to {goal}:\n{patch:#}");
+        if self.consent.ask(&management, plan, &patch, output).await? {
+            let patched =
+                pools.patch(&id.name, &PatchParams::default(), &Patch::Merge(&patch)).await;
+            patched.context(
+                "cannot scale the pool; if it has changed meanwhile, run the command again",
+            )?;
+            output
+                .either(format!("NodePool {id} has its new size; the nodes will follow"), &patch)?;
+        }
+        Ok(Exit::Done)
+    }
+}

@@ -1,0 +1,52 @@
+//! `hcpctl status`
+
+use anyhow::Result;
+use hcp::runtime::{Severity, StatusQuery};
+
+use crate::cluster::{Kube, Route};
+use crate::exit::Exit;
+use crate::output::{Output, lines};
+use crate::store::Store;
+
+#[derive(clap::Args)]
+pub(crate) struct Status {
+    /// One cluster in detail: NAMESPACE/NAME, or NAME [default: all clusters]
+    cluster: Option<String>,
+    /// Only clusters with these labels, such as tier=gold
+    #[arg(long, short = 'l')]
+    selector: Option<String>,
+    /// Do not probe etcd
+    #[arg(long)]
+    no_etcd: bool,
+    #[command(flatten)]
+    route: Route,
+    #[command(flatten)]
+    store: Store,
+}
+
+impl Status {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let mut query = StatusQuery::default();
+        (query.namespace, query.name) = match self.cluster {
+            Some(text) if text.contains('/') => {
+                kube.id(&text).map(|id| (Some(id.namespace), Some(id.name)))?
+            }
+            name => (kube.namespace.clone(), name),
+        };
+        query.selector = self.selector;
+        query.etcd = (!self.no_etcd).then(|| self.route.access());
+        query.store = self.store.is_given().then(|| self.store.open()).transpose()?;
+        let fleet = query.read(&kube.connect().await?.client).await?;
+        match (&query.name, fleet.clusters.as_slice()) {
+            (Some(_), [one]) => {
+                output.either(format!("{one}{}", lines(&fleet.problems)), &fleet)?;
+            }
+            _ => output.show(&fleet)?,
+        }
+        Ok(match fleet.severity() {
+            Severity::Ok => Exit::Done,
+            Severity::Unknown => Exit::Failed,
+            _ => Exit::Refused,
+        })
+    }
+}

@@ -1,0 +1,117 @@
+//! Runs the program on files. No test has a kubeconfig, so none can reach a cluster.
+#![cfg(test)]
+
+use std::process::{Command, Output};
+
+use serde_json::Value;
+
+fn hcpctl(line: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_hcpctl"));
+    command.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."));
+    command.env_clear().env("KUBECONFIG", "missing").args(line.split_whitespace());
+    command
+}
+
+/// Checks the exit code, and returns standard output and standard error.
+fn ends(command: &mut Command, code: i32) -> (String, String) {
+    let Output { status, stdout, stderr } = command.output().unwrap();
+    let [out, err] = [stdout, stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    assert_eq!(status.code(), Some(code), "{command:?}\n{out}{err}");
+    (out, err)
+}
+
+fn json(command: &mut Command, code: i32) -> Value {
+    serde_json::from_str(&ends(command.args(["-o", "json"]), code).0).unwrap()
+}
+
+#[test]
+fn every_command_has_help() {
+    let (mut open, mut seen) = (vec![String::new()], Vec::new());
+    while let Some(line) = open.pop() {
+        let (help, _) = ends(hcpctl(&line).arg("--help"), 0);
+        let rows = help.lines().skip_while(|row| *row != "Commands:").skip(1);
+        let names = rows.map_while(|row| row.split_whitespace().next());
+        open.extend(names.filter(|name| *name != "help").map(|name| format!("{line} {name}")));
+        seen.push(line);
+    }
+    assert!(seen.contains(&" backup salvage".to_owned()), "{seen:?}");
+}
+
+#[test]
+fn exit_codes_tell_refusals_from_failures_and_from_wrong_usage() {
+    for (line, code, words) in [
+        ("completion bash", 0, "--source-is-off"),
+        ("check -f examples/data/pools-before.yaml", 0, "tuning"),
+        ("check -f examples/data/oauth.yaml", 1, "identity providers"),
+        (
+            "upgrade check --to 4.10.1=example.com/release:4.10.1 -f examples/data/preflight.yaml",
+            1,
+            "clusters/prod",
+        ),
+        ("recover clusters/prod", 2, "--source-is-off"),
+        ("restore clusters/prod", 2, "HCP_STORE"),
+        ("pause prod", 2, "NAMESPACE/NAME"),
+        ("pause clusters/prod -n other", 2, "leave out -n"),
+        ("dump clusters/prod -o json", 2, "no JSON"),
+        ("status", 3, "kubeconfig"),
+        ("serve --config missing.yaml", 3, "missing.yaml"),
+        ("check -f missing.yaml", 3, "missing.yaml"),
+        ("check -f deploy/base/deployment.yaml", 3, "HostedCluster"),
+    ] {
+        let (out, err) = ends(&mut hcpctl(line), code);
+        assert!(out.contains(words) || err.contains(words), "{line}\n{out}{err}");
+    }
+}
+
+#[test]
+fn a_closed_pipe_keeps_the_exit_code() {
+    for (line, code) in [("completion zsh", 0), ("check -f examples/data/oauth.yaml", 1)] {
+        let (reader, writer) = std::io::pipe().unwrap();
+        drop(reader);
+        ends(hcpctl(line).stdout(writer.try_clone().unwrap()).stderr(writer), code);
+    }
+}
+
+#[test]
+fn an_import_creates_the_store_and_can_be_read() {
+    let directory = tempfile::tempdir().unwrap();
+    let store = directory.path().join("store");
+    let backup = |line: &str| {
+        let mut command = hcpctl(&format!("backup {line}"));
+        command.env("HCP_STORE", &store);
+        command
+    };
+    ends(&mut backup("list clusters/prod"), 3);
+    assert!(!store.exists());
+
+    let imported = json(&mut backup("import clusters/prod hcp-etcd/tests/data/small.db"), 0);
+    assert_eq!(json(&mut backup("list prod -n clusters"), 0)[0], imported);
+    let (list, _) = ends(&mut backup("list clusters/prod"), 0);
+    let id = list.split_whitespace().next().unwrap();
+    assert!(ends(backup("get clusters/prod pods --backup").arg(id), 0).0.contains("p1"));
+    assert_eq!(ends(backup("diff clusters/prod --from").arg(id), 0).0, "");
+    ends(&mut backup("get clusters/prod --backup other"), 3);
+}
+
+#[test]
+fn a_derived_set_breaks_nothing_and_filters() {
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
+    let metrics =
+        |line: &str, code| ends(hcpctl(&format!("metrics {line}")).current_dir(&directory), code).0;
+    write("all.prom", "etcd_server_has_leader 1\ngo_threads 9\n");
+    write(
+        "alerts.yaml",
+        "groups: [{name: etcd, rules: [{alert: NoLeader, expr: etcd_server_has_leader == 0}]}]",
+    );
+    write("drop.yaml", "[{action: drop, source_labels: [__name__], regex: etcd_.*}]");
+    let needs = "--queries alerts.yaml --payload etcd=all.prom";
+    assert!(metrics(&format!("breaks -f drop.yaml {needs}"), 1).contains("NoLeader"));
+
+    write("set.yaml", &metrics(&format!("derive {needs}"), 0));
+    metrics(&format!("breaks -f set.yaml {needs}"), 0);
+    metrics("lint -f set.yaml --payload all.prom", 0);
+    metrics("filter -f set.yaml all.prom kept.prom", 0);
+    let kept = std::fs::read_to_string(directory.path().join("kept.prom")).unwrap();
+    assert_eq!(kept, "etcd_server_has_leader 1\n");
+}
