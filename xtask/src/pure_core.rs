@@ -18,6 +18,10 @@ const ROUNDS: &[&[&str]] = &[
     &["hcp-core/kube", "hcp-etcd/kube", "hcp-metrics/files", "hcp-nodepool", "hcp/dump"],
     &["hcp-core/registry", "hcp-etcd/backup", "hcp-metrics/proxy", "hcp/runbooks"],
     &["hcp-nodepool/kube", "hcp/runtime"],
+    &["hcp-etcd/age", "hcp-metrics/usage"],
+    &["hcp-etcd/compression", "hcp/objects"],
+    &["hcp-etcd/azure"],
+    &["hcp-etcd/gcs"],
 ];
 
 /// The crates on which a pure core must not depend.

@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 use super::*;
 use crate::runbooks::model::samples::{location, read};
 use crate::runbooks::rules::destination::unsupported;
-use crate::runbooks::view::roots::Pool;
 use crate::runbooks::view::roots::{Root, references};
 
 fn text(refusal: Option<Refusal>) -> Option<String> {
