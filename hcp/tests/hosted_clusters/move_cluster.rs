@@ -209,7 +209,7 @@ impl World {
         let directory = tempfile::tempdir().unwrap();
         let unfit = BackupStore::directory(directory.path()).unwrap();
         let plan = MoveCluster::plan(&source, &destination, "clusters/prod", &unfit).await.unwrap();
-        plan.undo(|_| {}).await.unwrap_err();
+        plan.with_delivery(hcp::runbooks::Delivery::PresignedUrl).undo(|_| {}).await.unwrap_err();
         let claims = self.source.objects("v1", "PersistentVolumeClaim");
         let resize = async |size: &str| {
             let size = Patch::Merge(json!({ "status": { "capacity": { "storage": size } } }));

@@ -98,7 +98,7 @@ pub(crate) async fn recover_deleted(
     assert_eq!(secrets.get("old").await.unwrap().data.unwrap()["word"].0, b"open sesame");
     for (_, command) in recovered.to_string().lines().filter_map(|line| line.split_once("kubectl "))
     {
-        eprintln!("{:?}", management.env().kubectl().args(command.split(' ')).output().unwrap());
+        assert!(management.env().kubectl().args(command.split(' ')).status().unwrap().success());
     }
     until("new instances", async || cloud.log().len() >= 9).await;
     management.wait_settled().await.unwrap();

@@ -8,6 +8,8 @@ use super::connection::Connection;
 use super::exec::{BUFFER, Container};
 use crate::runbooks::effect::Outcome;
 use crate::runbooks::error::Fault;
+use crate::runbooks::timing::POLL_INTERVAL;
+use crate::runbooks::view::object::items;
 use crate::runbooks::view::workloads::RESTORE;
 
 /// A link to the incomplete file. It leads nowhere unless the script waits.
@@ -26,7 +28,11 @@ pub(super) async fn to_pods(
 
 /// Sends the bytes that are missing. Returns `false` if there are none.
 async fn to_container(container: Container<'_>, backup: &Backup) -> Result<bool, Fault> {
-    let arrived = container.ask(&format!("if [ -e {INBOX} ]; then wc -c <{INBOX}; fi")).await?;
+    let arrived = match container.ask(&format!("if [ -e {INBOX} ]; then wc -c <{INBOX}; fi")).await
+    {
+        Ok(arrived) => arrived,
+        Err(fault) => return if still_runs(container).await? { Err(fault) } else { Ok(false) },
+    };
     let Some(arrived) = arrived.parse::<u64>().ok().filter(|arrived| *arrived < backup.size) else {
         return Ok(false);
     };
@@ -39,6 +45,15 @@ async fn to_container(container: Container<'_>, backup: &Backup) -> Result<bool,
         container.upload(&receiver(INBOX, arrived, backup.size), &mut reader).await
     };
     try_join(reading, sending).await.map(|_| true)
+}
+
+/// Returns `false` if the script has just ended. The kubelet reports that a moment later.
+async fn still_runs(container: Container<'_>) -> Result<bool, Fault> {
+    tokio::time::sleep(2 * POLL_INTERVAL).await;
+    let pod = container.at.in_plane("v1", "Pod").get(container.pod).await?;
+    let mut scripts =
+        pod.iter().flat_map(|pod| items(&pod.data["status"]["initContainerStatuses"]));
+    Ok(scripts.any(|script| script["name"] == RESTORE && script["state"]["running"].is_object()))
 }
 
 /// Sends a few bytes in the same way, and drops them.

@@ -72,7 +72,9 @@ async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
         assert_eq!(running.save("etcd-0").await.unwrap().revision, old.revision + 2);
         assert!(running.save("etcd-1").await.unwrap_err().has("member-unreadable"));
 
-        world.crash("etcd-0").await;
+        // A start that fails would also write to the database.
+        world.etcd.hold_volume("etcd-0", true).await.unwrap();
+        world.etcd.kill("etcd-0").await.unwrap();
         std::fs::write(&database, &stale).unwrap();
         let crashing = world.salvage().await;
         let MemberData::Replayed { revision, uncommitted } = crashing.survivors().members[0].data
@@ -96,7 +98,8 @@ async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
             by_url.try_run(|progress| unreachable!("{progress}")).await.unwrap_err().has("no-url")
         );
         let plan = world.plan_from(&backup).await;
-        for member in ["etcd-0", "etcd-1", "etcd-2"] {
+        world.etcd.hold_volume("etcd-0", false).await.unwrap();
+        for member in ["etcd-1", "etcd-2"] {
             world.etcd.fail_starts(member, false).await.unwrap();
         }
         plan.run(|progress| eprintln!("{progress}")).await.unwrap();
