@@ -154,7 +154,7 @@ impl Save {
         let backup = salvage.save(member).await?;
         output.either(row(&backup), &backup)?;
         note(format!(
-            "next, with the same store: hcpctl restore {cluster} --backup {}",
+            "next, with the same store, and its --identity-file if it is encrypted: hcpctl restore {cluster} --backup {}",
             id_of(&backup.file)
         ));
         Ok(())
@@ -162,5 +162,6 @@ impl Save {
 }
 
 fn row(backup: &Backup) -> String {
-    format!("{}  {backup}", Printable::new(id_of(&backup.file)))
+    let contents = if backup.has_attachment() { "whole" } else { "etcd " };
+    format!("{}  {contents}  {backup}", Printable::new(id_of(&backup.file)))
 }

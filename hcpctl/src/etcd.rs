@@ -81,7 +81,7 @@ impl Repair {
         let (text, json) = describe(&Box::pin(executor.look(Depth::Everyone)).await);
         let plan = format!(
             "Repair the etcd of {cluster}.\n{text}\n\nThe plan follows the state of the members. One that has failed for {:#} \
-             (--replace-after) is replaced,\nafter a snapshot into {}.",
+             (--replace-after) is replaced\nif the others have a quorum, after a snapshot into {}.",
             SignedDuration::try_from(self.replace_after)?,
             self.directory.display()
         );
@@ -110,8 +110,13 @@ fn describe(Turn { diagnosis, plan, problem, .. }: &Turn) -> (String, Value) {
         anyhow::Chain::new(error).map(ToString::to_string).collect::<Vec<_>>().join(": ")
     });
     let remark = problem.as_ref().map(|text| format!("\nproblem: {text}")).unwrap_or_default();
+    let way_out = if diagnosis.cluster == ClusterState::QuorumLost {
+        "\nNo member is replaced without a quorum. If the others stay down, run `hcpctl backup salvage`."
+    } else {
+        ""
+    };
     (
-        format!("{diagnosis}\n{plan}{remark}"),
+        format!("{diagnosis}\n{plan}{remark}{way_out}"),
         json!({ "diagnosis": diagnosis, "plan": plan, "problem": problem }),
     )
 }

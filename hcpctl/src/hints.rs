@@ -6,6 +6,7 @@ use std::fmt;
 const FLAGS: &[(&str, &str)] = &[
     ("leaving_silent_nodes", "--leave-silent-nodes"),
     ("skipping_trial", "--skip-trial"),
+    ("Salvage", "`hcpctl backup salvage`"),
     ("plan_anew", "--anew"),
     ("with_ca", "--ca-file"),
     ("with_delivery", "--delivery"),
@@ -29,6 +30,6 @@ pub(crate) fn with_flags(message: impl fmt::Display) -> String {
     let message = message.to_string();
     let named = FLAGS.iter().filter(|(method, _)| message.contains(method));
     named.fold(message.trim_end().to_owned(), |text, (method, flag)| {
-        format!("{text}\n  `{method}` is the flag {flag}")
+        format!("{text}\n  `{method}` is {flag} here")
     })
 }

@@ -75,6 +75,10 @@ impl Diff {
         let older = self.source.fetch(Some(&self.from)).await?;
         let newer = self.source.fetch(self.to.as_deref()).await?;
         let differences = older.diff(&newer, &self.source.selector(kube))?;
+        note(format!(
+            "Objects that differ: {}. Keys that are no objects of Kubernetes were not compared.",
+            differences.len()
+        ));
         output.either(lines(&differences), &differences)
     }
 }

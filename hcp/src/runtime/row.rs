@@ -203,11 +203,17 @@ impl Row {
     }
 
     fn etcd_verb(&self) -> &'static str {
-        let Some(EtcdStatus { plan: Some(plan), repairs, .. }) = &self.status.etcd else {
+        let Some(EtcdStatus { plan: Some(plan), repairs, state, .. }) = &self.status.etcd else {
             return "etcd status";
         };
         let has_backup = self.status.backups.as_ref().map(|backups| !backups.list.is_empty());
         match (&plan.action, has_backup) {
+            // No member is replaced without a quorum, and the last one may be newer than any backup.
+            (Action::NeedsRestore | Action::WaitUntil(_), _)
+                if *state == ClusterState::QuorumLost =>
+            {
+                "backup salvage"
+            }
             (Action::NeedsRestore, Some(true)) => "restore",
             (Action::NeedsRestore, Some(false)) => "backup salvage",
             (Action::NeedsRestore, None) => "backup list",

@@ -176,11 +176,11 @@ fn a_cluster_that_could_not_be_rebuilt_gets_no_whole_backup() {
     let rows: [(&str, Change<World>); 4] = [
         ("", |_| {}),
         ("not-whole: being deleted", |world| {
-            world.views.sites[SOURCE].cluster().root.meta.is_deleted = true
+            world.views.sites[SOURCE].cluster().root.meta.is_deleted = true;
         }),
         ("not-whole: unfinished", |world| {
             *world.views.sites[SOURCE].lease =
-                Some(samples::read("Lease", "hcp-runbook", json!({})))
+                Some(samples::read("Lease", "hcp-runbook", json!({})));
         }),
         ("key-missing", |world| *world.views.sites[SOURCE].keys[0].1 = None),
     ];

@@ -279,3 +279,20 @@ fn the_next_command_follows_the_plan() {
         );
     }
 }
+
+#[test]
+fn without_a_quorum_the_next_command_saves_the_last_member() {
+    for action in [json!({ "wait-until": "2026-03-01T12:00:00Z" }), json!("needs-restore")] {
+        let mut row = row(SAMPLE);
+        row.set_etcd(
+            EtcdWatch { interval: Duration::ZERO, repairs: false },
+            None,
+            None,
+            Timestamp::MAX,
+        );
+        let etcd = row.status.etcd.as_mut().unwrap();
+        etcd.state = ClusterState::QuorumLost;
+        etcd.plan = serde_json::from_value(json!({ "action": action, "reasons": [] })).unwrap();
+        assert_eq!(row.command(Reason::EtcdDown).unwrap(), "hcpctl backup salvage clusters/prod");
+    }
+}
