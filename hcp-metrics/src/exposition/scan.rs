@@ -46,7 +46,7 @@ pub(super) use vectorized;
 #[cfg(target_arch = "x86_64")]
 pub(super) use with_level;
 
-/// The bytes of which a token consists. NUL is in no class.
+/// A class of bytes that a token may contain. Every class excludes NUL.
 #[derive(Clone, Copy)]
 pub(super) enum Class {
     Digit,

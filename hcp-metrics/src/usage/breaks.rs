@@ -60,7 +60,7 @@ impl Usage {
     ///
     /// # Errors
     ///
-    /// An error if there is no usable payload, or if rules are invalid.
+    /// Returns an error if no payload is usable, or if rules are invalid.
     pub fn breaks(&self, config: &SreConfig, scrapes: &[Scrape]) -> Result<Breaks, UsageError> {
         let list = |component| (key(component), config.rules(component));
         self.check(config.components().map(list).collect(), scrapes)

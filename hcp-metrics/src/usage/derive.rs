@@ -47,9 +47,9 @@ pub struct ComponentSet {
     pub series: usize,
     /// The number of series that the rules keep.
     pub kept: usize,
-    /// The families of which nothing is kept. The largest comes first.
+    /// The families that the set drops completely. The largest comes first.
     pub unused: Vec<UnusedFamily>,
-    /// The queries that can read metrics of any name. If there is one, there are no rules.
+    /// The queries that can read metrics of any name. Such a query leaves the set without rules.
     pub need_everything: Vec<User>,
 }
 

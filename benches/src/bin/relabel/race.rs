@@ -19,7 +19,7 @@ pub(crate) const ROUNDS: usize = 21;
 /// The shortest duration of a round. Shorter rounds would measure the clock and the scheduler.
 const ROUND: Duration = Duration::from_millis(20);
 
-/// The CPU time after which a slow peer gets no more rounds, if it has had the fewest rounds.
+/// A slow peer stops after this CPU time, once it has run the minimum number of rounds.
 const ENOUGH: Duration = Duration::from_secs(2);
 const FEWEST_ROUNDS: usize = 3;
 
