@@ -427,7 +427,8 @@ impl Window {
     }
 
     /// The time at which the window has opened if it is open, or else the next opening.
-    fn opening(&self, now: Timestamp) -> Option<Timestamp> {
+    #[must_use]
+    pub fn opening(&self, now: Timestamp) -> Option<Timestamp> {
         let today = now.to_zoned(TimeZone::UTC).date();
         let openings = (-7..=7).filter_map(|day: i64| {
             let date = today.checked_add(day.days()).ok()?;
