@@ -70,6 +70,8 @@ mod finding;
 mod go_duration;
 #[cfg(feature = "yaml")]
 pub mod input;
+#[cfg(feature = "kube")]
+pub mod kube_error;
 mod names;
 pub mod oauth;
 mod operator;

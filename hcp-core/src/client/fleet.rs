@@ -4,10 +4,11 @@ use ::kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, ListParams}
 use ::kube::{Client, Error};
 use k8s_openapi::api::apps::v1::StatefulSet;
 
-use super::retry::{Attempts, is_not_served, is_retryable};
+use super::retry::{Attempts, is_not_served};
 use super::{ANSWER, with_time_limit};
 use crate::api::read::{ApiObject, ReadError, from_value};
 use crate::api::{HostedCluster, NodePool};
+use crate::kube_error::{is_forbidden, is_retryable};
 use crate::operator::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
 use crate::upgrade::Fleet;
 
@@ -42,6 +43,12 @@ impl FleetError {
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Api { cause, .. } if is_retryable(cause))
+    }
+
+    /// Returns `true` if a permission is missing.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Api { cause, .. } if is_forbidden(cause))
     }
 }
 

@@ -6,6 +6,8 @@ use ::kube::Error;
 use ::kube::core::Status;
 use backon::{BackoffBuilder as _, ExponentialBuilder};
 
+use crate::kube_error::is_retryable;
+
 /// The highest number of attempts.
 pub(super) const ATTEMPTS: u32 = 6;
 /// The delays between two attempts.
@@ -40,15 +42,6 @@ impl Attempts {
         back_off(self.made, error).await;
         self.made += 1;
         true
-    }
-}
-
-/// Returns `true` if the same request can succeed later.
-pub(super) fn is_retryable(error: &Error) -> bool {
-    match error {
-        Error::Api(status) => status.code == 429 || status.code >= 500,
-        Error::HyperError(_) | Error::Service(_) | Error::ReadEvents(_) => true,
-        _ => false,
     }
 }
 

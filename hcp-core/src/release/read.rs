@@ -9,7 +9,7 @@ use std::time::Duration;
 use flate2::read::MultiGzDecoder;
 use futures_util::{Stream, TryStreamExt as _};
 use oci_client::client::ClientConfig;
-use oci_client::errors::OciDistributionError;
+use oci_client::errors::{OciDistributionError, OciErrorCode};
 use oci_client::manifest::{OciDescriptor, OciManifest};
 use oci_client::secrets::RegistryAuth;
 use oci_client::{Client, Reference, RegistryOperation};
@@ -65,6 +65,20 @@ pub enum ReadReleaseError {
     },
 }
 
+impl ReadReleaseError {
+    /// Returns `true` if the same call can succeed later.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        matches!(self, Self::Unavailable { tried, .. } if tried.iter().any(|(_, error)| error.is_retryable()))
+    }
+
+    /// Returns `true` if a registry has refused the pull secret.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Unavailable { tried, .. } if tried.iter().any(|(_, error)| error.is_forbidden()))
+    }
+}
+
 /// An image that one registry did not return, or that is not a release image.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -78,6 +92,46 @@ pub enum ImageError {
     /// The image is not a release image.
     #[error("not a release image: {0}")]
     NotARelease(String),
+}
+
+impl ImageError {
+    /// Returns `true` if the same call can succeed later.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        match self {
+            Self::Registry(OciDistributionError::RequestError(error))
+                if error.status().is_none() =>
+            {
+                !error.is_builder()
+            }
+            _ => matches!(self.status(), Some(429 | 500..)),
+        }
+    }
+
+    /// Returns `true` if the registry has refused the pull secret.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        matches!(self.status(), Some(401 | 403))
+    }
+
+    /// Returns the HTTP status that the registry's answer stands for.
+    fn status(&self) -> Option<u16> {
+        let Self::Registry(error) = self else { return None };
+        match error {
+            OciDistributionError::AuthenticationFailure(_)
+            | OciDistributionError::UnauthorizedError { .. } => Some(401),
+            OciDistributionError::ServerError { code, .. } => Some(*code),
+            OciDistributionError::RequestError(error) => error.status().map(u16::from),
+            OciDistributionError::RegistryError { envelope, .. } => {
+                match envelope.errors.first()?.code {
+                    OciErrorCode::Unauthorized | OciErrorCode::Denied => Some(403),
+                    OciErrorCode::Toomanyrequests => Some(429),
+                    _ => None,
+                }
+            }
+            _ => None,
+        }
+    }
 }
 
 /// Reads a release image from its mirrors or its registry.

@@ -147,11 +147,13 @@ async fn errors_tell_the_cause_and_no_password() {
     for secret in [PullSecret::default(), pull_secret(&registry, "wrong-hunter2")] {
         let error = read(&registry, &one, &secret, &[]).await.unwrap_err();
         assert!(error.to_string().contains("Not authorized"), "{error}");
+        assert!(error.is_forbidden() && !error.is_retryable());
         assert!(!format!("{error} {error:?} {secret:?}").contains("hunter2"), "{error:?}");
     }
     let secret = pull_secret(&registry, Registry::PASSWORD);
     let error = read(&registry, &image(&registry, ":none"), &secret, &[]).await.unwrap_err();
     assert!(error.to_string().contains("manifest unknown"), "{error}");
+    assert!(!error.is_forbidden() && !error.is_retryable());
 
     let digest = registry.push_blob(REPOSITORY, &layer).await.unwrap();
     let mut changed = release_layer("4.17.13");
@@ -179,6 +181,7 @@ async fn mirrors_are_tried_in_order() {
     let ReadReleaseError::Unavailable { tried, .. } = &error else { panic!("{error:?}") };
     assert_eq!(tried.len(), 3);
     assert!(error.to_string().contains("Connection refused"), "{error}");
+    assert!(error.is_retryable());
 }
 
 #[tokio::test]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::NameError;
-use crate::client::retry::is_retryable;
+use crate::kube_error::{is_forbidden, is_retryable};
 use crate::pause::{NotProven, PauseRefusal, ShapeError};
 
 /// An object that cannot be read, paused or unpaused.
@@ -104,6 +104,24 @@ pub enum WaitError {
     Read(#[from] PauseError),
 }
 
+impl WaitError {
+    /// Returns `true` if the same call can succeed later.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        match self {
+            Self::TimedOut { .. } | Self::StillPaused { .. } | Self::NoAnswer { .. } => true,
+            Self::Hopeless { .. } => false,
+            Self::Read(error) => error.is_retryable(),
+        }
+    }
+
+    /// Returns `true` if a permission is missing.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Read(error) if error.is_forbidden())
+    }
+}
+
 impl PauseError {
     pub(super) fn api(action: impl Into<String>, cause: ::kube::Error) -> Self {
         Self::Api { action: action.into(), cause: Box::new(cause) }
@@ -124,6 +142,16 @@ impl PauseError {
             Self::Api { cause, .. } => is_retryable(cause),
             Self::Contended { .. } => true,
             Self::Interrupted { cause, .. } => cause.is_retryable(),
+            _ => false,
+        }
+    }
+
+    /// Returns `true` if a permission is missing.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        match self {
+            Self::Api { cause, .. } => is_forbidden(cause),
+            Self::Interrupted { cause, .. } => cause.is_forbidden(),
             _ => false,
         }
     }

@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use super::error::PauseError;
 use super::resources::{get, to_json};
-use crate::client::retry::{ATTEMPTS, back_off, is_retryable};
+use crate::client::retry::{ATTEMPTS, back_off};
+use crate::kube_error::is_retryable;
 use crate::pause::Pausable;
 
 /// A merge patch.

@@ -1,0 +1,19 @@
+//! Classifies the errors of requests to an API server.
+
+use ::kube::Error;
+
+/// Returns `true` if the same request can succeed later.
+#[must_use]
+pub fn is_retryable(error: &Error) -> bool {
+    match error {
+        Error::Api(status) => status.code == 429 || status.code >= 500,
+        Error::HyperError(_) | Error::Service(_) | Error::ReadEvents(_) => true,
+        _ => false,
+    }
+}
+
+/// Returns `true` if a permission is missing.
+#[must_use]
+pub fn is_forbidden(error: &Error) -> bool {
+    matches!(error, Error::Api(status) if status.code == 403)
+}
