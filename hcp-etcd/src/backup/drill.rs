@@ -10,6 +10,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use etcd_client::{AlarmAction, AlarmOptions, AlarmType, Channel, Client, Error, GetOptions};
+use serde::Serialize;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::transport::Endpoint;
@@ -33,7 +34,7 @@ const POLL: Duration = Duration::from_millis(100);
 
 /// The result of a successful restore drill.
 #[non_exhaustive]
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Drill {
     /// The backup that was restored.
     pub backup: Backup,
@@ -42,6 +43,7 @@ pub struct Drill {
     /// The revision of etcd. A restore raises it.
     pub revision: u64,
     /// The time from the beginning of the download to etcd's answer.
+    #[serde(rename = "took_ms", with = "crate::time::millis")]
     pub took: Duration,
     /// The alarms in the backup. A restored etcd refuses writes until they are disarmed.
     pub alarms: Vec<Alarm>,

@@ -3,10 +3,14 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::recovery::ApiError;
+use crate::recovery::{ApiError, ApiErrorKind};
 use crate::snapshot::RestoreError;
 
 use super::imported::ImportProblem;
+
+// `BackupError::Store` cannot get another field, so the end of its reason has the kind of failure.
+pub(super) const DENIED: &str = " (access denied)";
+pub(super) const LASTING: &str = " (a retry cannot help)";
 
 /// An error of a backup, a restore or a drill.
 #[non_exhaustive]
@@ -131,6 +135,31 @@ pub enum BackupError {
         /// The problem. Its text has the remedy.
         problem: ImportProblem,
     },
+}
+
+impl BackupError {
+    /// Returns `true` if the same call can succeed later.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        match self {
+            Self::Store { reason, .. } => !reason.ends_with(DENIED) && !reason.ends_with(LASTING),
+            Self::Snapshot(error) => error.kind != ApiErrorKind::Fatal,
+            _ => false,
+        }
+    }
+
+    /// Returns `true` if a permission is missing. S3 gives the same status for wrong credentials.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        match self {
+            Self::Store { reason, .. } => reason.ends_with(DENIED),
+            Self::Snapshot(error) => error.is_forbidden(),
+            Self::File { source, .. } | Self::Output { source, .. } => {
+                source.kind() == io::ErrorKind::PermissionDenied
+            }
+            _ => false,
+        }
+    }
 }
 
 /// Lists public keys. Post-quantum keys have 2,000 characters, so they are cut.

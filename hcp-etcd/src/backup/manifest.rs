@@ -98,6 +98,12 @@ pub(super) struct StoredFile {
 }
 
 impl Backup {
+    /// Returns the name for [`BackupStore::get`](super::BackupStore::get): that of the file, without its extensions.
+    #[must_use]
+    pub fn id(&self) -> &str {
+        id_of(&self.file)
+    }
+
     /// Returns `true` if the stored file is the snapshot itself, neither compressed nor encrypted.
     #[must_use]
     pub const fn is_plain(&self) -> bool {
@@ -181,6 +187,12 @@ impl Backup {
         }
         serde_json::from_slice(json).map_err(broken)
     }
+}
+
+/// Returns the id in the path of a snapshot. An id stays as it is.
+pub(super) fn id_of(file: &str) -> &str {
+    let name = file.rsplit('/').next().unwrap_or(file);
+    name.rsplit_once(".db").map_or(name, |(id, _)| id)
 }
 
 /// Returns the directory of a cluster in the store.

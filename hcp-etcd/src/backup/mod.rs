@@ -110,4 +110,5 @@ pub use retention::Retention;
 pub use s3::S3Config;
 pub use schedule::Schedule;
 pub use scheduler::Backups;
+pub use scratch::Scratch;
 pub use store::BackupStore;

@@ -14,8 +14,11 @@ const SCRATCH: &str = ".hcp-tmp-7f3a-";
 /// The age at which a directory for temporary files must have a lock. A process locks it immediately after creating it.
 const LOCKED_AFTER: Duration = Duration::from_secs(60);
 
-/// A directory for temporary files, locked as long as its process lives.
-pub(super) struct Scratch {
+/// A private directory for plain snapshots, which is removed when the value is dropped.
+///
+/// If its process is killed, the next `Scratch` in the same place removes it, once it is a minute old.
+#[derive(Debug)]
+pub struct Scratch {
     directory: TempDir,
     _lock: fs::File,
 }
@@ -37,7 +40,9 @@ impl Scratch {
         Ok(Self { directory, _lock: lock })
     }
 
-    pub(super) fn path(&self) -> &Path {
+    /// Returns the directory.
+    #[must_use]
+    pub fn path(&self) -> &Path {
         self.directory.path()
     }
 }

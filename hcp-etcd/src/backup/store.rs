@@ -169,7 +169,11 @@ impl BackupStore {
         backup.encryption_keys.iter().filter(|key| !saved.contains(&&key.name)).cloned().collect()
     }
 
-    pub(super) fn scratch(&self) -> Result<Scratch, BackupError> {
+    /// Creates a private directory in the [scratch directory](Self::with_scratch_directory), for example for [`fetch`](Self::fetch).
+    ///
+    /// # Errors
+    /// [`BackupError::File`] if the scratch directory cannot be written.
+    pub fn scratch(&self) -> Result<Scratch, BackupError> {
         Scratch::create(&self.scratch)
     }
 }

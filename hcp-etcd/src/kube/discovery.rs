@@ -83,6 +83,24 @@ pub enum KubeError {
     Client(#[from] ClientError),
 }
 
+impl KubeError {
+    /// Returns `true` if the same call can succeed later.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        let Self::Api { source, .. } = self else { return false };
+        match &**source {
+            kube::Error::Api(status) => matches!(status.code, 429 | 500..),
+            other => matches!(other, kube::Error::Service(_) | kube::Error::HyperError(_)),
+        }
+    }
+
+    /// Returns `true` if a permission is missing.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Api { source, .. } if is_forbidden(source))
+    }
+}
+
 impl HostedEtcd {
     /// Finds the etcd of every hosted cluster that `client` can see. The second list has an error for each namespace
     /// without a usable etcd.
@@ -300,6 +318,10 @@ pub(super) async fn answer<T>(
         Err(kube::Error::Service(format!("no answer within {API_PATIENCE:?}").into()))
     });
     answer.map_err(|source| KubeError::Api { what: what.into(), source: Box::new(source) })
+}
+
+pub(super) fn is_forbidden(error: &kube::Error) -> bool {
+    matches!(error, kube::Error::Api(status) if status.code == 403)
 }
 
 impl std::fmt::Debug for HostedEtcd {

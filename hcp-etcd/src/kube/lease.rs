@@ -106,7 +106,12 @@ fn failed(error: &kube::Error) -> LogbookError {
         // Another replica has changed or created the Lease.
         kube::Error::Api(status) if status.code == 409 => LogbookError::Conflict,
         kube::Error::Api(status) => {
-            LogbookError::Failed(format!("Lease {NAME}: {}; check the permissions", status.message))
+            let remedy = if status.code == 403 {
+                LogbookError::FORBIDDEN
+            } else {
+                "; check the API server and your login"
+            };
+            LogbookError::Failed(format!("Lease {NAME}: {}{remedy}", status.message))
         }
         _ => LogbookError::Failed(format!(
             "Lease {NAME}: {error}; check the connection and the permissions"

@@ -331,6 +331,9 @@ async fn last_exit(
 fn failure(action: ControlAction, member: &MemberName, error: &kube::Error) -> ControlError {
     let problem =
         format!("the Kubernetes API says: {error}; check the connection and the permissions");
+    if super::discovery::is_forbidden(error) {
+        return ControlError::forbidden(action, member.clone(), problem);
+    }
     ControlError::new(action, member.clone(), problem)
 }
 

@@ -167,6 +167,7 @@ pub struct ControlError {
     /// The problem and its remedy.
     pub problem: String,
     stale: bool,
+    forbidden: bool,
 }
 
 /// An action of a [`MemberControl`].
@@ -217,19 +218,35 @@ impl ControlError {
     /// Creates an error of `action` on `member`.
     #[must_use]
     pub fn new(action: ControlAction, member: MemberName, problem: impl Into<String>) -> Self {
-        Self { member, action, problem: problem.into(), stale: false }
+        Self { member, action, problem: problem.into(), stale: false, forbidden: false }
     }
 
     /// Creates an error for a process or data that are not those that the caller meant.
     #[must_use]
     pub fn stale(action: ControlAction, member: MemberName, problem: impl Into<String>) -> Self {
-        Self { member, action, problem: problem.into(), stale: true }
+        Self { stale: true, ..Self::new(action, member, problem) }
+    }
+
+    /// Creates an error for a missing permission.
+    #[must_use]
+    pub fn forbidden(
+        action: ControlAction,
+        member: MemberName,
+        problem: impl Into<String>,
+    ) -> Self {
+        Self { forbidden: true, ..Self::new(action, member, problem) }
     }
 
     /// Returns `true` if the caller has used outdated information. Observe again, and make a new plan.
     #[must_use]
     pub const fn is_stale(&self) -> bool {
         self.stale
+    }
+
+    /// Returns `true` if a permission is missing.
+    #[must_use]
+    pub const fn is_forbidden(&self) -> bool {
+        self.forbidden
     }
 }
 
@@ -249,6 +266,12 @@ impl ApiError {
     #[must_use]
     pub const fn is_retryable(&self) -> bool {
         matches!(self.kind, ApiErrorKind::Retry)
+    }
+
+    /// Returns `true` if the user of etcd lacks a permission.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        self.message.contains("etcdserver: permission denied")
     }
 }
 

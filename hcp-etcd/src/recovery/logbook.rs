@@ -73,6 +73,23 @@ pub enum LogbookError {
     Failed(String),
 }
 
+impl LogbookError {
+    /// The end of the text for a missing permission. `Failed` has no other place for it.
+    pub(crate) const FORBIDDEN: &str = "; check the permissions";
+
+    /// Returns `true` if the change can succeed after the logbook is read again.
+    #[must_use]
+    pub const fn is_retryable(&self) -> bool {
+        matches!(self, Self::Conflict)
+    }
+
+    /// Returns `true` if a permission is missing.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Failed(text) if text.ends_with(Self::FORBIDDEN))
+    }
+}
+
 /// Forbids or allows all replicas to act on the cluster behind `store`.
 ///
 /// A step that is under way may still finish. After that, a [`Monitor`](crate::Monitor) reports the reason as its

@@ -1,10 +1,12 @@
 //! The progress of an executor, and the result of its run.
 
+use std::error::Error;
 use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use serde::{Serialize, Serializer};
 
 use crate::diagnosis::Diagnosis;
 use crate::health::Observation;
@@ -17,7 +19,8 @@ use super::proof::Refusal;
 
 /// An event in a recovery, for progress bars and logs.
 #[non_exhaustive]
-#[derive(Debug)]
+#[derive(Debug, Serialize)]
+#[serde(tag = "event", rename_all = "kebab-case")]
 pub enum Progress<'a> {
     /// The cluster was observed and diagnosed, and the next action was chosen.
     Decided {
@@ -48,6 +51,7 @@ pub enum Progress<'a> {
         /// The number of the step in this run.
         number: usize,
         /// The duration.
+        #[serde(rename = "took_ms", with = "crate::time::millis")]
         took: Duration,
     },
     /// A joining member has made progress.
@@ -67,13 +71,15 @@ pub enum Progress<'a> {
     /// Something has failed. The executor tries again after a new observation.
     Retries {
         /// The problem.
+        #[serde(serialize_with = "with_causes")]
         error: &'a RecoveryError,
     },
 }
 
 /// The result of a recovery.
 #[non_exhaustive]
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[serde(tag = "outcome", rename_all = "kebab-case")]
 pub enum Outcome {
     /// All declared members are healthy voters and hold the same data.
     Healthy(Box<Proof>),
@@ -87,7 +93,7 @@ pub enum Outcome {
 
 /// The proof that a cluster is healthy, from the last observation of a run.
 #[non_exhaustive]
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Proof {
     /// The time of the observation.
     pub at: Timestamp,
@@ -100,6 +106,7 @@ pub struct Proof {
     /// The members whose process was started again in this run.
     pub restarted: Vec<MemberName>,
     /// The duration of the run.
+    #[serde(rename = "took_ms", with = "crate::time::millis")]
     pub took: Duration,
 }
 
@@ -169,9 +176,23 @@ impl RecoveryError {
         match self {
             Self::Api { source, .. } => !matches!(source.kind, ApiErrorKind::Fatal),
             Self::Control(error) => error.is_stale(),
-            Self::Logbook(error) => matches!(error, LogbookError::Conflict),
+            Self::Logbook(error) => error.is_retryable(),
             Self::Unproved { .. } | Self::TooManyReplacements | Self::AnotherActs { .. } => true,
             Self::SnapshotDirectory { .. } | Self::HandsOff { .. } => false,
+        }
+    }
+
+    /// Returns `true` if a permission is missing.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        match self {
+            Self::Api { source, .. } => source.is_forbidden(),
+            Self::Control(error) => error.is_forbidden(),
+            Self::Logbook(error) => error.is_forbidden(),
+            Self::SnapshotDirectory { source, .. } => {
+                source.kind() == std::io::ErrorKind::PermissionDenied
+            }
+            _ => false,
         }
     }
 }
@@ -200,4 +221,9 @@ impl fmt::Display for Outcome {
             Self::Cancelled => f.pad("cancelled"),
         }
     }
+}
+
+fn with_causes<S: Serializer>(error: &dyn Error, to: S) -> Result<S::Ok, S::Error> {
+    let chain = std::iter::successors(Some(error), |&error| error.source());
+    to.serialize_str(&chain.map(ToString::to_string).collect::<Vec<_>>().join(": "))
 }

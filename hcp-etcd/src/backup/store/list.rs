@@ -7,7 +7,7 @@ use object_store::ObjectMeta;
 use object_store::path::Path;
 use tracing::warn;
 
-use crate::backup::manifest::{StoredFile, stem_of};
+use crate::backup::manifest::{StoredFile, id_of, stem_of};
 use crate::backup::{Backup, BackupError};
 use crate::clock::{Clock, SystemClock};
 
@@ -61,6 +61,14 @@ impl BackupStore {
     pub async fn list(&self, cluster: &str) -> Result<Vec<Backup>, BackupError> {
         let found = self.find(cluster).await?;
         found.error.map_or(Ok(found.backups), Err)
+    }
+
+    /// Returns the backup with this [id](Backup::id), or with this name or path of its snapshot.
+    ///
+    /// # Errors
+    /// As [`list`](Self::list).
+    pub async fn get(&self, cluster: &str, id: &str) -> Result<Option<Backup>, BackupError> {
+        Ok(self.list(cluster).await?.into_iter().find(|backup| backup.id() == id_of(id)))
     }
 
     /// Returns the names of the manifests that only a newer version of this crate can read, newest first. If there are any, the

@@ -1,8 +1,10 @@
 //! The requests of a [`BackupStore`] for single objects.
 
+use std::error::Error as _;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
+use std::{io, iter};
 
 use futures_util::TryStreamExt;
 use jiff::Timestamp;
@@ -13,7 +15,7 @@ use crate::clock::{Clock, SystemClock};
 use crate::time::after;
 
 use super::{BackupStore, make_private};
-use crate::backup::error::unusable_file;
+use crate::backup::error::{DENIED, LASTING, unusable_file};
 use crate::backup::manifest::{directory, stem, stem_of};
 use crate::backup::{Backup, BackupError};
 
@@ -185,7 +187,26 @@ pub(super) fn written_at(object: &ObjectMeta) -> Timestamp {
 }
 
 pub(super) fn failed(action: &'static str, object: &Path, error: &Error) -> BackupError {
-    BackupError::Store { action, object: object.to_string(), reason: reason(&error.to_string()) }
+    let reason = reason(&error.to_string()) + verdict(error);
+    BackupError::Store { action, object: object.to_string(), reason }
+}
+
+/// Returns the words for a failure that does not pass by itself.
+fn verdict(error: &Error) -> &'static str {
+    let mut causes = iter::successors(error.source(), |&cause| cause.source());
+    let kind = causes.find_map(|cause| cause.downcast_ref::<io::Error>()).map(io::Error::kind);
+    // A failed listing has its status only in the text.
+    let text = error.to_string();
+    let status =
+        text.split_once("status code: ").and_then(|(_, rest)| rest.get(..3)?.parse::<u16>().ok());
+    match (error, status) {
+        (Error::PermissionDenied { .. }, _) | (_, Some(403)) => DENIED,
+        _ if kind == Some(io::ErrorKind::PermissionDenied) => DENIED,
+        // S3 reports a slow upload with 400.
+        _ if text.contains("<Code>RequestTimeout<") => "",
+        (_, Some(408 | 409 | 429 | 500..)) | (Error::Generic { .. }, None) => "",
+        _ => LASTING,
+    }
 }
 
 /// Returns the part of a store's answer that people may see.
