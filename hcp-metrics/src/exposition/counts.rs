@@ -3,9 +3,11 @@
 use std::fmt;
 use std::ops::{Add, AddAssign};
 
+use serde::Serialize;
+
 /// The samples, families, lines and bytes that a [`Filter`](super::Filter) has read and kept. An incomplete line is not counted until
 /// it is complete.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Counts {
     /// Well-formed samples that were read.

@@ -125,6 +125,25 @@ impl ScrapeError {
             Self::Limit { limit, .. } => ScrapeErrorKind::Limit(*limit),
         }
     }
+
+    /// Returns `true` if the same call can succeed later.
+    #[must_use]
+    pub const fn is_retryable(&self) -> bool {
+        matches!(
+            self,
+            Self::Connect(_)
+                | Self::Timeout { .. }
+                | Self::Status(429 | 500..)
+                | Self::Transport(_)
+                | Self::Truncated
+        )
+    }
+
+    /// Returns `true` if a permission is missing.
+    #[must_use]
+    pub const fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Status(403))
+    }
 }
 
 impl ScrapeErrorKind {
