@@ -16,6 +16,7 @@ use std::time::Duration;
 use futures_util::future::{OptionFuture, join, join3};
 use hcp_core::{NameError, control_plane_namespace};
 use kube::Client;
+use serde::Serialize;
 use tokio::time::Instant;
 
 use self::collect::Source;
@@ -67,7 +68,7 @@ pub struct Dump {
 }
 
 /// The result of a dump.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Report {
     /// The directory of the dump.
@@ -80,10 +81,12 @@ pub struct Report {
     pub problems: usize,
     /// Everything that could not be collected.
     pub gaps: Vec<Gap>,
+    /// `true` if the dump has neither the `HostedCluster` nor anything from its control plane. The gaps say why.
+    pub is_empty: bool,
 }
 
 /// Something that could not be collected.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Gap {
     /// The path of the request or of the file. For the hosted cluster it begins with `hostedcluster-`.
@@ -113,6 +116,14 @@ pub enum DumpError {
         #[source]
         cause: io::Error,
     },
+}
+
+impl DumpError {
+    /// Returns `true` if you must not write to the directory. A refused request is a [`Gap`], not an error.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Write { cause, .. } if cause.kind() == io::ErrorKind::PermissionDenied)
+    }
 }
 
 impl Dump {
@@ -211,7 +222,11 @@ impl Dump {
             OptionFuture::from(hosted.as_ref().map(Source::collect_hosted)),
         )
         .await;
-        output.finish(&self.cluster).map_err(failed)
+        let essentials = [
+            format!("namespaces/{control_plane}"),
+            format!("namespaces/{namespace}/hypershift.openshift.io/hostedclusters.yaml"),
+        ];
+        output.finish(&self.cluster, &essentials).map_err(failed)
     }
 }
 

@@ -24,21 +24,26 @@
 //! | feature | adds |
 //! | --- | --- |
 //! | `age`, `compression`, `azure`, `gcs` | the features of `hcp-etcd` with these names: encrypted and compressed backups, and more stores |
+//! | `check` | `check`: runs all checks of manifests that need no cluster |
 //! | `dump` | `dump`: collects objects, events and logs of a hosted cluster for support |
 //! | `etcd` | `etcd`: the crate `hcp-etcd`, which repairs etcd |
 //! | `metrics` | `metrics`: the crate `hcp-metrics`, which filters metrics |
 //! | `nodepool` | `nodepool`: the crate `hcp-nodepool`, which rolls out node pools |
 //! | `objects` | `objects`: lists, prints and compares the Kubernetes objects in a backup |
-//! | `runbooks` | `runbooks`: restores the etcd of a hosted cluster in place; moves or recovers clusters on another management cluster |
+//! | `runbooks` | `runbooks`: restores the etcd of a hosted cluster in place; moves or recovers clusters on another management cluster. `permissions`: finds missing permissions |
 //! | `runtime` | `runtime`: everything that looks after hosted clusters, in one process with a status page |
 //!
 //! The features `etcd`, `objects`, `runbooks` and `runtime` need `protoc` to build.
 //! If you need other features of these crates, add the crates to your own dependencies as well.
 
+#[cfg(feature = "check")]
+pub mod check;
 #[cfg(feature = "dump")]
 pub mod dump;
 #[cfg(feature = "objects")]
 pub mod objects;
+#[cfg(feature = "runbooks")]
+pub mod permissions;
 
 pub use hcp_core as core;
 #[cfg(feature = "etcd")]

@@ -86,8 +86,8 @@ impl Output {
         self.state().gaps.push(gap);
     }
 
-    /// Writes the index, even if the dump has reached its limit.
-    pub(super) fn finish(&self, title: &str) -> io::Result<Report> {
+    /// Writes the index, even if the dump has reached its limit. A dump with none of the `essentials` counts as empty.
+    pub(super) fn finish(&self, title: &str, essentials: &[String]) -> io::Result<Report> {
         let State { bytes, files, findings, counts, mut gaps } = std::mem::take(&mut *self.state());
         gaps.extend(counts.iter().filter(|(_, count)| **count > FINDINGS).map(|(table, count)| {
             Gap {
@@ -101,7 +101,15 @@ impl Output {
         let summary = format!("{time:.0}, {files} files, {} KiB.", bytes >> 10);
         let page = Page { title, summary: &summary, findings: &findings, gaps: &gaps };
         index.write_all(page.to_string().as_bytes())?;
-        Ok(Report { directory: self.root.clone(), files, bytes, problems: findings.len(), gaps })
+        let is_empty = !essentials.iter().any(|place| self.root.join(place).exists());
+        Ok(Report {
+            directory: self.root.clone(),
+            files,
+            bytes,
+            problems: findings.len(),
+            gaps,
+            is_empty,
+        })
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -21,7 +21,7 @@ pub enum ObjectsError {
     #[error(transparent)]
     Backup(#[from] BackupError),
     /// The temporary copy of a backup cannot be used.
-    #[error("cannot use a temporary copy of the backup; set TMPDIR to a directory with room")]
+    #[error("cannot use a temporary copy of the backup; check the store's scratch directory")]
     TemporaryCopy(#[source] io::Error),
     /// The resource is not built in, and has no objects.
     #[error("the backup has no resource {0:?}; list all objects to see the resources")]
@@ -46,6 +46,26 @@ pub enum ObjectsError {
     /// The object cannot be written as YAML.
     #[error(transparent)]
     Yaml(#[from] hcp_core::yaml::YamlError),
+}
+
+impl ObjectsError {
+    /// Returns `true` if the same call can succeed later.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        matches!(self, Self::Backup(error) if error.is_retryable())
+    }
+
+    /// Returns `true` if a permission is missing.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        match self {
+            Self::Backup(error) => error.is_forbidden(),
+            Self::Snapshot(SnapshotError::Io { source, .. }) => {
+                source.kind() == io::ErrorKind::PermissionDenied
+            }
+            _ => false,
+        }
+    }
 }
 
 /// The reason why a stored object cannot be read.

@@ -57,12 +57,12 @@ impl Objects {
         Ok(Self { index, keys: Keys::default(), show_secrets: false, show_managed_fields: false })
     }
 
-    /// Downloads and verifies a backup. The copy takes room in `TMPDIR` until the result is dropped.
+    /// Downloads and verifies a backup. The copy takes room in the store's [scratch directory](BackupStore::scratch) until the result is dropped.
     ///
     /// # Errors
     /// [`ObjectsError`] if the backup is gone or damaged, or the disk is full.
     pub async fn fetch(store: &BackupStore, backup: &Backup) -> Result<Self, ObjectsError> {
-        let directory = tempfile::tempdir().map_err(ObjectsError::TemporaryCopy)?;
+        let directory = store.scratch()?;
         let file = directory.path().join("snapshot.db");
         store.fetch(backup, &file).await?;
         // The index keeps the file open, so its name can go with the directory.

@@ -3,8 +3,11 @@
 use std::error::Error;
 use std::fmt;
 
+use hcp_core::kube_error;
 use hcp_core::pause::PauseError;
 use hcp_etcd::backup::BackupError;
+use hcp_etcd::kube::KubeError;
+use hcp_etcd::recovery::{ApiError, ApiErrorKind, LogbookError, RecoveryError};
 
 use super::location::{Location, Side};
 use super::reason::{Reason, Refusal, Wait};
@@ -53,6 +56,47 @@ pub enum RunbookError {
     Etcd(Box<dyn Error + Send + Sync>),
 }
 
+impl RunbookError {
+    /// Returns `true` if a new plan and run can succeed later, without the help of a person.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        match self {
+            Self::Refused(_) | Self::Stuck { .. } => false,
+            Self::Taken { .. } => true,
+            Self::Api { source, .. } => {
+                kube_error::is_retryable(source)
+                    || matches!(&**source, kube::Error::Api(status) if status.code == 409)
+            }
+            Self::Backup(error) => error.is_retryable(),
+            Self::Pause(error) => error.is_retryable(),
+            Self::Etcd(error) => {
+                !self.is_forbidden()
+                    && error.downcast_ref().is_none_or(KubeError::is_retryable)
+                    && error
+                        .downcast_ref::<ApiError>()
+                        .is_none_or(|error| error.kind != ApiErrorKind::Fatal)
+            }
+        }
+    }
+
+    /// Returns `true` if a request was forbidden. [`Stopped::is_forbidden`] also knows the permissions that a plan misses.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        match self {
+            Self::Refused(_) | Self::Taken { .. } | Self::Stuck { .. } => false,
+            Self::Api { source, .. } => kube_error::is_forbidden(source),
+            Self::Backup(error) => error.is_forbidden(),
+            Self::Pause(error) => error.is_forbidden(),
+            Self::Etcd(error) => {
+                error.downcast_ref().is_some_and(KubeError::is_forbidden)
+                    || error.downcast_ref().is_some_and(ApiError::is_forbidden)
+                    || error.downcast_ref().is_some_and(LogbookError::is_forbidden)
+                    || error.downcast_ref().is_some_and(RecoveryError::is_forbidden)
+            }
+        }
+    }
+}
+
 /// A [`RunbookError`] together with its reasons as values.
 #[non_exhaustive]
 #[derive(Debug)]
@@ -69,6 +113,18 @@ impl Stopped {
     #[must_use]
     pub fn has(&self, id: &str) -> bool {
         self.reasons.iter().any(|reason| reason.id == id)
+    }
+
+    /// Returns `true` if a new plan and run can succeed later, without the help of a person.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        self.error.is_retryable()
+    }
+
+    /// Returns `true` if a permission is missing.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        self.has("permissions") || self.error.is_forbidden()
     }
 
     /// Refuses a name that is not `NAMESPACE/NAME`.

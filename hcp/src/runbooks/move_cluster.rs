@@ -22,6 +22,8 @@ use futures_util::{FutureExt as _, TryFutureExt as _};
 use hcp_etcd::backup::BackupStore;
 use hcp_etcd::kube::Access;
 use kube::Client;
+use serde::{Serialize, Serializer};
+use serde_json::json;
 
 use self::look::{Look, Overrides};
 use self::state::MoveState;
@@ -368,6 +370,17 @@ impl MoveCluster {
         engine::attempt(&self.connections, &self.state.run, move |views, now| {
             decide(Look::new(&state, &self.overrides, views, now))
         })
+    }
+}
+
+impl Serialize for MoveCluster {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let details = json!({
+            "wanted_nodes": self.overrides.wanted_nodes(&self.state),
+            "gives_up_source": self.overrides.gives_up_source,
+            "gives_up_destination": self.overrides.gives_up_destination || self.state.stays_given_up(),
+        });
+        self.state.planned(&self.connections.location, self.is_continued, details).serialize(to)
     }
 }
 

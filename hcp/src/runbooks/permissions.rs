@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::location::Location;
 use super::view::object::Collection;
+use crate::permissions::Request;
 
 /// The verbs and the resources that all runbooks need in a control-plane namespace.
 const REFILL: [(&str, &str); 7] = [
@@ -30,15 +31,6 @@ const MOVE: [(&str, &str); 7] = [
 /// The requests for one management cluster.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Permissions(pub(crate) BTreeSet<Request>);
-
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Request {
-    pub(crate) verb: &'static str,
-    /// The resource as `kubectl` names it, such as `deployments.apps`.
-    pub(crate) resource: String,
-    /// Empty for the whole cluster.
-    pub(crate) namespace: String,
-}
 
 impl Permissions {
     /// Returns what it takes to pause a cluster, and to replace the data of its etcd.

@@ -10,6 +10,7 @@ pub(super) mod report;
 pub(super) mod state;
 pub(super) mod table;
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use futures_util::FutureExt as _;
@@ -17,6 +18,8 @@ use futures_util::future::BoxFuture;
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::Access;
 use kube::Client;
+use serde::{Serialize, Serializer};
+use serde_json::json;
 
 use self::look::{Look, SilentNodes};
 use self::report::{Notice, Recovered};
@@ -60,6 +63,7 @@ pub struct RecoverCluster {
     /// `true` if another process has begun the run.
     is_continued: bool,
     notices: Vec<Notice>,
+    host_names: BTreeSet<String>,
 }
 
 impl RecoverCluster {
@@ -105,11 +109,13 @@ impl RecoverCluster {
             silent_nodes: SilentNodes::Await,
             is_continued: begun.is_some(),
             notices: Vec::new(),
+            host_names: BTreeSet::new(),
         };
         if !planned.is_continued {
             planned.attempt(planned.state.clone(), plan::has_no_obstacle).await?;
         }
         planned.notices = planned.attempt(planned.state.clone(), plan::notices).await?;
+        planned.host_names = planned.attempt(planned.state.clone(), plan::host_names).await?;
         Ok(planned)
     }
 
@@ -159,6 +165,21 @@ impl RecoverCluster {
     #[must_use]
     pub fn steps(&self) -> Steps {
         self.state.listing()
+    }
+
+    /// Returns the steps that [`undo`](Self::undo) would take now. Changes nothing.
+    ///
+    /// # Errors
+    /// [`Stopped`] if the recovery has not begun, or can no longer be undone.
+    pub async fn undo_steps(&self) -> Result<Steps, Stopped> {
+        let turned = if self.is_continued {
+            self.attempt(self.state.clone(), plan::back).await
+        } else {
+            Err(Refusal::NothingToUndo { runbook: RecoverState::RUNBOOK }.into())
+        };
+        turned
+            .map(|state| state.listing())
+            .map_err(|fault| fault.describe(&self.connections.location))
     }
 
     /// Rebuilds the cluster. If the process is killed, plan and run again to continue.
@@ -261,6 +282,17 @@ impl RecoverCluster {
 
 type Decide<T> = fn(Look<'_>) -> Decision<T>;
 
+impl Serialize for RecoverCluster {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let details = json!({
+            "backup": *self.state.backup,
+            "host_names": self.host_names,
+            "notices": self.notices,
+        });
+        self.state.planned(&self.connections.location, self.is_continued, details).serialize(to)
+    }
+}
+
 impl fmt::Display for RecoverCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "recover {}", self.state.backup)?;
@@ -274,7 +306,9 @@ impl fmt::Display for RecoverCluster {
             self.state.backup.time
         )?;
         self.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
-        f.write_str("In step 6, DNS must lead to the destination. Before that step, `undo` removes everything.")
+        let hosts = report::hosts(&self.host_names);
+        writeln!(f, "In step 6, DNS must lead {hosts} to the destination.")?;
+        f.write_str("Before that step, `undo` removes everything.")
     }
 }
 

@@ -17,6 +17,8 @@ use futures_util::{FutureExt as _, TryFutureExt as _};
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::Access;
 use kube::Client;
+use serde::{Serialize, Serializer};
+use serde_json::json;
 
 use self::hindrance::Hindrance;
 use self::plan::{Unfinished, etcd_generation};
@@ -415,6 +417,19 @@ fn with_remedy(mut stopped: Stopped) -> Stopped {
         );
     }
     stopped
+}
+
+impl Serialize for RestoreInPlace {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let details = json!({
+            "backup": *self.state.backup,
+            "needed_space": needed_space(&self.state.backup),
+            "hindrances": self.hindrances,
+            "survivors": self.survivors,
+            "obstacle": self.obstacle.as_ref().map(ToString::to_string),
+        });
+        self.state.planned(&self.connections.location, self.is_continued, details).serialize(to)
+    }
 }
 
 impl fmt::Display for RestoreInPlace {

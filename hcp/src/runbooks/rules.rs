@@ -1,5 +1,6 @@
 //! The pure decisions that all runbooks share.
 
+pub(crate) mod backups;
 pub(crate) mod configuration;
 pub(crate) mod contents;
 pub(crate) mod destination;

@@ -4,7 +4,9 @@ use std::fmt;
 use std::time::Duration;
 
 use serde::Serialize;
+use serde_json::Value;
 
+use super::location::Location;
 use super::reason::Reason;
 use super::timing::{ATTEMPT_TIMEOUT, STEP_TIMEOUT};
 
@@ -87,6 +89,30 @@ pub(crate) trait RunState: Clone + Send + Sync {
         });
         Steps { steps: steps.collect() }
     }
+
+    fn planned(&self, location: &Location, is_continued: bool, details: Value) -> Planned {
+        Planned {
+            runbook: Self::RUNBOOK,
+            cluster: location.target.to_string(),
+            is_continued,
+            is_undo: self.is_undo(),
+            steps: self.listing().steps,
+            details,
+        }
+    }
+}
+
+/// A plan as it is serialized.
+#[derive(Serialize)]
+pub(crate) struct Planned {
+    runbook: &'static str,
+    cluster: String,
+    is_continued: bool,
+    is_undo: bool,
+    steps: Vec<PlannedStep>,
+    /// The fields that only this runbook has.
+    #[serde(flatten)]
+    details: Value,
 }
 
 /// Returns the index of a step, or the number of rows if it has none.
@@ -130,7 +156,7 @@ impl fmt::Display for Steps {
 
 /// The state of a step.
 #[non_exhaustive]
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Progress<'a> {
     /// The step, such as "stop the API servers".
     pub step: &'static str,

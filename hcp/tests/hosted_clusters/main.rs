@@ -3,6 +3,7 @@
 
 #[path = "../age_keys/mod.rs"]
 mod age_keys;
+mod errors;
 mod move_cluster;
 #[path = "../../../hcp-core/tests/played_operator/mod.rs"]
 mod played_operator;

@@ -4,17 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
-use k8s_openapi::api::authorization::v1::{
-    ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
-};
 use kube::Client;
-use kube::api::{Api, PostParams};
 
 use super::connection::Connection;
+use crate::permissions::Request;
 use crate::runbooks::effect::joined;
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::Side;
-use crate::runbooks::permissions::{Permissions, Request};
+use crate::runbooks::permissions::Permissions;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::view::object::Collection;
 
@@ -62,22 +59,5 @@ pub(super) async fn require_all(
 }
 
 async fn is_allowed(client: &Client, request: &Request) -> Result<bool, Fault> {
-    let (resource, group) = request.resource.split_once('.').unwrap_or((&request.resource, ""));
-    let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
-    let resource_attributes = Some(ResourceAttributes {
-        verb: Some(request.verb.to_owned()),
-        group: Some(group.to_owned()),
-        resource: Some(resource.to_owned()),
-        subresource: Some(subresource.to_owned()),
-        namespace: Some(request.namespace.clone()),
-        ..ResourceAttributes::default()
-    });
-    let spec = SelfSubjectAccessReviewSpec { resource_attributes, ..Default::default() };
-    let review = SelfSubjectAccessReview { spec, ..Default::default() };
-
-    let answer = Api::all(client.clone()).create(&PostParams::default(), &review).await;
-    Ok(answer
-        .map_err(Fault::api("ask for permissions"))?
-        .status
-        .is_some_and(|status| status.allowed))
+    request.is_allowed(client).await.map_err(Fault::api("ask for permissions"))
 }

@@ -1,8 +1,5 @@
 //! Makes a backup of one member, which needs no quorum.
 
-use std::fs::Permissions;
-use std::os::unix::fs::PermissionsExt as _;
-
 use hcp_etcd::backup::{Backup, ImportOptions};
 use hcp_etcd::recovery::{ClusterApi as _, Depth};
 use hcp_etcd::{Clock as _, SystemClock};
@@ -25,10 +22,7 @@ pub(crate) async fn back_up(at: Connection<'_>, member: &str) -> Result<Backup, 
         ))
         .into());
     };
-    let scratch = tempfile::Builder::new()
-        .permissions(Permissions::from_mode(0o700))
-        .tempdir()
-        .map_err(Fault::etcd)?;
+    let scratch = at.all.store.scratch()?;
     let file = scratch.path().join("survivor.db");
     let mut options = ImportOptions::default();
     options.member = Some(found.name.clone());

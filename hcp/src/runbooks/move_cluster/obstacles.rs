@@ -2,7 +2,7 @@
 
 use super::guards::{holds, ownership};
 use super::look::Look;
-use crate::runbooks::decision::{Decision, Probe, Site, all_of, refuse, refuse_each};
+use crate::runbooks::decision::{Decision, Site, all_of, refuse, refuse_each};
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::rules::machines::rolling_pools;
 use crate::runbooks::rules::{configuration, contents, destination, fitness, workloads};
@@ -16,7 +16,9 @@ pub(super) fn none(look: Look<'_>) -> Decision {
     all_of([
         can_start_again(look),
         none_is_paused(look),
-        kinds_are_usable(look),
+        look.source.machines().and_then(|machines| {
+            destination::kinds_are_usable(look.sides(), machines, &[look.source, look.destination])
+        }),
         destination_is_free(look),
         configuration::names_are_free(look.sides()),
         etcd_can_move(look),
@@ -131,17 +133,6 @@ fn none_is_paused(look: Look<'_>) -> Decision {
 }
 
 /// Checks that the destination knows each kind that moves, and that both sides allow the run.
-fn kinds_are_usable(look: Look<'_>) -> Decision {
-    let Look { source, destination, .. } = look;
-    let objects =
-        source.roots()?.all().map(Object::id).chain(source.machines()?.iter().map(Object::id));
-    let mut kinds: Vec<_> = objects.map(|object| object.collection.clone()).collect();
-    kinds.dedup();
-    let served = kinds.iter().map(|kind| destination.probe(Probe::ServesKind(kind.clone())));
-    let allowed = [source, destination].map(|site| site.probe(Probe::Permissions(kinds.clone())));
-    all_of(served.chain(allowed).map(|answer| answer.map(drop)))
-}
-
 fn destination_is_free(look: Look<'_>) -> Decision {
     let namespace = look.destination.namespace()?.as_ref();
     all_of([

@@ -187,11 +187,11 @@ reasons! {
         place: "HostedCluster {cluster} on the destination",
         problem: "listening for the heartbeats of the nodes",
     }
-    NodesSilent { machines: String } = "nodes-silent" {
+    NodesSilent { machines: String, hosts: String } = "nodes-silent" {
         place: "Namespace {namespace} on the destination",
         problem: "the nodes of these machines have not reported: {machines}",
-        remedy: "check that DNS leads to the destination; if the instances are gone, run again \
-                 with `leaving_silent_nodes`",
+        remedy: "check that DNS leads {hosts} to the destination; if the instances are gone, \
+                 run again with `leaving_silent_nodes`",
     }
     MachineUnadopted { machine: String } = "machine-unadopted" {
         place: "Machine {namespace}/{machine} on the destination",

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use super::look::{Look, SilentNodes};
-use super::report::{Nodes, Recovered, SilentMachine};
+use super::report::{Nodes, Recovered, SilentMachine, hosts};
 use crate::runbooks::decision::{Decision, refuse, wait};
 use crate::runbooks::effect::{Effect, joined};
 use crate::runbooks::reason::{Refusal, Wait};
@@ -39,6 +39,7 @@ pub(super) fn await_nodes(look: Look<'_>) -> Decision<BTreeSet<String>> {
     let silent = silent_machines(look, live)?;
     if look.silent_nodes == SilentNodes::Await && !silent.is_empty() {
         return wait(Wait::NodesSilent {
+            hosts: hosts(&look.original()?.host_names),
             machines: joined(silent.iter().map(|machine| &machine.id().name)),
         });
     }

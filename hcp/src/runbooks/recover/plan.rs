@@ -11,9 +11,7 @@ use super::table::Step;
 use crate::runbooks::decision::{Decision, Probe, Site, all_of, if_answered, refuse, refuse_each};
 use crate::runbooks::effect::joined;
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::rules::fitness::has_lost;
-use crate::runbooks::rules::{configuration, destination, machines, refill, space};
-use crate::runbooks::view::object::Object;
+use crate::runbooks::rules::{backups, configuration, destination, machines, refill, space};
 
 /// Returns the state in which the recovery begins or continues. The archive is not open yet.
 pub(crate) fn choose(
@@ -32,7 +30,7 @@ pub(crate) fn choose(
     if destination.cluster()?.is_some() {
         return refuse(Refusal::ClusterExists);
     }
-    let backup = named.map_or_else(|| newest(destination), Ok)?;
+    let backup = named.cloned().map_or_else(|| newest(destination), Ok)?;
     if backup.cluster != destination.location().target.to_string() || !backup.has_attachment() {
         return refuse(Refusal::NoWholeBackup);
     }
@@ -50,36 +48,24 @@ pub(crate) fn choose(
             _ => return refuse(Refusal::NamespaceTaken),
         },
     };
-    Ok(RecoverState::new(run.to_owned(), backup.clone().into(), destination.now))
+    Ok(RecoverState::new(run.to_owned(), backup.into(), destination.now))
 }
 
-fn newest(destination: Site<'_>) -> Decision<&Backup> {
-    if let Some(manifest) = destination.newer_manifests()?.first() {
-        return refuse(Refusal::NewerManifest { manifest: manifest.clone() });
-    }
-    let whole: Vec<_> =
-        destination.backups()?.iter().filter(|backup| backup.has_attachment()).collect();
-    let Some(newest) = whole.first() else { return refuse(Refusal::NoWholeBackup) };
+fn newest(destination: Site<'_>) -> Decision<Backup> {
+    let mut whole = backups::all(destination)?.to_vec();
+    whole.retain(Backup::has_attachment);
     let ids: BTreeSet<_> = whole.iter().filter_map(|backup| backup.openshift_id.as_ref()).collect();
     if ids.len() > 1 {
         return refuse(Refusal::SeveralClusters { ids: joined(ids) });
     }
-    match whole.iter().find(|older| has_lost(older, newest)) {
-        Some(fuller) => refuse(Refusal::NewestBackupLacksData {
-            fuller: fuller.to_string(),
-            newest: newest.to_string(),
-        }),
-        None => Ok(newest),
-    }
+    backups::newest_of(whole, None, &[])
+        .and_then(|newest| newest.ok_or(Refusal::NoWholeBackup))
+        .or_else(refuse)
 }
 
 /// Refuses with every obstacle to the begin of a recovery.
 pub(crate) fn has_no_obstacle(look: Look<'_>) -> Decision {
     let Look { state, archive, destination, .. } = look;
-    let objects =
-        archive.roots()?.all().map(Object::id).chain(look.saved_machines()?.iter().map(Object::id));
-    let mut kinds: Vec<_> = objects.map(|object| object.collection.clone()).collect();
-    kinds.dedup();
     let lost_keys = state.backup.unsaved_keys.iter().filter(|key| key.provider == "aescbc");
     all_of([
         destination::supports(look.sides(), look.original()?),
@@ -87,10 +73,7 @@ pub(crate) fn has_no_obstacle(look: Look<'_>) -> Decision {
         destination::root_names_are_free(look.sides()),
         destination::has_storage_classes(look.sides()),
         configuration::names_are_free(look.sides()),
-        all_of(
-            kinds.iter().map(|kind| destination.probe(Probe::ServesKind(kind.clone())).map(drop)),
-        ),
-        destination.probe(Probe::Permissions(kinds)).map(drop),
+        destination::kinds_are_usable(look.sides(), look.saved_machines()?, &[destination]),
         refill::can_deliver(destination, &state.backup),
         refuse_each(lost_keys.map(|key| Refusal::KeyNotInBackup { key: key.name.clone() })),
         space::fits_template(archive, &state.backup),
@@ -131,4 +114,9 @@ pub(crate) fn back(look: Look<'_>) -> Decision<RecoverState> {
         return refuse(Refusal::RecoveryServes);
     }
     Ok(RecoverState { is_undo: true, step: Step::RemoveCopies, ..look.state.clone() })
+}
+
+/// Returns the names that DNS must lead to the destination.
+pub(crate) fn host_names(look: Look<'_>) -> Decision<BTreeSet<String>> {
+    Ok(look.original()?.host_names.clone())
 }

@@ -1,9 +1,12 @@
 //! The notices of a recovery's plan, and its result.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use hcp_core::jiff::Timestamp;
 use serde::Serialize;
+
+use crate::runbooks::effect::joined;
 
 /// The fate of the nodes in a recovery. It depends on the platform.
 #[non_exhaustive]
@@ -49,13 +52,19 @@ pub struct SilentMachine {
 }
 
 /// A fact that the caller must know before the recovery. It does not stop the run.
-#[derive(Debug, PartialEq)]
+#[derive(Debug, PartialEq, Serialize)]
+#[serde(tag = "id", content = "value", rename_all = "kebab-case")]
 pub(crate) enum Notice {
     Nodes(Nodes),
     NewerSnapshot(Timestamp),
     NoHostName(String),
     PoolRollsOut(String),
     ExternalKey(String),
+}
+
+/// Returns the words for the names that DNS must lead to the destination.
+pub(super) fn hosts(names: &BTreeSet<String>) -> String {
+    if names.is_empty() { "the cluster's names".to_owned() } else { joined(names) }
 }
 
 impl fmt::Display for Nodes {

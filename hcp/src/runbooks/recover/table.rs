@@ -52,5 +52,10 @@ pub(crate) const RECOVER: &[Row] = &[
         .until("they have their nodes, and etcd and the Deployments work"),
 ];
 
-pub(super) const UNDO: &[Row] =
-    &[row(Step::RemoveCopies, "remove all that the recovery has created", &[]).slow()];
+pub(super) const UNDO: &[Row] = &[row(
+    Step::RemoveCopies,
+    "remove all that the recovery has created",
+    &[],
+)
+.until("its etcd, machines, pools, Secrets and ConfigMaps are gone; instances and backups stay")
+.slow()];

@@ -3,12 +3,14 @@
 use std::fmt;
 
 use hcp_core::OPERATOR_NAMESPACE;
+use serde::Serialize;
 
 use crate::runbooks::decision::{Decision, Site, if_answered};
 use crate::runbooks::view::object::Object as _;
 
 /// A problem outside etcd. The plan reports it, and still allows the restore.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "id", rename_all = "kebab-case")]
 pub(crate) enum Hindrance {
     ClusterBlocked { condition: String },
     PoolBlocked { pool: String, condition: String },

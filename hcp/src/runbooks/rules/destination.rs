@@ -8,7 +8,8 @@ use super::refill::etcd_set;
 use super::sides::Sides;
 use crate::runbooks::decision::{Decision, Probe, Site, all_of, if_answered, refuse, refuse_each};
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::Object as _;
+use crate::runbooks::view::machines::CapiObject;
+use crate::runbooks::view::object::Object;
 use crate::runbooks::view::roots::Cluster;
 
 /// Refuses if no operator would start the cluster on this side.
@@ -65,4 +66,18 @@ pub(crate) fn has_storage_classes(sides: Sides<'_>) -> Decision {
         let exists = sides.destination.probe(Probe::HasStorageClass(class.clone()))?;
         refuse_each((!exists).then(|| Refusal::NoStorageClass { class: class.clone() }))
     }))
+}
+
+/// Refuses unless the destination serves the kinds of the roots and machines, and the caller may write them on each `written` side.
+pub(crate) fn kinds_are_usable(
+    Sides { source, destination, .. }: Sides<'_>,
+    machines: &[CapiObject],
+    written: &[Site<'_>],
+) -> Decision {
+    let objects = source.roots()?.all().map(Object::id).chain(machines.iter().map(Object::id));
+    let mut kinds: Vec<_> = objects.map(|object| object.collection.clone()).collect();
+    kinds.dedup();
+    let served = kinds.iter().map(|kind| destination.probe(Probe::ServesKind(kind.clone())));
+    let allowed = written.iter().map(|site| site.probe(Probe::Permissions(kinds.clone())));
+    all_of(served.chain(allowed).map(|answer| answer.map(drop)))
 }

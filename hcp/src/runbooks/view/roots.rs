@@ -72,6 +72,8 @@ pub(crate) struct Cluster {
     pub(crate) has_external_infra: bool,
     /// The published services whose address depends on the management cluster.
     pub(crate) unnamed_services: Vec<String>,
+    /// The names under which nodes and users reach the control plane.
+    pub(crate) host_names: BTreeSet<String>,
     /// The release images in the spec, joined with ` and `.
     pub(crate) releases: String,
     /// The version in the tag of the release image.
@@ -210,6 +212,7 @@ impl Object for Cluster {
             has_external_infra:
                 spec["platform"]["kubevirt"]["credentials"]["infraKubeConfigSecret"].is_object(),
             unnamed_services: unnamed_services(spec),
+            host_names: host_names(spec),
             releases: images.into_iter().flatten().collect::<Vec<_>>().join(" and "),
             wanted_version: images[0]
                 .and_then(ReleaseVersion::of_image)
@@ -254,6 +257,28 @@ impl Object for Pool {
     }
 }
 
+fn host_names(spec: &Value) -> BTreeSet<String> {
+    let published = items(&spec["services"])
+        .iter()
+        .filter(|service| !is_ignored(service))
+        .filter_map(|service| {
+            let strategy = &service["servicePublishingStrategy"];
+            match strategy["type"].as_str()? {
+                "Route" => text(&strategy["route"]["hostname"]),
+                "LoadBalancer" => text(&strategy["loadBalancer"]["hostname"]),
+                "NodePort" => text(&strategy["nodePort"]["address"]),
+                _ => None,
+            }
+        });
+    let names = published.chain(text(&spec["kubeAPIServerDNSName"]));
+    names.filter(|name| !name.is_empty() && name.parse::<std::net::IpAddr>().is_err()).collect()
+}
+
+/// Returns `true` if HyperShift ignores a published service. It stays, because `spec.services` cannot be changed.
+fn is_ignored(service: &Value) -> bool {
+    matches!(service["service"].as_str(), Some("OVNSbDb" | "OIDC"))
+}
+
 fn unnamed_services(spec: &Value) -> Vec<String> {
     let access = spec["platform"]["aws"]["endpointAccess"].as_str();
     let is_private = matches!(access, Some("Private" | "PublicAndPrivate"));
@@ -261,8 +286,7 @@ fn unnamed_services(spec: &Value) -> Vec<String> {
         let strategy = &service["servicePublishingStrategy"];
         let is_for_users = matches!(service["service"].as_str(), Some("APIServer" | "OAuthServer"));
         match strategy["type"].as_str() {
-            // HyperShift ignores these services, and spec.services cannot be changed.
-            _ if matches!(service["service"].as_str(), Some("OVNSbDb" | "OIDC")) => false,
+            _ if is_ignored(service) => false,
             // Nodes find these routes under `NAME.hypershift.local`, on any management cluster.
             Some("Route") if is_private && !is_for_users => false,
             Some("Route") => !strategy["route"]["hostname"].is_string(),
@@ -290,5 +314,24 @@ pub(crate) fn references(spec: &Value, kind: &str) -> BTreeSet<String> {
         }
         Value::Array(items) => items.iter().flat_map(|item| references(item, kind)).collect(),
         _ => BTreeSet::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn host_names_are_those_that_dns_must_know() {
+        let spec = serde_saphyr::from_str(
+            "
+kubeAPIServerDNSName: custom.test
+services:
+- { service: APIServer, servicePublishingStrategy: { type: LoadBalancer, loadBalancer: { hostname: api.test } } }
+- { service: OAuthServer, servicePublishingStrategy: { type: Route, route: { hostname: oauth.test } } }
+- { service: Ignition, servicePublishingStrategy: { type: NodePort, nodePort: { address: node.test } } }
+- { service: Konnectivity, servicePublishingStrategy: { type: NodePort, nodePort: { address: 192.0.2.1 } } }
+- { service: OVNSbDb, servicePublishingStrategy: { type: Route, route: { hostname: ignored.test } } }",
+        );
+        let names = Vec::from_iter(super::host_names(&spec.unwrap()));
+        assert_eq!(names, ["api.test", "custom.test", "node.test", "oauth.test"]);
     }
 }

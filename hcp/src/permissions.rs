@@ -1,0 +1,102 @@
+//! Finds missing permissions before they are needed.
+//!
+//! ```no_run
+//! # async fn example(client: hcp::kube::Client) -> hcp::kube::Result<()> {
+//! for request in hcp::permissions::Task::RepairEtcd.denied(&client).await? {
+//!     println!("you must not {request}");
+//! }
+//! # Ok(()) }
+//! ```
+
+use std::fmt;
+
+use k8s_openapi::api::authorization::v1::{
+    ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
+};
+use kube::Client;
+use kube::api::{Api, PostParams};
+use serde::Serialize;
+
+/// Work that needs more than the permission to read. The plan of a runbook checks its own permissions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Task {
+    /// Replace a member of etcd.
+    RepairEtcd,
+    /// Pause a cluster and its pools.
+    Pause,
+    /// Do anything.
+    Administer,
+}
+
+/// A kind of request to an API server. Prints as the arguments of `kubectl auth can-i`, without the namespace.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[non_exhaustive]
+pub struct Request {
+    /// The verb, such as `patch`.
+    pub verb: &'static str,
+    /// The resource as `kubectl` names it, such as `deployments.apps`.
+    pub resource: String,
+    /// The namespace. Empty for the whole cluster.
+    pub namespace: String,
+}
+
+impl Task {
+    /// Returns the main writes of the task that the client must not send, or not in all namespaces.
+    ///
+    /// # Errors
+    /// The error of an access review.
+    pub async fn denied(self, client: &Client) -> kube::Result<Vec<Request>> {
+        let mut denied = Vec::new();
+        for &(verb, resource) in self.writes() {
+            let request = Request { verb, resource: resource.to_owned(), namespace: String::new() };
+            if !request.is_allowed(client).await? {
+                denied.push(request);
+            }
+        }
+        Ok(denied)
+    }
+
+    const fn writes(self) -> &'static [(&'static str, &'static str)] {
+        match self {
+            Self::RepairEtcd => &[
+                ("delete", "pods"),
+                ("delete", "persistentvolumeclaims"),
+                ("patch", "persistentvolumes"),
+                ("create", "leases.coordination.k8s.io"),
+                ("update", "leases.coordination.k8s.io"),
+            ],
+            Self::Pause => &[
+                ("patch", "hostedclusters.hypershift.openshift.io"),
+                ("patch", "nodepools.hypershift.openshift.io"),
+            ],
+            Self::Administer => &[("*", "*.*")],
+        }
+    }
+}
+
+impl Request {
+    pub(crate) async fn is_allowed(&self, client: &Client) -> kube::Result<bool> {
+        let (resource, group) = self.resource.split_once('.').unwrap_or((&self.resource, ""));
+        let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
+        let resource_attributes = Some(ResourceAttributes {
+            verb: Some(self.verb.to_owned()),
+            group: Some(group.to_owned()),
+            resource: Some(resource.to_owned()),
+            subresource: Some(subresource.to_owned()),
+            namespace: Some(self.namespace.clone()),
+            ..ResourceAttributes::default()
+        });
+        let spec = SelfSubjectAccessReviewSpec { resource_attributes, ..Default::default() };
+        let review = SelfSubjectAccessReview { spec, ..Default::default() };
+
+        let answer = Api::all(client.clone()).create(&PostParams::default(), &review).await?;
+        Ok(answer.status.is_some_and(|status| status.allowed))
+    }
+}
+
+impl fmt::Display for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.verb, self.resource)
+    }
+}
