@@ -8,19 +8,21 @@ use hcp::core::jiff::Timestamp;
 use hcp::etcd::backup::{Backup, ImportOptions};
 use hcp::runbooks::{Salvage, back_up_cluster};
 
-use crate::cluster::{ClusterArg, Kube, Route};
+use crate::cluster::{ClusterArg, Id, Kube, Route};
 use crate::consent::Consent;
 use crate::exit::Exit;
 use crate::objects::{Diff, Get};
-use crate::output::{Output, lines, note, print};
-use crate::store::{Store, find, id_of};
+use crate::output::{Output, lines, note};
+use crate::progress::{Bar, during};
+use crate::selection::{Answer, Selection};
+use crate::store::{Store, find};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
     /// Take a backup, and verify it
     Take {
         #[command(flatten)]
-        cluster: ClusterArg,
+        clusters: Selection,
         /// Add the objects and keys that a recovery needs (`back_up_cluster`)
         #[arg(long, requires = "recipients_file", conflicts_with = "access")]
         whole: bool,
@@ -32,7 +34,7 @@ pub(crate) enum Command {
     /// List the backups of a cluster with their ids, the newest first
     List {
         #[command(flatten)]
-        cluster: ClusterArg,
+        clusters: Selection,
         #[command(flatten)]
         store: Store,
     },
@@ -41,9 +43,9 @@ pub(crate) enum Command {
     /// Restore a backup into a temporary etcd on this machine
     Drill {
         #[command(flatten)]
-        cluster: ClusterArg,
+        clusters: Selection,
         /// The backup [default: the newest]
-        #[arg(long, value_name = "ID")]
+        #[arg(long, value_name = "ID", conflicts_with = "selector")]
         backup: Option<String>,
         /// The place of etcd and etcdutl, if they are not on PATH (`with_programs`)
         #[arg(long, value_name = "DIRECTORY")]
@@ -88,45 +90,61 @@ pub(crate) struct Save {
 impl Command {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         match self {
-            Self::Take { cluster, whole, route, store } => {
-                let (cluster, store) = (cluster.id(kube)?, store.create()?);
-                let (name, management) = (cluster.to_string(), kube.connect().await?);
+            Self::Take { clusters, whole, route, store } => {
+                let (clusters, store) = (clusters.find(kube).await?, store.create()?);
+                let management = kube.connect().await?;
                 note(format!("management cluster: {management}"));
-                let backup = if whole {
-                    back_up_cluster(&management.client, &name, &store).await?
-                } else {
-                    store.take(&name, &route.etcd(&management, &cluster).await?.client()?).await?
+                let take = async |cluster: &Id| {
+                    let _bar = Bar::new(format!("backing up {cluster}"));
+                    let name = cluster.to_string();
+                    let backup = if whole {
+                        back_up_cluster(&management.client, &name, &store).await?
+                    } else {
+                        store
+                            .take(&name, &route.etcd(&management, cluster).await?.client()?)
+                            .await?
+                    };
+                    Answer::new(row(&backup), &backup, Exit::Done)
                 };
-                output.either(row(&backup), &backup)?;
+                clusters.each(output, take).await
             }
-            Self::List { cluster, store } => {
-                let cluster = cluster.id(kube)?.to_string();
-                let backups = store.open()?.list(&cluster).await?;
-                if backups.is_empty() {
-                    note(format!("the store has no backup of {cluster}"));
-                }
-                output.either(lines(backups.iter().map(row)), &backups)?;
+            Self::List { clusters, store } => {
+                let (clusters, store) = (clusters.find(kube).await?, store.open()?);
+                let list = async |cluster: &Id| {
+                    let backups = store.list(&cluster.to_string()).await?;
+                    if backups.is_empty() {
+                        note(format!("the store has no backup of {cluster}"));
+                    }
+                    Answer::new(lines(backups.iter().map(row)), &backups, Exit::Done)
+                };
+                clusters.each(output, list).await
             }
-            Self::Drill { cluster, backup, programs, store } => {
-                output.only_text()?;
-                let (cluster, mut store) = (cluster.id(kube)?.to_string(), store.open()?);
+            Self::Drill { clusters, backup, programs, store } => {
+                let (clusters, mut store) = (clusters.find(kube).await?, store.open()?);
                 if let Some(programs) = programs {
                     store = store.with_programs(programs);
                 }
-                print(store.drill(&find(&store, &cluster, backup.as_deref()).await?).await?)?;
+                let drill = async |cluster: &Id| {
+                    let _bar = Bar::new(format!("trying the backup of {cluster}"));
+                    let backup = find(&store, &cluster.to_string(), backup.as_deref()).await?;
+                    let drill = store.drill(&backup).await?;
+                    Answer::new(&drill, &drill, Exit::Done)
+                };
+                clusters.each(output, drill).await
             }
             Self::Import { cluster, file, time, size_limit, store } => {
                 let (cluster, mut options) =
                     (cluster.id(kube)?.to_string(), ImportOptions::default());
                 (options.time, options.size_limit) = (time, size_limit);
-                let backup = store.create()?.import(&cluster, &file, &options).await?;
+                let backup =
+                    during("importing", store.create()?.import(&cluster, &file, &options)).await?;
                 output.either(row(&backup), &backup)?;
+                Ok(Exit::Done)
             }
-            Self::Salvage(save) => Box::pin(save.run(kube, output)).await?,
-            Self::Get(get) => get.run(kube, output).await?,
-            Self::Diff(diff) => diff.run(kube, output).await?,
+            Self::Salvage(save) => Box::pin(save.run(kube, output)).await.map(|()| Exit::Done),
+            Self::Get(get) => get.run(kube, output).await.map(|()| Exit::Done),
+            Self::Diff(diff) => diff.run(kube, output).await.map(|()| Exit::Done),
         }
-        Ok(Exit::Done)
     }
 }
 
@@ -144,18 +162,20 @@ impl Save {
         if !self.consent.ask(&management, plan, &json, output).await? {
             return Ok(());
         }
-        let salvage = Salvage::plan(&management.client, &cluster, &store).await?;
+        let salvage =
+            during("reading the members", Salvage::plan(&management.client, &cluster, &store))
+                .await?;
         let Some(member) = &self.member else {
             output.either(&salvage, salvage.survivors())?;
             note("next: run this command again with --member NAME");
             return Ok(());
         };
         note(&salvage);
-        let backup = salvage.save(member).await?;
+        let backup = during("saving the member", salvage.save(member)).await?;
         output.either(row(&backup), &backup)?;
         note(format!(
             "next, with the same store, and its --identity-file if it is encrypted: hcpctl restore {cluster} --backup {}",
-            id_of(&backup.file)
+            backup.id()
         ));
         Ok(())
     }
@@ -163,5 +183,5 @@ impl Save {
 
 fn row(backup: &Backup) -> String {
     let contents = if backup.has_attachment() { "whole" } else { "etcd " };
-    format!("{}  {contents}  {backup}", Printable::new(id_of(&backup.file)))
+    format!("{}  {contents}  {backup}", Printable::new(backup.id()))
 }

@@ -2,47 +2,29 @@
 
 use std::fmt;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use hcp::core::Printable;
+use hcp::permissions::Task;
 use hcp::runtime::{Reason, StatusQuery};
-use k8s_openapi::api::authorization::v1::SelfSubjectAccessReview;
-use kube::api::PostParams;
-use kube::{Api, Client};
+use kube::Client;
 use serde::Serialize;
-use serde_json::json;
 
 use crate::cluster::{Kube, Route};
 use crate::exit::Exit;
 use crate::output::{Output, lines};
 use crate::store::Store;
 
-/// A verb, an API group, and a resource.
-type Permission = (&'static str, &'static str, &'static str);
-
-/// The main permissions beyond those that the other checks use.
-const TASKS: [(&str, &[Permission]); 3] = [
-    (
-        "may repair etcd",
-        &[
-            ("delete", "", "pods"),
-            ("delete", "", "persistentvolumeclaims"),
-            ("patch", "", "persistentvolumes"),
-            ("create", "coordination.k8s.io", "leases"),
-            ("update", "coordination.k8s.io", "leases"),
-        ],
-    ),
-    (
-        "may pause",
-        &[
-            ("patch", "hypershift.openshift.io", "hostedclusters"),
-            ("patch", "hypershift.openshift.io", "nodepools"),
-        ],
-    ),
-    ("is administrator", &[("*", "*", "*")]),
+const TASKS: [(&str, Task); 3] = [
+    ("may repair etcd", Task::RepairEtcd),
+    ("may pause", Task::Pause),
+    ("is administrator", Task::Administer),
 ];
 
 #[derive(clap::Args)]
 pub(crate) struct Doctor {
+    /// Only clusters with these labels, such as tier=gold
+    #[arg(long, short = 'l', value_name = "LABELS")]
+    selector: Option<String>,
     #[command(flatten)]
     route: Route,
     #[command(flatten)]
@@ -68,8 +50,8 @@ impl Doctor {
         let mut rows = vec![Row::new("API server", version)];
         if answers {
             rows.extend(self.clusters(kube, &management.client).await);
-            for (task, permissions) in TASKS {
-                rows.push(Row::new(task, review(&client, permissions).await));
+            for (check, task) in TASKS {
+                rows.push(Row::new(check, review(&client, task).await));
             }
         }
         if self.store.is_given() {
@@ -82,6 +64,7 @@ impl Doctor {
     async fn clusters(&self, kube: &Kube, client: &Client) -> Vec<Row> {
         let mut query = StatusQuery::default();
         query.namespace.clone_from(&kube.namespace);
+        query.selector.clone_from(&self.selector);
         query.etcd = Some(self.route.access());
         let fleet = match query.read(client).await {
             Ok(fleet) => fleet,
@@ -120,18 +103,8 @@ impl Doctor {
 }
 
 /// Asks for permissions in all namespaces. A missing one does not fail the check, because watching works without it.
-async fn review(client: &Client, permissions: &[Permission]) -> Result<String> {
-    let reviews = Api::<SelfSubjectAccessReview>::all(client.clone());
-    let mut missing = Vec::new();
-    for (verb, group, resource) in permissions {
-        let wanted = json!({ "verb": verb, "group": group, "resource": resource });
-        let question = serde_json::from_value(json!({ "spec": { "resourceAttributes": wanted } }))?;
-        let answer = reviews.create(&PostParams::default(), &question).await?.status;
-        ensure!(answer.is_some(), "the API server has not answered the access review");
-        if answer.is_some_and(|status| !status.allowed) {
-            missing.push(format!("{verb} {resource}"));
-        }
-    }
+async fn review(client: &Client, task: Task) -> Result<String> {
+    let missing: Vec<_> = task.denied(client).await?.iter().map(ToString::to_string).collect();
     Ok(if missing.is_empty() {
         "yes".to_owned()
     } else {

@@ -9,7 +9,8 @@ use hcp::etcd::{Clock as _, SystemClock};
 use crate::cluster::{ClusterArg, Connection, Kube};
 use crate::exit::Exit;
 use crate::hints::with_flags;
-use crate::output::{Output, note, print};
+use crate::output::{Output, note};
+use crate::progress::during;
 
 #[derive(clap::Args)]
 pub(crate) struct Collect {
@@ -25,7 +26,6 @@ pub(crate) struct Collect {
 
 impl Collect {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        output.only_text()?;
         let cluster = self.cluster.id(kube)?;
         let management = kube.connect().await?;
         note(format!("management cluster: {management}"));
@@ -36,13 +36,10 @@ impl Collect {
         let time = SystemClock.now().strftime("%Y%m%dT%H%M%SZ");
         let directory =
             self.directory.unwrap_or_else(|| format!("dump-{}-{time}", cluster.name).into());
-        print(with_flags(Box::pin(dump.write_to(&directory)).await?))?;
-        let parts = [
-            format!("namespaces/{}", cluster.control_plane()?),
-            format!("namespaces/{}/hypershift.openshift.io/hostedclusters.yaml", cluster.namespace),
-        ];
+        let report = during("collecting", dump.write_to(&directory)).await?;
+        output.either(with_flags(&report), &report)?;
         ensure!(
-            parts.iter().any(|part| directory.join(part).exists()),
+            !report.is_empty,
             "the dump has neither {cluster} nor its control plane; check the name, and run `hcpctl doctor`"
         );
         Ok(Exit::Done)

@@ -10,10 +10,12 @@ use hcp::etcd::recovery::{Depth, Outcome, Progress, RecoveryPolicy, Turn};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::{ClusterArg, Kube, Route};
+use crate::cluster::{ClusterArg, Id, Kube, Route};
 use crate::consent::Consent;
 use crate::exit::Exit;
-use crate::output::{Output, note, print};
+use crate::output::Output;
+use crate::progress::Bar;
+use crate::selection::{Answer, Selection};
 
 const SNAPSHOTS: &str = "hcp-snapshots";
 /// The time that a repair gets after it has waited for the member.
@@ -24,7 +26,7 @@ pub(crate) enum Command {
     /// Show each member, and what a repair would do
     Status {
         #[command(flatten)]
-        cluster: ClusterArg,
+        clusters: Selection,
         #[command(flatten)]
         route: Route,
     },
@@ -52,17 +54,20 @@ impl Command {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         match self {
             Self::Repair(repair) => Box::pin(repair.run(kube, output)).await,
-            Self::Status { cluster, route } => {
-                let cluster = cluster.id(kube)?;
-                let etcd = route.etcd(&kube.connect().await?, &cluster).await?;
-                let turn = Box::pin(etcd.executor(SNAPSHOTS)?.look(Depth::Everyone)).await;
-                let (text, json) = describe(&turn);
-                output.either(text, &json)?;
-                Ok(match turn.diagnosis.cluster {
-                    ClusterState::Healthy => Exit::Done,
-                    ClusterState::Unknown => Exit::Failed,
-                    _ => Exit::Refused,
-                })
+            Self::Status { clusters, route } => {
+                let (clusters, management) = (clusters.find(kube).await?, kube.connect().await?);
+                let status = async |cluster: &Id| {
+                    let etcd = route.etcd(&management, cluster).await?;
+                    let turn = Box::pin(etcd.executor(SNAPSHOTS)?.look(Depth::Everyone)).await;
+                    let (text, json) = describe(&turn);
+                    let exit = match turn.diagnosis.cluster {
+                        ClusterState::Healthy => Exit::Done,
+                        ClusterState::Unknown => Exit::Failed,
+                        _ => Exit::Refused,
+                    };
+                    Answer::new(text, &json, exit)
+                };
+                clusters.each(output, status).await
             }
         }
     }
@@ -70,7 +75,6 @@ impl Command {
 
 impl Repair {
     async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        output.only_text()?;
         let cluster = self.cluster.id(kube)?;
         let management = kube.connect().await?;
         let mut policy = RecoveryPolicy::default();
@@ -88,15 +92,17 @@ impl Repair {
         if !self.consent.ask(&management, plan, &json, output).await? {
             return Ok(Exit::Done);
         }
-        let mut last = String::new();
-        let report = |progress: &Progress<'_>| {
-            if let Some(line) = line(progress).filter(|line| *line != last) {
-                note(&line);
-                last = line;
+        let mut bar = Bar::new(format!("repairing the etcd of {cluster}"));
+        let report = move |progress: &Progress<'_>| {
+            if let Progress::Begins { number, total, .. } = progress {
+                bar.set(number - 1, *total);
+            }
+            if let Some(line) = line(progress) {
+                bar.note(line);
             }
         };
         let outcome = Box::pin(executor.run(&CancellationToken::new(), report)).await?;
-        print(&outcome)?;
+        output.show(&outcome)?;
         Ok(match outcome {
             Outcome::Healthy(_) => Exit::Done,
             Outcome::Refused(_) => Exit::Refused,

@@ -9,6 +9,7 @@ use hcp::core::Severity;
 use hcp::core::pause::PauseError;
 use hcp::runbooks::{RunbookError, Stopped};
 
+use crate::colour::coloured;
 use crate::hints::with_flags;
 
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
@@ -59,7 +60,7 @@ pub(crate) fn report(error: &Error) -> Exit {
             text = format!("{text}\n  because {cause}");
         }
     }
-    let _ = writeln!(io::stderr(), "{}", with_flags(text));
+    let _ = writeln!(io::stderr(), "{}", coloured(&with_flags(text), &io::stderr()));
     if let Some(Ended(exit, _)) = error.downcast_ref() {
         return *exit;
     }

@@ -3,6 +3,7 @@
 mod backup;
 mod check;
 mod cluster;
+mod colour;
 mod consent;
 mod doctor;
 mod dump;
@@ -14,7 +15,9 @@ mod objects;
 mod output;
 mod pause;
 mod pool;
+mod progress;
 mod runbook;
+mod selection;
 mod serve;
 mod signal;
 mod status;

@@ -12,7 +12,7 @@ use hcp_metrics::sets::Component;
 use hcp_metrics::usage::{Scrape, Usage};
 
 use crate::exit::{Exit, Strictness};
-use crate::output::{Output, note, print};
+use crate::output::{Output, note};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
@@ -84,10 +84,9 @@ impl Command {
     pub(crate) fn run(self, output: Output) -> Result<Exit> {
         match self {
             Self::Filter { rules, payload, out, list, labels } => {
-                output.only_text()?;
                 let rules = RuleFiles::find(&Input::read(rules.filename)?)?;
                 let options = FilterOptions::default().with_compat(labels.compat());
-                print(rules.select(list.as_deref())?.filter_to_file(
+                output.show(&rules.select(list.as_deref())?.filter_to_file(
                     &Payload::open(payload)?,
                     options,
                     out,
@@ -118,7 +117,7 @@ impl Command {
             Self::Derive(needs) => {
                 let (usage, scrapes) = needs.read()?;
                 let set = usage.smallest_set(&scrapes)?;
-                output.either(set.config_map(OPERATOR_NAMESPACE)?, &set)?;
+                output.document(set.config_map(OPERATOR_NAMESPACE)?, &set)?;
                 note(set);
                 Ok(Exit::Done)
             }

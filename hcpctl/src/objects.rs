@@ -8,6 +8,7 @@ use hcp::objects::{Keys, Objects, Selector};
 use crate::cluster::Kube;
 use crate::exit::Exit;
 use crate::output::{Output, lines, note};
+use crate::progress::during;
 use crate::store::{Store, find};
 
 #[derive(clap::Args)]
@@ -66,7 +67,7 @@ impl Get {
         for remark in &object.notes {
             note(format!("note: {remark}"));
         }
-        output.either(object.to_yaml()?, &object.content)
+        output.document(object.to_yaml()?, &object.content)
     }
 }
 
@@ -79,7 +80,7 @@ impl Diff {
             "Objects that differ: {}. Keys that are no objects of Kubernetes were not compared.",
             differences.len()
         ));
-        output.either(lines(&differences), &differences)
+        output.document(lines(&differences), &differences)
     }
 }
 
@@ -98,7 +99,7 @@ impl Source {
         let store = self.store.open()?;
         let backup = find(&store, &self.cluster, id).await?;
         note(&backup);
-        let mut objects = Objects::fetch(&store, &backup).await?;
+        let mut objects = during("downloading", Objects::fetch(&store, &backup)).await?;
         for file in &self.key_file {
             objects = objects.with_keys(Keys::from_file(file)?);
         }

@@ -6,6 +6,7 @@ use std::io::{self, ErrorKind, Write as _};
 use anyhow::{Context as _, Result};
 use serde::Serialize;
 
+use crate::colour::coloured;
 use crate::exit::Exit;
 
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -20,6 +21,11 @@ impl Output {
     }
 
     pub(crate) fn either(self, text: impl Display, json: &impl Serialize) -> Result<()> {
+        self.document(coloured(&text.to_string(), &io::stdout()), json)
+    }
+
+    /// Prints the content of a file, which gets no colours.
+    pub(crate) fn document(self, text: impl Display, json: &impl Serialize) -> Result<()> {
         match self {
             Self::Text => print(text),
             Self::Json => print(serde_json::to_string_pretty(json)?),
@@ -47,7 +53,7 @@ pub(crate) fn print(text: impl Display) -> Result<()> {
 
 /// Tells the user something. A lost message must not stop a restore.
 pub(crate) fn note(text: impl Display) {
-    let _ = writeln!(io::stderr(), "{}", text.to_string().trim_end());
+    let _ = writeln!(io::stderr(), "{}", coloured(text.to_string().trim_end(), &io::stderr()));
 }
 
 pub(crate) fn lines(items: impl IntoIterator<Item = impl Display>) -> String {

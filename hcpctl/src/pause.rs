@@ -1,5 +1,7 @@
 //! `hcpctl pause` and `hcpctl unpause`
 
+use std::collections::BTreeMap;
+
 use anyhow::{Context as _, Result};
 use hcp::core::api::HostedCluster;
 use hcp::core::jiff::Timestamp;
@@ -11,10 +13,12 @@ use hcp::etcd::{Clock as _, SystemClock};
 use kube::{Api, Client};
 use serde_json::json;
 
-use crate::cluster::{ClusterArg, Kube};
+use crate::cluster::{Id, Kube};
 use crate::consent::Consent;
 use crate::exit::Exit;
 use crate::output::{Output, lines, note};
+use crate::progress::during;
+use crate::selection::{Answer, Selected, Selection};
 
 pub(crate) const CONTINUE: &str =
     "the cluster may be partly paused; run the same command again, or `hcpctl unpause`";
@@ -37,7 +41,7 @@ pub(crate) struct Unpause {
 #[derive(clap::Args)]
 struct Shared {
     #[command(flatten)]
-    cluster: ClusterArg,
+    clusters: Selection,
     /// The owner of the pause; only the same owner ends it
     #[arg(long, default_value = "hcpctl")]
     owner: PauseOwner,
@@ -49,70 +53,87 @@ impl Pause {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let end =
             self.until.map_or_else(|| "without an end".to_owned(), |time| format!("until {time}"));
-        let Some((client, target)) = self.shared.ask(kube, &format!("pause {end}"), output).await?
-        else {
-            return Ok(Exit::Done);
-        };
+        let work = async |client: &Client, target: &Target| self.pause(client, target).await;
+        self.shared.run(kube, &format!("pause {end}"), output, work).await
+    }
+
+    async fn pause(&self, client: &Client, target: &Target) -> Result<Answer> {
         let until = self.until.map_or(PausedUntil::Indefinite, PausedUntil::Until);
-        let paused =
-            pause(&client, &target, &PauseRequest::new(self.shared.owner, until), now).await?;
-        note("waiting for the operators");
-        let proof =
-            wait_paused(&client, &target, &paused.expectation(), &WaitOptions::default(), now)
-                .await
-                .context(CONTINUE)?;
+        let request = PauseRequest::new(self.shared.owner.clone(), until);
+        let paused = pause(client, target, &request, now).await?;
+        note(format!("waiting for the operators of {target}"));
+        let (expected, options) = (paused.expectation(), WaitOptions::default());
+        let proof = during("pausing", wait_paused(client, target, &expected, &options, now))
+            .await
+            .context(CONTINUE)?;
         proof.warnings().iter().for_each(note);
         let evidence =
             lines(proof.evidence().iter().map(|row| format!("  {}: {}", row.object, row.says)));
-        output.either(format!("{target} is paused:\n{evidence}"), &proof)?;
-        Ok(Exit::Done)
+        Answer::new(format!("{target} is paused:\n{evidence}"), &proof, Exit::Done)
     }
 }
 
 impl Unpause {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        let Some((client, target)) = self.shared.ask(kube, "end the pause", output).await? else {
-            return Ok(Exit::Done);
-        };
-        let unpaused = unpause(&client, &target, &self.shared.owner).await?;
-        let written = unpaused.written.iter().map(|object| format!("released {object}"));
-        let left = unpaused.left.iter().map(|object| format!("left as it is: {object}"));
-        output.either(
-            lines(written.chain(left)),
-            &json!({ "written": unpaused.written, "left": unpaused.left }),
-        )?;
-        if !unpaused.left.is_empty() {
-            return Err(Exit::Refused.because(
-                "a pause of somebody else remains; name its --owner, or remove spec.pausedUntil if it was set by hand",
+        let work = async |client: &Client, target: &Target| self.unpause(client, target).await;
+        self.shared.run(kube, "end the pause", output, work).await
+    }
+
+    async fn unpause(&self, client: &Client, target: &Target) -> Result<Answer> {
+        let unpaused = unpause(client, target, &self.shared.owner).await?;
+        if unpaused.left.is_empty() {
+            during("unpausing", wait_unpaused(client, target, &WaitOptions::default(), now))
+                .await
+                .context("the pause is removed, but the operators have not confirmed it")?;
+            note(format!("{target} is not paused"));
+        } else {
+            note(format!(
+                "error: a pause of somebody else remains on {target}; name its --owner, or remove spec.pausedUntil if it was set by hand"
             ));
         }
-        wait_unpaused(&client, &target, &WaitOptions::default(), now).await?;
-        note(format!("{target} is not paused"));
-        Ok(Exit::Done)
+        let written = unpaused.written.iter().map(|object| format!("released {object}"));
+        let left = unpaused.left.iter().map(|object| format!("left as it is: {object}"));
+        let json = json!({ "written": unpaused.written, "left": unpaused.left });
+        Answer::new(
+            lines(written.chain(left)),
+            &json,
+            Exit::refused_unless(unpaused.left.is_empty()),
+        )
     }
 }
 
 impl Shared {
-    /// Finds the cluster, and asks. Returns `None` in a dry run.
-    async fn ask(
+    /// Finds the clusters, asks once, and works on each.
+    async fn run(
         &self,
         kube: &Kube,
         action: &str,
         output: Output,
-    ) -> Result<Option<(Client, Target)>> {
-        let cluster = self.cluster.id(kube)?;
-        let management = kube.connect().await?;
-        let clusters = Api::<HostedCluster>::namespaced(management.impatient(), &cluster.namespace);
-        let found = clusters
-            .get_metadata(&cluster.name)
+        work: impl AsyncFn(&Client, &Target) -> Result<Answer>,
+    ) -> Result<Exit> {
+        let (clusters, management) = (self.clusters.find(kube).await?, kube.connect().await?);
+        let mut targets = BTreeMap::new();
+        for id in clusters.ids() {
+            let objects = Api::<HostedCluster>::namespaced(management.impatient(), &id.namespace);
+            let found = objects.get_metadata(&id.name).await;
+            let found = found.with_context(|| format!("cannot read {id} on {management}"))?;
+            let mut target = Target::new(&id.namespace, &id.name);
+            target.uid = found.metadata.uid;
+            targets.insert(id.to_string(), target);
+        }
+        let owner = &self.owner;
+        let line = |id| format!("{id} and its node pools: {action}, as the owner {owner}");
+        let row = |id: &Id| json!({ "cluster": id.to_string(), "action": action, "owner": owner });
+        let json = match &clusters {
+            Selected::Named(id) => row(id),
+            Selected::Labelled(ids) => ids.iter().map(row).collect(),
+        };
+        if !self.consent.ask(&management, lines(targets.keys().map(line)), &json, output).await? {
+            return Ok(Exit::Done);
+        }
+        clusters
+            .each(output, async |id| work(&management.client, &targets[&id.to_string()]).await)
             .await
-            .with_context(|| format!("cannot read {cluster} on {management}"))?;
-        let plan = format!("{cluster} and its node pools: {action}, as the owner {}", self.owner);
-        let json = json!({ "cluster": cluster.to_string(), "action": action, "owner": self.owner });
-        let agreed = self.consent.ask(&management, plan, &json, output).await?;
-        let mut target = Target::new(cluster.namespace, cluster.name);
-        target.uid = found.metadata.uid;
-        Ok(agreed.then_some((management.client, target)))
     }
 }
 

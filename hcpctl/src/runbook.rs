@@ -6,14 +6,16 @@ use anyhow::{Context as _, Result};
 use hcp::etcd::backup::{Backup, BackupStore};
 use hcp::runbooks::{
     Bundle, Delivery, MoveCluster, MovePlan, Progress, RecoverCluster, RestoreInPlace, SourceIsOff,
+    Steps,
 };
-use serde_json::json;
+use serde_json::{Value, json, to_value};
 
 use crate::cluster::{ClusterArg, Connection, Kube, Route};
 use crate::consent::Consent;
 use crate::exit::Exit;
 use crate::hints::with_flags;
 use crate::output::{Output, note};
+use crate::progress::Bar;
 use crate::store::{Store, find};
 
 pub(crate) const CONTINUE: &str = "if a step has begun, the cluster may be paused or down. \
@@ -132,16 +134,15 @@ impl Restore {
             RestoreInPlace::try_plan(&management.client, &cluster, &store, backup.as_ref()).await?
         };
         let plan = configured!(plan, shared);
-        let steps = if shared.undo { plan.undo_steps().await? } else { plan.steps() };
-        let text = if shared.undo {
-            format!("Undo the restore of {cluster}:\n{steps}")
+        let (text, json) = if shared.undo {
+            undoing("restore", &cluster, &plan.undo_steps().await?)
         } else {
-            plan.to_string()
+            (plan.to_string(), to_value(&plan)?)
         };
-        if !shared.consent.ask(&management, text, &steps, output).await? {
+        if !shared.consent.ask(&management, text, &json, output).await? {
             return Ok(Exit::Done);
         }
-        announce(plan.is_continued());
+        let report = reporter(&cluster, plan.is_continued());
         if shared.undo { plan.try_undo(report) } else { plan.try_run(report) }.await?;
         shared.ended("restore", &cluster, output)
     }
@@ -164,22 +165,20 @@ impl Recover {
         let plan = configured!(plan, shared);
         let plan = if self.leave_silent_nodes { plan.leaving_silent_nodes() } else { plan };
         let (text, json) = if shared.undo {
-            (
-                format!("Undo the recovery of {cluster}: remove what it has created."),
-                json!({ "undo": cluster }),
-            )
+            undoing("recovery", &cluster, &plan.undo_steps().await?)
         } else {
-            (plan.to_string(), json!(plan.steps()))
+            (plan.to_string(), to_value(&plan)?)
         };
         if !shared.consent.ask(&management, text, &json, output).await? {
             return Ok(Exit::Done);
         }
-        announce(plan.is_continued());
+        let report = reporter(&cluster, plan.is_continued());
         if shared.undo {
             plan.undo(report).await?;
             return shared.ended("recovery", &cluster, output);
         }
-        output.show(&plan.run(report).await?)?;
+        let recovered = plan.run(report).await?;
+        output.show(&recovered)?;
         Ok(Exit::Done)
     }
 }
@@ -198,17 +197,16 @@ impl Move {
             return shared.ended("move", &cluster, output);
         };
         let plan = self.with_choices(configured!(plan, shared))?;
-        let steps = if shared.undo { plan.undo_steps().await? } else { plan.steps() };
-        let text = if shared.undo {
-            format!("Undo the move of {cluster}:\n{steps}")
+        let (text, json) = if shared.undo {
+            undoing("move", &cluster, &plan.undo_steps().await?)
         } else {
-            plan.to_string()
+            (plan.to_string(), to_value(&plan)?)
         };
         let sides = format!("source {source}, destination {destination}");
-        if !shared.consent.ask(sides, text, &steps, output).await? {
+        if !shared.consent.ask(sides, text, &json, output).await? {
             return Ok(Exit::Done);
         }
-        announce(plan.is_continued());
+        let report = reporter(&cluster, plan.is_continued());
         if shared.undo { plan.try_undo(report) } else { plan.try_run(report) }.await?;
         shared.ended("move", &cluster, output)
     }
@@ -268,14 +266,24 @@ async fn named(store: &BackupStore, cluster: &str, id: Option<&str>) -> Result<O
     Ok(if id.is_some() { Some(find(store, cluster, id).await?) } else { None })
 }
 
-fn announce(is_continued: bool) {
+/// Returns the plan of an undo, as text and as JSON.
+fn undoing(runbook: &str, cluster: &str, steps: &Steps) -> (String, Value) {
+    let json = json!({
+        "runbook": runbook, "cluster": cluster, "is_continued": true, "is_undo": true, "steps": steps.steps,
+        "undo": cluster,
+    });
+    (format!("Undo the {runbook} of {cluster}:\n{steps}"), json)
+}
+
+fn reporter(cluster: &str, is_continued: bool) -> impl FnMut(&Progress<'_>) + Send + use<> {
     if is_continued {
         note("taking over the unfinished run; its Lease can delay this by 30 seconds");
     }
-}
-
-fn report(progress: &Progress<'_>) {
-    note(with_flags(progress));
+    let mut bar = Bar::new(cluster);
+    move |progress| {
+        bar.set(progress.number - usize::from(progress.missing.is_some()), progress.of);
+        bar.note(with_flags(progress));
+    }
 }
 
 fn pool_size(text: &str) -> Result<(String, u32), &'static str> {

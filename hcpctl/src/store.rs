@@ -86,16 +86,12 @@ impl Store {
     }
 }
 
-/// Returns the name of a backup's file, without its extensions.
-pub(crate) fn id_of(file: &str) -> &str {
-    let name = file.rsplit('/').next().unwrap_or(file);
-    name.rsplit_once(".db").map_or(name, |(id, _)| id)
-}
-
 /// Returns the backup with this id or file, or else the newest one.
 pub(crate) async fn find(store: &BackupStore, cluster: &str, id: Option<&str>) -> Result<Backup> {
-    let mut backups = store.list(cluster).await?.into_iter();
-    let found = backups.find(|backup| id.is_none_or(|id| id_of(id) == id_of(&backup.file)));
+    let found = match id {
+        Some(id) => store.get(cluster, id).await?,
+        None => store.list(cluster).await?.into_iter().next(),
+    };
     let name = id.map(|id| format!(" {id:?}")).unwrap_or_default();
     found.with_context(|| {
         format!("the store has no backup{name} of {cluster}; see `hcpctl backup list {cluster}`")

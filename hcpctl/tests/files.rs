@@ -52,7 +52,13 @@ fn exit_codes_tell_refusals_from_failures_and_from_wrong_usage() {
         ("restore clusters/prod", 2, "HCP_STORE"),
         ("pause prod", 2, "NAMESPACE/NAME"),
         ("pause clusters/prod -n other", 2, "leave out -n"),
-        ("dump clusters/prod -o json", 2, "no JSON"),
+        ("dump clusters/prod -o json", 3, "kubeconfig"),
+        ("completion bash -o json", 2, "no JSON"),
+        ("pause", 2, "--selector"),
+        ("pause --selector=", 2, "write labels"),
+        ("pause clusters/prod -l tier=gold", 2, "cannot be used with"),
+        ("backup drill -l tier=gold --backup one", 2, "cannot be used with"),
+        ("etcd status -l tier=gold", 3, "kubeconfig"),
         ("status", 3, "kubeconfig"),
         ("serve --config missing.yaml", 3, "missing.yaml"),
         ("check -f missing.yaml", 3, "missing.yaml"),
@@ -92,6 +98,15 @@ fn an_import_creates_the_store_and_can_be_read() {
     let (differences, notes) = ends(backup("diff clusters/prod --from").arg(id), 0);
     assert!(differences.is_empty() && notes.contains("not compared"), "{differences}{notes}");
     ends(&mut backup("get clusters/prod --backup other"), 3);
+
+    // A killed process has left a plain snapshot.
+    let left = directory.path().join(".hcp-tmp-7f3a-killed");
+    std::fs::create_dir(&left).unwrap();
+    std::fs::write(left.join("snapshot.db"), "secret").unwrap();
+    std::fs::File::open(&left).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+    let mut get = backup("get clusters/prod --scratch-directory");
+    ends(get.arg(directory.path()).env("TMPDIR", "missing"), 0);
+    assert_eq!(std::fs::read_dir(&directory).unwrap().count(), 1);
 }
 
 #[test]
@@ -113,6 +128,33 @@ fn a_derived_set_breaks_nothing_and_filters() {
     metrics(&format!("breaks -f set.yaml {needs}"), 0);
     metrics("lint -f set.yaml --payload all.prom", 0);
     metrics("filter -f set.yaml all.prom kept.prom", 0);
+    let counts: Value =
+        metrics("filter -f set.yaml all.prom kept.prom -o json", 0).parse().unwrap();
+    assert_eq!([&counts["samples_in"], &counts["samples_kept"]], [2, 1]);
     let kept = std::fs::read_to_string(directory.path().join("kept.prom")).unwrap();
     assert_eq!(kept, "etcd_server_has_leader 1\n");
+}
+
+/// `script` of util-linux gives the program a terminal.
+#[test]
+#[cfg(target_os = "linux")]
+fn only_text_on_a_terminal_has_colours() {
+    let check = "check -f examples/data/oauth.yaml";
+    let on_terminal = |variable: &str, flags: &str| {
+        let mut script = Command::new("script");
+        script.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/..")).env_clear();
+        script.env("TERM", "xterm").env("HCPCTL", env!("CARGO_BIN_EXE_hcpctl"));
+        let line = format!("{variable} \"$HCPCTL\" {check} {flags}");
+        ends(script.args(["-qec", &line, "/dev/null"]), 1).0
+    };
+    assert!(on_terminal("", "").contains("\x1b[31mrefusal\x1b[0m"));
+    let piped = ends(hcpctl(check).env("TERM", "xterm"), 1).0;
+    for plain in [
+        piped,
+        on_terminal("NO_COLOR=1", ""),
+        on_terminal("TERM=dumb", ""),
+        on_terminal("", "-o json"),
+    ] {
+        assert!(plain.contains("refusal") && !plain.contains('\x1b'), "{plain}");
+    }
 }

@@ -1,0 +1,37 @@
+//! Colours for the words that say how bad something is. A text means the same without them.
+
+use std::env::var_os;
+use std::io::IsTerminal;
+
+use anstyle::{AnsiColor, Style};
+
+/// Colours a text if the stream is a terminal, and `NO_COLOR` is not set.
+pub(crate) fn coloured(text: &str, stream: &impl IsTerminal) -> String {
+    let is_wanted = stream.is_terminal()
+        && var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+        && var_os("TERM").is_some_and(|name| name != "dumb");
+    if is_wanted { text.split_inclusive('\n').map(line).collect() } else { text.to_owned() }
+}
+
+fn line(line: &str) -> String {
+    // A bar marks the message of an object.
+    if line.trim_start().starts_with('|') {
+        return line.to_owned();
+    }
+    line.split_inclusive("  ").flat_map(|column| column.split_inclusive(": ")).map(cell).collect()
+}
+
+/// Colours the first word of a column, or of the text after a colon.
+fn cell(cell: &str) -> String {
+    let word = cell.split_whitespace().next().unwrap_or_default().trim_end_matches([':', ',']);
+    let style = match word {
+        "critical" | "error" | "FAILED" | "refusal" | "refused" => {
+            AnsiColor::Red.on_default().bold()
+        }
+        "degraded" | "unknown" | "warning" => AnsiColor::Yellow.on_default(),
+        "done" | "healthy" | "ok" => AnsiColor::Green.on_default(),
+        "next" => Style::new().bold(),
+        _ => return cell.to_owned(),
+    };
+    cell.replacen(word, &format!("{style}{word}{style:#}"), 1)
+}

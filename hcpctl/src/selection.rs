@@ -1,0 +1,123 @@
+//! One cluster by its name, or several by their labels.
+
+use std::fmt::Display;
+
+use anyhow::{Context as _, Result, ensure};
+use hcp::core::api::HostedCluster;
+use kube::ResourceExt as _;
+use kube::api::{Api, ListParams};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::cluster::{Id, Kube};
+use crate::exit::{self, Exit};
+use crate::output::{Output, print};
+
+#[derive(clap::Args)]
+#[group(required = true, multiple = false)]
+pub(crate) struct Selection {
+    /// The hosted cluster: NAMESPACE/NAME, or NAME with -n
+    cluster: Option<String>,
+    /// All clusters with these labels, such as tier=gold; -n limits them to a namespace
+    #[arg(long, short = 'l', value_name = "LABELS", value_parser = labels)]
+    selector: Option<String>,
+}
+
+pub(crate) enum Selected {
+    Named(Id),
+    Labelled(Vec<Id>),
+}
+
+/// The result for one cluster.
+pub(crate) struct Answer {
+    text: String,
+    json: Value,
+    exit: Exit,
+}
+
+impl Selection {
+    /// Finds the clusters. A name needs no management cluster.
+    pub(crate) async fn find(&self, kube: &Kube) -> Result<Selected> {
+        let Some(selector) = &self.selector else {
+            return kube.id(self.cluster.as_deref().unwrap_or_default()).map(Selected::Named);
+        };
+        let management = kube.connect().await?;
+        let clusters: Api<HostedCluster> = match &kube.namespace {
+            Some(namespace) => Api::namespaced(management.impatient(), namespace),
+            None => Api::all(management.impatient()),
+        };
+        let found = clusters.list_metadata(&ListParams::default().labels(selector)).await;
+        let found = found.with_context(|| format!("cannot list the clusters on {management}"))?;
+        ensure!(
+            !found.items.is_empty(),
+            "no HostedCluster on {management} matches {selector:?}; check -l and -n"
+        );
+        let ids = found.iter().map(|cluster| Id {
+            namespace: cluster.namespace().unwrap_or_default(),
+            name: cluster.name_any(),
+        });
+        Ok(Selected::Labelled(ids.collect()))
+    }
+}
+
+impl Selected {
+    pub(crate) fn ids(&self) -> &[Id] {
+        match self {
+            Self::Named(id) => std::slice::from_ref(id),
+            Self::Labelled(ids) => ids,
+        }
+    }
+
+    /// Works on one cluster after the other, also after a failure. Prints the results, and returns the worst exit code.
+    pub(crate) async fn each(
+        &self,
+        output: Output,
+        work: impl AsyncFn(&Id) -> Result<Answer>,
+    ) -> Result<Exit> {
+        if let Self::Named(id) = self {
+            let Answer { text, json, exit } = Box::pin(work(id)).await?;
+            output.either(text, &json)?;
+            return Ok(exit);
+        }
+        let (mut worst, mut rows) = (Exit::Done, Vec::new());
+        for id in self.ids() {
+            let (exit, field, value) = match Box::pin(work(id)).await {
+                Ok(Answer { text, json, exit }) => {
+                    if output == Output::Text {
+                        output.either(format!("== {id}\n{text}"), &json)?;
+                    }
+                    (exit, "result", json)
+                }
+                Err(error) => {
+                    let message = json!(format!("{error:#}"));
+                    (
+                        exit::report(&error.context(format!("the command has failed for {id}"))),
+                        "error",
+                        message,
+                    )
+                }
+            };
+            rows.push(json!({ "cluster": id.to_string(), "exit_code": exit as u8, field: value }));
+            worst = worst.max(exit);
+        }
+        if output == Output::Json {
+            print(serde_json::to_string_pretty(&rows)?)?;
+        }
+        Ok(worst)
+    }
+}
+
+impl Answer {
+    pub(crate) fn new(text: impl Display, json: &impl Serialize, exit: Exit) -> Result<Self> {
+        Ok(Self { text: text.to_string(), json: serde_json::to_value(json)?, exit })
+    }
+}
+
+/// Refuses an empty selector. It would match all clusters, and comes from an unset variable of a script.
+fn labels(text: &str) -> Result<String, &'static str> {
+    if text.trim().is_empty() {
+        Err("write labels, such as tier=gold")
+    } else {
+        Ok(text.to_owned())
+    }
+}
