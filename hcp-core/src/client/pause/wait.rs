@@ -13,6 +13,7 @@ use super::Target;
 use super::error::{PauseError, WaitError};
 use super::observe::read;
 use super::resources::{CAPI_VERSIONS, Resources};
+use crate::client::retry::is_not_served;
 use crate::pause::{NotProven, PauseExpectation, PauseGap, PauseProof, PausedKind, prove};
 
 /// Ten years. A much longer time would overflow the clock.
@@ -187,9 +188,9 @@ fn watches(resources: &Resources, target: &Target) -> Changes {
         watch(resources.api(PausedKind::HostedControlPlane), named),
         watch(resources.api(PausedKind::NodePool), all()),
     ];
-    // The older version is served for as long as the newer one is the storage version of an operator that uses it.
     for kind in ["Cluster", "MachineDeployment", "MachineSet"] {
-        streams.push(watch(resources.capi(CAPI_VERSIONS[0], kind), all()));
+        let [older, newer] = CAPI_VERSIONS.map(|version| resources.capi(version, kind));
+        streams.push(watch_while_served(older).chain(watch(newer, all())).boxed());
     }
     select_all(streams)
 }
@@ -197,6 +198,21 @@ fn watches(resources: &Resources, target: &Target) -> Changes {
 /// Returns a stream with one item for each change.
 fn watch(api: Api<DynamicObject>, config: watcher::Config) -> BoxStream<'static, ()> {
     let events = watcher(api, config).default_backoff();
+    events.filter_map(|event| async move { event.ok().map(drop) }).boxed()
+}
+
+/// Does the same as [`watch`], but ends if the API server does not have this version of the resource.
+fn watch_while_served(api: Api<DynamicObject>) -> BoxStream<'static, ()> {
+    use watcher::Error::{InitialListFailed, WatchStartFailed};
+    let events = watcher(api, watcher::Config::default()).default_backoff().take_while(|event| {
+        std::future::ready(match event {
+            Err(
+                InitialListFailed(::kube::Error::Api(status))
+                | WatchStartFailed(::kube::Error::Api(status)),
+            ) => !is_not_served(status),
+            _ => true,
+        })
+    });
     events.filter_map(|event| async move { event.ok().map(drop) }).boxed()
 }
 
