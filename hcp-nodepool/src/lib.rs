@@ -53,15 +53,21 @@
 //! | --- | --- |
 //! | see what a change does to the nodes | [`preview_all`], [`preview()`], [`check_tuning`] |
 //! | decide the next actions of a rollout or a drain | [`rollout`], [`drain`] |
+//! | find out why a rollout is stuck | [`diagnosis`] |
+//! | give a pool to the controller, and back | [`Handover`] |
 //! | compare strategies | [`simulate`] |
 //! | scale a pool to zero and back | [`scale`] |
 //! | roll out real pools | `kube::Controller`, with the feature `kube` |
 
+mod capi;
 mod config;
+pub mod diagnosis;
 pub mod drain;
+mod handover;
 mod hash;
 #[cfg(feature = "kube")]
 pub mod kube;
+mod node;
 mod node_inputs;
 mod preview;
 pub mod rollout;
@@ -70,6 +76,7 @@ pub mod simulate;
 mod tuning;
 
 pub use config::{ConfigError, Manifests, hypershift_hash};
+pub use handover::Handover;
 pub use hash::config_hash;
 pub use preview::{Change, Effect, PoolError, Preview, Previews, preview, preview_all};
 pub use tuning::{PoolTuning, TuningRule, check_tuning};

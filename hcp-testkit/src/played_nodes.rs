@@ -46,6 +46,8 @@ pub struct PlayedNodes {
     apps: usize,
     /// The release with which nodes do not become ready.
     pub broken_release: Option<String>,
+    /// `true` if the nodes run a daemon that updates them in place.
+    pub has_daemon: bool,
 }
 
 impl PlayedNodes {
@@ -80,7 +82,7 @@ impl PlayedNodes {
     #[must_use]
     pub fn new(client: Client, namespace: &str, pool: &str, apps: usize) -> Self {
         let (namespace, pool) = (namespace.to_owned(), pool.to_owned());
-        Self { client, namespace, pool, apps, broken_release: None }
+        Self { client, namespace, pool, apps, broken_release: None, has_daemon: true }
     }
 
     /// Writes the template of the machines, as `HyperShift` does for a new release. The simulated Cluster API creates
@@ -219,8 +221,9 @@ impl PlayedNodes {
             let finalizers = json!({ "metadata": { "finalizers": ["machine.cluster.x-k8s.io"] } });
             self.merge(&machines, &name, finalizers).await?;
             let number: usize = name.bytes().map(usize::from).sum();
+            let daemon = self.has_daemon.then(|| json!({ format!("{DAEMON}/state"): "Done" }));
             let node = json!({
-                "metadata": { "name": name, "labels": {
+                "metadata": { "name": name, "annotations": daemon, "labels": {
                     POOL_LABEL: self.pool_name(),
                     "topology.kubernetes.io/zone": format!("zone-{}", number % 3),
                 } },
@@ -230,7 +233,7 @@ impl PlayedNodes {
             let status = json!({ "status": { "nodeRef": { "name": name } } });
             return self.merge_status(&machines, &name, status).await;
         }
-        let Some(node) = node else { return Ok(()) };
+        let Some(node) = node.filter(|_| self.has_daemon) else { return Ok(()) };
         let annotation = |key: &str| node.annotations().get(&format!("{DAEMON}/{key}"));
         let desired = annotation("desiredConfig");
         if desired == annotation("currentConfig") {

@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use ::kube::api::{
-    Api, ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, Patch,
-    PatchParams, PostParams, Preconditions,
+    Api, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams, Preconditions,
 };
 use ::kube::{Client, ResourceExt as _};
+use hcp_core::NODE_POOL;
 use hcp_core::api::{NodePool, UpgradeType};
-use hcp_core::{CAPI_PAUSED, NODE_POOL};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -17,32 +18,29 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::error::unless_gone;
-use super::nodes::{has_drain, is_ready};
-use super::revision::{Revision, is_node_part};
+use super::in_place::{self, read_update};
+use super::revision::Revision;
 use super::status::is_reported;
+use super::versions::{self, V1BETA1, V1BETA2};
 use super::{ControllerError, Machine, MachineProvider, Machines};
+use crate::capi::{self, PRE_DRAIN, key_of, pause};
+use crate::diagnosis::{self, Cause};
 use crate::drain::DrainState;
-use crate::rollout::{Node, STRATEGY, Strategy, Update, Updating};
+use crate::handover::Handover;
+use crate::node::is_ready;
+use crate::rollout::{Node, STRATEGY, Strategy, Update};
 use crate::scale::REPLICAS;
 
-/// The version in which the objects of Cluster API are read and written.
-const API_VERSION: &str = "cluster.x-k8s.io/v1beta1";
 /// On the template of machines: the version of their release.
 const RELEASE_VERSION: &str = "hypershift.openshift.io/release-version";
 /// On a `Machine`: the revision that it was created with.
 const REVISION: &str = "hcp-nodepool/revision";
-/// On a node: the start of its update in place.
-const UPDATE_STARTED: &str = "hcp-nodepool/update-started";
 /// On a `Machine`: Cluster API does not drain the node.
 const NO_DRAIN: &str = "machine.cluster.x-k8s.io/exclude-node-draining";
 /// On a `Machine`: it goes first when the pool shrinks.
 const DELETE_FIRST: &str = "cluster.x-k8s.io/delete-machine";
 /// On a `Machine`: nobody may replace it for not being ready.
 const SKIP_REMEDIATION: &str = "cluster.x-k8s.io/skip-remediation";
-/// On a `Machine`: the prefix of annotations whose owners must act before a drain.
-const PRE_DRAIN: &str = "pre-drain.delete.hook.machine.cluster.x-k8s.io";
-/// On a node: the prefix of the annotations of the machine config daemon.
-const DAEMON: &str = "machineconfiguration.openshift.io";
 
 /// Machines as objects of Cluster API.
 ///
@@ -51,10 +49,10 @@ const DAEMON: &str = "machineconfiguration.openshift.io";
 ///
 /// - With the annotation [`REPLICAS`], the controller does. Every strategy works. `spec.replicas` is 0 from the start, and the annotation has
 ///   the number of nodes. `HyperShift` takes each release of such a pool for complete at once, and so refuses to go back a minor version.
-///   The rollout waits then, and its condition names the way out.
+///   The rollout waits then, and its condition names the way out. `HyperShift` counts 0 replicas for such a pool.
 /// - Without the annotation, Cluster API does, whenever the controller deletes a machine. This works for existing pools of `HyperShift`,
 ///   and for pools that scale themselves. `spec.management.replace.strategy` is `OnDelete`. A rollout cannot add extra machines, so its
-///   strategy is [`Rolling`](crate::rollout::Update::Rolling) with a surge of 0.
+///   strategy is [`Rolling`](crate::rollout::Update::Rolling) with a surge of 0. [`Handover`] has the patches.
 ///
 /// `HyperShift` itself updates all other pools, and those with `upgradeType: InPlace`. The controller leaves them alone. To update in place
 /// with the controller, use `upgradeType: Replace`, the annotation [`REPLICAS`] and the strategy `inPlace`.
@@ -69,12 +67,16 @@ const DAEMON: &str = "machineconfiguration.openshift.io";
 ///
 /// An update in place sets the annotation `machineconfiguration.openshift.io/desiredConfig` of the node to the revision. Something on the
 /// node has to follow it and report in `currentConfig`, `state` and `reason`, as OpenShift's machine config daemon does. If the update needs
-/// no reboot, the soak time begins with the update.
+/// no reboot, the soak time begins with the update. HyperShift starts no daemon for these pools. Until one has set `state`, no node is cordoned.
+///
+/// The objects are read and written in `v1beta1` as long as it is served, and in `v1beta2` afterwards.
 #[derive(Clone)]
 pub struct ClusterApi {
     management: Client,
     nodes: Api<KubeNode>,
     namespace: String,
+    /// `true` once discovery has shown that `v1beta1` is not served.
+    needs_v1beta2: Arc<AtomicBool>,
 }
 
 /// The object that holds the template of a pool, and how it is used.
@@ -88,28 +90,43 @@ impl ClusterApi {
     /// The machines in this control-plane namespace of the management cluster. Their nodes are in the hosted cluster.
     #[must_use]
     pub fn new(management: Client, hosted: Client, namespace: impl Into<String>) -> Self {
-        Self { management, nodes: Api::all(hosted), namespace: namespace.into() }
+        Self {
+            management,
+            nodes: Api::all(hosted),
+            namespace: namespace.into(),
+            needs_v1beta2: Arc::default(),
+        }
+    }
+
+    fn version(&self) -> &'static str {
+        if self.needs_v1beta2.load(Ordering::Relaxed) { V1BETA2 } else { V1BETA1 }
     }
 
     fn api(&self, kind: &str) -> Api<DynamicObject> {
-        self.api_of(&json!({ "apiVersion": API_VERSION, "kind": kind }))
+        self.api_of(self.version(), kind)
     }
 
-    /// The objects with the `apiVersion` and `kind` of this object or reference.
-    fn api_of(&self, object: &Value) -> Api<DynamicObject> {
-        let text = |field: &str| object[field].as_str().unwrap_or_default();
-        let (group, version) = text("apiVersion").split_once('/').unwrap_or_default();
-        // Cluster API demands this plural of every provider.
-        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, text("kind")));
-        Api::namespaced_with(self.management.clone(), &self.namespace, &resource)
+    fn api_of(&self, api_version: &str, kind: &str) -> Api<DynamicObject> {
+        versions::objects(&self.management, &self.namespace, api_version, kind)
+    }
+
+    /// Reads a `MachineDeployment`. Each pass begins here, so a running controller notices when its version is no longer served.
+    async fn deployment(&self, name: &str) -> ::kube::Result<Option<DynamicObject>> {
+        match self.api("MachineDeployment").get(name).await {
+            Err(::kube::Error::Api(status)) if status.code == 404 => {}
+            read => return read.map(Some),
+        }
+        let served = versions::served(&self.management).await?;
+        self.needs_v1beta2.store(served == [V1BETA2], Ordering::Relaxed);
+        self.api("MachineDeployment").get_opt(name).await
     }
 
     async fn template(&self, pool: &NodePool) -> Result<Template, ControllerError> {
         let [is_ours, has_strategy] =
             [REPLICAS, STRATEGY].map(|name| pool.annotations().contains_key(name));
         let is_in_place = pool.spec.management.upgrade_type == UpgradeType::InPlace;
-        let (key, pool) = (key_of(pool), pool.name_any());
-        let name = format!("MachineDeployment {}/{pool}", self.namespace);
+        let key = key_of(pool);
+        let name = format!("MachineDeployment {}/{}", self.namespace, pool.name_any());
         let refused = |problem: String| Err(ControllerError::Refused(problem));
         // HyperShift writes no `MachineDeployment` for such a pool.
         if is_in_place && (is_ours || has_strategy) {
@@ -119,7 +136,7 @@ impl ClusterApi {
         } else if is_in_place {
             return Err(ControllerError::NotOurs);
         }
-        let object = self.api("MachineDeployment").get_opt(&pool).await;
+        let object = self.deployment(&pool.name_any()).await;
         let Some(object) = object.map_err(ControllerError::api(format!("read {name}")))? else {
             if !is_ours && !has_strategy {
                 return Err(ControllerError::NotOurs);
@@ -132,13 +149,11 @@ impl ClusterApi {
             return refused(format!(
                 "Cluster API keeps {kept} machines for {name}; if the controller has created machines, set spec.replicas of the NodePool to 0 and scale with the annotation {REPLICAS}; otherwise remove this annotation"
             ));
-        } else if !is_ours && spec["strategy"]["type"] != "OnDelete" {
+        } else if !is_ours && !capi::is_on_delete(&object) {
             if !has_strategy {
                 return Err(ControllerError::NotOurs);
             }
-            return refused(format!(
-                "Cluster API rolls out {name} by itself; set the NodePool's spec.management.replace.strategy to OnDelete"
-            ));
+            return refused(format!("Cluster API rolls out {name} by itself; {}", handover(pool)));
         }
         let owner = &spec["template"]["metadata"]["annotations"][NODE_POOL];
         if *owner != key {
@@ -209,26 +224,22 @@ impl MachineProvider for ClusterApi {
         if kept.is_none() && paused.is_none() {
             self.copy_timeouts(&object, &ours).await?;
         }
-        let mut all = Vec::new();
+        let (mut all, mut without_daemon) = (Vec::new(), Vec::new());
         for object in ours {
             let set =
                 object.owner_references().iter().find_map(|it| of_set.get(&Some(it.uid.clone())));
-            if kept.is_some() && set.is_none() && object.metadata.deletion_timestamp.is_none() {
-                return Err(orphan(object));
-            } else if kept.is_none()
-                && set.is_some()
-                && object.metadata.deletion_timestamp.is_none()
-            {
-                // Such a machine is about to go, so no other one may be surplus because of it.
-                return Err(ControllerError::Refused(format!(
-                    "Cluster API has not removed machine {} of its MachineSet yet; check that Cluster API runs",
-                    object.name_any()
-                )));
-            }
+            refuse_other_owner(object, kept.is_some(), set.is_some())?;
             let mut machine = machine(object, set);
-            if let Some(node) = node_of(object, &nodes) {
+            let node = node_of(object, &nodes);
+            if let Some(node) = node {
                 machine.node = Some(node.name_any());
-                read_update(&mut machine.state, node);
+                let withdrawal = in_place::withdrawal(node, &machine.state.revision, &revision);
+                match withdrawal.filter(|_| paused.is_none()) {
+                    Some(patch) => {
+                        read_update(&mut machine.state, &self.withdraw(node, patch).await?);
+                    }
+                    None => read_update(&mut machine.state, node),
+                }
                 machine.state.since = machine.state.since.max(returned(object, node));
             } else {
                 machine.state.since = vanished(object).unwrap_or(machine.state.since);
@@ -250,11 +261,16 @@ impl MachineProvider for ClusterApi {
                 state.old_machine =
                     Revision(&state.revision).machine_hash() != Revision(&revision).machine_hash();
                 state.revision = Revision(&state.revision).node_part().to_owned();
+                let is_due =
+                    state.deleting.is_none() && state.revision != Revision(&revision).node_part();
+                if is_due && node.is_some_and(in_place::lacks_daemon) {
+                    without_daemon.push(state.name.clone());
+                }
             }
             all.push(machine);
         }
         let revision = if in_place { Revision(&revision).node_part().to_owned() } else { revision };
-        Ok(Machines { revision, all, paused, kept, leaving })
+        Ok(Machines { revision, all, paused, kept, leaving, without_daemon })
     }
 
     async fn create(
@@ -312,9 +328,7 @@ impl MachineProvider for ClusterApi {
         now: Timestamp,
     ) -> Result<(), ControllerError> {
         let Some(node) = &machine.node else { return Ok(()) };
-        let patch = json!({ "metadata": { "annotations": {
-            format!("{DAEMON}/desiredConfig"): revision, UPDATE_STARTED: now.to_string(),
-        } } });
+        let patch = in_place::request(revision, now);
         let updated =
             self.nodes.patch_metadata(node, &PatchParams::default(), &Patch::Merge(patch)).await;
         unless_gone(updated).map_err(ControllerError::api(format!("update node {node}")))
@@ -328,21 +342,27 @@ impl ClusterApi {
         Ok(list.map_err(failed)?.items)
     }
 
+    async fn withdraw(&self, node: &KubeNode, patch: Value) -> Result<KubeNode, ControllerError> {
+        let name = node.name_any();
+        let patched = self.nodes.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await;
+        patched.map_err(ControllerError::api(format!("take back the update of node {name}")))
+    }
+
     /// Gives machines the present timeouts of their template. Cluster API does this only for the machines of a `MachineSet`.
     async fn copy_timeouts(
         &self,
         deployment: &DynamicObject,
         machines: &[&DynamicObject],
     ) -> Result<(), ControllerError> {
-        let template = &deployment.data["spec"]["template"]["spec"];
-        for field in ["nodeDrainTimeout", "nodeVolumeDetachTimeout"] {
-            let patch = Patch::Merge(json!({ "spec": { field: template[field] } }));
-            for machine in machines.iter().filter(|it| it.data["spec"][field] != template[field]) {
+        let wanted = timeouts(&deployment.data["spec"]["template"]["spec"], self.version());
+        let patch = Patch::Merge(json!({ "spec": wanted }));
+        for machine in machines {
+            if timeouts(&machine.data["spec"], self.version()) != wanted {
                 let name = machine.name_any();
                 let patched =
                     self.api("Machine").patch(&name, &PatchParams::default(), &patch).await;
                 unless_gone(patched)
-                    .map_err(ControllerError::api(format!("set {field} of machine {name}")))?;
+                    .map_err(ControllerError::api(format!("set the timeouts of machine {name}")))?;
             }
         }
         Ok(())
@@ -355,11 +375,8 @@ impl ClusterApi {
                 .owner_references()
                 .iter()
                 .any(|it| Some(&it.uid) == deployment.metadata.uid.as_ref());
-            let mut conditions = set.data["status"]["conditions"].as_array().into_iter().flatten();
-            let failed =
-                conditions.find(|it| it["type"] == "MachinesCreated" && it["status"] == "False");
-            if let Some(failed) = failed.filter(|_| is_ours && set.data["spec"]["replicas"] != 0) {
-                let (name, why) = (set.name_any(), failed["message"].as_str().unwrap_or_default());
+            if let Some(failed) = capi::creation_failure(&set).filter(|_| is_ours) {
+                let (name, why) = (set.name_any(), failed.message());
                 return Err(ControllerError::Refused(format!(
                     "MachineSet {name} cannot create a machine: {why}; remove the cause"
                 )));
@@ -386,11 +403,14 @@ impl ClusterApi {
         let reference = machine["spec"]["infrastructureRef"].clone();
         let text = |field: &str| reference[field].as_str().unwrap_or_default();
         let (kind, name) = (text("kind"), text("name"));
-        let source = self.api_of(&reference).get(name).await;
+        let version = versions::of_reference(&self.management, &reference).await;
+        let version =
+            version.map_err(ControllerError::api(format!("find the version of {kind}")))?;
+        let source = self.api_of(&version, kind).get(name).await;
         let source = source.map_err(ControllerError::api(format!("read {kind} {name}")))?;
-        let group = text("apiVersion").split('/').next().unwrap_or_default();
+        let group = versions::group_of(&reference).unwrap_or_default();
         let owner = json!({
-            "apiVersion": API_VERSION, "kind": "MachineDeployment", "name": deployment.name_any(),
+            "apiVersion": self.version(), "kind": "MachineDeployment", "name": deployment.name_any(),
             "uid": deployment.uid(), "controller": true,
         });
 
@@ -398,7 +418,7 @@ impl ClusterApi {
         machine["metadata"]["labels"]["cluster.x-k8s.io/deployment-name"] =
             deployment.name_any().into();
         let mut infrastructure = source.data["spec"]["template"].clone();
-        infrastructure["apiVersion"] = reference["apiVersion"].clone();
+        infrastructure["apiVersion"] = version.into();
         infrastructure["kind"] = kind.trim_end_matches("Template").into();
         let metadata = &mut infrastructure["metadata"];
         metadata["annotations"]["cluster.x-k8s.io/cloned-from-name"] = name.into();
@@ -409,7 +429,7 @@ impl ClusterApi {
         }
         // Cluster API makes the machine the owner. With a second one, the computer would outlive a machine that is deleted by force.
 
-        machine["apiVersion"] = API_VERSION.into();
+        machine["apiVersion"] = self.version().into();
         machine["kind"] = "Machine".into();
         machine["metadata"]["annotations"][REVISION] = template.revision.as_str().into();
         machine["metadata"]["ownerReferences"] = json!([owner]);
@@ -442,7 +462,8 @@ impl ClusterApi {
     }
 
     async fn create_object(&self, object: Value) -> ::kube::Result<()> {
-        let objects = self.api_of(&object);
+        let text = |field: &str| object[field].as_str().unwrap_or_default();
+        let objects = self.api_of(text("apiVersion"), text("kind"));
         let object = serde_json::from_value(object).map_err(::kube::Error::SerdeError)?;
         objects.create(&PostParams::default(), &object).await.map(drop)
     }
@@ -454,6 +475,33 @@ impl fmt::Debug for ClusterApi {
     }
 }
 
+/// Returns the timeouts in the spec of a machine, as a merge patch.
+fn timeouts(spec: &Value, version: &str) -> Value {
+    let pick = |parent: &Value, fields: [&str; 2]| {
+        Value::from_iter(fields.map(|field| (field, parent[field].clone())))
+    };
+    if version == V1BETA1 {
+        return pick(spec, ["nodeDrainTimeout", "nodeVolumeDetachTimeout"]);
+    }
+    let mut deletion =
+        pick(&spec["deletion"], ["nodeDrainTimeoutSeconds", "nodeVolumeDetachTimeoutSeconds"]);
+    // The API server refuses an empty `deletion`. This is Cluster API's default.
+    deletion["nodeDeletionTimeoutSeconds"] =
+        spec["deletion"]["nodeDeletionTimeoutSeconds"].as_u64().unwrap_or(10).into();
+    json!({ "deletion": deletion })
+}
+
+/// Returns the commands that give a pool to the controller, and back.
+fn handover(pool: &NodePool) -> String {
+    let (namespace, name) = (pool.namespace().unwrap_or_default(), pool.name_any());
+    match Handover::of(pool) {
+        Ok(Handover { to_controller, to_hypershift }) => format!(
+            "to give the pool to the controller, run: kubectl -n {namespace} patch nodepools.hypershift.openshift.io {name} --type merge -p '{to_controller}'; to go back, use -p '{to_hypershift}'"
+        ),
+        Err(error) => error.to_string(),
+    }
+}
+
 /// The error for a machine that the controller has created, if the pool has been given to Cluster API since.
 fn orphan(machine: &DynamicObject) -> ControllerError {
     ControllerError::Refused(format!(
@@ -462,20 +510,22 @@ fn orphan(machine: &DynamicObject) -> ControllerError {
     ))
 }
 
-/// The name of a pool as its machines have it.
-fn key_of(pool: &NodePool) -> String {
-    format!("{}/{}", pool.namespace().unwrap_or_default(), pool.name_any())
-}
-
-fn pause(kind: &str, object: &DynamicObject) -> Option<String> {
-    let by = match () {
-        () if object.annotations().contains_key(CAPI_PAUSED) => {
-            format!("annotation {CAPI_PAUSED}")
-        }
-        () if object.data["spec"]["paused"] == true => "spec.paused".to_owned(),
-        () => return None,
-    };
-    Some(format!("{by} of {kind} {}", object.name_any()))
+/// Returns an error if the machine was created by somebody who no longer keeps the pool's machines.
+fn refuse_other_owner(
+    machine: &DynamicObject,
+    is_kept: bool,
+    has_set: bool,
+) -> Result<(), ControllerError> {
+    if is_kept == has_set || machine.metadata.deletion_timestamp.is_some() {
+        return Ok(());
+    } else if is_kept {
+        return Err(orphan(machine));
+    }
+    // Such a machine is about to go, so no other one may be surplus because of it.
+    Err(ControllerError::Refused(format!(
+        "Cluster API has not removed machine {} of its MachineSet yet; check that Cluster API runs",
+        machine.name_any()
+    )))
 }
 
 fn refuse_hook(machine: &DynamicObject) -> Result<(), ControllerError> {
@@ -489,7 +539,7 @@ fn refuse_hook(machine: &DynamicObject) -> Result<(), ControllerError> {
 
 /// Reads a `Machine`. `of_set` is the revision of the `MachineSet` that owns the machine.
 fn machine(object: &DynamicObject, of_set: Option<&String>) -> Machine {
-    let (spec, status) = (&object.data["spec"], &object.data["status"]);
+    let spec = &object.data["spec"];
     let text = |value: &Value| value.as_str().map(str::to_owned);
     let revision = object.annotations().get(REVISION).or(of_set).cloned().unwrap_or_default();
     let created = object.creation_timestamp().map_or(Timestamp::UNIX_EPOCH, |time| time.0);
@@ -498,10 +548,12 @@ fn machine(object: &DynamicObject, of_set: Option<&String>) -> Machine {
     state.deleting = object.metadata.deletion_timestamp.as_ref().map(|time| time.0);
     state.delete_first = object.annotations().contains_key(DELETE_FIRST);
     state.skip_repair = object.annotations().contains_key(SKIP_REMEDIATION);
-    let mut conditions = status["conditions"].as_array().into_iter().flatten();
-    let unready = conditions.find(|it| it["type"] == "Ready" && it["status"] == "False");
-    state.problem =
-        text(&status["failureMessage"]).or_else(|| unready.and_then(|it| text(&it["message"])));
+    state.problem = match diagnosis::machine::hold(object, &[]).map(|hold| hold.cause) {
+        None | Some(Cause::ClusterApiBehind { .. }) => {
+            capi::unmet(object, "Ready").as_ref().map(capi::cause)
+        }
+        Some(cause) => Some(cause.to_string()),
+    };
     let resource_version = object.resource_version().unwrap_or_default();
     Machine { resource_version, ..Machine::new(state) }
 }
@@ -559,45 +611,13 @@ fn provider_id(node: &KubeNode) -> Option<&str> {
     node.spec.as_ref()?.provider_id.as_deref()
 }
 
-/// Reads the state of an update in place, if there has been one. The update changes the configuration of the node, and not its machine.
-fn read_update(state: &mut Node, node: &KubeNode) {
-    let annotation = |name: &str| node.annotations().get(&format!("{DAEMON}/{name}")).cloned();
-    let (current, desired) = (annotation("currentConfig"), annotation("desiredConfig"));
-    let started = node.annotations().get(UPDATE_STARTED);
-    // A node that has registered again has lost the annotation, but its daemon still reports a release and a hash.
-    if started.is_none() && !current.as_deref().is_some_and(is_node_part) {
-        return;
-    }
-    let progress = annotation("state");
-    // The daemon also reports a file that somebody has changed, long after the update. Such a node works.
-    let has_drifted = progress.as_deref() == Some("Degraded") && !has_drain(node);
-    let done =
-        current == desired && (has_drifted || progress.as_deref().is_none_or(|it| it == "Done"));
-    let started = started.and_then(|it| it.parse().ok()).unwrap_or(state.created);
-    if done {
-        // The node stays ready during an update without a reboot, and has to prove itself afterwards nevertheless.
-        state.since = started.max(state.created);
-    } else if let Some(to) = desired {
-        state.updating = Some(Updating::new(to, started));
-    }
-    if let Some(current) = current {
-        state.revision = Revision(&state.revision).with_node_part(&current);
-    }
-    if progress.as_deref() == Some("Degraded") {
-        state.problem = annotation("reason");
-    }
-}
-
 /// The name of what a template describes: its release, a hash of the nodes' configuration, and one of the machines' settings.
 ///
 /// Source: Cluster API, `MachineTemplateUpToDate`.
 fn revision(template: &Value) -> String {
     let spec = &template["spec"];
     // Cluster API itself changes the version and the namespace in a reference.
-    let reference = |it: &Value| {
-        let group = it["apiVersion"].as_str().and_then(|version| version.split('/').next());
-        json!([group, it["kind"], it["name"]])
-    };
+    let reference = |it: &Value| json!([versions::group_of(it), it["kind"], it["name"]]);
     let bootstrap = &spec["bootstrap"];
     let configuration =
         json!([spec["version"], bootstrap["dataSecretName"], reference(&bootstrap["configRef"])]);

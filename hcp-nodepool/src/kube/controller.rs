@@ -27,7 +27,9 @@ use hcp_core::{NODE_POOL, with_time_limit};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
 use serde_json::{Value, json};
+use tokio::sync::Mutex;
 
+use super::evictions::Evictions;
 use super::gate::{Constraints, gate};
 use super::lease::{Leadership, TERM};
 use super::machines::AnyProvider;
@@ -69,6 +71,9 @@ pub struct Controller {
     machines: Box<dyn AnyProvider>,
     leadership: Leadership,
     listener: Listener,
+    evictions: Evictions,
+    /// Pools share the limits on drains, so they take turns, in the order in which they have asked.
+    turns: Mutex<()>,
 }
 
 type Listener = Box<dyn Fn(&str, Option<String>) + Send + Sync>;
@@ -76,9 +81,6 @@ type Listener = Box<dyn Fn(&str, Option<String>) + Send + Sync>;
 impl Controller {
     /// A controller for the `HostedCluster` with this namespace and name. `management` talks to the cluster that has this object, and
     /// `hosted` to the hosted cluster with the nodes.
-    ///
-    /// Turn off `kube::Config::default_retry` for `hosted`. Otherwise the client repeats a refused eviction for up to 35 seconds,
-    /// even if somebody pauses the pool meanwhile.
     #[must_use]
     pub fn new(
         management: Client,
@@ -90,7 +92,18 @@ impl Controller {
         let (namespace, cluster, machines) = (namespace.into(), cluster.into(), Box::new(machines));
         let leadership = Leadership::new(management.clone(), &namespace, &cluster);
         let listener = Box::new(|_: &str, _| ());
-        Self { management, hosted, namespace, cluster, machines, leadership, listener }
+        let (evictions, turns) = (Evictions::new(hosted.clone()), Mutex::default());
+        Self {
+            management,
+            hosted,
+            namespace,
+            cluster,
+            machines,
+            leadership,
+            listener,
+            evictions,
+            turns,
+        }
     }
 
     /// Calls `listener` after each pass of [`Self::run`], with the name of the pool and the error of the pass. Without permissions, the
@@ -171,8 +184,8 @@ impl Controller {
         };
         let pools = pools.map_ok(ReconcileRequest::<NodePool>::from);
         let changes = stream::select(pools, trigger_with(nodes, pool_of));
-        // One pool at a time: pools share the limits on drains.
-        let config = Config::default().concurrency(1).debounce(Duration::from_millis(200));
+        // With a limit on concurrency, kube picks waiting pools in the order of their hashes, and some never get a turn.
+        let config = Config::default().debounce(Duration::from_millis(200));
         let controller = Arc::new(self);
         let retry = |_, error: &ControllerError, _| {
             Requeue::requeue(Duration::from_secs(if error.is_conflict() { 1 } else { 10 }))
@@ -212,6 +225,7 @@ impl Controller {
             // A node has the name of the wrong pool in its label.
             return Ok(Requeue::await_change());
         }
+        let _turn = self.turns.lock().await;
         match self.leadership.leads(now()).await {
             Ok(true) => {}
             Ok(false) => return Ok(Requeue::requeue(TERM)),
@@ -267,7 +281,7 @@ impl Controller {
     /// Takes the steps that are due for a pool, and reports on its status. Returns the plan with the time of the next pass.
     ///
     /// [`Self::run`] calls this. Call it yourself from a loop of your own, for one pool of the cluster at a time. `now` has to be right: a
-    /// clock that is ahead replaces nodes that are down for a moment.
+    /// clock that is ahead replaces nodes that are down for a moment. Keep the controller between calls: its evictions end with it.
     ///
     /// # Errors
     ///
@@ -370,7 +384,8 @@ impl Controller {
         let mut observed = self.observe(pool, cluster, &machines, &nodes, now)?;
         let objection =
             objection(pool, &machines.revision, now).filter(|_| observed.paused.is_none());
-        observed.held = matches!(objection, Some(Objection::Refused(_)));
+        observed.held =
+            matches!(objection, Some(Objection::Refused(_))) || !machines.without_daemon.is_empty();
         let stale = machines
             .all
             .iter()
@@ -380,6 +395,12 @@ impl Controller {
             kept: machines.kept,
             objection,
             disagreement: disagreement(pool, machines.kept, &observed, now),
+            without_daemon: machines.without_daemon.clone(),
+            may_shrink: pool
+                .spec
+                .auto_scaling
+                .as_ref()
+                .is_some_and(|bounds| bounds.min < bounds.max),
         };
         let mut plan = gate(rollout::plan(&observed, &strategy, now), &observed, constraints);
         let pending = status::pending(pool.conditions(), &mut plan, &observed, &strategy, now);
@@ -481,7 +502,7 @@ impl Controller {
         match (action, machine) {
             (Action::Create { count }, _) => self.machines.create(pool, revision, *count).await,
             (Action::Drain { .. }, Some(machine)) => {
-                if !nodes.drain(machine, now).await? {
+                if !nodes.drain(machine, &self.evictions, now).await? {
                     let name = &machine.state.name;
                     if let Some(node) = &machine.node {
                         return Err(ControllerError::Refused(format!(

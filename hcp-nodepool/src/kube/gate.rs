@@ -15,11 +15,16 @@ pub(super) struct Constraints {
     pub(super) objection: Option<Objection>,
     /// The reason why `HyperShift` would not call the pool up to date.
     pub(super) disagreement: Option<(Severity, String)>,
+    /// The machines that nothing would update in place.
+    pub(super) without_daemon: Vec<String>,
+    /// `true` if the autoscaler may remove nodes.
+    pub(super) may_shrink: bool,
 }
 
 /// Returns the plan that the controller may carry out.
 pub(super) fn gate(mut plan: Plan, observed: &Observed, constraints: Constraints) -> Plan {
-    let Constraints { stale_drains, kept, objection, disagreement } = constraints;
+    let Constraints { stale_drains, kept, objection, disagreement, without_daemon, may_shrink } =
+        constraints;
     if observed.paused.is_none() {
         // An outdated record must not count if a person cordons the node later.
         for node in stale_drains {
@@ -33,6 +38,22 @@ pub(super) fn gate(mut plan: Plan, observed: &Observed, constraints: Constraints
         plan.actions.retain(|action| matches!(action, Action::Uncordon { .. }));
         plan.wanted = kept as usize;
         plan.finished = false;
+    }
+    if let Some(node) = without_daemon.first() {
+        let rule = RolloutRule::NoDaemon { node: node.clone(), count: without_daemon.len() };
+        plan.findings.push(Finding::new(Severity::Warning, JsonPath::root(), rule));
+    }
+    // Even a pool of old nodes is at risk: the autoscaler may add a new one, and remove it again.
+    let has_old = observed
+        .nodes
+        .iter()
+        .any(|node| node.deleting.is_none() && node.revision != observed.revision);
+    if may_shrink && kept.is_some() && has_old {
+        plan.findings.push(Finding::new(
+            Severity::Notice,
+            JsonPath::root(),
+            RolloutRule::AutoscalerMayDrain,
+        ));
     }
     let doubt = match objection {
         Some(Objection::Refused(why)) => Some((Severity::Warning, why)),
@@ -83,7 +104,8 @@ mod tests {
             let mut plan = empty_plan(&observed);
             plan.actions = all[..2].to_vec();
             let stale_drains = vec!["a".to_owned(), "b".to_owned()];
-            let constraints = Constraints { stale_drains, kept, objection, disagreement: None };
+            let constraints =
+                Constraints { stale_drains, kept, objection, ..Constraints::default() };
             assert_eq!(gate(plan, &observed, constraints).actions, expected);
         }
     }

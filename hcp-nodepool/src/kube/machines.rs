@@ -85,6 +85,8 @@ pub struct Machines {
     /// The nodes of other pools that somebody else drains, because their machines are being deleted since this time. They
     /// count for the limits on drains.
     pub leaving: BTreeMap<String, Timestamp>,
+    /// The machines that need an update in place, but on whose nodes nothing would carry it out. They hold the rollout.
+    pub without_daemon: Vec<String>,
 }
 
 /// A machine.

@@ -3,19 +3,21 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ::kube::api::{Api, ListParams, Patch, PatchParams, PostParams};
+use ::kube::api::{Api, ListParams, Patch, PatchParams};
 use ::kube::{Client, ResourceExt as _};
 use futures_util::{StreamExt as _, stream};
 use hcp_core::NODE_POOL;
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::api::core::v1::{Node as KubeNode, NodeCondition, Pod};
+use k8s_openapi::api::core::v1::{Node as KubeNode, Pod};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use serde_json::{Value, json};
 
 use super::drain_record::DrainRecord;
 use super::error::unless_gone;
+use super::evictions::Evictions;
 use super::{ControllerError, Machine, Machines};
 use crate::drain::{self, Drain, DrainState, PodStep, Step};
+use crate::node::{is_cordoned, is_ready, ready};
 use crate::rollout::{Node, OtherDrain};
 
 /// The label with the zone of a node.
@@ -25,7 +27,7 @@ const JOINING: SignedDuration = SignedDuration::from_mins(1);
 /// A node that has not responded for so long has no pods to save: Kubernetes has given them up.
 const LOST: SignedDuration = SignedDuration::from_mins(15);
 
-/// The longest time that the evictions of one node may take in a pass.
+/// The longest time that a pass waits for the evictions of one node.
 const EVICTIONS: Duration = Duration::from_secs(5);
 /// The same for pods that are still there after earlier attempts. An admission webhook may take 30 seconds.
 const SLOW_EVICTIONS: Duration = Duration::from_secs(35);
@@ -198,6 +200,7 @@ impl Nodes {
     pub(super) async fn drain(
         &self,
         machine: &Machine,
+        evictions: &Evictions,
         now: Timestamp,
     ) -> Result<bool, ControllerError> {
         let Some((name, node)) = self.of(machine) else { return Ok(false) };
@@ -208,7 +211,7 @@ impl Nodes {
         let annotations = match self.drain_of(machine) {
             None => DrainRecord::begin(after_creation(now), is_cordoned_by_others(node)),
             Some(drain) if drain.is_over() => {
-                evicted = self.evict(drain.evictions().collect(), EVICTIONS, now).await;
+                evicted = evictions.ask(drain.evictions().collect(), EVICTIONS, now).await;
                 record.end(now)
             }
             Some(drain) => {
@@ -219,7 +222,7 @@ impl Nodes {
                 let is_slow = record.continued().is_some_and(|it| !is_recent(it))
                     && drain.evictions().any(|pod| !pod.name.starts_with("virt-launcher-"));
                 let limit = if is_slow { SLOW_EVICTIONS } else { EVICTIONS };
-                evicted = self.evict(drain.evictions().collect(), limit, now).await;
+                evicted = evictions.ask(drain.evictions().collect(), limit, now).await;
                 // The timeout stands still while the requests cannot reach the pods.
                 if evicted.as_ref().is_err_and(is_unasked)
                     || drain.pods.is_empty()
@@ -229,7 +232,7 @@ impl Nodes {
                 }
                 // The API server refuses these requests, but the webhook of an operator may wait for them.
                 let blocked = drain.pods.iter().filter(|pod| matches!(pod.step, Step::Blocked(_)));
-                let _ = self.evict(blocked.collect(), Duration::from_secs(1), now).await;
+                let _ = evictions.ask(blocked.collect(), Duration::from_secs(1), now).await;
                 record.progress(drain, after_creation(drain.started), now)
             }
         };
@@ -281,42 +284,6 @@ impl Nodes {
 
     async fn undo(&self, name: &str, node: &KubeNode) -> Result<(), ControllerError> {
         self.patch(name, node, is_cordoned_by_others(node), &DrainRecord::removal()).await
-    }
-
-    /// Asks the API server to evict pods. A pod whose eviction it refuses does not hold up the others.
-    async fn evict(
-        &self,
-        mut pods: Vec<&PodStep>,
-        limit: Duration,
-        now: Timestamp,
-    ) -> Result<(), ControllerError> {
-        // Refused requests may take all the time of a pass. So each pass begins with another pod.
-        let first = usize::try_from(now.as_second()).unwrap_or_default() % pods.len().max(1);
-        pods.rotate_left(first);
-        let requests: Vec<_> = pods.into_iter().map(|pod| self.evict_pod(pod)).collect();
-        let answers = stream::iter(requests).buffer_unordered(PARALLEL).collect::<Vec<_>>();
-        // Clients of kube repeat a refused eviction for minutes. The next pass is early enough.
-        tokio::time::timeout(limit, answers).await.into_iter().flatten().collect()
-    }
-
-    async fn evict_pod(&self, pod: &PodStep) -> Result<(), ControllerError> {
-        let PodStep { namespace, name, uid, .. } = pod;
-        let pods = Api::<Pod>::namespaced(self.client.clone(), namespace);
-        // `Api::evict` of kube 5.0 does not send preconditions.
-        let eviction = json!({
-            "apiVersion": "policy/v1", "kind": "Eviction", "metadata": { "name": name },
-            "deleteOptions": { "preconditions": { "uid": uid } },
-        });
-        let parameters = PostParams::default();
-        let evicted = pods.create_subresource("eviction", name, &parameters, &eviction).await;
-        match evicted.map(|_: Value| ()) {
-            // The pod has been replaced, or its budget is used up. The next pass asks again if necessary.
-            Err(::kube::Error::Api(status)) if matches!(status.code, 409 | 429) => Ok(()),
-            evicted => {
-                let failed = ControllerError::api(format!("evict pod {namespace}/{name}"));
-                unless_gone(evicted).map_err(failed)
-            }
-        }
     }
 
     /// Writes both the cordon and its reason, so that nobody can see one without the other.
@@ -412,22 +379,9 @@ fn refusal(node: &KubeNode) -> Option<&String> {
     bad.map(|it| &it.type_).or_else(|| taints.find(repels))
 }
 
-pub(super) fn is_ready(node: &KubeNode) -> bool {
-    ready(node).is_some_and(|ready| ready.status == "True")
-}
-
-fn ready(node: &KubeNode) -> Option<&NodeCondition> {
-    let conditions = node.status.as_ref().and_then(|status| status.conditions.as_deref());
-    conditions.unwrap_or_default().iter().find(|condition| condition.type_ == "Ready")
-}
-
 /// Returns `true` if the controller has begun to drain the node.
 pub(super) fn has_drain(node: &KubeNode) -> bool {
     DrainRecord(node).exists()
-}
-
-fn is_cordoned(node: &KubeNode) -> bool {
-    node.spec.as_ref().is_some_and(|spec| spec.unschedulable == Some(true))
 }
 
 /// Returns `true` if the node is cordoned, and not only for a drain of the controller.

@@ -14,7 +14,7 @@ use crate::rollout::{Action, Node, Observed, Plan, RolloutRule, Strategy};
 pub const PROGRESSING: &str = ROLLOUT_PROGRESSING;
 /// The condition of a `NodePool` that is `True` while a rollout waits for a person, and `Unknown` while requests fail. Its message says
 /// what to do.
-pub const STALLED: &str = "RolloutStalled";
+pub const STALLED: &str = crate::rollout::STALLED;
 
 /// The condition that is `True` while new nodes are missing or not in service, or Cluster API has surplus machines. Its time begins
 /// again with each step forward.

@@ -14,6 +14,7 @@ pub(crate) use plan::summary;
 pub use plan::{Action, Plan, Why};
 pub use planner::plan;
 pub use rule::RolloutRule;
+pub(crate) use rule::STALLED;
 pub(crate) use strategy::duration;
 pub use strategy::{Amount, AmountError, Day, STRATEGY, Strategy, StrategyError, Update, Window};
 #[cfg(feature = "kube")]

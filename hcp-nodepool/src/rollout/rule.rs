@@ -6,6 +6,9 @@ use std::fmt;
 use hcp_core::Rule;
 use jiff::Timestamp;
 
+/// The condition of a `NodePool` in which the controller reports warnings.
+pub(crate) const STALLED: &str = "RolloutStalled";
+
 /// The state of a node that the strategy `OnDelete` leaves to a person.
 pub(super) const FOR_A_PERSON: &str = "stays until a person deletes it";
 
@@ -106,6 +109,15 @@ pub enum RolloutRule {
         /// The problem that the machine reports.
         problem: Option<String>,
     },
+    /// Nothing on a node would carry out an update in place. The rollout waits, and cordons no node.
+    NoDaemon {
+        /// The name of one such node.
+        node: String,
+        /// The number of such nodes.
+        count: usize,
+    },
+    /// An autoscaled pool has old machines. With `OnDelete`, Cluster API removes an old one, whichever the autoscaler has chosen.
+    AutoscalerMayDrain,
 }
 
 impl Rule for RolloutRule {
@@ -124,6 +136,8 @@ impl Rule for RolloutRule {
             Self::NoProgress { .. } => "no-progress",
             Self::DrainLimit { .. } => "drain-limit",
             Self::WaitsFor { .. } => "waits-for",
+            Self::NoDaemon { .. } => "no-daemon",
+            Self::AutoscalerMayDrain => "autoscaler-may-drain",
         }
     }
 
@@ -153,7 +167,9 @@ impl Rule for RolloutRule {
             Self::NotAccepted { .. } => "if this lasts, correct the NodePool, or read the log of the HyperShift operator",
             Self::NoProgress { .. } => "check that Cluster API runs; if new machines fail one after the other, set the earlier release and configuration again",
             Self::DrainLimit { .. } => "wait, or raise the limits on drains; the drain of a paused pool counts until you uncordon its node",
-            Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete its machine when it may go",
+            Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete its machine when it may go, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the annotation hcp-nodepool/strategy",
+            Self::NoDaemon { .. } => "choose the update `rolling`, or run a daemon that reports in the node's annotation machineconfiguration.openshift.io/state; HyperShift starts none for this pool",
+            Self::AutoscalerMayDrain => "set spec.autoScaling.min to spec.autoScaling.max until the rollout has finished",
             Self::WaitsFor { .. } => "look at the machine if this takes long",
         }
         .into()
@@ -166,6 +182,13 @@ impl fmt::Display for RolloutRule {
             Self::NoProgress { since } => {
                 write!(f, "no further node has come into service or has left since {since:.0}")
             }
+            Self::NoDaemon { node, count } => {
+                write!(f, "no daemon would update {node} in place")?;
+                write_rest(f, None, *count)
+            }
+            Self::AutoscalerMayDrain => f.write_str(
+                "if the autoscaler removes a new node, Cluster API drains an old one at once",
+            ),
             Self::Paused { by } => write!(f, "paused by {by}"),
             Self::WindowClosed { opens } => write!(f, "the next window opens at {opens}"),
             Self::NotReady { revision, node, count, since, problem } => {

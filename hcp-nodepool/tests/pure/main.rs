@@ -2,6 +2,7 @@
 
 mod changes;
 mod cluster_api;
+mod diagnosis;
 mod drain;
 mod edits;
 mod files;

@@ -1,6 +1,7 @@
 //! The controller on a real kube-apiserver.
 
 mod pool;
+mod stuck;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -1025,7 +1026,7 @@ async fn rare_states_neither_hold_a_rollout_up_nor_speed_it_up() -> Result {
     let client = frozen_clock_client(&env.client());
     let (nodes, parameters) = (Api::<Node>::all(client.clone()), PatchParams::default());
 
-    // By default, clients of kube repeat refused evictions for longer than a pass.
+    // A webhook may hold evictions for longer than a pass.
     let mut pool = Pool::create(&client, "crowded", 1, None).await?;
     let node = pool.all_nodes().await?[0].name_any();
     let pods = Api::<Pod>::default_namespaced(client.clone());

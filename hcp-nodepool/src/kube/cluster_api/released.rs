@@ -3,6 +3,7 @@
 use serde_json::{from_str, from_value};
 
 use super::*;
+use crate::rollout::Updating;
 
 fn read(file: &str) -> String {
     std::fs::read_to_string(format!("tests/data/released/{file}")).unwrap()
@@ -38,4 +39,16 @@ fn a_pool_at_zero_keeps_its_strategy_and_gets_its_nodes_back() {
     let patch = crate::scale::restore(&pool).unwrap().unwrap();
     let expected = json!({ "hcp-nodepool/before-zero": null, "hcp-nodepool/replicas": "3" });
     assert_eq!(patch.merge_patch()["metadata"]["annotations"], expected);
+}
+
+/// If this test fails, the removal of `v1beta1` replaces every machine.
+#[test]
+fn a_template_has_one_revision_in_both_versions_of_cluster_api() {
+    let objects = read("../stuck.jsonl");
+    let objects = objects.lines().map(|line| from_str::<Value>(line).unwrap());
+    let deployments: Vec<_> =
+        objects.filter(|object| object["kind"] == "MachineDeployment").collect();
+    let [older, newer] = [0, 1].map(|index| &deployments[index]["spec"]["template"]);
+    assert_ne!(older, newer);
+    assert_eq!(revision(older), revision(newer));
 }

@@ -1,0 +1,266 @@
+//! [`Cause`]: the reasons why a pool or a machine waits, with their remedies.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use hcp_core::{Printable, Rule};
+use serde::{Deserialize, Serialize};
+
+use crate::drain::Step;
+
+/// The reason why a pool or a machine waits. In JSON, the field `cause` has the [`Rule::id`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "cause", rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Cause {
+    /// HyperShift refuses the spec, or cannot generate the ignition payload.
+    Refused {
+        /// The condition of the pool.
+        message: String,
+    },
+    /// The pool, its cluster or a machine is paused.
+    Paused {
+        /// The pause, such as `spec.paused of Cluster prod`.
+        by: String,
+    },
+    /// HyperShift has not begun to roll out the spec.
+    NotStarted,
+    /// Cluster API has not dealt with the latest change of an object.
+    ClusterApiBehind {
+        /// The kind and the name.
+        object: String,
+    },
+    /// A `MachineSet` cannot create machines.
+    CannotCreate {
+        /// The name of the set.
+        set: String,
+        /// The report of Cluster API.
+        message: String,
+    },
+    /// The strategy is `OnDelete`, and nobody deletes the old machines.
+    ManualDeletion,
+    /// The pool is annotated for the controller of this crate, which has not reported on the spec.
+    NoController,
+    /// The controller of this crate rolls out the pool.
+    Controller {
+        /// Its progress, or the reason why it has stalled.
+        message: String,
+    },
+    /// The platform refuses an instance, and its message names a quota or a limit.
+    Quota {
+        /// The report of the provider.
+        message: String,
+    },
+    /// The instance of a machine is not ready.
+    Instance {
+        /// The report of the provider.
+        message: String,
+    },
+    /// The provider has given a machine up.
+    InstanceFailed {
+        /// The report of the provider.
+        message: String,
+    },
+    /// The instance runs, but no machine has fetched this configuration.
+    Ignition,
+    /// The instance runs, but has no node.
+    NotJoined,
+    /// The node is not ready, is under pressure, or is gone.
+    NodeUnhealthy {
+        /// The report of the kubelet or of Cluster API.
+        message: String,
+    },
+    /// The deletion of a machine waits for the owners of hooks.
+    Hook {
+        /// The annotations of the machine.
+        hooks: Vec<String>,
+    },
+    /// A `PodDisruptionBudget` forbids the eviction of a pod.
+    Budget {
+        /// The namespace and the name of the pod.
+        pod: String,
+        /// The budgets in that namespace. A pod with several can never be evicted.
+        budgets: Vec<String>,
+    },
+    /// An evicted pod has not ended.
+    PodTerminating {
+        /// The namespace and the name of the pod.
+        pod: String,
+        /// Its finalizers.
+        finalizers: Vec<String>,
+    },
+    /// A pod is labelled to run to its end.
+    PodCompleting {
+        /// The namespace and the name of the pod.
+        pod: String,
+    },
+    /// The node is being drained, and no pod was seen that cannot leave.
+    Drain {
+        /// The report of Cluster API, which may name pods and budgets.
+        message: String,
+    },
+    /// Volumes are still attached to a drained node.
+    Volumes {
+        /// The volumes in the status of the node, if it was read.
+        volumes: Vec<String>,
+        /// The report of Cluster API, which may name the claims.
+        message: String,
+    },
+    /// The deletion of a machine waits for the platform or for Cluster API.
+    Termination {
+        /// Their report.
+        message: String,
+    },
+    /// The node is being updated in place.
+    Updating,
+    /// An update in place has failed.
+    UpdateFailed {
+        /// The report of the daemon or of HyperShift.
+        message: String,
+    },
+    /// The pool has not finished, and no object that was read says why.
+    Unexplained {
+        /// The state of the rollout.
+        message: String,
+    },
+}
+
+impl Rule for Cause {
+    fn id(&self) -> &'static str {
+        match self {
+            Self::Refused { .. } => "refused",
+            Self::Paused { .. } => "paused",
+            Self::NotStarted => "not-started",
+            Self::ClusterApiBehind { .. } => "cluster-api-behind",
+            Self::CannotCreate { .. } => "cannot-create",
+            Self::ManualDeletion => "manual-deletion",
+            Self::NoController => "no-controller",
+            Self::Controller { .. } => "controller",
+            Self::Quota { .. } => "quota",
+            Self::Instance { .. } => "instance",
+            Self::InstanceFailed { .. } => "instance-failed",
+            Self::Ignition => "ignition",
+            Self::NotJoined => "not-joined",
+            Self::NodeUnhealthy { .. } => "node-unhealthy",
+            Self::Hook { .. } => "hook",
+            Self::Budget { .. } => "budget",
+            Self::PodTerminating { .. } => "pod-terminating",
+            Self::PodCompleting { .. } => "pod-completing",
+            Self::Drain { .. } => "drain",
+            Self::Volumes { .. } => "volumes",
+            Self::Termination { .. } => "termination",
+            Self::Updating => "updating",
+            Self::UpdateFailed { .. } => "update-failed",
+            Self::Unexplained { .. } => "unexplained",
+        }
+    }
+
+    fn remedy(&self) -> Cow<'static, str> {
+        Cow::Borrowed(match self {
+            Self::Refused { .. } => "correct the NodePool, or the object that the message names",
+            Self::Paused { .. } => "find out who needs the pause, and end it",
+            Self::NotStarted => "check that the HyperShift operator runs, and read its log",
+            Self::ClusterApiBehind { .. } => {
+                "check the Deployment cluster-api in the control-plane namespace"
+            }
+            Self::CannotCreate { .. } => "correct the object that the message names",
+            Self::ManualDeletion => {
+                "delete the old machines one by one, or choose a rolling update"
+            }
+            Self::NoController => {
+                "run the controller for this cluster, or give the pool back to HyperShift"
+            }
+            Self::Controller { .. } => "follow the message, or read the log of the controller",
+            Self::Quota { .. } => "raise the quota, or roll with maxSurge 0 and maxUnavailable 1",
+            Self::Instance { .. } => "read the log of capi-provider in the control-plane namespace",
+            Self::InstanceFailed { .. } => {
+                "remove the cause, and delete the machine to get a new one"
+            }
+            Self::Ignition => {
+                "read the console log of the instance; check DNS, proxy and firewall on its way to the ignition endpoint"
+            }
+            Self::NotJoined => {
+                "read the console log of the instance; look for pending certificate signing requests in the hosted cluster"
+            }
+            Self::NodeUnhealthy { .. } => "repair the node, or delete its machine",
+            Self::Hook { .. } => {
+                "check the controller that owns the hook; removing the annotation skips its work"
+            }
+            Self::Budget { .. } => {
+                "run more ready replicas of the pod, or correct its budget; after a nodeDrainTimeout, the pod ends with its node"
+            }
+            Self::PodTerminating { .. } => {
+                "look at the pod's finalizers and grace period; if its node is dead, switch it off, and delete the pod with --force"
+            }
+            Self::PodCompleting { .. } => {
+                "wait, or remove the label cluster.x-k8s.io/drain from the pod"
+            }
+            Self::Drain { .. } => {
+                "look at the pods of the node, their budgets, and webhooks that refuse evictions"
+            }
+            Self::Volumes { .. } => {
+                "check the CSI driver and the VolumeAttachments of the node, or set nodeVolumeDetachTimeout"
+            }
+            Self::Termination { .. } => {
+                "read the logs of capi-provider and cluster-api in the control-plane namespace"
+            }
+            Self::Updating => "read the log of the node's machine-config-daemon pod",
+            Self::UpdateFailed { .. } => {
+                "read the log of the node's machine-config-daemon pod; repair the node, or delete its machine"
+            }
+            Self::Unexplained { .. } => {
+                "read the logs of the HyperShift operator, and of cluster-api in the control-plane namespace"
+            }
+        })
+    }
+}
+
+impl fmt::Display for Cause {
+    /// Writes one line, whatever the objects contain.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = match self {
+            Self::Refused { message } => format!("HyperShift has stopped: {message}"),
+            Self::Paused { by } => format!("paused by {by}"),
+            Self::NotStarted => "HyperShift has not begun to roll out the spec".to_owned(),
+            Self::ClusterApiBehind { object } => format!("Cluster API has not dealt with {object}"),
+            Self::CannotCreate { set, message } => {
+                format!("MachineSet {set} cannot create a machine: {message}")
+            }
+            Self::ManualDeletion => {
+                "the strategy OnDelete keeps old machines until somebody deletes them".to_owned()
+            }
+            Self::NoController => "no hcp-nodepool controller has reported on this spec".to_owned(),
+            Self::Controller { message } => format!("the controller reports: {message}"),
+            Self::Quota { message } => format!("a quota is used up: {message}"),
+            Self::Instance { message } => format!("the instance is not ready: {message}"),
+            Self::InstanceFailed { message } => format!("the instance has failed: {message}"),
+            Self::Ignition => {
+                "the instance runs, but has not reached the ignition server".to_owned()
+            }
+            Self::NotJoined => "the instance runs, but its node has not joined".to_owned(),
+            Self::NodeUnhealthy { message } => format!("the node is not healthy: {message}"),
+            Self::Hook { hooks } => format!("the deletion waits{}", listed("hooks", hooks)),
+            Self::Budget { pod, budgets } => {
+                format!("the drain waits for pod {pod}{}", Step::Blocked(budgets.clone()))
+            }
+            Self::PodTerminating { pod, finalizers } => {
+                format!("pod {pod} has not ended{}", listed("finalizers", finalizers))
+            }
+            Self::PodCompleting { pod } => format!("the drain waits for pod {pod} to complete"),
+            Self::Drain { message } => format!("the node is being drained: {message}"),
+            Self::Volumes { volumes, message } => {
+                format!("volumes are still attached: {message}{}", listed("volumes", volumes))
+            }
+            Self::Termination { message } => format!("the deletion has not ended: {message}"),
+            Self::Updating => "the node is being updated in place".to_owned(),
+            Self::UpdateFailed { message } => format!("the update in place has failed: {message}"),
+            Self::Unexplained { message } => format!("the pool reports: {message}"),
+        };
+        let words: Vec<_> = text.split_whitespace().filter(|word| *word != "*").collect();
+        write!(f, "{}", Printable::new(&words.join(" ")))
+    }
+}
+
+fn listed(label: &str, names: &[String]) -> String {
+    if names.is_empty() { String::new() } else { format!(" ({label}: {})", names.join(", ")) }
+}

@@ -1,0 +1,137 @@
+//! [`Diagnosis`]: the answer for one pool.
+
+use std::fmt;
+
+use hcp_core::{Printable, Rule as _};
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::cause::Cause;
+use super::observation::{Part, Unchecked};
+
+/// The number of holds of one kind in the text.
+const SHOWN: usize = 5;
+
+/// Everything that a pool waits for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Diagnosis {
+    /// The namespace and the name, such as `clusters/workers`.
+    pub pool: String,
+    /// The summary.
+    pub state: State,
+    /// The things that the pool waits for. Stuck ones come first.
+    pub holds: Vec<Hold>,
+    /// The objects that could not be read. They may hide further causes.
+    pub unchecked: Vec<Unchecked>,
+}
+
+/// The summary of a [`Diagnosis`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum State {
+    /// The rollout has finished, and no machine waits.
+    Settled,
+    /// Nothing takes longer than usual.
+    Progressing,
+    /// At least one hold needs a person.
+    Stuck,
+    /// The `NodePool` reports no problem, but its machines could not be read.
+    Unknown,
+}
+
+/// One thing that a pool waits for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Hold {
+    /// The machine, or `None` if the whole pool waits.
+    pub machine: Option<String>,
+    /// The node of the machine, if it has one.
+    pub node: Option<String>,
+    /// The start of the wait, if an object records it.
+    pub since: Option<Timestamp>,
+    /// `true` if the cause does not end by itself, or has lasted longer than usual.
+    pub stuck: bool,
+    /// The cause.
+    #[serde(flatten)]
+    pub cause: Cause,
+}
+
+impl Diagnosis {
+    /// Returns the answer for a pool of which nothing could be read.
+    #[must_use]
+    pub fn unknown(pool: String, why: impl Into<String>) -> Self {
+        Self {
+            pool,
+            state: State::Unknown,
+            holds: Vec::new(),
+            unchecked: vec![Unchecked::new(Part::Machines, why)],
+        }
+    }
+
+    /// Returns `true` if the pool needs a person.
+    #[must_use]
+    pub fn is_stuck(&self) -> bool {
+        self.state == State::Stuck
+    }
+
+    /// Returns the holds in groups that share their kind of cause, and so their remedy. No group is empty.
+    fn groups(&self) -> impl Iterator<Item = &[Hold]> {
+        self.holds
+            .chunk_by(|one, next| (one.stuck, one.cause.id()) == (next.stuck, next.cause.id()))
+    }
+}
+
+impl Hold {
+    pub(super) const fn new(cause: Cause, since: Option<Timestamp>) -> Self {
+        Self { machine: None, node: None, since, stuck: false, cause }
+    }
+}
+
+impl fmt::Display for Diagnosis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "NodePool {}: {}", Printable::new(&self.pool), self.state)?;
+        for group in self.groups() {
+            let Hold { stuck, cause, .. } = &group[0];
+            for hold in group.iter().take(SHOWN) {
+                write!(
+                    f,
+                    "\n  {}[{}]: {hold}",
+                    if *stuck { "stuck" } else { "waits" },
+                    cause.id()
+                )?;
+            }
+            if group.len() > SHOWN {
+                write!(f, "\n    and {} more", group.len() - SHOWN)?;
+            }
+            if *stuck {
+                write!(f, "\n    next: {}", cause.remedy())?;
+            }
+        }
+        self.unchecked.iter().try_for_each(|unchecked| write!(f, "\n  {unchecked}"))
+    }
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::Settled => "settled",
+            Self::Progressing => "progressing",
+            Self::Stuck => "stuck",
+            Self::Unknown => "unknown",
+        })
+    }
+}
+
+impl fmt::Display for Hold {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(machine) = &self.machine {
+            write!(f, "machine {}", Printable::new(machine))?;
+            self.node.iter().try_for_each(|node| write!(f, " (node {})", Printable::new(node)))?;
+            f.write_str(": ")?;
+        }
+        write!(f, "{}", self.cause)?;
+        self.since.iter().try_for_each(|since| write!(f, " (since {since:.0})"))
+    }
+}

@@ -1,0 +1,111 @@
+//! [`Evictions`]: requests that are sent once, and are not cancelled.
+//!
+//! The API server first charges the budget, and then deletes the pod. If the client hangs up in between, the pod stays, and the budget
+//! blocks it for two minutes.
+
+use std::convert::Infallible;
+use std::future::ready;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use ::kube::Client;
+use ::kube::api::{Api, PostParams};
+use ::kube::client::Body;
+use futures_util::{StreamExt as _, stream};
+use http::{Request, Response};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::Pod;
+use serde_json::{Value, json};
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use tower::service_fn;
+
+use super::error::{ControllerError, unless_gone};
+use crate::drain::PodStep;
+
+/// The API server gives up a write after 34 seconds. A request without an answer after this time is lost.
+const LOST: Duration = Duration::from_secs(40);
+/// The number of evictions of one node at the same time.
+const PARALLEL: usize = 10;
+
+/// The evictions in a hosted cluster. Requests outlast the pass that has sent them, and end with this value.
+pub(super) struct Evictions {
+    client: Client,
+    open: Mutex<JoinSet<()>>,
+}
+
+impl Evictions {
+    pub(super) fn new(client: Client) -> Self {
+        Self { client, open: Mutex::default() }
+    }
+
+    /// Asks the API server to evict pods, and waits for `limit` at most. A pod whose eviction it refuses does not hold up the others.
+    pub(super) async fn ask(
+        &self,
+        mut pods: Vec<&PodStep>,
+        limit: Duration,
+        now: Timestamp,
+    ) -> Result<(), ControllerError> {
+        // Slow requests may take all the time of a pass. So each pass begins with another pod.
+        let first = usize::try_from(now.as_second()).unwrap_or_default() % pods.len().max(1);
+        pods.rotate_left(first);
+        let client = without_retries(self.client.clone());
+        let requests: Vec<_> =
+            pods.into_iter().map(|pod| self.send(client.clone(), pod.clone())).collect();
+        let answers = stream::iter(requests).buffer_unordered(PARALLEL).collect::<Vec<_>>();
+        timeout(limit, answers).await.into_iter().flatten().collect()
+    }
+
+    async fn send(&self, client: Client, pod: PodStep) -> Result<(), ControllerError> {
+        let (sender, answer) = oneshot::channel();
+        {
+            let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+            while open.try_join_next().is_some() {}
+            open.spawn(async move {
+                if let Ok(evicted) = timeout(LOST, evict(client, pod)).await {
+                    // If the pass has ended, the next one looks at the pod.
+                    let _ = sender.send(evicted);
+                }
+            });
+        }
+        answer.await.unwrap_or(Err(ControllerError::Slow))
+    }
+}
+
+async fn evict(client: Client, pod: PodStep) -> Result<(), ControllerError> {
+    let PodStep { namespace, name, uid, .. } = &pod;
+    let pods = Api::<Pod>::namespaced(client, namespace);
+    // `Api::evict` of kube 5.0 does not send preconditions.
+    let eviction = json!({
+        "apiVersion": "policy/v1", "kind": "Eviction", "metadata": { "name": name },
+        "deleteOptions": { "preconditions": { "uid": uid } },
+    });
+    let parameters = PostParams::default();
+    let evicted = pods.create_subresource("eviction", name, &parameters, &eviction).await;
+    match evicted.map(|_: Value| ()) {
+        // The pod has been replaced, or its budget is used up. The next pass asks again if necessary.
+        Err(::kube::Error::Api(status)) if matches!(status.code, 409 | 429) => Ok(()),
+        evicted => unless_gone(evicted)
+            .map_err(ControllerError::api(format!("evict pod {namespace}/{name}"))),
+    }
+}
+
+/// Returns a client whose requests the host's client cannot repeat. By default, it would repeat a refused eviction even during a pause.
+///
+/// A retry needs `Body::try_clone`, which fails for a stream. kube makes streams only of responses, so the body goes through an echo.
+fn without_retries(server: Client) -> Client {
+    let echo = service_fn(|request: Request<Body>| {
+        ready(Ok::<_, Infallible>(Response::new(request.into_body())))
+    });
+    let echo = Client::new(echo, "default");
+    let service = service_fn(move |request: Request<Body>| {
+        let (echo, server) = (echo.clone(), server.clone());
+        async move {
+            let (head, body) = request.into_parts();
+            let stream = echo.send(Request::new(body)).await?.into_body();
+            server.send(Request::from_parts(head, stream)).await
+        }
+    });
+    Client::new(service, "default")
+}

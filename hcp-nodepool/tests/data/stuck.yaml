@@ -1,0 +1,63 @@
+# Each row takes a pool of stuck.jsonl, changes its objects by kind with merge patches, and expects one cause.
+# `alone` is the cause without the hosted cluster, if that differs. `early` is the state right after the recording.
+- {pool: healthy, cause: "", early: settled}
+- {pool: quota, cause: quota, early: stuck, says: VcpuLimitExceeded}
+- {pool: quota, cause: instance, says: "not ready: InstanceProvisionFailed", change: {AWSMachine: {status: null}}}
+- pool: quota
+  cause: instance
+  change: {AWSMachine: {status: {conditions: [{type: InstanceReady, status: "False", message: RequestLimitExceeded}]}}}
+- {pool: capacity, cause: instance, says: InsufficientInstanceCapacity}
+- {pool: template, cause: cannot-create, early: stuck, says: template-6ae695dd}
+- {pool: ignition, cause: not-joined}
+- {pool: ignition, cause: ignition, conditions: {ReachedIgnitionEndpoint: "False"}}
+- {pool: ignition, cause: cluster-api-behind, change: {Machine: {status: null}}}
+- {pool: down, cause: node-unhealthy, says: network not ready}
+- {pool: budget, cause: budget, alone: drain, says: shop/db-0 (PodDisruptionBudget db}
+- {pool: budget, cause: drain, says: shop/db-0, change: {PodDisruptionBudget: {status: {disruptionsAllowed: 1}}}}
+- pool: budget
+  cause: pod-terminating
+  alone: drain
+  says: example.com/backup
+  change: {Pod: {metadata: {deletionTimestamp: "2026-12-28T21:27:00Z", finalizers: [example.com/backup]}}}
+- {pool: budget, cause: pod-completing, alone: drain, change: {Pod: {metadata: {labels: {cluster.x-k8s.io/drain: wait-completed}}}}}
+- {pool: budget, cause: paused, early: stuck, change: {Machine: {metadata: {annotations: {cluster.x-k8s.io/paused: ""}}}}}
+- {pool: volume, cause: volumes, says: vol-01}
+- {pool: hook, cause: hook, says: cluster.x-k8s.io/storage}
+- {pool: instance, cause: termination}
+- {pool: healthy, cause: instance-failed, early: stuck, says: 'a b\u{1b}', change: {Machine: {status: {failureMessage: "a\nb\e"}}}}
+- {pool: healthy, cause: refused, early: stuck, conditions: {ValidGeneratedPayload: "False"}}
+- {pool: healthy, cause: "", early: settled, change: {Cluster: {spec: {paused: true}}}}
+- pool: healthy
+  cause: paused
+  early: stuck
+  change: {Cluster: {spec: {paused: true}}, MachineDeployment: {metadata: {generation: 9}}}
+- {pool: healthy, cause: cluster-api-behind, conditions: {UpdatingConfig: "True"}, change: {MachineDeployment: {metadata: {generation: 9}}}}
+- {pool: healthy, cause: unexplained, conditions: {UpdatingConfig: "True"}}
+- pool: healthy
+  cause: manual-deletion
+  early: stuck
+  change:
+    NodePool: {spec: {management: {replace: {strategy: OnDelete, rollingUpdate: null}}}}
+    MachineDeployment: {spec: {strategy: {type: OnDelete}}, status: {updatedReplicas: 0, upToDateReplicas: 0}}
+- pool: healthy
+  cause: no-controller
+  conditions: {UpdatingConfig: "True"}
+  change: {NodePool: {metadata: {annotations: {hcp-nodepool/strategy: "{}"}}}}
+- pool: healthy
+  cause: controller
+  early: stuck
+  conditions: {RolloutStalled: "True"}
+  change: {NodePool: {metadata: {annotations: {hcp-nodepool/strategy: "{}"}}}}
+# HyperShift updates in place.
+- pool: budget
+  cause: budget
+  alone: unexplained
+  conditions: {UpdatingConfig: "True"}
+  change:
+    Machine: {metadata: {deletionTimestamp: null}}
+    Node: {metadata: {annotations: {machineconfiguration.openshift.io/desiredConfig: b, machineconfiguration.openshift.io/desiredDrain: drain-b}}}
+- pool: healthy
+  cause: update-failed
+  alone: ""
+  early: stuck
+  change: {Node: {metadata: {annotations: {machineconfiguration.openshift.io/desiredConfig: b, machineconfiguration.openshift.io/state: Degraded}}}}
