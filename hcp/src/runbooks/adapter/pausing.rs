@@ -94,7 +94,12 @@ async fn pass_end_on(at: Connection<'_>, observed: &Observed) -> Result<(), Faul
     let is_operators = observed.operator.is_none_or(|operator| operator.pauses_cluster_api());
     let paused = observed.cluster.as_ref().filter(|cluster| cluster.paused && is_operators);
     if let Some((_, name)) = paused.and_then(|cluster| cluster.name.split_once('/')) {
-        let clusters = at.in_plane("cluster.x-k8s.io/v1beta1", "Cluster");
+        let mut kinds = at.machine_kinds().await?.iter().map(|kind| &kind.resource);
+        let served = kinds.find(|kind| kind.group == "cluster.x-k8s.io" && kind.kind == "Cluster");
+        let clusters = at.in_plane(
+            served.map_or("cluster.x-k8s.io/v1beta1", |kind| &kind.api_version),
+            "Cluster",
+        );
         clusters.merge(name, json!({ "spec": { "paused": false } })).await?;
         report(at, "unpause", &[format!("Cluster {name}")]);
     }
