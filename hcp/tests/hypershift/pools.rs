@@ -1,5 +1,6 @@
 //! A rollout by the controller of node pools, with machines of the real Cluster API.
 
+use hcp::nodepool::Handover;
 use hcp::nodepool::kube::{ClusterApi, Controller, PROGRESSING};
 use hcp_testkit::hypershift::{CONTROL_PLANE, condition};
 use k8s_openapi::api::core::v1::Node;
@@ -15,13 +16,10 @@ pub(crate) async fn roll(bed: &Bed) {
     let writer = Writer::start(&[&hosted]).await;
     let pools = bed.roots("NodePool");
     let before = bed.cloud.log().len();
-    let strategy = json!({ "update": { "rolling": { "maxSurge": 0, "maxUnavailable": 1 } } });
-    let change = json!({
-        "metadata": { "annotations": {
-            "hcp-nodepool/strategy": strategy.to_string(), "hypershift.openshift.io/canonical-data-plane-images": null,
-        } },
-        "spec": { "management": { "replace": { "strategy": "OnDelete", "rollingUpdate": null } } },
-    });
+    let pool = Api::namespaced(bed.client(), "clusters").get("workers").await.unwrap();
+    let Handover { to_controller: mut change, to_hypershift, .. } = Handover::of(&pool).unwrap();
+    change["metadata"]["annotations"]["hypershift.openshift.io/canonical-data-plane-images"] =
+        json!(null);
     merge(&pools, "workers", change).await;
 
     let machines = ClusterApi::new(bed.client(), hosted.clone(), CONTROL_PLANE);
@@ -49,9 +47,5 @@ pub(crate) async fn roll(bed: &Bed) {
     assert_eq!(writer.lost_by(&hosted).await, [].into());
 
     // From now on, a changed hash would start an instance at once.
-    let rolling = json!({ "strategy": "RollingUpdate", "rollingUpdate": { "maxSurge": 1, "maxUnavailable": 0 } });
-    let back = json!({
-        "metadata": { "annotations": { "hcp-nodepool/strategy": null } }, "spec": { "management": { "replace": rolling } },
-    });
-    merge(&pools, "workers", back).await;
+    merge(&pools, "workers", to_hypershift).await;
 }
