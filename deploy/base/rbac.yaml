@@ -14,6 +14,10 @@ rules:
   - {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: [data-etcd-0, data-etcd-1, data-etcd-2], verbs: [get]}
   - {apiGroups: [batch], resources: [jobs], resourceNames: [etcd-recovery], verbs: [get]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [hcp-etcd], verbs: [get]}
+  # To say why a node pool is stuck. Keep your platform, or add it.
+  - {apiGroups: [cluster.x-k8s.io], resources: [clusters, machinedeployments, machinesets, machines], verbs: [list]}
+  - {apiGroups: [infrastructure.cluster.x-k8s.io], resources: [awsmachines, azuremachines, kubevirtmachines, openstackmachines], verbs: [list]}
+  - {apiGroups: [capi-provider.agent-install.openshift.io], resources: [agentmachines], verbs: [list]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

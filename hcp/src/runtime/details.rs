@@ -1,4 +1,6 @@
-//! Reads what is too expensive to keep for all clusters: older backups, and the actions of other replicas.
+//! Reads what is too expensive to keep for all clusters: older backups, the actions of other replicas, and why pools wait.
+
+mod pools;
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -36,7 +38,9 @@ pub(super) async fn add(
             }
         }
     };
-    let ((), events) = tokio::join!(listing, timeout(PATIENCE, actions::read(client, cluster)));
+    let pools = Box::pin(pools::add(&mut status.node_pools, cluster, client));
+    let ((), (), events) =
+        tokio::join!(listing, pools, timeout(PATIENCE, actions::read(client, cluster)));
     let Ok(Ok(mut others)) = events else {
         return warn!(cluster = cluster.id, "Events cannot be listed, so actions may be missing");
     };

@@ -4,7 +4,9 @@ mod cluster;
 mod filter;
 mod fleet;
 mod frame;
+mod pools;
 
 pub(super) use self::cluster::cluster;
 pub(super) use self::filter::Filter;
 pub(super) use self::fleet::fleet;
+pub(super) use self::pools::with_stuck_pools;

@@ -131,6 +131,9 @@ pub struct PoolStatus {
     pub ready: u32,
     /// The number of nodes that are up to date, or `None` if the pool does not report it.
     pub updated: Option<u32>,
+    /// The things that the pool waits for. Only the status of a single cluster has them, and only for pools that are not settled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<hcp_nodepool::diagnosis::Diagnosis>,
 }
 
 /// A change that the runtime has made.

@@ -51,6 +51,7 @@ impl PoolStatus {
             wanted,
             ready,
             updated,
+            diagnosis: None,
         }
     }
 }

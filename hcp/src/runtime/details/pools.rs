@@ -1,0 +1,132 @@
+//! Reads why node pools wait. This happens only when somebody looks at their cluster, and never for settled pools.
+
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use hcp_core::api::{HostedCluster, NodePool};
+use hcp_core::with_time_limit;
+use hcp_etcd::{Clock as _, SystemClock};
+use hcp_nodepool::diagnosis::{Diagnosis, Observation, Part, Unchecked, diagnose};
+use hcp_nodepool::kube::observe;
+use kube::api::{Api, ListParams};
+use kube::core::DeserializeGuard;
+use kube::{Client, ResourceExt as _};
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use crate::causes::causes;
+use crate::dump::redact;
+use crate::runtime::cluster::Cluster;
+use crate::runtime::kubeconfig;
+use crate::runtime::status::PoolStatus;
+use crate::runtime::task::Error;
+
+/// The time limit of one step for a page.
+const STEP: Duration = Duration::from_secs(2);
+/// The time limit of all steps. The script of the page gives up after ten seconds.
+const TOTAL: Duration = Duration::from_secs(8);
+/// The time limit of one step for a command. It leaves time for both addresses of a hosted cluster.
+const COMMAND_STEP: Duration = Duration::from_secs(20);
+
+impl PoolStatus {
+    /// Reads why a pool waits, as [`hcp_nodepool::kube::diagnose`] does. Without a client of the `hosted` cluster, this tries
+    /// the kubeconfig that HyperShift has written. Secrets in messages are redacted.
+    #[must_use]
+    pub fn diagnose<'a>(
+        management: &'a Client,
+        hosted: Option<&'a Client>,
+        pool: &'a NodePool,
+    ) -> BoxFuture<'a, Diagnosis> {
+        Box::pin(async move {
+            let connect = async {
+                if let Some(hosted) = hosted {
+                    return Ok(hosted.clone());
+                }
+                let clusters = Api::<HostedCluster>::namespaced(
+                    management.clone(),
+                    &pool.namespace().unwrap_or_default(),
+                );
+                connect(management, &Cluster::of(&clusters.get(&pool.spec.cluster_name).await?))
+                    .await
+            };
+            conclude(pool, &read(management, Box::pin(connect), &[pool], COMMAND_STEP).await)
+        })
+    }
+
+    /// A pool that cannot grow has no condition that says so.
+    const fn is_settled(&self) -> bool {
+        self.is_up_to_date && self.ready == self.wanted
+    }
+}
+
+/// Gives each pool that is not settled its diagnosis.
+pub(super) async fn add(statuses: &mut [PoolStatus], cluster: &Cluster, client: &Client) {
+    let mut open: Vec<_> = statuses.iter_mut().filter(|status| !status.is_settled()).collect();
+    if open.is_empty() {
+        return;
+    }
+    let client = with_time_limit(client, STEP);
+    let names: Vec<_> = open.iter().map(|status| status.name.clone()).collect();
+    let found = timeout(TOTAL, diagnoses(&client, cluster, &names)).await;
+    let found = found.unwrap_or_else(|_| Err("the API servers take too long to answer".into()));
+    for status in &mut open {
+        let id = format!("{}/{}", cluster.namespace, status.name);
+        status.diagnosis = match &found {
+            Ok(all) => all.iter().find(|diagnosis| diagnosis.pool == id).cloned(),
+            Err(error) => Some(Diagnosis::unknown(id, redact::text(&causes(&**error)))),
+        };
+    }
+}
+
+async fn diagnoses(
+    client: &Client,
+    cluster: &Cluster,
+    names: &[String],
+) -> Result<Vec<Diagnosis>, Error> {
+    let api = Api::<DeserializeGuard<NodePool>>::namespaced(client.clone(), &cluster.namespace);
+    let mut pools = Vec::new();
+    for name in names {
+        // The role of the base may only list, and the namespace may have the pools of a whole fleet.
+        let found =
+            api.list(&ListParams::default().fields(&format!("metadata.name={name}"))).await?;
+        pools.extend(found.into_iter().filter_map(|pool| pool.0.ok()));
+    }
+    let pools: Vec<_> = pools.iter().collect();
+    let seen = read(client, Box::pin(connect(client, cluster)), &pools, STEP).await;
+    Ok(pools.into_iter().map(|pool| conclude(pool, &seen)).collect())
+}
+
+async fn connect(client: &Client, cluster: &Cluster) -> Result<Client, Error> {
+    Ok(Box::pin(kubeconfig::connect(client, cluster)).await?.0)
+}
+
+async fn read(
+    management: &Client,
+    connect: BoxFuture<'_, Result<Client, Error>>,
+    pools: &[&NodePool],
+    limit: Duration,
+) -> Observation {
+    let hosted = timeout(limit, connect).await.unwrap_or_else(|_| Err("no answer".into()));
+    let hosted = hosted.map(|hosted| with_time_limit(&hosted, limit));
+    let mut seen = observe(management, hosted.as_ref().ok(), pools).await;
+    let missing = seen.unchecked.iter_mut().find(|unchecked| unchecked.part == Part::HostedCluster);
+    if let (Some(Unchecked { why, .. }), Err(error)) = (missing, &hosted) {
+        *why = format!("cannot connect to the hosted cluster: {}", causes(&**error));
+    }
+    seen
+}
+
+/// Providers and daemons may repeat a URL with a password, or a token, in their messages.
+fn conclude(pool: &NodePool, seen: &Observation) -> Diagnosis {
+    let diagnosis = diagnose(pool, seen, SystemClock.now());
+    let mut fields = json!(diagnosis);
+    for (list, field) in [("holds", "message"), ("unchecked", "why")] {
+        for item in fields[list].as_array_mut().into_iter().flatten() {
+            if let Some(Value::String(text)) = item.get_mut(field) {
+                *text = redact::text(text).into_owned();
+            }
+        }
+    }
+    serde_json::from_value(fields)
+        .unwrap_or_else(|error| Diagnosis::unknown(diagnosis.pool, error.to_string()))
+}
