@@ -5,10 +5,12 @@ use std::path::PathBuf;
 use anyhow::{Context as _, Result};
 use hcp::core::api::NodePool;
 use hcp::core::input::Input;
+use hcp::nodepool::diagnosis::State;
 use hcp::nodepool::{Effect, Manifests, preview_all, scale};
+use hcp::runtime::PoolStatus;
 use kube::api::{Api, Patch, PatchParams};
 
-use crate::cluster::Kube;
+use crate::cluster::{Connection, Kube};
 use crate::consent::Consent;
 use crate::exit::Exit;
 use crate::output::Output;
@@ -17,8 +19,26 @@ use crate::output::Output;
 pub(crate) enum Command {
     /// Explain what a change of manifests does to the nodes
     Preview(Preview),
+    #[command(flatten)]
+    Scale(OnCluster),
+}
+
+// The commands that need a management cluster.
+#[derive(clap::Subcommand)]
+pub(crate) enum OnCluster {
+    /// Say why the rollout of a pool is stuck; changes nothing
+    Status(Status),
     /// Scale a pool to zero nodes, or back to its earlier size
     Scale(Scale),
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Status {
+    /// The pool: NAMESPACE/NAME, or NAME with -n
+    pool: String,
+    /// A kubeconfig of the hosted cluster [default: the one that HyperShift has written]
+    #[arg(long, value_name = "FILE")]
+    hosted_kubeconfig: Option<PathBuf>,
 }
 
 #[derive(clap::Args)]
@@ -57,8 +77,37 @@ impl Preview {
     }
 }
 
-impl Scale {
+impl OnCluster {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        match self {
+            Self::Status(status) => status.run(kube, output).await,
+            Self::Scale(scale) => scale.run(kube, output).await,
+        }
+    }
+}
+
+impl Status {
+    async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let id = kube.id(&self.pool)?;
+        let management = kube.connect().await?;
+        let pool =
+            Api::<NodePool>::namespaced(management.impatient(), &id.namespace).get(&id.name).await;
+        let pool = pool.with_context(|| format!("cannot read NodePool {id} on {management}"))?;
+        let hosted = match &self.hosted_kubeconfig {
+            Some(file) => Some(Connection::open(Some(file), None).await?.client),
+            None => None,
+        };
+        let diagnosis = PoolStatus::diagnose(&management.client, hosted.as_ref(), &pool).await;
+        output.show(&diagnosis)?;
+        Ok(match diagnosis.state {
+            State::Unknown => Exit::Failed,
+            state => Exit::refused_unless(state != State::Stuck),
+        })
+    }
+}
+
+impl Scale {
+    async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let id = kube.id(&self.pool)?;
         let management = kube.connect().await?;
         let pools = Api::<NodePool>::namespaced(management.impatient(), &id.namespace);
