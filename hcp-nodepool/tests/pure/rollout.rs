@@ -400,7 +400,7 @@ fn a_rollout_that_waits_says_for_which_node() {
     let waits = plan(&Strategy::new(Update::OnDelete), 1, vec![node("a", "old", true)]);
     assert_eq!(
         waits.findings[0].to_string(),
-        "notice waits-for: a stays until a person deletes it; delete its machine when it may go"
+        "notice waits-for: a stays until a person deletes it; delete its machine when it may go, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the annotation hcp-nodepool/strategy"
     );
 }
 
