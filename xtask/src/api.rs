@@ -8,13 +8,10 @@ use std::path::Path;
 use public_api::tokens::Token;
 
 use crate::error::{Error, Result};
-use crate::metadata;
 use crate::package::CRATES;
-use crate::run::{Run, root, shown};
+use crate::run::{root, shown};
+use crate::{compile, metadata};
 
-/// The arguments of cargo for the stages `doc` and `api`. With equal arguments, they share the compiled dependencies.
-pub(crate) const DOC: [&str; 7] =
-    ["doc", "--workspace", "--lib", "--example", "decide", "--no-deps", "--all-features"];
 /// Traits that the compiler adds, and on which programs do not depend. `Send` and `Sync` are compared.
 const IGNORED: [&str; 4] = ["Freeze for", "Unpin for", "UnwindSafe for", "StructuralPartialEq for"];
 /// Methods of common traits. The line of their `impl` stands for them.
@@ -23,9 +20,9 @@ const IMPLIED: [&str; 5] =
 
 /// Writes the present API to `target/api/`, and compares it with that of the release in `xtask/api/`.
 pub(crate) fn compare() -> Result<()> {
-    Run::cargo(DOC)
+    compile::cargo("test")
+        .args(["--doc", "--no-fail-fast"])
         .env("RUSTDOC", root().join("xtask/rustdoc-json"))
-        .env("RUSTDOCFLAGS", "-D warnings -Z unstable-options --output-format json")
         .show("fix what rustdoc names above")?;
     let packages = metadata::read()?;
     let folder = root().join("target/api");

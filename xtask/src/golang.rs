@@ -10,7 +10,10 @@ use crate::suite::Suite;
 use crate::version::Version;
 
 /// The flags of every `go build`. They are part of the stamp.
-const FLAGS: [&str; 3] = ["-mod=readonly", "-trimpath", "-buildvcs=false"];
+const FLAGS: [&str; 5] =
+    ["-mod=readonly", "-trimpath", "-buildvcs=false", NO_DWARF, "-ldflags=-s -w"];
+/// Saves the time for debug information. Stack traces do not need it.
+pub(crate) const NO_DWARF: &str = "-gcflags=all=-dwarf=false";
 
 /// The first Go that can read our `go.mod` files, and download the toolchain that they require.
 const READS_GO_MOD: Version = Version::new(1, 21, 0);

@@ -10,6 +10,7 @@ mod api;
 mod assets;
 mod bench;
 mod cli;
+mod compile;
 mod conda;
 mod debian;
 mod demo;

@@ -12,7 +12,7 @@ use crate::setup::{Folders, Tools};
 use crate::suite::{CLUSTER_API, ETCD_3_5_12, ETCD_3_6, ETCD_3_7, KUBELET, Suite};
 use crate::summary::{Notes, Verdict};
 use crate::test_programs::{ETCD_SERVERS, FAULTS, HYPERSHIFT, Programs};
-use crate::{api, conda, examples, golang, oracle, package, pure_core};
+use crate::{api, compile, conda, examples, golang, oracle, package, pure_core};
 
 /// A stage.
 pub(crate) struct Stage {
@@ -124,23 +124,15 @@ fn setup(context: &Context) -> Result<Verdict> {
 
 fn clippy(context: &Context) -> Result<Verdict> {
     context.tools.protoc()?;
-    Run::cargo([
-        "clippy",
-        "--workspace",
-        "--all-targets",
-        "--all-features",
-        "--",
-        "-D",
-        "warnings",
-    ])
-    .show("fix what clippy names above")?;
+    compile::lint()?;
     Ok(Verdict::Passed)
 }
 
 fn doc(context: &Context) -> Result<Verdict> {
     context.tools.protoc()?;
-    // With an example, cargo reuses the dependencies that it has checked for clippy.
-    Run::cargo(api::DOC).env("RUSTDOCFLAGS", "-D warnings").show("fix what rustdoc names above")?;
+    Run::cargo(["doc", "--workspace", "--lib", "--no-deps", "--all-features"])
+        .env("RUSTDOCFLAGS", "-D warnings")
+        .show("fix what rustdoc names above")?;
     Ok(Verdict::Passed)
 }
 
@@ -181,7 +173,8 @@ fn other_etcd(context: &Context, suite: &Suite) -> Result<Verdict> {
 
 fn doctest(context: &Context) -> Result<Verdict> {
     context.tools.protoc()?;
-    Run::cargo(["test", "--all-features", "--doc", "--no-fail-fast"])
+    compile::cargo("test")
+        .args(["--doc", "--no-fail-fast"])
         .show("fix the examples named above")?;
     Ok(Verdict::Passed)
 }
@@ -199,7 +192,12 @@ fn hypershift(context: &Context) -> Result<Verdict> {
     }
     let assets = context.tools.everything()?;
     golang::pinned(&CLUSTER_API)?;
-    context.run_program(HYPERSHIFT, &["--ignored", "--test-threads=1"], &assets)
+    let journeys = Programs::build_hypershift(context.extent)?.command(HYPERSHIFT)?;
+    journeys
+        .args(["--ignored", "--test-threads=1"])
+        .with_assets(&assets)
+        .show("fix the tests that are named above")?;
+    Ok(Verdict::Passed)
 }
 
 fn compare_api(context: &Context) -> Result<Verdict> {
@@ -214,7 +212,7 @@ fn vet(_: &Context) -> Result<Verdict> {
     }
     // With the settings of the build, Go reuses what it has compiled.
     let go = Run::new("go").dir(&KUBELET.module_file("")).env("CGO_ENABLED", "0");
-    go.args(["vet", "-trimpath", "."]).show("fix what `go vet` names above")?;
+    go.args(["vet", "-trimpath", golang::NO_DWARF, "."]).show("fix what `go vet` names above")?;
     Ok(Verdict::Passed)
 }
 
@@ -260,7 +258,8 @@ fn run_oracle(context: &Context, name: &str, cases: &str) -> Result<Verdict> {
     };
     let options = ["--cases", cases, "--seed", "1"].map(str::to_owned);
     // With an example in the same build, cargo reuses the dependencies that it has compiled for tests.
-    Run::cargo(["build", "--all-features", "--bin", "oracle", "--example", "decide"])
+    compile::cargo("build")
+        .args(["--bin", "oracle", "--example", "decide"])
         .show("fix what the compiler names above")?;
     oracle::compare(Run::new(root().join("target/debug/oracle")), name, file, &options)?;
     Ok(Verdict::Passed)

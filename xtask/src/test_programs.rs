@@ -9,7 +9,7 @@ use crate::extent::Extent;
 use crate::run::{Run, shown};
 use crate::setup::Folders;
 use crate::summary::Notes;
-use crate::{examples, lanes};
+use crate::{compile, examples, lanes};
 
 /// The fault matrix. It is a separate stage.
 pub(crate) const FAULTS: &str = "hcp-etcd/tests/fault_matrix";
@@ -62,10 +62,23 @@ impl Program {
 }
 
 impl Programs {
-    /// Builds all test programs and the examples of this extent, in one pass.
+    /// Builds the test programs and the examples of this extent, in one pass. [`HYPERSHIFT`] is only linted.
     pub(crate) fn build(extent: Extent) -> Result<Self> {
-        let cargo = Run::cargo(["build", "--all-features", "--tests"])
+        let cargo = compile::cargo("build")
+            .env(compile::LINT_ONLY, "hypershift")
+            .args(["--tests"])
             .args(examples::of(extent).iter().map(|(name, _)| format!("--example={name}")));
+        let mut programs = Self::built_by(cargo, extent)?;
+        programs.built.retain(|program| program.name != HYPERSHIFT);
+        Ok(programs)
+    }
+
+    /// Builds [`HYPERSHIFT`], and `hcpctl` for the journeys that call it.
+    pub(crate) fn build_hypershift(extent: Extent) -> Result<Self> {
+        Self::built_by(compile::cargo("build").args(["--test=hypershift", "--bin=hcpctl"]), extent)
+    }
+
+    fn built_by(cargo: Run, extent: Extent) -> Result<Self> {
         let line = cargo.line();
         println!("$ {line}");
         let failed =
@@ -78,7 +91,7 @@ impl Programs {
         built.sort_by_key(|program| {
             (!LONG.contains(&program.name.as_str()), program.needs_servers(), program.name.clone())
         });
-        if built.iter().all(|program| program.name != FAULTS) {
+        if built.is_empty() {
             return Err(failed("cargo does not name the test programs"));
         }
         Ok(Self { built, extent })
