@@ -85,7 +85,9 @@ pub use diagnosis::{
     MemberState, diagnose,
 };
 #[cfg(feature = "grpc")]
-pub use grpc::{Client, ClientError, ClientOptions, SavedSnapshot, Secret, Tls, TlsError, Write};
+pub use grpc::{
+    Client, ClientError, ClientOptions, HealthCheck, SavedSnapshot, Secret, Tls, TlsError, Write,
+};
 pub use health::Observation;
 #[cfg(feature = "metrics")]
 pub use metrics::EtcdMetrics;

@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use jiff::Timestamp;
 use object_store::path::Path;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
@@ -61,6 +61,8 @@ pub struct Backups {
     schedule: Schedule,
     retention: Retention,
     attach: Option<Attach>,
+    permits: Arc<Semaphore>,
+    on_deletion: Box<dyn Fn(&Backup) + Send + Sync>,
     replica: String,
     claim: Option<Path>,
     /// A revision that etcd had reached at this time. A later backup with a lower one is of another etcd.
@@ -86,6 +88,8 @@ impl Backups {
             replica: format!("{:016x}", RandomState::new().hash_one(())),
             claim: None,
             attach: None,
+            permits: Arc::new(Semaphore::new(1)),
+            on_deletion: Box::new(|_| ()),
             reached: None,
             unpruned: None,
             newest: watch::Sender::new(None),
@@ -122,6 +126,23 @@ impl Backups {
         self
     }
 
+    /// Holds a permit while it talks to etcd. Share the permits between many clusters, so that they do not all connect at the full hour.
+    #[must_use]
+    pub fn with_permits(mut self, permits: Arc<Semaphore>) -> Self {
+        self.permits = permits;
+        self
+    }
+
+    /// Calls `listener` with each expired backup that this replica has deleted.
+    #[must_use]
+    pub fn with_deletion_listener(
+        mut self,
+        listener: impl Fn(&Backup) + Send + Sync + 'static,
+    ) -> Self {
+        self.on_deletion = Box::new(listener);
+        self
+    }
+
     /// Keeps the metrics of this cluster's backups up to date.
     #[cfg(feature = "metrics")]
     #[must_use]
@@ -144,9 +165,13 @@ impl Backups {
 
     /// Takes backups until `stop` is cancelled. This abandons a backup that is under way, and another replica takes it.
     pub async fn run(mut self, stop: CancellationToken) {
+        let (client, permits) = (self.client.clone(), Arc::clone(&self.permits));
         let working = async {
             loop {
-                let pause = self.turn().await;
+                let permit = permits.acquire().await;
+                // Boxed, so that a waiting scheduler needs little memory.
+                let pause = client.briefly(Box::pin(self.turn())).await;
+                drop(permit);
                 tokio::time::sleep(pause).await;
             }
         };
@@ -305,6 +330,7 @@ impl Backups {
             Ok(deleted) => {
                 for expired in deleted {
                     info!(hosted_cluster, time = %expired.time, "old backup deleted");
+                    (self.on_deletion)(&expired);
                 }
             }
             Err(error) => warn!(hosted_cluster, %error, "old backups stay"),
@@ -316,6 +342,7 @@ impl Backups {
         let hosted_cluster = self.client.topology().name();
         for expired in self.store.prune_after(Some(good), &self.cluster, &self.retention).await? {
             info!(hosted_cluster, time = %expired.time, "old backup deleted");
+            (self.on_deletion)(&expired);
         }
         self.unpruned = None;
         Ok(())

@@ -108,6 +108,8 @@ pub(super) fn from_io(error: &io::Error) -> ProbeError {
         io::ErrorKind::ConnectionRefused => Kind::ConnectionRefused,
         io::ErrorKind::TimedOut => Kind::Timeout,
         io::ErrorKind::HostUnreachable | io::ErrorKind::NetworkUnreachable => Kind::Unreachable,
+        // ENFILE and EMFILE: we have run out of file descriptors.
+        _ if cfg!(unix) && matches!(error.raw_os_error(), Some(23 | 24)) => Kind::NotProbed,
         _ => Kind::ConnectionLost,
     };
     ProbeError::new(kind, error.to_string())
@@ -193,6 +195,7 @@ pub(super) fn api_kind(error: &ProbeError) -> ApiErrorKind {
         | Kind::ConnectionLost
         | Kind::Unreachable
         | Kind::UnknownHost
+        | Kind::NotProbed
         | Kind::Tunnel
         | Kind::NoLeader
         | Kind::Overloaded => ApiErrorKind::Retry,

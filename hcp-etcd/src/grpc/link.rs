@@ -135,6 +135,11 @@ impl Link {
         Ok(session)
     }
 
+    #[cfg(feature = "backup")]
+    pub(super) fn is_closed(&self) -> bool {
+        self.session.try_lock().is_ok_and(|session| session.is_none())
+    }
+
     /// Drops the session, so that the next call starts on a new connection.
     pub(super) async fn reset(&self) {
         *self.session.lock().await = None;

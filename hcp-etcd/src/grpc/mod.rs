@@ -4,6 +4,8 @@ mod alarms;
 mod change;
 mod classify;
 mod connect;
+mod health_check;
+mod http1;
 mod link;
 mod peers;
 mod probe;
@@ -11,6 +13,7 @@ mod route;
 mod scheme;
 mod secret;
 mod snapshot;
+mod stall;
 mod tls;
 mod via;
 mod wire;
@@ -33,6 +36,7 @@ use crate::topology::{EtcdUrl, MemberName, Topology};
 use link::{Link, Session};
 
 pub(crate) use connect::Renewal;
+pub use health_check::HealthCheck;
 pub(crate) use route::Route;
 pub use secret::Secret;
 pub use snapshot::SavedSnapshot;
@@ -274,8 +278,22 @@ impl Client {
     }
 
     /// Probes all members at the same time. A member that hangs delays the result only by its own time limit.
+    ///
+    /// If this process is too slow to judge a member, or cannot look up its pod, the errors have the kind
+    /// [`NotProbed`](crate::health::ProbeErrorKind::NotProbed).
     pub async fn observe(&self, depth: Depth) -> Observation {
         probe::observe(&self.inner, depth).await
+    }
+
+    /// Runs `work`, and then closes the connections that were not open before.
+    #[cfg(feature = "backup")]
+    pub(crate) async fn briefly<T>(&self, work: impl Future<Output = T>) -> T {
+        let closed: Vec<_> = self.inner.links.iter().filter(|link| link.is_closed()).collect();
+        let output = work.await;
+        for link in closed {
+            link.reset().await;
+        }
+        output
     }
 
     /// Asks one member after the other. Returns the first answer, or the last error.
@@ -337,9 +355,13 @@ impl Inner {
         };
         if renewed {
             tracing::info!("certificates changed; members are connected anew");
-            for link in &self.links {
-                link.reset().await;
-            }
+            self.disconnect().await;
+        }
+    }
+
+    async fn disconnect(&self) {
+        for link in &self.links {
+            link.reset().await;
         }
     }
 }

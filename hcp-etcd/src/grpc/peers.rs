@@ -2,24 +2,15 @@
 
 use std::sync::Arc;
 
-use http_body_util::{BodyExt, Empty, Limited};
-use hyper::body::Bytes;
-use hyper::header::HOST;
-use hyper::{Request, StatusCode};
-use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
 
 use crate::health::Peers;
 use crate::topology::{EtcdUrl, MemberId};
 
-use super::connect::{self, tcp};
-use super::route::{Dial, Route, Witness};
-
-/// The limit for an answer in bytes. Those of etcd have about 200 KiB.
-const MAX_SIZE: usize = 16 << 20;
+use super::http1::{get, open};
+use super::route::Route;
 
 /// Returns the traffic of the member at `url`, and its quota in bytes. `None` if it does not answer before `deadline`.
 pub(super) async fn peers(
@@ -28,45 +19,18 @@ pub(super) async fn peers(
     tls: Option<(Arc<ClientConfig>, ServerName<'static>)>,
     deadline: Instant,
 ) -> Option<(Peers, Option<u64>)> {
-    let asking = async {
-        let Some((config, name)) = tls else {
-            return get(url, tcp(url, deadline).await.ok()?).await;
-        };
-        let mut config = Arc::unwrap_or_clone(config);
-        config.alpn_protocols = vec![b"http/1.1".to_vec()];
-        let dial =
-            Dial { url, deadline, witness: &Witness::default(), config: Arc::new(config), name };
-        get(url, connect::tls(&dial, route).await.ok()?).await
-    };
+    let asking = async { get(url, "/metrics", &mut open(url, route, tls, deadline).await?).await };
     let text = tokio::time::timeout_at(deadline, asking).await.ok()??;
     Some(parse(&text))
-}
-
-async fn get(url: &EtcdUrl, stream: impl AsyncRead + AsyncWrite + Unpin) -> Option<String> {
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.ok()?;
-    let request = Request::get("/metrics").header(HOST, format!("{}:{}", url.host(), url.port()));
-    let request = request.body(Empty::<Bytes>::new()).ok()?;
-    let answer = async {
-        let answer = sender.send_request(request).await.ok()?;
-        if answer.status() != StatusCode::OK {
-            return None;
-        }
-        let body = Limited::new(answer.into_body(), MAX_SIZE).collect().await.ok()?;
-        String::from_utf8(body.to_bytes().to_vec()).ok()
-    };
-    // The connection makes progress only while it is polled.
-    tokio::select! {
-        answer = answer => answer,
-        _ = connection => None,
-    }
 }
 
 /// Parses the traffic, and the quota in bytes.
 fn parse(text: &str) -> (Peers, Option<u64>) {
     let (mut peers, mut quota) = (Peers::default(), None);
     let connected = peers.connected.insert(Vec::new());
-    for line in text.lines() {
+    let is_wanted =
+        |line: &&str| line.starts_with("etcd_network_") || line.starts_with("etcd_server_quota_");
+    for line in text.lines().filter(is_wanted) {
         let Some((series, value)) = line.rsplit_once(' ') else { continue };
         let Some(value) = value.parse::<f64>().ok().filter(|value| *value > 0.0) else { continue };
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a count")]

@@ -24,7 +24,7 @@ use crate::topology::{ClusterId, MemberId};
 use super::link::{Deadline, Link, Session};
 use super::peers::peers;
 use super::route::Suspect;
-use super::{Inner, alarms, classify};
+use super::{Inner, alarms, classify, stall};
 
 /// The key that a probe reads. Kubernetes' API server keeps its last compaction here. Any key would prove a quorum, but
 /// this one also tells one history from another.
@@ -166,15 +166,25 @@ async fn add_peers(inner: &Inner, members: &mut [MemberObservation], depth: Dept
     }
 }
 
+/// Probes a member. Tries once more after a fault on our side.
 async fn member(inner: &Inner, link: &Link) -> MemberObservation {
+    let first = attempt(inner, link).await;
+    if has_error(&first, Kind::NotProbed) { attempt(inner, link).await } else { first }
+}
+
+async fn attempt(inner: &Inner, link: &Link) -> MemberObservation {
     let name = link.member.name.clone();
-    let deadline = Deadline::after(inner.options.call_timeout());
+    let (begun, allowed) = (Instant::now(), inner.options.call_timeout());
+    let deadline = Deadline::after(allowed);
     let session = match inner.session(link).await {
         Ok(session) => session,
         Err(error) => return MemberObservation::unanswered(name, &error),
     };
-    let ((read, member_list), (status, alarms)) =
-        tokio::join!(read_and_list(&session, deadline), status_and_alarms(&session, deadline),);
+    let asking = Box::pin(async {
+        tokio::join!(read_and_list(&session, deadline), status_and_alarms(&session, deadline))
+    });
+    let waited = begun.elapsed();
+    let (((read, member_list), (status, alarms)), stalled) = stall::measured(asking).await;
     let mut observed = MemberObservation::unanswered(name, &ProbeError::new(Kind::NotProbed, ""));
     observed.read = read;
     observed.member_list = member_list;
@@ -185,7 +195,39 @@ async fn member(inner: &Inner, link: &Link) -> MemberObservation {
     if session.witness.suspect(inner.options.route.as_deref()) == Suspect::Tunnel {
         blame_tunnel(&mut observed);
     }
+    blame_ourselves(&mut observed, allowed, waited + stalled, session.witness.lookup_since(begun));
     observed
+}
+
+fn has_error(observed: &MemberObservation, kind: Kind) -> bool {
+    let MemberObservation { read, status, member_list, alarms, .. } = observed;
+    let errors = [
+        read.as_ref().err(),
+        status.as_ref().err(),
+        member_list.as_ref().err(),
+        alarms.as_ref().err(),
+    ];
+    errors.into_iter().flatten().any(|error| error.kind == kind)
+}
+
+/// Withdraws a timeout if the member has had less than half of the allowed time.
+fn blame_ourselves(
+    observed: &mut MemberObservation,
+    allowed: Duration,
+    stalled: Duration,
+    lookup: Duration,
+) {
+    if !has_error(observed, Kind::Timeout) || stalled + lookup <= allowed / 2 {
+        return;
+    }
+    // A stall also prolongs the lookup.
+    let why = if stalled > allowed / 4 {
+        "this process is overloaded; give it more processor time"
+    } else {
+        "the API server is too slow to tell the address of the pod"
+    };
+    let error = ProbeError::new(Kind::NotProbed, why);
+    *observed = MemberObservation::unanswered(observed.name.clone(), &error);
 }
 
 /// Marks silence and lost connections as faults of the tunnel. If only the read fails, the tunnel works, and the quorum is missing.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use rustls::ClientConfig;
@@ -50,9 +51,14 @@ pub(crate) enum Suspect {
     Tunnel,
 }
 
-/// The [`Suspect`] of the latest connection to a member, or `None` before the route has chosen its way.
+/// The facts about the latest connection to a member that may excuse its silence.
 #[derive(Debug, Default)]
-pub(crate) struct Witness(Mutex<Option<Suspect>>);
+pub(crate) struct Witness {
+    /// `None` before the route has chosen its way.
+    suspect: Mutex<Option<Suspect>>,
+    /// The start and the end of the search for the member's address.
+    lookup: Mutex<Option<(Instant, Option<Instant>)>>,
+}
 
 impl Dial<'_> {
     /// Makes the TLS handshake. It checks the member's name, wherever the transport leads.
@@ -74,13 +80,33 @@ impl Dial<'_> {
 }
 
 impl Witness {
+    /// Runs the search for the member's address, and notes its times.
+    #[cfg(feature = "kube")]
+    pub(crate) async fn look_up<T>(&self, search: impl Future<Output = T>) -> T {
+        let begun = Instant::now();
+        let note =
+            |end| *self.lookup.lock().unwrap_or_else(PoisonError::into_inner) = Some((begun, end));
+        note(None);
+        let found = search.await;
+        note(Some(Instant::now()));
+        found
+    }
+
+    /// Returns the part of the time since `start` that the search has taken.
+    pub(super) fn lookup_since(&self, start: Instant) -> Duration {
+        let lookup = *self.lookup.lock().unwrap_or_else(PoisonError::into_inner);
+        lookup.map_or(Duration::ZERO, |(begun, end)| {
+            end.unwrap_or_else(Instant::now).saturating_duration_since(begun.max(start))
+        })
+    }
+
     pub(crate) fn note(&self, suspect: Option<Suspect>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = suspect;
+        *self.suspect.lock().unwrap_or_else(PoisonError::into_inner) = suspect;
     }
 
     pub(super) fn suspect(&self, route: Option<&dyn Route>) -> Suspect {
         let usual =
             if route.is_none_or(Route::is_direct) { Suspect::Member } else { Suspect::Tunnel };
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).unwrap_or(usual)
+        self.suspect.lock().unwrap_or_else(PoisonError::into_inner).unwrap_or(usual)
     }
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -260,18 +261,24 @@ fn build(ca: &Pem, identity: Option<&(Pem, Pem)>) -> Result<ClientConfig, TlsErr
         .with_safe_default_protocol_versions()
         .map_err(unusable(&ca.place))?
         .with_root_certificates(roots);
-    let Some((certificate, key)) = identity else {
-        return Ok(builder.with_no_client_auth());
+    // The cache of sessions would be one of the largest parts of an idle client.
+    let without_cache = |mut config: ClientConfig| {
+        config.resumption = Resumption::disabled();
+        config
     };
-    builder.with_client_auth_cert(certificate.certificates()?, key.key()?).map_err(|source| {
-        match source {
+    let Some((certificate, key)) = identity else {
+        return Ok(without_cache(builder.with_no_client_auth()));
+    };
+    builder
+        .with_client_auth_cert(certificate.certificates()?, key.key()?)
+        .map(without_cache)
+        .map_err(|source| match source {
             rustls::Error::InconsistentKeys(_) => TlsError::KeyMismatch {
                 certificate: certificate.place.clone(),
                 key: key.place.clone(),
             },
             source => unusable(&certificate.place)(source),
-        }
-    })
+        })
 }
 
 fn stamp(ca: &Path, identity: Option<&(PathBuf, PathBuf)>) -> Stamp {

@@ -54,14 +54,14 @@ impl PodRoute {
     /// Returns the pod behind a host name such as `etcd-0.etcd-discovery.clusters-prod.svc`, and its address.
     async fn find(&self, dial: &Dial<'_>) -> Result<(Pod, IpAddr), ProbeError> {
         let name = dial.url.host().split('.').next().unwrap_or_default();
-        let unknown = |why: &dyn fmt::Display| {
-            ProbeError::new(Kind::UnknownHost, format!("pod {name}: {why}"))
-        };
-        let found = timeout_at(dial.deadline, self.pods.get_opt(name)).await;
-        let found = found.map_err(|_| unknown(&"the API server did not answer"))?;
-        let pod = found.map_err(|error| unknown(&error))?.unwrap_or_default();
+        let failed =
+            |kind, why: &dyn fmt::Display| ProbeError::new(kind, format!("pod {name}: {why}"));
+        let found =
+            dial.witness.look_up(timeout_at(dial.deadline, self.pods.get_opt(name)).boxed()).await;
+        let found = found.map_err(|_| failed(Kind::NotProbed, &"the API server did not answer"))?;
+        let pod = found.map_err(|error| failed(Kind::NotProbed, &error))?.unwrap_or_default();
         let address = pod.status.as_ref().and_then(|status| status.pod_ip.as_ref()?.parse().ok());
-        Ok((pod, address.ok_or_else(|| unknown(&"it has no address"))?))
+        Ok((pod, address.ok_or_else(|| failed(Kind::UnknownHost, &"it has no address"))?))
     }
 
     async fn direct(&self, address: IpAddr, dial: &Dial<'_>) -> Result<Verified, ProbeError> {

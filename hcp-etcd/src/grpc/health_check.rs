@@ -1,0 +1,63 @@
+//! [`HealthCheck`]: a cheap way to see that a healthy cluster stays healthy.
+
+use std::fmt;
+
+use futures_util::future::join_all;
+use tokio::time::Instant;
+
+use super::route::Transport;
+use super::{Client, http1, stall};
+
+/// Idle connections to `/health` of all members. They need a fraction of the memory and processor time of probes.
+///
+/// A member passes if it has a leader, has no alarm, and completes a linearizable read. A connection is never opened again, so a
+/// member that has restarted fails. A check does not notice an added member, a growing database, or different contents.
+pub struct HealthCheck {
+    client: Client,
+    connections: Vec<Box<dyn Transport>>,
+}
+
+impl Client {
+    /// Connects to all members, and makes the first check. Returns `None` if it fails, or if the members are behind tunnels.
+    pub async fn health_check(&self) -> Option<HealthCheck> {
+        let (inner, route) = (&self.inner, self.inner.options.route.as_deref());
+        // Nobody would answer the pings of an idle tunnel.
+        if route.is_some_and(|route| !route.is_direct()) {
+            return None;
+        }
+        let deadline = Instant::now() + inner.options.call_timeout();
+        let opening = inner
+            .links
+            .iter()
+            .map(|link| http1::open(&link.member.client_url, route, inner.tls_for(link), deadline));
+        let connections = join_all(opening).await.into_iter().collect::<Option<_>>()?;
+        HealthCheck { client: self.clone(), connections }.repeat().await
+    }
+}
+
+impl HealthCheck {
+    /// Asks all members. Returns `None` if one fails; [`Client::observe`] then finds the reason.
+    ///
+    /// After a success, the client closes its gRPC connections, until its next call. Calls that are under way go on.
+    pub async fn repeat(mut self) -> Option<Self> {
+        let inner = &self.client.inner;
+        let asking =
+            inner.links.iter().zip(&mut self.connections).map(|(link, connection)| {
+                http1::get(&link.member.client_url, "/health", connection)
+            });
+        for answer in stall::within(inner.options.timeout, join_all(asking)).await? {
+            let answer: serde_json::Value = answer?.parse().ok()?;
+            if answer["health"] != "true" {
+                return None;
+            }
+        }
+        inner.disconnect().await;
+        Some(self)
+    }
+}
+
+impl fmt::Debug for HealthCheck {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("HealthCheck").field("client", &self.client).finish_non_exhaustive()
+    }
+}
