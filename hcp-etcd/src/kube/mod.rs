@@ -41,4 +41,4 @@ pub use discovery::{HostedEtcd, KubeError};
 pub use lease::LeaseLogbook;
 pub use members::PodMembers;
 pub use repairer::Repairer;
-pub use volumes::VolumeKeeper;
+pub use volumes::{VolumeAction, VolumeChange, VolumeKeeper};

@@ -39,6 +39,32 @@ pub struct VolumeKeeper {
     client: Client,
 }
 
+/// A change that a [`VolumeKeeper`] has made.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct VolumeChange {
+    /// The name of the `PersistentVolume`.
+    pub volume: String,
+    /// The control-plane namespace, which may be gone.
+    pub namespace: String,
+    /// The name of the claim, such as `data-etcd-1`.
+    pub claim: String,
+    /// The kind of change.
+    pub action: VolumeAction,
+}
+
+/// The kind of a [`VolumeChange`].
+#[non_exhaustive]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum VolumeAction {
+    /// The reclaim policy is now `Retain`.
+    Retained,
+    /// The volume has lost its claim, and is labelled.
+    SetAside,
+    /// The reclaim policy is `Delete` again.
+    Released,
+}
+
 /// The treatment of volumes that members use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Goal {
@@ -65,7 +91,18 @@ impl VolumeKeeper {
     /// # Errors
     /// [`KubeError::Api`] with the first request that failed. The other volumes are changed nevertheless.
     pub async fn reconcile(&self) -> Result<(), KubeError> {
-        self.pursue(Goal::Keep).await
+        self.reconcile_with(drop).await
+    }
+
+    /// Does the same as [`reconcile`](Self::reconcile), and calls `listener` after each change.
+    ///
+    /// # Errors
+    /// As [`reconcile`](Self::reconcile).
+    pub async fn reconcile_with(
+        &self,
+        listener: impl Fn(VolumeChange) + Send + Sync,
+    ) -> Result<(), KubeError> {
+        self.pursue(Goal::Keep, &listener).await
     }
 
     /// Gives the volumes in use their reclaim policy back. Call it when you stop using the keeper. Volumes that are set aside stay.
@@ -73,10 +110,14 @@ impl VolumeKeeper {
     /// # Errors
     /// As [`reconcile`](Self::reconcile).
     pub async fn withdraw(&self) -> Result<(), KubeError> {
-        self.pursue(Goal::Withdraw).await
+        self.pursue(Goal::Withdraw, &drop).await
     }
 
-    async fn pursue(&self, goal: Goal) -> Result<(), KubeError> {
+    async fn pursue(
+        &self,
+        goal: Goal,
+        listener: &(dyn Fn(VolumeChange) + Sync),
+    ) -> Result<(), KubeError> {
         let all = ListParams::default();
         let volumes = Api::<PersistentVolume>::all(self.client.clone());
         let namespaces = Api::<Namespace>::all(self.client.clone());
@@ -96,7 +137,10 @@ impl VolumeKeeper {
             let patching =
                 async { volumes.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await };
             match answer(format!("patch PersistentVolume {name}"), patching).await {
-                Ok(_) => info!(volume = name, ?change, "volume changed"),
+                Ok(_) => {
+                    info!(volume = name, ?change, "volume changed");
+                    listener(change.made_to(volume));
+                }
                 Err(error) => result = result.and(Err(error)),
             }
         }
@@ -137,6 +181,21 @@ fn decide<'a>(
 }
 
 impl Change<'_> {
+    fn made_to(&self, volume: &PersistentVolume) -> VolumeChange {
+        let claim =
+            volume.spec.as_ref().and_then(|spec| spec.claim_ref.clone()).unwrap_or_default();
+        VolumeChange {
+            volume: volume.name_any(),
+            namespace: claim.namespace.unwrap_or_default(),
+            claim: claim.name.unwrap_or_default(),
+            action: match self {
+                Self::Retain { .. } => VolumeAction::Retained,
+                Self::SetAside { .. } => VolumeAction::SetAside,
+                Self::RestorePolicy => VolumeAction::Released,
+            },
+        }
+    }
+
     fn patch(&self) -> Value {
         let policy = |kept_for: Option<&str>, policy: &str| json!({ "metadata": { "labels": { KEPT_FOR: kept_for } }, "spec": { "persistentVolumeReclaimPolicy": policy } });
         match self {
