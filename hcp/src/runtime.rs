@@ -36,6 +36,7 @@ mod cluster;
 mod config;
 mod context;
 mod details;
+mod drains;
 mod duties;
 mod etcd;
 mod kubeconfig;
@@ -43,6 +44,7 @@ mod metrics;
 mod operators;
 mod page;
 mod pools;
+mod prober;
 mod problem;
 mod proxy;
 mod query;
@@ -78,7 +80,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::actions::Recorder;
 use self::board::Board;
-use self::context::{Context, STARTS};
+use self::context::{BACKUPS, Context, PROBES, STARTS};
 use self::duties::Roster;
 use self::metrics::StatusMetrics;
 use self::problem::Scope;
@@ -131,8 +133,7 @@ impl Runtime {
     /// # Errors
     /// [`ConfigError`] if the settings do not fit together, or the store cannot be opened.
     pub fn from_config(client: Client, config: &Config) -> Result<Self, ConfigError> {
-        let runtime = Self { store: config.open()?, config: config.clone(), ..Self::new(client) };
-        Ok(if config.etcd.keep_volumes { runtime.with_kept_volumes() } else { runtime })
+        Ok(Self { store: config.open()?, config: config.clone(), ..Self::new(client) })
     }
 
     /// Probes the etcd of each cluster, and shows what a repair would do. This needs no permission to write.
@@ -227,7 +228,15 @@ impl Runtime {
         registry.register_collector(Box::new(StatusMetrics(Arc::clone(&board))));
 
         let mut tasks = JoinSet::new();
-        for (scope, work) in own_tasks.into_iter().chain(fleet_tasks(&client, &board, &metrics)) {
+        let (recorder, writing) = Recorder::new(client.clone(), Arc::clone(&board));
+        tasks.spawn(writing);
+        let keeper = config
+            .etcd
+            .keep_volumes
+            .then(|| volumes::task(client.clone(), clusters.clone(), recorder.clone()));
+        for (scope, work) in
+            own_tasks.into_iter().chain(keeper).chain(fleet_tasks(&client, &board, &metrics))
+        {
             tasks.spawn(supervise(Arc::clone(&board), String::new(), scope, stop.clone(), work));
         }
         let routes = Routes {
@@ -237,8 +246,6 @@ impl Runtime {
             store: store.clone(),
         };
         tasks.spawn(admin::serve(admin, Arc::new(routes), stop.clone()));
-        let (recorder, writing) = Recorder::new(client.clone(), Arc::clone(&board));
-        tasks.spawn(writing);
 
         let mut cluster_events =
             watch(client.clone(), cluster_writer, Arc::clone(&board), Scope::ClusterWatch);
@@ -247,6 +254,8 @@ impl Runtime {
         let context = Context {
             replacements: Arc::new(Semaphore::new(config.etcd.parallel_replacements.into())),
             starts: Semaphore::new(STARTS),
+            probes: Semaphore::new(PROBES),
+            backups: Arc::new(Semaphore::new(BACKUPS)),
             repairers: Mutex::default(),
             board: Arc::clone(&board),
             client,

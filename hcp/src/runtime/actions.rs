@@ -6,6 +6,7 @@ use std::sync::Arc;
 use hcp_core::api::HostedCluster;
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::Backup;
+use hcp_etcd::kube::VolumeChange;
 use hcp_etcd::recovery::{Action, Plan};
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::{Event, EventSource, ObjectReference};
@@ -18,14 +19,14 @@ use tracing::{info, warn};
 use super::board::Board;
 use super::cluster::Cluster;
 use super::status::ActionStatus;
-use super::words::{contents, size};
+use super::words::{backup_time, contents, size};
 use crate::causes::causes;
 use crate::dump::redact;
 
 /// The number of actions that are shown for a cluster.
 pub(super) const RECENT: usize = 20;
 /// The number of Events that may wait for the API server. No action waits for its Event.
-const QUEUE: usize = 1000;
+const QUEUE: usize = 10_000;
 const COMPONENT: &str = "hcp";
 
 #[derive(Clone)]
@@ -68,13 +69,41 @@ impl Recorder {
         self.record_at(backup.time, cluster, "BackupTaken", &message);
     }
 
-    fn record_at(&self, time: Timestamp, cluster: &Cluster, reason: &str, message: &str) {
+    pub(super) fn deletion(&self, cluster: &Cluster, backup: &Backup) {
+        let message = format!("revision {} ({}) has expired", backup.revision, backup_time(backup));
+        self.record(cluster, "BackupDeleted", &message);
+    }
+
+    /// Gives the Event to the volume, because there is no `HostedCluster`.
+    pub(super) fn orphaned_volume(&self, change: &VolumeChange, reason: &str, message: &str) {
+        info!(hosted_cluster = change.namespace, action = reason, "{message}");
+        let volume = ObjectReference {
+            api_version: Some("v1".to_owned()),
+            kind: Some("PersistentVolume".to_owned()),
+            name: Some(change.volume.clone()),
+            ..ObjectReference::default()
+        };
+        let (reason, message) = (reason.to_owned(), message.to_owned());
+        self.send(event(volume, &ActionStatus { time: SystemClock.now(), reason, message }));
+    }
+
+    /// Records an action, unless it is among the recent ones with the same time.
+    pub(super) fn record_at(
+        &self,
+        time: Timestamp,
+        cluster: &Cluster,
+        reason: &str,
+        message: &str,
+    ) {
         let time = Timestamp::from_second(time.as_second()).unwrap_or(time);
         let action = ActionStatus {
             time,
             reason: reason.to_owned(),
             message: redact::text(message).into_owned(),
         };
+        if self.board.note(&cluster.id, |notes| notes.actions.contains(&action)) {
+            return;
+        }
         info!(
             hosted_cluster = cluster.control_plane,
             cluster = cluster.id,
@@ -82,32 +111,43 @@ impl Recorder {
             "{}",
             action.message
         );
-        if self.events.try_send(event(cluster, &action)).is_err() {
-            warn!(cluster = cluster.id, "too many Events wait; this one is dropped");
-        }
+        self.send(event(reference(cluster), &action));
         self.board.note(&cluster.id, |notes| {
             notes.actions.truncate(RECENT - 1);
             notes.actions.push_front(action);
         });
     }
+
+    fn send(&self, event: Event) {
+        if let Err(refused) = self.events.try_send(event) {
+            warn!(
+                event = refused.into_inner().name_any(),
+                "too many Events wait; this one is dropped"
+            );
+        }
+    }
+}
+
+fn reference(cluster: &Cluster) -> ObjectReference {
+    ObjectReference {
+        api_version: Some(HostedCluster::api_version(&()).into_owned()),
+        kind: Some(HostedCluster::kind(&()).into_owned()),
+        namespace: Some(cluster.namespace.clone()),
+        name: Some(cluster.name.clone()),
+        uid: Some(cluster.uid.clone()),
+        ..ObjectReference::default()
+    }
 }
 
 /// The name depends only on the action. So a backup gets one Event, although all replicas see it.
-fn event(cluster: &Cluster, ActionStatus { time, reason, message }: &ActionStatus) -> Event {
+fn event(object: ObjectReference, ActionStatus { time, reason, message }: &ActionStatus) -> Event {
     let mut hasher = DefaultHasher::new();
     (time, reason, message).hash(&mut hasher);
-    let namespace = Some(cluster.namespace.clone());
-    let name = Some(format!("{}.{:016x}", cluster.name, hasher.finish()));
+    let namespace = Some(object.namespace.as_deref().unwrap_or("default").to_owned());
+    let name = object.name.as_ref().map(|name| format!("{name}.{:016x}", hasher.finish()));
     Event {
-        metadata: ObjectMeta { name, namespace: namespace.clone(), ..ObjectMeta::default() },
-        involved_object: ObjectReference {
-            api_version: Some(HostedCluster::api_version(&()).into_owned()),
-            kind: Some(HostedCluster::kind(&()).into_owned()),
-            namespace,
-            name: Some(cluster.name.clone()),
-            uid: Some(cluster.uid.clone()),
-            ..ObjectReference::default()
-        },
+        metadata: ObjectMeta { name, namespace, ..ObjectMeta::default() },
+        involved_object: object,
         type_: Some("Normal".to_owned()),
         reason: Some(reason.clone()),
         message: Some(message.clone()),

@@ -17,7 +17,7 @@ use hcp_core::upgrade::rollout::{
     RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout, waits_for_nodes,
 };
 use hcp_etcd::backup::{Backup, Schedule};
-use hcp_etcd::health::AlarmKind;
+use hcp_etcd::health::{AlarmKind, Observation, ProbeErrorKind};
 use hcp_etcd::kube::Repairer;
 use hcp_etcd::{ClusterState, Report};
 use hcp_nodepool::kube::STALLED;
@@ -25,7 +25,7 @@ use hcp_nodepool::rollout::{Strategy, Update};
 
 use super::problem::{Problem, Scope};
 use super::reason::Reason;
-use super::words::age;
+use super::words::{UNKNOWN_AGE, age};
 
 /// The time after which a backup is missing, unless the next one is due before. If a replica is killed, the others wait for an hour.
 const BACKUP_GRACE: SignedDuration = SignedDuration::from_hours(2);
@@ -207,6 +207,15 @@ pub(super) fn of_etcd(
     problems
 }
 
+/// Describes a member that this process could not probe. The diagnosis then proves nothing.
+pub(super) fn unprobed(observation: &Observation) -> Option<String> {
+    observation.members.iter().find_map(|member| {
+        let mut errors = member.status.as_ref().err().into_iter().chain(member.read.as_ref().err());
+        let error = errors.find(|error| error.kind == ProbeErrorKind::NotProbed)?;
+        Some(format!("{} cannot be probed: {}", member.name, error.message))
+    })
+}
+
 fn etcd_reason(Report { diagnosis, .. }: &Report) -> Reason {
     let refuses_writes = diagnosis
         .alarms
@@ -360,5 +369,9 @@ pub(super) fn slow_deletion(object: &impl Resource, now: Timestamp) -> Option<St
 }
 
 pub(super) fn backup_age(newest: Option<&Backup>, now: Timestamp) -> String {
-    newest.map_or_else(|| "none".to_owned(), |newest| age(newest.time, now))
+    match newest {
+        None => "none".to_owned(),
+        Some(newest) if newest.has_time() => age(newest.time, now),
+        Some(_) => UNKNOWN_AGE.to_owned(),
+    }
 }

@@ -37,6 +37,8 @@ pub(super) struct Notes {
     /// `None` if nobody looks at etcd.
     pub(super) etcd_watch: Option<EtcdWatch>,
     pub(super) etcd: Option<Receiver<Option<Arc<Report>>>>,
+    /// The reason why the last report may be out of date.
+    pub(super) etcd_doubt: Option<String>,
     pub(super) repairer: Option<Repairer>,
     pub(super) schedule: Option<Schedule>,
     pub(super) backup: Option<Receiver<Option<Backup>>>,
@@ -54,7 +56,7 @@ impl Notes {
     pub(super) fn forget(&mut self, task: &Scope) {
         self.problems.remove(task);
         match task {
-            Scope::Etcd => (self.etcd_watch, self.etcd) = (None, None),
+            Scope::Etcd => (self.etcd_watch, self.etcd, self.etcd_doubt) = (None, None, None),
             Scope::BackupScheduler => {
                 (self.schedule, self.backup, self.backup_problem) = (None, None, None);
             }
@@ -69,6 +71,9 @@ impl Notes {
         if let Some(watch) = self.etcd_watch {
             let report = self.etcd.as_ref().and_then(|reports| reports.borrow().clone());
             row.set_etcd(watch, report.as_deref(), self.repairer, now);
+            if let Some(why) = &self.etcd_doubt {
+                row.doubt_etcd(why);
+            }
         }
         if let Some(newest) = &self.backup {
             row.set_backup(newest.borrow().as_ref(), self.schedule.as_ref(), now);

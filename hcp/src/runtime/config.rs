@@ -62,6 +62,9 @@ pub struct EtcdConfig {
     /// The time between two probes of such a cluster. Default: `30s`.
     #[serde(deserialize_with = "duration::read")]
     pub interval: Duration,
+    /// Probes such a cluster fully each time, at several times the cost. With the default `false`, a healthy cluster gets a
+    /// [`HealthCheck`](hcp_etcd::HealthCheck) instead, and a full probe every ten minutes.
+    pub full_probes: bool,
     /// The way to the members. Default: `auto`.
     pub access: Access,
     /// The number of clusters that replace members at the same time. If more need it, they probably have a common cause, such as a
@@ -110,6 +113,7 @@ impl Default for EtcdConfig {
         Self {
             watch: true,
             interval: Duration::from_secs(30),
+            full_probes: false,
             access: Access::Auto,
             parallel_replacements: 10,
             keep_volumes: false,

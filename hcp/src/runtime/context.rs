@@ -18,6 +18,12 @@ use super::config::Config;
 pub(super) const REPAIRER_MAX_AGE: Duration = Duration::from_secs(10 * 60);
 /// The number of clusters that connect to etcd at the same time. If all did, probes would time out, and report false failures.
 pub(super) const STARTS: usize = 4;
+/// The number of watched clusters that are probed at the same time. Health checks do not count.
+pub(super) const PROBES: usize = 16;
+/// The longest time for which the probe of a cluster holds up that of another.
+pub(super) const HEAD_START: Duration = Duration::from_secs(5);
+/// The number of clusters that are connected for their backups. The store lets fewer of them work.
+pub(super) const BACKUPS: usize = 16;
 
 pub(super) struct Context {
     pub(super) client: Client,
@@ -28,6 +34,8 @@ pub(super) struct Context {
     pub(super) recorder: Recorder,
     pub(super) replacements: Arc<Semaphore>,
     pub(super) starts: Semaphore,
+    pub(super) probes: Semaphore,
+    pub(super) backups: Arc<Semaphore>,
     /// The repairer for each number of members, with the time of the question.
     pub(super) repairers: Mutex<std::collections::BTreeMap<usize, (Instant, Repairer)>>,
 }

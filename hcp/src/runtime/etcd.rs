@@ -1,13 +1,12 @@
 //! The tasks that watch, repair and back up the etcd of one cluster.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use hcp_etcd::backup::{Backup, BackupStore, Backups};
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook, PodMembers};
-use hcp_etcd::recovery::{Executor, MemberControl};
+use hcp_etcd::recovery::{ClusterApi, Executor, MemberControl};
 use hcp_etcd::{Client, Clock as _, Monitor, MonitorConfig, Report, SystemClock};
 use tokio::sync::watch::Receiver;
 use tokio::sync::{OnceCell, SemaphorePermit};
@@ -16,20 +15,18 @@ use tokio_util::sync::CancellationToken;
 
 use super::cluster::Cluster;
 use super::config::{BackupRule, RepairRule};
-use super::context::{Context, REPAIRER_MAX_AGE};
+use super::context::{Context, HEAD_START, REPAIRER_MAX_AGE};
+use super::prober::Prober;
 use super::problem::Scope;
 use super::read_only;
 use super::row::EtcdWatch;
 use super::task::Error;
 
-/// The longest time for which the first probe of a cluster holds up the start of another.
-const HEAD_START: Duration = Duration::from_secs(2);
-
 /// The parts that the tasks of one cluster share.
 pub(super) struct EtcdTask {
     pub(super) context: Arc<Context>,
     pub(super) cluster: Arc<Cluster>,
-    /// Probes and backups use the same connections, which are most of a cluster's memory.
+    /// Probes and backups use the same connections.
     connection: OnceCell<Connection>,
 }
 
@@ -62,7 +59,7 @@ impl EtcdTask {
         rule: Option<usize>,
         stop: CancellationToken,
     ) -> Result<(), Error> {
-        let (Context { client, config, board, .. }, id) = (&*self.context, &self.cluster.id);
+        let (Context { config, board, .. }, id) = (&*self.context, &self.cluster.id);
         let rule = rule.map(|index| &config.repairs[index]);
         let mut pace = MonitorConfig::default();
         pace.interval =
@@ -75,11 +72,7 @@ impl EtcdTask {
         let (connection, turn) = connected?;
         let (mut reports, running) = match rule {
             Some(rule) => self.start(self.recovering(connection, rule)?, pace, stop),
-            None => self.start(
-                read_only::monitor(client, &connection.etcd, connection.client.clone()),
-                pace,
-                stop,
-            ),
+            None => self.start(self.watching(connection), pace, stop),
         };
         board.note(id, |notes| notes.etcd = Some(reports.clone()));
         board.report(id, &Scope::Etcd, None);
@@ -93,6 +86,15 @@ impl EtcdTask {
             () = beside => {}
         }
         Ok(())
+    }
+
+    fn watching(
+        &self,
+        Connection { etcd, client }: &Connection,
+    ) -> Monitor<Prober, impl MemberControl + use<>> {
+        let (context, cluster) = (Arc::clone(&self.context), Arc::clone(&self.cluster));
+        let prober = |knowledge| Prober::new(client.clone(), context, cluster, knowledge);
+        read_only::monitor(&self.context.client, etcd, prober)
     }
 
     fn recovering(
@@ -115,7 +117,7 @@ impl EtcdTask {
 
     fn start(
         &self,
-        monitor: Monitor<Client, impl MemberControl + 'static>,
+        monitor: Monitor<impl ClusterApi + 'static, impl MemberControl + 'static>,
         pace: MonitorConfig,
         stop: CancellationToken,
     ) -> (Receiver<Option<Arc<Report>>>, BoxFuture<'static, ()>) {
@@ -170,9 +172,12 @@ impl EtcdTask {
     }
 
     fn scheduler(&self, store: &BackupStore, client: Client, rule: &BackupRule) -> Backups {
+        let (recorder, cluster) = (self.context.recorder.clone(), Arc::clone(&self.cluster));
         let backups = Backups::new(store.clone(), self.cluster.id.clone(), client)
             .with_schedule(rule.schedule)
             .with_retention(rule.retention.clone())
+            .with_permits(Arc::clone(&self.context.backups))
+            .with_deletion_listener(move |backup| recorder.deletion(&cluster, backup))
             .with_metrics(&self.context.metrics);
         #[cfg(feature = "runbooks")]
         if rule.whole {

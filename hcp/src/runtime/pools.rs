@@ -16,9 +16,9 @@ use tokio::time::{sleep, timeout};
 use super::actions::Recorder;
 use super::board::Board;
 use super::cluster::Cluster;
-use super::kubeconfig;
 use super::problem::Scope;
 use super::task::Error;
+use super::{drains, kubeconfig};
 
 /// The time after which the kubeconfig is read again.
 const RENEWAL: Duration = Duration::from_secs(5 * 60);
@@ -47,7 +47,7 @@ pub(super) async fn roll_out(
             Recorded { machines, cluster: Arc::clone(&cluster), recorder: recorder.clone() };
         let controller = Controller::new(
             client.clone(),
-            hosted.clone(),
+            drains::recorded(hosted.clone(), Arc::clone(&cluster), recorder.clone()),
             &*cluster.namespace,
             &*cluster.name,
             machines,

@@ -212,6 +212,7 @@ fn fill<K: Kind>(store: &mut Writer<K>, objects: Listed<K>, board: &Board) {
 
 async fn probe(client: &Client, cluster: &Cluster, access: Access) -> Result<Report, Error> {
     let etcd = HostedEtcd::of_namespace(client, &cluster.control_plane).await?.with_access(access);
-    let monitor = read_only::monitor(client, &etcd, etcd.client()?);
+    let members = etcd.client()?;
+    let monitor = read_only::monitor(client, &etcd, |_| members);
     Ok(monitor.report().await)
 }

@@ -9,10 +9,10 @@ use futures_util::future::BoxFuture;
 use hcp_etcd::health::ProcessObservation;
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook, PodMembers};
 use hcp_etcd::recovery::{
-    Action, ControlAction, ControlError, Executor, Logbook, LogbookError, LogbookStore,
+    Action, ClusterApi, ControlAction, ControlError, Executor, Logbook, LogbookError, LogbookStore,
     MemberControl, Replaceable,
 };
-use hcp_etcd::{Client, MemberName, Monitor, Report};
+use hcp_etcd::{ClusterState, MemberName, Monitor, Report};
 use tokio::sync::watch::Receiver;
 use tokio::time::Instant;
 
@@ -20,43 +20,65 @@ use super::config::RepairRule;
 
 /// The longest time for which an answer counts while etcd is healthy.
 const MAX_AGE: Duration = Duration::from_secs(10 * 60);
-const REFUSAL: &str = "this process only watches";
+pub(super) const REFUSAL: &str = "this process only watches";
 
-/// The reports of the monitor, once it exists.
-type Reports = Arc<OnceLock<Receiver<Option<Arc<Report>>>>>;
+/// The state of the monitor, by which its sources decide if an old answer is good enough.
+#[derive(Debug, Default)]
+pub(super) struct Knowledge {
+    reports: OnceLock<Receiver<Option<Arc<Report>>>>,
+    logbook_version: Mutex<String>,
+}
 
 /// A source with its last answers.
 #[derive(Debug)]
-struct ReadOnly<S, K, V> {
+pub(super) struct ReadOnly<S, K, V> {
     source: S,
     answers: Mutex<HashMap<K, (Instant, V)>>,
-    reports: Reports,
+    knowledge: Arc<Knowledge>,
 }
 
-pub(super) fn monitor(
+type Members = ReadOnly<PodMembers, MemberName, ProcessObservation>;
+
+pub(super) fn monitor<A: ClusterApi>(
     kube: &kube::Client,
     etcd: &HostedEtcd,
-    client: Client,
-) -> Monitor<Client, impl MemberControl + use<>> {
-    let reports = Reports::default();
+    api: impl FnOnce(Arc<Knowledge>) -> A,
+) -> Monitor<A, Members> {
+    let knowledge = Arc::<Knowledge>::default();
     // Without the logbook, a restored cluster would seem to have lost its history.
-    let logbook = ReadOnly::new(LeaseLogbook::new(kube.clone(), etcd.namespace()), &reports);
-    let executor = Executor::new(client, ReadOnly::new(etcd.members(), &reports), "")
-        .with_logbook(Arc::new(logbook))
-        .with_policy(RepairRule::default().policy());
+    let logbook = ReadOnly::new(LeaseLogbook::new(kube.clone(), etcd.namespace()), &knowledge);
+    let executor =
+        Executor::new(api(Arc::clone(&knowledge)), ReadOnly::new(etcd.members(), &knowledge), "")
+            .with_logbook(Arc::new(logbook))
+            .with_policy(RepairRule::default().policy());
     let monitor = Monitor::advising(executor);
-    reports.get_or_init(|| monitor.subscribe());
+    knowledge.reports.get_or_init(|| monitor.subscribe());
     monitor
 }
 
+impl Knowledge {
+    fn report(&self) -> Option<Arc<Report>> {
+        self.reports.get()?.borrow().clone()
+    }
+
+    /// Returns `false` before the first report.
+    pub(super) fn is_unhealthy(&self) -> bool {
+        self.report().is_some_and(|report| report.diagnosis.cluster != ClusterState::Healthy)
+    }
+
+    pub(super) fn logbook_version(&self) -> String {
+        self.logbook_version.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
 impl<S, K: Eq + Hash, V: Clone> ReadOnly<S, K, V> {
-    fn new(source: S, reports: &Reports) -> Self {
-        Self { source, answers: Mutex::default(), reports: Arc::clone(reports) }
+    fn new(source: S, knowledge: &Arc<Knowledge>) -> Self {
+        Self { source, answers: Mutex::default(), knowledge: Arc::clone(knowledge) }
     }
 
     async fn cached<E>(&self, key: K, ask: impl Future<Output = Result<V, E>>) -> Result<V, E> {
         let answers = || self.answers.lock().unwrap_or_else(PoisonError::into_inner);
-        let report = self.reports.get().and_then(|reports| reports.borrow().clone());
+        let report = self.knowledge.report();
         let is_healthy = report.is_some_and(|report| report.plan.action == Action::Nothing);
         let known = answers().remove(&key).filter(|(at, _)| is_healthy && at.elapsed() < MAX_AGE);
         let (at, answer) = match known {
@@ -68,7 +90,7 @@ impl<S, K: Eq + Hash, V: Clone> ReadOnly<S, K, V> {
     }
 }
 
-impl MemberControl for ReadOnly<PodMembers, MemberName, ProcessObservation> {
+impl MemberControl for Members {
     async fn inspect(&self, member: &MemberName) -> Result<ProcessObservation, ControlError> {
         self.cached(member.clone(), async { Box::pin(self.source.inspect(member)).await }).await
     }
@@ -92,7 +114,12 @@ impl MemberControl for ReadOnly<PodMembers, MemberName, ProcessObservation> {
 
 impl LogbookStore for ReadOnly<LeaseLogbook, (), Logbook> {
     fn load(&self) -> BoxFuture<'_, Result<Logbook, LogbookError>> {
-        Box::pin(self.cached((), self.source.load()))
+        Box::pin(async {
+            let logbook = self.cached((), self.source.load()).await?;
+            let version = self.knowledge.logbook_version.lock();
+            version.unwrap_or_else(PoisonError::into_inner).clone_from(&logbook.version);
+            Ok(logbook)
+        })
     }
 
     fn save<'a>(&'a self, _: &'a Logbook) -> BoxFuture<'a, Result<String, LogbookError>> {

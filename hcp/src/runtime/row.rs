@@ -13,7 +13,7 @@ use hcp_etcd::kube::Repairer;
 use hcp_etcd::recovery::Action;
 use hcp_etcd::{ClusterState, Report};
 
-use super::attention::{ClusterView, backup_age, is_in_runbook, of_backups, of_etcd};
+use super::attention::{ClusterView, backup_age, is_in_runbook, of_backups, of_etcd, unprobed};
 use super::cluster::Cluster;
 use super::problem::{Problem, Scope};
 use super::reason::{Reason, Severity};
@@ -109,14 +109,14 @@ impl Row {
             self.freshness == Freshness::ApiDown
                 && report.diagnosis.members.iter().any(|member| member.fault_is_ours)
         };
-        if let Some(report) = report.filter(|report| !is_blind(report)) {
+        if let Some(why) = report.and_then(|report| unprobed(&report.observation)) {
+            self.doubt_etcd(&why);
+        } else if let Some(report) = report.filter(|report| !is_blind(report)) {
             let at = report.observation.at;
             let limit = watch.interval.saturating_mul(2).saturating_add(PROBE_GRACE);
             let rival = repairer.filter(|repairer| *repairer == Repairer::HyperShift);
             if now.duration_since(at).unsigned_abs() > limit {
-                let text = format!("the last probe was {}", age(at, now));
-                self.problems
-                    .push(Problem::failure(Scope::Etcd, text).because(Reason::EtcdUnknown));
+                self.doubt_etcd(&format!("the last probe was {}", age(at, now)));
             } else {
                 etcd.state = report.diagnosis.cluster;
                 etcd.summary = self.etcd_summary(report, rival.is_some() && watch.repairs);
@@ -126,6 +126,16 @@ impl Row {
             self.problems.extend(of_etcd(report, rival, self.is_in_runbook));
         }
         self.status.etcd = Some(etcd);
+    }
+
+    /// Says that the state of etcd is unknown. The problems of the last report stay.
+    pub(super) fn doubt_etcd(&mut self, why: &str) {
+        self.problems.push(Problem::failure(Scope::Etcd, why).because(Reason::EtcdUnknown));
+        if let Some(etcd) = &mut self.status.etcd {
+            (etcd.state, etcd.plan) = (ClusterState::Unknown, None);
+            etcd.summary = etcd.state.to_string();
+            etcd.members.clear();
+        }
     }
 
     fn etcd_summary(&self, Report { diagnosis, .. }: &Report, has_rival: bool) -> String {

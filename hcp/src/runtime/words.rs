@@ -15,6 +15,13 @@ pub(super) fn age(time: Timestamp, now: Timestamp) -> String {
     }
 }
 
+/// Stands for the time of a backup that was imported without one.
+pub(super) const UNKNOWN_AGE: &str = "of unknown age";
+
+pub(super) fn backup_time(backup: &Backup) -> String {
+    if backup.has_time() { format!("{:.0}", backup.time) } else { UNKNOWN_AGE.to_owned() }
+}
+
 pub(super) fn size(bytes: u64) -> String {
     match bytes {
         ..10_000_000 => format!("{} kB", bytes.div_ceil(1_000)),

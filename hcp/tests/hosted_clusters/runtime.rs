@@ -5,6 +5,7 @@ mod browser;
 mod deploy;
 mod http;
 mod journey;
+mod overload;
 mod private_cluster;
 mod sample;
 mod webdriver;

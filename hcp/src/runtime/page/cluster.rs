@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use super::frame::{badge, frame, problem, table};
 use crate::runtime::reason::Severity;
 use crate::runtime::status::{ClusterStatus, EtcdStatus, FleetStatus, PoolStatus};
-use crate::runtime::words::{age, contents, or_dash, size};
+use crate::runtime::words::{UNKNOWN_AGE, age, contents, or_dash, size};
 
 /// The highest number of boxes in the picture of a pool. In a larger pool, a box stands for several nodes.
 const BOXES: u32 = 40;
@@ -34,7 +34,8 @@ pub(in crate::runtime) fn cluster(fleet: &FleetStatus, status: &ClusterStatus) -
             }))
             h2 { "Backups " span.muted { @if !backups.is_empty() { (backups.len()) ", the newest " } (backup) } }
             (table(&["Taken", "Contents", "Member", "Revision", "Size"], &backups[..backups.len().min(BACKUPS)], "No backup is known.", |backup| html! {
-                (moment(backup.time, fleet.time)) td { (contents(backup)) } td { (backup.member) } td { (backup.revision) } td { (size(backup.size)) }
+                @if backup.has_time() { (moment(backup.time, fleet.time)) } @else { td { (UNKNOWN_AGE) } }
+                td { (contents(backup)) } td { (backup.member) } td { (backup.revision) } td { (size(backup.size)) }
             }))
             h2 { "Recent actions" }
             (table(&["Time", "Action", "Details"], &status.actions, "No action is known.", |action| html! {

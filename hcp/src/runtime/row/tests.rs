@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::*;
 use crate::runtime::attention::{etcd_advice, is_ignored, missing_nodes, slow_deletion};
+use crate::runtime::{FleetStatus, page};
 
 const SAMPLE: &str = include_str!("../../../../examples/data/preflight.yaml");
 
@@ -294,5 +295,24 @@ fn without_a_quorum_the_next_command_saves_the_last_member() {
         etcd.state = ClusterState::QuorumLost;
         etcd.plan = serde_json::from_value(json!({ "action": action, "reasons": [] })).unwrap();
         assert_eq!(row.command(Reason::EtcdDown).unwrap(), "hcpctl backup salvage clusters/prod");
+    }
+}
+
+#[test]
+fn a_backup_that_was_imported_without_a_time_has_no_age() {
+    let now = "2026-03-01T12:00:00Z";
+    let backup = json!({
+        "format": 1, "cluster": "clusters/prod", "time": Timestamp::UNIX_EPOCH, "cluster_id": "c494b4b56931f010",
+        "revision": 9, "keys": 1, "size": 1, "sha256": "ab".repeat(32), "member": "etcd-0", "etcd_version": "3.5.33",
+        "encryption_keys": [], "unsaved_keys": [], "file": "a.db", "imported": { "at": now, "kind": "snapshot" },
+    });
+    let (mut row, time) = (row(SAMPLE), now.parse().unwrap());
+    row.set_backup(Some(&serde_json::from_value(backup).unwrap()), None, time);
+    let clusters = vec![row.finish()];
+    let fleet =
+        FleetStatus { time, is_complete: true, is_stale: false, problems: Vec::new(), clusters };
+    let prod = &fleet.clusters[0];
+    for text in [fleet.to_string(), prod.to_string(), page::cluster(&fleet, prod)] {
+        assert!(text.contains("of unknown age") && !text.contains("1970"), "{text}");
     }
 }

@@ -6,7 +6,7 @@ use hcp_core::Printable;
 
 use super::{ClusterStatus, FleetStatus, ProblemStatus};
 use crate::runtime::reason::Severity;
-use crate::runtime::words::{contents, or_dash, size};
+use crate::runtime::words::{backup_time, contents, or_dash, size};
 
 /// The number of backups that are printed.
 const BACKUPS: usize = 5;
@@ -76,7 +76,7 @@ impl fmt::Display for ClusterStatus {
         let backups = self.backups.iter().flat_map(|backups| &backups.list).take(BACKUPS);
         table(f, ["NEWEST BACKUPS", "REVISION", "SIZE", "CONTENTS"], backups, |backup| {
             [
-                format!("{:.0}", backup.time),
+                backup_time(backup),
                 backup.revision.to_string(),
                 size(backup.size),
                 contents(backup).to_owned(),

@@ -8,6 +8,8 @@ use hcp::etcd::ClusterState;
 use hcp::etcd::kube::Access;
 use hcp::runtime::{Config, Reason, Runtime, Severity, StatusError, StatusQuery};
 use hcp_testkit::{Harm, KubeFault, eventually, faulty_client};
+use k8s_openapi::api::core::v1::Event;
+use kube::api::{Api, ListParams};
 use serde_json::json;
 
 use super::deploy::{deployed, kubectl, mounted_config};
@@ -155,4 +157,40 @@ async fn the_role_for_whole_backups_is_enough() {
     served
         .until(|prod| prod.actions.iter().any(|action| action.message.ends_with("whole cluster")))
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn expired_backups_and_kept_volumes_give_events() {
+    let Some(env) = in_full_run(sample::management()).await else { return };
+    let _etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
+    let directory = tempfile::tempdir().unwrap();
+    let orphan = json!({
+        "apiVersion": "v1", "kind": "PersistentVolume", "metadata": { "name": "orphan", "labels": { "etcd.hcp/kept-for-v1": "a" } },
+        "spec": {
+            "accessModes": ["ReadWriteOnce"], "capacity": { "storage": "1Gi" }, "csi": { "driver": "example.com", "volumeHandle": "a" },
+            "claimRef": { "namespace": "clusters-gone", "name": "data-etcd-0", "uid": "b" },
+        },
+    });
+    let file = directory.path().join("orphan.json");
+    std::fs::write(&file, orphan.to_string()).unwrap();
+    kubectl(&env, &format!("create -f {}", file.display()));
+    let retention = json!({ "last": 1, "hourly": 0, "daily": 0, "weekly": 0, "monthly": 0 });
+    let config = json!({
+        "etcd": { "keep_volumes": true }, "store": { "url": directory.path().join("store") },
+        "backups": [{ "selector": {}, "schedule": "every 1m", "retention": retention }],
+    });
+    let config = Config::from_yaml(&config.to_string()).unwrap();
+    let client = deployed(&env, &["repairs", "backups"]).await;
+    let _served = Served::start(Runtime::from_config(client, &config).unwrap()).await;
+    for (object, reason) in [
+        ("prod", "EtcdVolumeRetained"),
+        ("orphan", "EtcdVolumeReleased"),
+        ("prod", "BackupDeleted"),
+    ] {
+        let chosen =
+            ListParams::default().fields(&format!("involvedObject.name={object},reason={reason}"));
+        let event =
+            async || Api::<Event>::all(env.client()).list(&chosen).await.unwrap().items.pop();
+        eventually(reason, PATIENCE, event).await.unwrap();
+    }
 }

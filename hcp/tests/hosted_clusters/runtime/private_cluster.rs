@@ -82,6 +82,11 @@ async fn a_private_cluster_is_rolled_out_under_the_role_for_pools() {
             });
             done.await;
         }
+        let actions = served.until(|_| true).await.clusters.remove(0).actions;
+        for reason in ["NodeDrainStarted", "NodeDrainEnded"] {
+            let alike = actions.iter().filter(|action| action.reason == reason);
+            assert_eq!(alike.count(), 1, "{actions:?}");
+        }
     };
     tokio::select! {
         () = play_service(listener, env.uri().authority().unwrap().to_string()) => unreachable!(),
