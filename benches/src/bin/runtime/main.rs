@@ -23,7 +23,7 @@ use self::process::{Failure, Process};
 
 /// A hosted cluster and its node pool, as `HyperShift` writes them.
 const SAMPLE: &str = include_str!("../../../../examples/data/preflight.yaml");
-/// The time in which the steady process is measured. It has two probes of each cluster, and one scrape.
+/// The time in which the steady process is measured. It has two health checks of each cluster, and one scrape.
 const STEADY: Duration = Duration::from_secs(60);
 /// The time between two comparisons of the members. The whole start, with a comparison and a backup, counts once in this time.
 const ROUND: Duration = Duration::from_secs(10 * 60);
@@ -54,8 +54,9 @@ async fn measure(count: u32) -> Result<Vec<Row>, Failure> {
 
     let (store, begun) = (tempfile::tempdir()?, Instant::now());
     let runtime = Process::start(env.kubeconfig(), store.path()).await?;
+    let mut most_broken = 0;
     let starting = async {
-        while settled(&runtime).await? < count {
+        while settled(&runtime, &mut most_broken).await? < count {
             sleep(Duration::from_secs(10)).await;
         }
         Ok::<_, Failure>(begun.elapsed())
@@ -65,14 +66,15 @@ async fn measure(count: u32) -> Result<Vec<Row>, Failure> {
     sleep(STEADY).await;
     runtime.get("/metrics").await?;
     let steady = 100.0 * (runtime.processor_seconds()? - start) / STEADY.as_secs_f64();
-    let healthy = settled(&runtime).await?;
+    let healthy = settled(&runtime, &mut most_broken).await?;
     let reaction = reaction(&runtime, &clusters).await?;
     // Ten times the clusters may cost twelve times as much.
     let scale = if count > 1_000 { 1.2 * f64::from(count) / 1_000.0 } else { 1.0 };
     Ok(vec![
         Row::at_least("clusters that are healthy and backed up", "", healthy.into(), count.into()),
+        Row::within("clusters shown as broken, at worst", "", most_broken.into(), 0.0),
         Row::within("peak memory", "MiB", runtime.peak_mib()?, 200.0 * scale),
-        Row::plain("one core, for probes and scrapes", "%", steady),
+        Row::plain("one core, for health checks and scrapes", "%", steady),
         Row::within(
             "one core, with comparisons and backups",
             "%",
@@ -84,15 +86,24 @@ async fn measure(count: u32) -> Result<Vec<Row>, Failure> {
     ])
 }
 
-/// Counts the clusters with a healthy etcd and a backup.
-async fn settled(runtime: &Process) -> Result<u32, Failure> {
+/// Counts the clusters with a healthy etcd and a backup. Also notes the highest number of those that seem broken.
+async fn settled(runtime: &Process, most_broken: &mut u32) -> Result<u32, Failure> {
     let FleetStatus { mut clusters, .. } =
         serde_json::from_str(&runtime.get("/status.json").await?)?;
+    let states = clusters.iter().filter_map(|cluster| Some(cluster.etcd.as_ref()?.state));
+    let broken = states
+        .filter(|state| !matches!(state, ClusterState::Healthy | ClusterState::Unknown))
+        .count();
+    *most_broken = (*most_broken).max(broken.try_into()?);
     clusters.retain(|cluster| {
         cluster.etcd.as_ref().is_some_and(|etcd| etcd.state == ClusterState::Healthy)
             && cluster.backups.as_ref().is_some_and(|backups| !backups.list.is_empty())
     });
-    println!("{} clusters are settled, in {:.0} MiB", clusters.len(), runtime.peak_mib()?);
+    println!(
+        "{} clusters are settled and {broken} broken, in {:.0} MiB",
+        clusters.len(),
+        runtime.peak_mib()?
+    );
     Ok(clusters.len().try_into()?)
 }
 
