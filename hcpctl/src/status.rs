@@ -5,7 +5,7 @@ use hcp::runtime::{Severity, StatusQuery};
 
 use crate::cluster::{Kube, Route};
 use crate::exit::Exit;
-use crate::output::{Output, lines};
+use crate::output::{Output, lines, note};
 use crate::store::Store;
 
 #[derive(clap::Args)]
@@ -35,7 +35,10 @@ impl Status {
         };
         query.selector = self.selector;
         query.etcd = (!self.no_etcd).then(|| self.route.access());
-        query.store = self.store.is_given().then(|| self.store.open()).transpose()?;
+        match self.store.is_given().then(|| self.store.open()).transpose() {
+            Ok(store) => query.store = store,
+            Err(error) => note(format!("warning: backups are left out: {error:#}")),
+        }
         let fleet = query.read(&kube.connect().await?.client).await?;
         match (&query.name, fleet.clusters.as_slice()) {
             (Some(_), [one]) => {
@@ -44,6 +47,8 @@ impl Status {
             _ => output.show(&fleet)?,
         }
         Ok(match fleet.severity() {
+            // As with an empty store, no cluster is known to have a backup.
+            Severity::Ok if self.store.is_given() && query.store.is_none() => Exit::Refused,
             Severity::Ok => Exit::Done,
             Severity::Unknown => Exit::Failed,
             _ => Exit::Refused,

@@ -60,6 +60,7 @@ fn exit_codes_tell_refusals_from_failures_and_from_wrong_usage() {
         ("backup drill -l tier=gold --backup one", 2, "cannot be used with"),
         ("etcd status -l tier=gold", 3, "kubeconfig"),
         ("status", 3, "kubeconfig"),
+        ("status --store missing", 3, "backups are left out: there is no directory"),
         ("serve --config missing.yaml", 3, "missing.yaml"),
         ("check -f missing.yaml", 3, "missing.yaml"),
         ("check -f deploy/base/deployment.yaml", 3, "HostedCluster"),
