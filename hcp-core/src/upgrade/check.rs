@@ -1,36 +1,16 @@
-//! The check of an upgrade, and its steps.
+//! The check of an upgrade.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::judge::{Judge, PoolVersions, State, Subject, fits, unusable};
-use super::rollout::RolloutPolicy;
-use super::{Cluster, Release, UpgradeRule};
+use super::judge::{Judge, State, Subject, unusable};
+use super::steps::{Step, Way, add_new, plan};
+use super::{Cluster, PathFinder, Release, UpgradePolicy, UpgradeRule};
 use crate::printable::Printable;
 use crate::version::ReleaseVersion;
 use crate::{Finding, Report, Severity};
-
-/// The settings of a check. The defaults are cautious.
-///
-/// ```
-/// let mut policy = hcp_core::upgrade::UpgradePolicy::default();
-/// policy.accepted.insert("patch-downgrade".to_owned());
-/// ```
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct UpgradePolicy {
-    /// The releases that the steps may use on the way. An upgrade over several minor versions needs one of each.
-    pub via: Vec<Release>,
-    /// The ids of rules whose risk you accept, such as `patch-downgrade`. Their refusals become warnings.
-    ///
-    /// Rules that the operator enforces ([`Source::HyperShift`](super::Source::HyperShift)) cannot be accepted. An unknown id is refused.
-    pub accepted: BTreeSet<String>,
-    /// The time after which a rollout counts as stuck.
-    pub rollout: RolloutPolicy,
-}
 
 /// The result of [`Cluster::check_upgrade`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -41,25 +21,10 @@ pub struct UpgradeCheck {
     target: Release,
     findings: Report<UpgradeRule>,
     steps: Vec<Step>,
-}
-
-/// A step of an upgrade: write `image` into `spec.release.image` of the object, and wait until the rollout is finished.
-///
-/// [`rollout`](super::rollout) tells when a rollout is finished. Check the upgrade again before the next step, because the cluster may
-/// have changed since.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
-pub struct Step {
-    /// The name of the `NodePool`, or `None` for the `HostedCluster`.
-    pub node_pool: Option<String>,
-    /// The present version of the object.
-    pub from: ReleaseVersion,
-    /// The next version of the object.
-    pub to: ReleaseVersion,
-    /// The image of the next version.
-    pub image: String,
-    /// `true` if the object already has this image, so that you only need to wait.
-    pub in_progress: bool,
+    /// The value of [`Self::is_allowed`], for JSON.
+    is_allowed: bool,
+    #[serde(skip)]
+    findings_of_steps: Vec<Finding<UpgradeRule>>,
 }
 
 impl Cluster<'_> {
@@ -77,157 +42,77 @@ impl Cluster<'_> {
 
     /// Checks an upgrade of the hosted cluster and its node pools.
     ///
-    /// The check only looks at the objects. It cannot tell whether the image exists and whether the pull secret is valid. It knows
-    /// the architecture of the target only from a tag, and not from a digest. It knows the risks and paths of the update
-    /// service only if `spec.channel` includes the target.
+    /// The check only looks at the objects and at [`UpgradePolicy::graphs`]. It cannot tell whether the image can be pulled. Without
+    /// a graph, it knows the risks and paths of the update service only if `spec.channel` includes the target.
     pub fn check_upgrade(
         &self,
         target: &Release,
         policy: &UpgradePolicy,
         now: Timestamp,
     ) -> UpgradeCheck {
-        let (mut from, mut steps) = (None, Vec::new());
-        let findings = match self.hosted_cluster {
+        PathFinder::new(policy, now).check(self, target)
+    }
+}
+
+impl PathFinder<'_> {
+    /// Does the same as [`Cluster::check_upgrade`].
+    pub fn check(&mut self, cluster: &Cluster<'_>, target: &Release) -> UpgradeCheck {
+        let mut from = None;
+        let mut steps = None;
+        let mut met = Vec::new();
+        let findings = match cluster.hosted_cluster {
             Err(error) => vec![unusable(error)],
             Ok(object) => {
-                let mut judge = Judge::new(Subject { cluster: self, object, policy, now });
+                let mut judge = Judge::new(Subject::new(cluster, object, self.policy, self.now));
                 if let Some((state, rolling)) = judge.inspect(target) {
-                    // Steps can complete a rollout, skip no version, and upgrade old node pools first. Nothing else.
-                    let can_start = judge.findings.iter().all(|finding| {
-                        finding.severity < Severity::Refusal
-                            || (rolling.is_some()
-                                && matches!(finding.rule, UpgradeRule::RolloutUnfinished { .. }))
-                    });
                     from = Some(state.release.version().clone());
-                    judge.step(&state, target);
-                    if can_start {
-                        steps = plan(&mut judge, state, rolling, target).unwrap_or_default();
-                    }
+                    steps = self.steps(&mut judge, state, rolling, target, &mut met);
                 }
                 judge.findings
             }
         };
-        let target = target.clone();
-        UpgradeCheck { cluster: self.name(), from, target, findings: findings.into(), steps }
-    }
-}
-
-impl Step {
-    fn of_cluster(from: &ReleaseVersion, to: &Release) -> Self {
-        let (from, image) = (from.clone(), to.image().to_owned());
-        Self { node_pool: None, from, to: to.version().clone(), image, in_progress: false }
-    }
-}
-
-/// Plans the steps from a state to the target. Returns `None` if a rule forbids one of them.
-fn plan(
-    judge: &mut Judge<'_>,
-    mut state: State,
-    mut rolling: Option<Release>,
-    target: &Release,
-) -> Option<Vec<Step>> {
-    let mut steps = Vec::new();
-    while rolling.is_some() || !judge.subject.is_at(&state, target) {
-        let in_progress = rolling.is_some();
-        let release = match rolling.take() {
-            Some(release) => release,
-            None => next_release(judge.subject.policy, &state, target)?.clone(),
-        };
-        let to = release.version().clone();
-        if !in_progress {
-            let is_patch = to.minor() == state.release.version().minor();
-            update_pools(judge, &mut state, |pool| is_patch || fits(&to, pool), false, &mut steps);
-            // The operator could begin with another release that the spec asks for. A release that has begun must not be undone.
-            let can_return = state.begun.as_ref() <= Some(state.release.version());
-            if state.is_present
-                && can_return
-                && !steps.is_empty()
-                && !judge.subject.is_at(&state, &state.release)
-            {
-                steps.insert(0, Step::of_cluster(state.release.version(), &state.release));
-            }
-            // The first step to the target is judged already, and nothing else is refused then.
-            let is_judged = steps.is_empty() && release == *target;
-            let findings = if is_judged { Vec::new() } else { judge.preview(&state, &release) };
-            let judged = judge.findings.iter().filter(|_| is_judged);
-            let mut all = findings.iter().chain(judged);
-            let is_refused = all.any(|finding| finding.severity == Severity::Refusal);
-            for finding in findings.into_iter().filter(|_| release != *target) {
-                if !judge.findings.contains(&finding) {
-                    judge.findings.push(finding);
-                }
-            }
-            if is_refused {
-                return None;
-            }
+        if steps.is_some() {
+            met.retain(|finding| finding.severity < Severity::Refusal);
+        } else if met.iter().all(|finding| finding.severity < Severity::Refusal) {
+            add_new(&mut met, &findings);
         }
-        steps.push(Step { in_progress, ..Step::of_cluster(state.release.version(), &release) });
-        (state.release, state.is_present) = (release, false);
-    }
-    update_pools(judge, &mut state, |pool| pool == target.version(), true, &mut steps);
-    // A rollout that has begun was not judged above. The steps must leave no refusal behind.
-    let refuses = |all: &[Finding<_>]| all.iter().any(|it| it.severity == Severity::Refusal);
-    (!refuses(&judge.findings) || !refuses(&judge.preview(&state, target))).then_some(steps)
-}
-
-/// Returns the next release on the way to the target.
-fn next_release<'a>(
-    policy: &'a UpgradePolicy,
-    state: &State,
-    target: &'a Release,
-) -> Option<&'a Release> {
-    let next = state.release.version().minor().plus(1);
-    if target.version().minor() <= next || policy.accepted.contains("minor-skip") {
-        return Some(target);
-    }
-    let via = policy.via.iter().filter(|release| release.version().minor() == next);
-    let newest = via.max_by_key(|release| release.version());
-    newest.filter(|release| Some(release.version()) >= state.begun.as_ref())
-}
-
-/// Upgrades the node pools that do not fit to the version of the control plane. Pools that cannot be upgraded now stay behind.
-///
-/// Pools that have got the release already must finish first, because the release may have broken them.
-fn update_pools(
-    judge: &Judge<'_>,
-    state: &mut State,
-    fits: impl Fn(&ReleaseVersion) -> bool,
-    is_last: bool,
-    steps: &mut Vec<Step>,
-) {
-    let (to, image) = (state.release.version(), state.release.image());
-    if !is_last && state.pools.iter().flat_map(|pool| &pool.oldest).all(&fits)
-        || state.is_present && !judge.subject.pools_may_have(to)
-    {
-        return;
-    }
-    let (first, mut unproved) = (steps.len(), Vec::new());
-    for (pool, PoolVersions { oldest, update }) in
-        judge.subject.cluster.node_pools.iter().zip(&mut state.pools)
-    {
-        let Some(version) = oldest else { continue };
-        let step = |to, image: &str| Step {
-            node_pool: pool.metadata.name.clone(),
-            from: version.clone(),
-            to,
-            image: image.to_owned(),
-            in_progress: pool.spec.release.image == image,
-        };
-        let is_due = !fits(version)
-            && *version < *to
-            && judge.subject.can_update(pool, image)
-            && update.allows(to);
-        let mut trial =
-            state.is_present.then(|| judge.subject.trial(pool, version, &state.release)).flatten();
-        let goes_on = trial.take_if(|wanted| is_due && wanted == to).is_some();
-        unproved.extend(trial.map(|wanted| step(wanted, &pool.spec.release.image)));
-        if is_due {
-            steps.insert(if goes_on { first } else { steps.len() }, step(to.clone(), image));
-            version.clone_from(to);
+        let findings = Report::from(findings);
+        UpgradeCheck {
+            cluster: cluster.name(),
+            from,
+            target: target.clone(),
+            is_allowed: findings.is_allowed(),
+            findings,
+            steps: steps.unwrap_or_default(),
+            findings_of_steps: met,
         }
     }
-    if is_last || steps.len() > first {
-        steps.splice(first..first, unproved);
+
+    /// Judges the path and a single step to the target, and plans the steps.
+    fn steps(
+        &mut self,
+        judge: &mut Judge<'_>,
+        state: State,
+        rolling: Option<Release>,
+        target: &Release,
+        met: &mut Vec<Finding<UpgradeRule>>,
+    ) -> Option<Vec<Step>> {
+        let origin = rolling.as_ref().unwrap_or(&state.release).version();
+        let mut path = Vec::new();
+        if origin < target.version() && !self.policy.graphs.is_empty() {
+            path = self.path(judge.subject, origin, target).unwrap_or_default();
+            judge.check_path(origin, &path, target);
+        }
+        // Steps can complete a rollout, skip no version, and upgrade old node pools first. Nothing else.
+        let can_start = judge.findings.iter().all(|finding| {
+            finding.severity < Severity::Refusal
+                || (rolling.is_some()
+                    && matches!(finding.rule, UpgradeRule::RolloutUnfinished { .. }))
+        });
+        met.clone_from(&judge.findings);
+        judge.check_direct(&path);
+        judge.step(&state, target);
+        can_start.then(|| plan(judge, state, Way { rolling, path: &path, target }, met))?
     }
 }
 
@@ -242,6 +127,12 @@ impl UpgradeCheck {
     #[must_use]
     pub fn findings(&self) -> &[Finding<UpgradeRule>] {
         &self.findings.findings
+    }
+
+    /// Returns the findings that matter if you follow [`Self::steps`]. They have a refusal only if the target cannot be reached.
+    #[must_use]
+    pub fn findings_of_steps(&self) -> &[Finding<UpgradeRule>] {
+        &self.findings_of_steps
     }
 
     /// Returns the highest severity of the findings.
@@ -287,19 +178,5 @@ impl fmt::Display for UpgradeCheck {
             write!(f, "\n  step {}: {step}", number + 1)?;
         }
         Ok(())
-    }
-}
-
-impl fmt::Display for Step {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.node_pool {
-            Some(pool) => write!(f, "node pool {}", Printable(pool))?,
-            None => f.write_str("hosted cluster")?,
-        }
-        write!(f, " {} -> {}", self.from, self.to)?;
-        if self.from == self.to && !self.in_progress {
-            write!(f, " with {}", self.image)?;
-        }
-        if self.in_progress { f.write_str(" (in progress)") } else { Ok(()) }
     }
 }

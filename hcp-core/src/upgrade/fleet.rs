@@ -6,9 +6,12 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_core::Resource;
 use serde_json::Value;
 
+use super::rollout::loaded_architecture;
 use crate::api::read::{ApiObject, ReadError, ReadRule};
 use crate::api::{HostedCluster, NodePool};
 use crate::operator::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
+use crate::platform::Architecture;
+use crate::version::ReleaseVersion;
 use crate::{JsonPath, control_plane_namespace};
 
 /// The hosted clusters of a management cluster, with their node pools and their operator.
@@ -250,6 +253,35 @@ impl<'a> Cluster<'a> {
             unreadable: Vec::new(),
         }
     }
+
+    /// Returns the version that is completely rolled out, or `None` during the installation.
+    #[must_use]
+    pub fn version(&self) -> Option<ReleaseVersion> {
+        completed_version(self.hosted_cluster.ok()?)
+    }
+
+    /// Returns the architecture of the release as the update service names it, such as `multi`. It is `amd64` if nothing shows another.
+    #[must_use]
+    pub fn architecture(&self) -> String {
+        let object = self.hosted_cluster.ok();
+        object.and_then(payload_architecture).unwrap_or_else(|| {
+            let in_tag = object.and_then(|it| Architecture::of_image(&it.spec.release.image));
+            in_tag.unwrap_or(Architecture::Amd64).as_str().to_owned()
+        })
+    }
+}
+
+pub(super) fn completed_version(cluster: &HostedCluster) -> Option<ReleaseVersion> {
+    let history = cluster.status.as_ref()?.version.as_ref()?.history();
+    history.iter().find(|entry| entry.is_completed())?.version().parse().ok()
+}
+
+/// Returns the architecture of the running release, or `multi`. Older operators do not write `payloadArch`.
+pub(super) fn payload_architecture(cluster: &HostedCluster) -> Option<String> {
+    let reported = cluster.status.as_ref()?.payload_arch.as_ref();
+    let in_tag = cluster.spec.release.image.ends_with("-multi").then_some("multi");
+    let loaded = || loaded_architecture(cluster).or(in_tag).map(str::to_lowercase);
+    reported.map(|architecture| architecture.as_str().to_lowercase()).or_else(loaded)
 }
 
 /// Returns `true` for the operator's `ConfigMap`. Tenants can create `ConfigMap`s of this name in other namespaces.

@@ -6,6 +6,7 @@
 mod conditions;
 mod control_plane;
 mod facts;
+mod graph;
 mod image;
 mod input;
 mod pools;
@@ -20,7 +21,6 @@ use crate::version::ReleaseVersion;
 use crate::{Finding, JsonPath, Rule as _, Severity};
 
 pub(super) use self::input::unusable;
-pub(super) use self::skew::fits;
 pub(super) use self::subject::Subject;
 
 /// The versions at one point of an upgrade.
@@ -119,6 +119,10 @@ impl<'a> Judge<'a> {
         self.check_distance(state, to);
         self.check_operator(to);
         self.check_image(to);
+        self.check_reported_risks(state, to.version());
+        if to.version() != from {
+            self.check_known(to.version());
+        }
         self.check_pinned(to, is_new_minor);
         if is_new_minor {
             self.check_new_minor();

@@ -19,21 +19,39 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
+//! With an [`UpdateGraph`] in the policy, the check also finds the releases on the way, and their risks.
 //! After each step, [`rollout`] tells how far it is and whether it is truly finished.
 
 mod check;
 pub mod compat;
 mod fleet;
+mod graph;
 mod judge;
 mod obstacle;
+mod path_finder;
+mod policy;
+mod progress;
+mod record;
 mod release;
+mod risk;
 pub mod rollout;
 mod rule;
+mod steps;
+mod target;
 
 #[cfg(feature = "kube")]
 pub use crate::client::fleet::FleetError;
-pub use check::{Step, UpgradeCheck, UpgradePolicy};
+pub use check::UpgradeCheck;
 pub use fleet::{Cluster, Fleet, NoHostedCluster};
+#[cfg(feature = "yaml")]
+pub use graph::GraphError;
+pub use graph::UpdateGraph;
 pub use obstacle::obstacle;
+pub use path_finder::{PathFinder, UnknownTarget};
+pub use policy::UpgradePolicy;
+pub use progress::{PartProgress, UpgradeProgress};
+pub use record::{UnreadableRecord, UpgradeRecord};
 pub use release::{Release, ReleaseError};
 pub use rule::{Source, UpgradeRule};
+pub use steps::Step;
+pub use target::Target;

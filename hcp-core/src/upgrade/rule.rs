@@ -388,6 +388,76 @@ crate::rules! {
         } = "pool-unsupported",
             "this version of HyperShift does not support nodes of {pool} with a control plane of {cluster}",
             "bring all nodes to {oldest} or newer soon";
+
+        /// Neither an update graph nor the status of the cluster knows the release.
+        ReleaseUnchecked {
+            /// The version.
+            version: ReleaseVersion,
+        } = "release-unchecked",
+            "the existence and the risks of {version} were not checked", "give an update graph";
+        /// No update graph is for the architecture of the cluster.
+        NoGraph {
+            /// The architecture of the cluster's release.
+            architecture: String,
+        } = "no-graph",
+            "no update graph is for the architecture {architecture}", "add the graph for {architecture}";
+        /// The update graph lacks the target, or the running release.
+        NotInGraph {
+            /// The version.
+            version: ReleaseVersion,
+        } = "not-in-graph",
+            "the update graph has no release {version}", "check the version, or add a channel that has it";
+        /// The update graph has another digest for the target, or for the running release.
+        GraphDiffers {
+            /// The version.
+            version: ReleaseVersion,
+            /// The image that the graph does not have.
+            image: String,
+        } = "graph-differs",
+            "the update graph has another image for {version} than {image}",
+            "check that the graph and the image are for the architecture of the cluster";
+        /// No updates of the graph lead to the target.
+        NoPath {
+            /// The present version.
+            from: ReleaseVersion,
+            /// The target.
+            to: ReleaseVersion,
+        } = "no-path",
+            "the update graph has no path from {from} to {to}",
+            "choose a newer target, or add the channels of the minor versions between them";
+        /// The best path to the target has several updates.
+        NotDirect {
+            /// The target.
+            to: ReleaseVersion,
+            /// The first release of the path.
+            next: ReleaseVersion,
+        } = "not-direct", "the path to {to} leads through {next}", "upgrade to {next} first";
+        /// An update on the path has a risk for this cluster.
+        RiskApplies {
+            /// The version that the update leads to.
+            to: ReleaseVersion,
+            /// The name of the risk.
+            name: String,
+            /// The page about the risk.
+            url: String,
+            /// The description of the update service.
+            message: String,
+        } = "risk-applies",
+            "the update to {to} has the risk {name}: {message}",
+            "read {url}; the update needs {name} in accepted_risks";
+        /// An update on the path has a risk for some clusters, and this cluster does not report whether it is one of them.
+        RiskNotEvaluated {
+            /// The version that the update leads to.
+            to: ReleaseVersion,
+            /// The name of the risk.
+            name: String,
+            /// The page about the risk.
+            url: String,
+            /// The description of the update service.
+            message: String,
+        } = "risk-not-evaluated",
+            "the update to {to} may have the risk {name} (not evaluated): {message}",
+            "read {url}; the update needs {name} in accepted_risks";
     }
 }
 
@@ -415,6 +485,11 @@ impl UpgradeRule {
             Self::PoolTooOld { .. } => Source::Kubernetes,
             Self::FeatureSet { .. }
             | Self::KnownRisk { .. }
+            | Self::NotInGraph { .. }
+            | Self::NoPath { .. }
+            | Self::NotDirect { .. }
+            | Self::RiskApplies { .. }
+            | Self::RiskNotEvaluated { .. }
             | Self::NotOffered { .. }
             | Self::NoUpdatePath { .. }
             | Self::UndocumentedPlatform { .. } => Source::OpenShift,

@@ -12,5 +12,6 @@ mod oauth;
 mod pause_patches;
 mod rollout;
 mod sriov;
+mod update_graph;
 mod upgrade;
 mod upgrade_oracle;

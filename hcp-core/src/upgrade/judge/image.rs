@@ -1,10 +1,10 @@
 //! Rules about a release image: its architecture, and what the update service says about it.
 
-use serde_json::Value;
-
 use super::Judge;
 use crate::api::ClusterVersionStatus;
 use crate::platform::Architecture;
+use crate::upgrade::fleet::payload_architecture;
+use crate::upgrade::risk::conditional_updates;
 use crate::upgrade::rollout::is_same;
 use crate::upgrade::{Release, UpgradeRule};
 use crate::version::ReleaseVersion;
@@ -16,14 +16,13 @@ impl Judge<'_> {
         self.check_architecture(to);
         if let Some(status) = self.subject.version() {
             self.check_image_version(status, to);
-            self.check_known_risk(status, to);
         }
     }
 
     fn check_architecture(&mut self, to: &Release) {
         let Some(image) = Architecture::of_image(to.image()) else { return };
         if let Some(running) =
-            self.subject.architecture().filter(|running| running != image.as_str())
+            payload_architecture(self.subject.object).filter(|running| running != image.as_str())
         {
             let rule = UpgradeRule::ArchitectureChanges { image: image.clone(), running };
             self.add(Severity::Refusal, JsonPath::fields("status.payloadArch"), rule);
@@ -58,26 +57,6 @@ impl Judge<'_> {
         }
     }
 
-    fn check_known_risk(&mut self, status: &ClusterVersionStatus, to: &Release) {
-        let version = to.version().to_string();
-        let update =
-            conditional_updates(status).find(|update| update["release"]["version"] == *version);
-        let conditions = update.and_then(|update| update["conditions"].as_array());
-        let risk = conditions
-            .into_iter()
-            .flatten()
-            .find(|condition| condition["type"] == "Recommended" && condition["status"] != "True");
-        if let Some(risk) = risk {
-            let message = risk["message"].as_str().unwrap_or_default().to_owned();
-            let path = JsonPath::fields("status.version.conditionalUpdates");
-            // Unknown means that the cluster could not evaluate the risk.
-            let applies = risk["status"] == "False";
-            let severity = if applies { Severity::Refusal } else { Severity::Warning };
-            let version = to.version().clone();
-            self.add(severity, path, UpgradeRule::KnownRisk { version, message });
-        }
-    }
-
     /// Judges whether the update service offers the release, as far as the cluster asks about this minor version.
     pub(super) fn check_offered(&mut self, to: &Release, new_minor: bool) {
         let Some(status) = self.subject.version() else { return };
@@ -108,9 +87,4 @@ impl Judge<'_> {
             self.add(Severity::Warning, JsonPath::fields("spec.channel"), rule);
         }
     }
-}
-
-/// Returns the updates for which the update service knows a risk.
-fn conditional_updates(status: &ClusterVersionStatus) -> impl Iterator<Item = &Value> {
-    status.other.get("conditionalUpdates").and_then(Value::as_array).into_iter().flatten()
 }

@@ -1,6 +1,6 @@
 //! Rules about the distance between the node pools and the next release of the control plane.
 
-use super::subject::version_update;
+use super::subject::{Subject, version_update};
 use super::{Judge, PoolUpdate, State};
 use crate::api::NodePool;
 use crate::conditions::names::hosted_cluster_conditions::VALID_RELEASE_IMAGE;
@@ -65,7 +65,8 @@ impl Judge<'_> {
             } else if !supported.allows(cluster.minor(), minor) {
                 let oldest = supported.oldest(cluster.minor());
                 let rule = UpgradeRule::PoolUnsupported { pool: version, cluster, oldest };
-                (Severity::Warning, rule)
+                let is_required = self.subject.policy.keeps_supported_skew;
+                (if is_required { serious } else { Severity::Warning }, rule)
             } else {
                 continue;
             };
@@ -114,7 +115,20 @@ impl Judge<'_> {
     }
 }
 
+impl Subject<'_> {
+    /// Returns `true` if the steps may leave nodes of the version `pool` under a control plane of the version `cluster`.
+    pub(in crate::upgrade) fn keeps_skew(
+        &self,
+        cluster: &ReleaseVersion,
+        pool: &ReleaseVersion,
+    ) -> bool {
+        let operator = self.cluster.operator.filter(|_| self.policy.keeps_supported_skew);
+        fits(cluster, pool)
+            && operator.is_none_or(|it| it.skew_policy().allows(cluster.minor(), pool.minor()))
+    }
+}
+
 /// Returns `true` if Kubernetes allows nodes of the version `pool` with a control plane of the version `cluster`.
-pub(in crate::upgrade) fn fits(cluster: &ReleaseVersion, pool: &ReleaseVersion) -> bool {
+fn fits(cluster: &ReleaseVersion, pool: &ReleaseVersion) -> bool {
     SkewPolicy::Kubernetes.allows(cluster.minor(), pool.minor())
 }

@@ -14,10 +14,9 @@ use crate::conditions::{Condition, ConditionStatus, find, has_status};
 use crate::pause::upstream;
 use crate::platform::Architecture;
 use crate::upgrade::rollout::{
-    RolloutState, has_no_nodes, is_same, loaded_architecture, node_versions, pool_state,
-    was_healthy,
+    RolloutState, has_no_nodes, is_same, node_versions, pool_state, was_healthy,
 };
-use crate::upgrade::{Cluster, Release, UpgradePolicy};
+use crate::upgrade::{Cluster, Release, UpdateGraph, UpgradePolicy, UpgradeRule};
 use crate::version::ReleaseVersion;
 
 // The ids of rules whose acceptance changes more than the severity of a finding.
@@ -32,9 +31,20 @@ pub(in crate::upgrade) struct Subject<'a> {
     pub(in crate::upgrade) object: &'a HostedCluster,
     pub(in crate::upgrade) policy: &'a UpgradePolicy,
     pub(in crate::upgrade) now: Timestamp,
+    /// The graph for the architecture of the cluster.
+    pub(in crate::upgrade) graph: Option<&'a UpdateGraph>,
 }
 
 impl<'a> Subject<'a> {
+    pub(in crate::upgrade) fn new(
+        cluster: &'a Cluster<'a>,
+        object: &'a HostedCluster,
+        policy: &'a UpgradePolicy,
+        now: Timestamp,
+    ) -> Self {
+        Self { cluster, object, policy, now, graph: policy.graph_for(cluster) }
+    }
+
     pub(super) fn accepts(&self, rule_id: &str) -> bool {
         self.policy.accepted.contains(rule_id)
     }
@@ -44,7 +54,7 @@ impl<'a> Subject<'a> {
         self.object.spec.control_plane_release.is_none()
     }
 
-    pub(super) fn version(&self) -> Option<&'a ClusterVersionStatus> {
+    pub(in crate::upgrade) fn version(&self) -> Option<&'a ClusterVersionStatus> {
         self.object.status.as_ref()?.version.as_ref()
     }
 
@@ -66,7 +76,7 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns the versions that are being rolled out because of `spec.release`, as far as the status reports them.
-    pub(super) fn reported_versions(&self) -> impl Iterator<Item = ReleaseVersion> {
+    pub(in crate::upgrade) fn reported_versions(&self) -> impl Iterator<Item = ReleaseVersion> {
         let follows = self.follows_spec();
         let control_plane = self.control_plane().filter(|_| follows);
         let desired = control_plane.and_then(|version| version.desired.as_ref());
@@ -116,7 +126,7 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns the release in `spec.release`, if its version is known.
-    pub(super) fn release_of_spec(&self, target: &Release) -> Option<Release> {
+    pub(in crate::upgrade) fn release_of_spec(&self, target: &Release) -> Option<Release> {
         let image = &self.object.spec.release.image;
         Some(Release::reported(self.version_of(image, target)?, image.clone()))
     }
@@ -146,7 +156,10 @@ impl<'a> Subject<'a> {
                 .parse()
                 .ok()
         };
-        ReleaseVersion::of_image(image).or_else(|| reported.find_map(version_in)).or_else(earlier)
+        ReleaseVersion::of_image(image)
+            .or_else(|| reported.find_map(version_in))
+            .or_else(earlier)
+            .or_else(|| self.graph?.version_of(image).cloned())
     }
 
     /// Returns the version of the cluster, or of its control plane if `spec.controlPlaneRelease` has kept that behind.
@@ -170,12 +183,8 @@ impl<'a> Subject<'a> {
         latest.major != to.major || latest.minor != to.minor
     }
 
-    /// Returns the architecture of the running release, or `multi`. Older operators do not write `payloadArch`.
-    pub(super) fn architecture(&self) -> Option<String> {
-        let reported = self.object.status.as_ref()?.payload_arch.as_ref();
-        let in_tag = self.object.spec.release.image.ends_with("-multi").then_some("multi");
-        let loaded = || loaded_architecture(self.object).or(in_tag).map(str::to_lowercase);
-        reported.map(|architecture| architecture.as_str().to_lowercase()).or_else(loaded)
+    pub(in crate::upgrade) fn missing_graph(&self) -> UpgradeRule {
+        UpgradeRule::NoGraph { architecture: self.cluster.architecture() }
     }
 
     pub(super) fn pool_state(&self, pool: &NodePool) -> RolloutState {
@@ -254,7 +263,6 @@ pub(super) fn version_in(release: &ReportedRelease) -> Option<ReleaseVersion> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::upgrade::UpgradeRule;
 
     #[test]
     fn the_ids_belong_to_rules() {

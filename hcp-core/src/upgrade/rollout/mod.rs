@@ -119,8 +119,9 @@ pub fn pool_rollout(
     pool::Facts::new(pool, expected).rollout(policy, now)
 }
 
-/// Determines the state alone, which is much cheaper.
-pub(super) fn cluster_state(
+/// Determines the state of [`cluster_rollout`] alone, which is much cheaper.
+#[must_use]
+pub fn cluster_state(
     cluster: &HostedCluster,
     policy: &RolloutPolicy,
     now: Timestamp,
@@ -128,8 +129,9 @@ pub(super) fn cluster_state(
     cluster::Facts::new(cluster, None).state(policy, now)
 }
 
-/// Determines the state alone, which is much cheaper.
-pub(super) fn pool_state(pool: &NodePool, policy: &RolloutPolicy, now: Timestamp) -> RolloutState {
+/// Determines the state of [`pool_rollout`] alone, which is much cheaper.
+#[must_use]
+pub fn pool_state(pool: &NodePool, policy: &RolloutPolicy, now: Timestamp) -> RolloutState {
     pool::Facts::new(pool, None).state(policy, now)
 }
 
