@@ -31,3 +31,4 @@ pub use cloud::Cloud;
 pub use isolation::{Isolated, isolate};
 pub use management::ManagementCluster;
 pub use objects::{CONTROL_PLANE, condition};
+pub use registry::release_image;

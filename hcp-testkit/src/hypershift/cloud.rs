@@ -1,6 +1,6 @@
 //! [`Cloud`]: everything outside of the management clusters. It plays AWS, the registry and the load balancers.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -52,7 +52,8 @@ pub(super) struct SharedInstances(Arc<Mutex<Instances>>);
 /// The instances that run, and everything that was done to them.
 #[derive(Debug, Default)]
 pub(super) struct Instances {
-    pub(super) running: BTreeSet<String>,
+    /// The version of the kubelet on each instance.
+    pub(super) running: BTreeMap<String, String>,
     log: Vec<String>,
 }
 
@@ -105,14 +106,14 @@ impl SharedInstances {
 }
 
 impl Instances {
-    pub(super) fn start(&mut self, id: &str) {
-        if self.running.insert(id.to_owned()) {
+    pub(super) fn start(&mut self, id: &str, kubelet: String) {
+        if self.running.insert(id.to_owned(), kubelet).is_none() {
             self.log.push(format!("started {id}"));
         }
     }
 
     pub(super) fn terminate(&mut self, id: &str) {
-        if self.running.remove(id) {
+        if self.running.remove(id).is_some() {
             self.log.push(format!("terminated {id}"));
         }
     }

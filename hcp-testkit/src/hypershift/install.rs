@@ -20,7 +20,7 @@ pub(super) async fn install(env: &KubeEnv, cloud: &Cloud) -> Result<(), TestkitE
     let ca = cloud.files().join("ca.crt");
     let ca = fs::read(&ca).map_err(TestkitError::io("read", &ca))?;
     complete_crds(env, &ca).await.map_err(TestkitError::kube("complete the CRDs"))?;
-    apply_own(env, "management.yaml")
+    apply_text(env, include_str!("management.yaml"))
 }
 
 /// Adds what HyperShift's installer and OpenShift would add.
@@ -50,9 +50,10 @@ async fn complete_crds(env: &KubeEnv, ca: &[u8]) -> kube::Result<()> {
     apply(&client, &open_crd("route.openshift.io", "Route", "Namespaced")).await
 }
 
-/// Applies a file beside this one.
-pub(super) fn apply_own(env: &KubeEnv, name: &str) -> Result<(), TestkitError> {
-    apply_files(env, &[Path::new(env!("CARGO_MANIFEST_DIR")).join("src/hypershift").join(name)])
+pub(super) fn apply_text(env: &KubeEnv, yaml: &str) -> Result<(), TestkitError> {
+    let file = env.dir().join("applied.yaml");
+    fs::write(&file, yaml).map_err(TestkitError::io("write", &file))?;
+    apply_files(env, &[file])
 }
 
 fn apply_files(env: &KubeEnv, files: &[PathBuf]) -> Result<(), TestkitError> {

@@ -1,6 +1,6 @@
 //! Stand-ins for the AWS provider of Cluster API, and for the kubelets of its instances.
 
-use kube::api::ListParams;
+use kube::api::{DynamicObject, ListParams};
 use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
@@ -32,7 +32,7 @@ pub(super) async fn provide(client: &Client, instances: &SharedInstances) -> kub
             instances.lock().terminate(&id);
             merge(&machines, &name, json!({ "metadata": { "finalizers": null } })).await?;
         } else if machine.data["status"]["ready"] != true {
-            instances.lock().start(&id);
+            instances.lock().start(&id, kubelet_version(&machine));
             let spec = json!({ "instanceID": id, "providerID": provider_id(&id) });
             merge(
                 &machines,
@@ -51,7 +51,7 @@ pub(super) async fn provide(client: &Client, instances: &SharedInstances) -> kub
 pub(super) async fn heartbeat(hosted: &Client, instances: &SharedInstances) -> kube::Result<()> {
     let nodes = api(hosted, "", "v1", "Node").list_metadata(&ListParams::default()).await?;
     let running = instances.lock().running.clone();
-    for id in running {
+    for (id, kubelet) in running {
         if nodes.iter().all(|node| node.name_any() != id) {
             let conditions = [
                 ("Ready", "True"),
@@ -62,7 +62,7 @@ pub(super) async fn heartbeat(hosted: &Client, instances: &SharedInstances) -> k
             let conditions = conditions.map(|(kind, status)| json!({ "type": kind, "status": status, "lastTransitionTime": now() }));
             let node = json!({
                 "apiVersion": "v1", "kind": "Node", "metadata": { "name": id }, "spec": { "providerID": provider_id(&id) },
-                "status": { "conditions": conditions, "nodeInfo": { "kubeletVersion": "v1.34.0" } },
+                "status": { "conditions": conditions, "nodeInfo": { "kubeletVersion": kubelet } },
             });
             apply(hosted, &node).await?;
         }
@@ -78,4 +78,11 @@ pub(super) async fn heartbeat(hosted: &Client, instances: &SharedInstances) -> k
 
 fn provider_id(instance: &str) -> String {
     format!("aws:///us-east-1a/{instance}")
+}
+
+/// OpenShift 4.21 contains Kubernetes 1.34, and so on.
+fn kubelet_version(machine: &DynamicObject) -> String {
+    let release = machine.annotations().get("hypershift.openshift.io/release-version");
+    let minor = release.and_then(|version| version.split('.').nth(1)?.parse().ok());
+    format!("v1.{}.0", minor.unwrap_or(21_u16) + 13)
 }

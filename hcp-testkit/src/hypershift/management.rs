@@ -17,7 +17,7 @@ use tower::BoxError;
 
 use super::cloud::{Cloud, SharedInstances};
 use super::images::RealImages;
-use super::install::{apply_own, install};
+use super::install::{apply_text, install};
 use super::objects::{CONTROL_PLANE, HYPERSHIFT, api, apply, condition, open_crd};
 use super::{machines, statuses};
 use crate::hosted_etcd::objects::write_node;
@@ -96,7 +96,19 @@ impl ManagementCluster {
     /// # Errors
     /// [`TestkitError`] if the operators do not finish.
     pub async fn create_cluster(&self) -> Result<(), TestkitError> {
-        apply_own(&self.env, "cluster.yaml")?;
+        self.create_cluster_with(&[]).await
+    }
+
+    /// Does the same as [`Self::create_cluster`], after replacing texts in its manifests.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the operators do not finish.
+    pub async fn create_cluster_with(&self, changes: &[(&str, &str)]) -> Result<(), TestkitError> {
+        let yaml = include_str!("cluster.yaml").to_owned();
+        apply_text(
+            &self.env,
+            &changes.iter().fold(yaml, |yaml, (old, new)| yaml.replace(old, new)),
+        )?;
         let cluster = self.wait_settled().await?;
         let hosted = self.hosted_client().await?;
         let version = json!({
@@ -143,6 +155,18 @@ impl ManagementCluster {
     /// # Errors
     /// [`TestkitError`] if the new operator does not start.
     pub async fn set_etcd_recovery(&self, enabled: bool) -> Result<(), TestkitError> {
+        self.set_operator_variable("ENABLE_ETCD_RECOVERY", enabled.then_some("1")).await
+    }
+
+    /// Restarts the operator with a variable in its environment, or without it.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the new operator does not start.
+    pub async fn set_operator_variable(
+        &self,
+        name: &str,
+        value: Option<&str>,
+    ) -> Result<(), TestkitError> {
         let leases = self.objects("hypershift", "coordination.k8s.io/v1", "Lease");
         let leader = async || {
             let lease = leases.get("hypershift-operator-leader-elect").await.ok()?;
@@ -152,9 +176,8 @@ impl ManagementCluster {
                 .map(str::to_owned)
         };
         let old = leader().await;
-        let (key, value) = if enabled { ("value", "1") } else { ("$patch", "delete") };
-        let container =
-            json!({ "name": "operator", "env": [{ "name": "ENABLE_ETCD_RECOVERY", key: value }] });
+        let (key, value) = value.map_or(("$patch", "delete"), |value| ("value", value));
+        let container = json!({ "name": "operator", "env": [{ "name": name, key: value }] });
         let patch = Patch::Strategic(
             json!({ "spec": { "template": { "spec": { "containers": [container] } } } }),
         );

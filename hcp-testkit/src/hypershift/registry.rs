@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io;
+use std::sync::LazyLock;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -11,7 +12,7 @@ use sha2::{Digest as _, Sha256};
 
 pub(super) const MANIFEST_TYPE: &str = "application/vnd.docker.distribution.manifest.v2+json";
 /// The versions of the releases. Each has the tag `VERSION-x86_64`.
-const RELEASES: [&str; 2] = ["4.21.5", "4.22.1"];
+const RELEASES: [&str; 3] = ["4.20.8", "4.21.5", "4.22.1"];
 /// The abilities of the control-plane-operator. The HyperShift operator reads them from the labels of its image.
 const ABILITIES: [&str; 14] = [
     "control-plane-operator-applies-management-kas-network-policy-label",
@@ -93,6 +94,21 @@ impl Registry {
         self.0.insert(digest, content);
         descriptor
     }
+}
+
+/// Returns the image of a release by its digest, as an update graph names it. Returns `None` if the registry lacks the release.
+#[must_use]
+pub fn release_image(version: &str) -> Option<String> {
+    static REGISTRY: LazyLock<io::Result<Registry>> = LazyLock::new(Registry::new);
+    let manifest = REGISTRY.as_ref().ok()?.get(&format!("{version}-x86_64"))?;
+    Some(format!("registry.lab.test/ocp/release@{}", digest(manifest)))
+}
+
+/// Returns the version of a release, by its tag or its digest.
+pub(super) fn version_of(image: &str) -> Option<&'static str> {
+    RELEASES.into_iter().find(|version| {
+        image.contains(version) || release_image(version).is_some_and(|it| it == image)
+    })
 }
 
 pub(super) fn digest(content: &[u8]) -> String {

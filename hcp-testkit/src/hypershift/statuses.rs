@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::images::Program;
 use super::objects::{CONTROL_PLANE, HYPERSHIFT, api, apply, condition, merge, set_status};
+use super::registry::version_of;
 use crate::hosted_etcd::node::now;
 use crate::hosted_etcd::objects::NODE;
 
@@ -99,7 +100,7 @@ pub(super) async fn ignition(client: &Client) -> kube::Result<()> {
     Ok(())
 }
 
-/// Plays the operators that finish an installation once the API is available.
+/// Plays the operators that finish an installation or an upgrade once the API is available.
 pub(super) async fn installation(client: &Client) -> kube::Result<()> {
     let planes = api(client, CONTROL_PLANE, HYPERSHIFT, "HostedControlPlane");
     let Some(plane) = planes.get_opt("prod").await? else { return Ok(()) };
@@ -116,10 +117,19 @@ pub(super) async fn installation(client: &Client) -> kube::Result<()> {
     {
         return Ok(());
     }
-    for name in OPERANDS {
-        apply(client, &operand(name)).await?;
+    let image = plane.data["spec"]["releaseImage"].as_str().unwrap_or_default();
+    let Some(version) = version_of(image) else { return Ok(()) };
+    // In an upgrade, the cluster version operator learns the release when its own pod is replaced.
+    if plane.data["status"]["versionStatus"]["history"][0]["state"] == "Completed" {
+        let components = api(client, CONTROL_PLANE, HYPERSHIFT, "ControlPlaneComponent");
+        if components.get("cluster-version-operator").await?.data["status"]["version"] != version {
+            return Ok(());
+        }
     }
-    let patch = json!({ "metadata": { "resourceVersion": plane.resource_version() }, "status": installed(&plane) });
+    for name in OPERANDS {
+        apply(client, &operand(name, version)).await?;
+    }
+    let patch = json!({ "metadata": { "resourceVersion": plane.resource_version() }, "status": installed(&plane, image, version) });
     planes.patch_status("prod", &PatchParams::default(), &Patch::Merge(patch)).await.map(drop)
 }
 
@@ -139,8 +149,8 @@ async fn hasten_identity_check(client: &Client, plane: &DynamicObject) -> kube::
     Ok(())
 }
 
-fn operand(name: &str) -> Value {
-    let version = json!({ "release.openshift.io/version": "4.21.5" });
+fn operand(name: &str, version: &str) -> Value {
+    let version = json!({ "release.openshift.io/version": version });
     json!({
         "apiVersion": "apps/v1", "kind": "Deployment",
         "metadata": { "name": name, "namespace": CONTROL_PLANE, "annotations": version },
@@ -155,9 +165,7 @@ fn operand(name: &str) -> Value {
 }
 
 /// Returns the status that the config operator copies from the `ClusterVersion`.
-fn installed(plane: &DynamicObject) -> Value {
-    let image = plane.data["spec"]["releaseImage"].as_str().unwrap_or_default();
-    let version = image.rsplit(':').next().unwrap_or_default().trim_end_matches("-x86_64");
+fn installed(plane: &DynamicObject, image: &str, version: &str) -> Value {
     let mut conditions = plane.data["status"]["conditions"].as_array().cloned().unwrap_or_default();
     for (kind, status) in [
         ("ClusterVersionAvailable", "True"),
@@ -177,11 +185,13 @@ fn installed(plane: &DynamicObject) -> Value {
         "state": "Completed", "image": image, "version": version, "verified": false,
         "startedTime": now(), "completionTime": now(),
     });
+    let earlier = plane.data["status"]["versionStatus"]["history"].as_array().into_iter().flatten();
+    let history: Vec<_> = std::iter::once(&update).chain(earlier).collect();
     json!({
         "conditions": conditions,
         "versionStatus": {
             "desired": { "image": image, "version": version },
-            "history": [update], "availableUpdates": [], "observedGeneration": 1,
+            "history": history, "availableUpdates": [], "observedGeneration": 1,
         },
     })
 }
