@@ -32,8 +32,9 @@
 //! | `objects` | `objects`: lists, prints and compares the Kubernetes objects in a backup |
 //! | `runbooks` | `runbooks`: restores the etcd of a hosted cluster in place; moves or recovers clusters on another management cluster. `permissions`: finds missing permissions |
 //! | `runtime` | `runtime`: everything that looks after hosted clusters, in one process with a status page |
+//! | `upgrade` | `upgrade`: upgrades clusters and their node pools, in waves |
 //!
-//! The features `etcd`, `objects`, `runbooks` and `runtime` need `protoc` to build.
+//! The features `etcd`, `objects`, `runbooks`, `runtime` and `upgrade` need `protoc` to build.
 //! If you need other features of these crates, add the crates to your own dependencies as well.
 
 #[cfg(feature = "check")]
@@ -58,6 +59,8 @@ pub use kube;
 pub mod runbooks;
 #[cfg(feature = "runtime")]
 pub mod runtime;
+#[cfg(feature = "upgrade")]
+pub mod upgrade;
 
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod causes;
@@ -65,6 +68,8 @@ mod causes;
 mod html;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod run_id;
+#[cfg(any(feature = "runtime", feature = "upgrade"))]
+mod selector;
 
 #[cfg(all(test, any(feature = "dump", feature = "runbooks")))]
 #[path = "../tests/recorded/mod.rs"]

@@ -21,6 +21,8 @@ const FLAGS: &[(&str, &str)] = &[
     ("with_programs", "--programs"),
     ("ImportOptions::time", "--time"),
     ("ImportOptions::size_limit", "--size-limit"),
+    ("accepted_risks", "--accept-risk"),
+    ("UpgradePolicy::via", "--via"),
     ("show_secrets", "--show-secrets"),
     ("Dump::hosted", "--hosted-kubeconfig"),
 ];

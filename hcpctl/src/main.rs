@@ -78,7 +78,7 @@ enum Command {
     Dump(dump::Collect),
     /// Check identity providers, feature sets, tuning and metric rules in files
     Check(check::Check),
-    /// Check upgrades
+    /// Check, plan and run upgrades
     #[command(subcommand)]
     Upgrade(upgrade::Command),
     /// Preview changes of node pools, or scale them to zero and back
@@ -133,7 +133,7 @@ async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
         Command::Unpause(it) => interruptible(it.run(kube, output), AGAIN).await,
         Command::Dump(it) => interruptible(it.run(kube, output), ANEW).await,
         Command::Check(it) => it.run(output),
-        Command::Upgrade(it) => Box::pin(it.run(kube, output)).await,
+        Command::Upgrade(it) => interruptible(it.run(kube, output), upgrade::CONTINUE).await,
         Command::Pool(pool::Command::Preview(it)) => it.run(output),
         Command::Pool(pool::Command::Scale(it)) => interruptible(it.run(kube, output), AGAIN).await,
         Command::Metrics(it) => it.run(output),

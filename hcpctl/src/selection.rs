@@ -41,22 +41,7 @@ impl Selection {
         let Some(selector) = &self.selector else {
             return kube.id(self.cluster.as_deref().unwrap_or_default()).map(Selected::Named);
         };
-        let management = kube.connect().await?;
-        let clusters: Api<HostedCluster> = match &kube.namespace {
-            Some(namespace) => Api::namespaced(management.impatient(), namespace),
-            None => Api::all(management.impatient()),
-        };
-        let found = clusters.list_metadata(&ListParams::default().labels(selector)).await;
-        let found = found.with_context(|| format!("cannot list the clusters on {management}"))?;
-        ensure!(
-            !found.items.is_empty(),
-            "no HostedCluster on {management} matches {selector:?}; check -l and -n"
-        );
-        let ids = found.iter().map(|cluster| Id {
-            namespace: cluster.namespace().unwrap_or_default(),
-            name: cluster.name_any(),
-        });
-        Ok(Selected::Labelled(ids.collect()))
+        labelled(kube, selector).await.map(Selected::Labelled)
     }
 }
 
@@ -113,8 +98,28 @@ impl Answer {
     }
 }
 
+/// Lists the clusters with these labels. Finding none is an error.
+pub(crate) async fn labelled(kube: &Kube, selector: &str) -> Result<Vec<Id>> {
+    let management = kube.connect().await?;
+    let clusters: Api<HostedCluster> = match &kube.namespace {
+        Some(namespace) => Api::namespaced(management.impatient(), namespace),
+        None => Api::all(management.impatient()),
+    };
+    let found = clusters.list_metadata(&ListParams::default().labels(selector)).await;
+    let found = found.with_context(|| format!("cannot list the clusters on {management}"))?;
+    ensure!(
+        !found.items.is_empty(),
+        "no HostedCluster on {management} matches {selector:?}; check -l and -n"
+    );
+    let ids = found.iter().map(|cluster| Id {
+        namespace: cluster.namespace().unwrap_or_default(),
+        name: cluster.name_any(),
+    });
+    Ok(ids.collect())
+}
+
 /// Refuses an empty selector. It would match all clusters, and comes from an unset variable of a script.
-fn labels(text: &str) -> Result<String, &'static str> {
+pub(crate) fn labels(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() {
         Err("write labels, such as tier=gold")
     } else {

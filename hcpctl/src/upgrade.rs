@@ -1,67 +1,183 @@
 //! `hcpctl upgrade`
 
+mod flags;
+
 use std::path::PathBuf;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use hcp::core::input::Input;
-use hcp::core::upgrade::{Fleet, Release, UpgradeCheck, UpgradePolicy};
+use hcp::core::upgrade::{Cluster, Fleet, UpgradeCheck};
 use hcp::etcd::{Clock as _, SystemClock};
+use hcp::upgrade::{Backups, Progress, Upgrade, UpgradeStatus, Upgrader};
 
-use crate::cluster::Kube;
+use self::flags::{Clusters, Goal, Pace};
+use crate::cluster::{Kube, Route};
+use crate::consent::Consent;
 use crate::exit::{Exit, Strictness};
+use crate::hints::with_flags;
 use crate::output::{Output, lines};
+use crate::progress::Bar;
+use crate::store::Store;
+
+pub(crate) const CONTINUE: &str =
+    "rollouts that have begun go on; for the other steps, run the same command again";
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
-    /// Check whether clusters may be upgraded, and print the steps
+    /// Check whether clusters may get a release in one step, and print the steps
     Check {
-        /// NAMESPACE/NAME, or NAME with -n [default: all clusters]
-        cluster: Option<String>,
-        /// The release to reach
-        #[arg(long, value_name = "VERSION=IMAGE", value_parser = release)]
-        to: Release,
-        /// A release that the steps may use on the way; can be repeated (`UpgradePolicy::via`)
-        #[arg(long, value_name = "VERSION=IMAGE", value_parser = release)]
-        via: Vec<Release>,
-        /// Turn the refusals of a rule into warnings; can be repeated (`UpgradePolicy::accepted`)
-        #[arg(long, value_name = "RULE")]
-        accept: Vec<String>,
-        /// Read a file, a directory or - instead of the management cluster; can be repeated
-        #[arg(long, short, value_name = "FILE")]
-        filename: Vec<PathBuf>,
+        #[command(flatten)]
+        source: Source,
         #[command(flatten)]
         strictness: Strictness,
+        #[command(flatten)]
+        goal: Goal,
     },
+    /// Print the release, the steps and the waves of an upgrade
+    Plan {
+        #[command(flatten)]
+        source: Source,
+        #[command(flatten)]
+        goal: Goal,
+        #[command(flatten)]
+        pace: Pace,
+    },
+    /// Upgrade clusters and their node pools, or continue to
+    Run(Box<Run>),
+    /// Show how far the upgrades are
+    Status(Source),
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Source {
+    #[command(flatten)]
+    clusters: Clusters,
+    /// Read a file, a directory or - instead of the management cluster; can be repeated
+    #[arg(long, short, value_name = "FILE", conflicts_with = "selector")]
+    filename: Vec<PathBuf>,
+}
+
+#[derive(clap::Args)]
+#[command(group = clap::ArgGroup::new("choice").required(true).multiple(true).args(["cluster", "selector", "all", "waves"]))]
+pub(crate) struct Run {
+    #[command(flatten)]
+    clusters: Clusters,
+    /// Take whole backups instead of snapshots; needs --recipients-file
+    #[arg(long, requires = "recipients_file")]
+    whole: bool,
+    #[command(flatten)]
+    route: Route,
+    #[command(flatten)]
+    consent: Consent,
+    #[command(flatten)]
+    goal: Goal,
+    #[command(flatten)]
+    pace: Pace,
+    #[command(flatten)]
+    store: Store,
 }
 
 impl Command {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        let Self::Check { cluster, to, via, accept, filename, strictness } = self;
-        let wanted = cluster.map(|text| kube.id(&text)).transpose()?.map(|id| id.to_string());
-        let prefix = kube.namespace.as_ref().map(|name| format!("{name}/")).unwrap_or_default();
-        let fleet = if filename.is_empty() {
-            Fleet::read(&kube.connect().await?.client).await?
-        } else {
-            Fleet::from_input(&Input::read(&filename)?)?
-        };
-        let mut policy = UpgradePolicy::default();
-        policy.via = via;
-        policy.accepted.extend(accept);
-        let is_chosen =
-            |name: &str| name.starts_with(&prefix) && wanted.as_ref().is_none_or(|it| it == name);
-        let clusters: Vec<_> = fleet.clusters().filter(|it| is_chosen(&it.name())).collect();
-        ensure!(!clusters.is_empty(), "no HostedCluster matches; check the name and the namespace");
-        let checks: Vec<_> =
-            clusters.iter().map(|it| it.check_upgrade(&to, &policy, SystemClock.now())).collect();
-        output.either(lines(checks.iter().map(|check| format!("{check}\n"))), &checks)?;
-        if clusters.iter().any(|it| it.hosted_cluster.is_err() || !it.unreadable.is_empty()) {
-            return Ok(Exit::Failed);
+        match self {
+            Self::Check { source, strictness, goal } => {
+                let fleet = source.read(kube).await?;
+                let clusters = source.clusters.of(kube, &fleet).await?;
+                let checks =
+                    upgrade_of(&goal, &clusters).await?.check(&clusters, SystemClock.now())?;
+                output.either(
+                    with_flags(lines(checks.iter().map(|it| format!("{it}\n")))),
+                    &checks,
+                )?;
+                let worst = checks.iter().filter_map(UpgradeCheck::worst).max();
+                Ok(if_readable(&clusters, strictness.judge(worst)))
+            }
+            Self::Plan { source, goal, pace } => {
+                let fleet = source.read(kube).await?;
+                let clusters = source.clusters.of(kube, &fleet).await?;
+                let mut upgrade = upgrade_of(&goal, &clusters).await?;
+                pace.apply(kube, &mut upgrade)?;
+                let plan =
+                    upgrade.plan(&fleet.clusters().collect::<Vec<_>>(), SystemClock.now())?;
+                output.either(with_flags(&plan), &plan)?;
+                Ok(if_readable(&clusters, Exit::refused_unless(!plan.needs_attention())))
+            }
+            Self::Run(run) => Box::pin(run.run(kube, output)).await,
+            Self::Status(source) => {
+                let fleet = source.read(kube).await?;
+                let clusters = source.clusters.of(kube, &fleet).await?;
+                let all: Vec<_> =
+                    clusters.iter().map(|it| UpgradeStatus::of(it, SystemClock.now())).collect();
+                output.either(lines(&all), &all)?;
+                let is_fine = !all.iter().any(UpgradeStatus::needs_attention);
+                Ok(if_readable(&clusters, Exit::refused_unless(is_fine)))
+            }
         }
-        Ok(strictness.judge(checks.iter().filter_map(UpgradeCheck::worst).max()))
     }
 }
 
-fn release(text: &str) -> Result<Release, String> {
-    let (version, image) = text.split_once('=').ok_or("write the version, =, and its image")?;
-    Release::new(version, image).map_err(|error| error.to_string())
+impl Source {
+    async fn read(&self, kube: &Kube) -> Result<Fleet> {
+        if self.filename.is_empty() {
+            return self.clusters.read(kube, &kube.connect().await?).await;
+        }
+        Ok(Fleet::from_input(&Input::read(&self.filename)?)?)
+    }
+}
+
+impl Run {
+    async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let mut upgrade = self.goal.upgrade();
+        self.pace.apply(kube, &mut upgrade)?;
+        let management = kube.connect().await?;
+        let fleet = self.clusters.read(kube, &management).await?;
+        upgrade.only =
+            Some(self.clusters.of(kube, &fleet).await?.iter().map(Cluster::name).collect());
+        let mut upgrader = Upgrader::new(&management.client, upgrade);
+        if let Some(source) = self.goal.graphs()? {
+            upgrader = upgrader.with_graphs(source);
+        }
+        let plan = upgrader.plan().await?;
+        let backs_up = self.whole || self.store.is_given();
+        let backups =
+            if backs_up { "before each step of a hosted cluster" } else { "NONE; add --store" };
+        let text = format!("{plan}\n\nbackups: {backups}");
+        if !self.consent.ask(&management, text, &plan, output).await? {
+            return Ok(Exit::refused_unless(!plan.needs_attention()));
+        }
+        if self.whole {
+            upgrader = upgrader.with_backups(Backups::Whole(self.store.create()?));
+        } else if backs_up {
+            upgrader =
+                upgrader.with_backups(Backups::Etcd(self.store.create()?, self.route.access()));
+        }
+        let mut bar = Bar::new(format!("upgrade to {}", plan.version));
+        let show = move |progress: &Progress| {
+            bar.note(match output {
+                Output::Text => format!("{:.0} {progress}", SystemClock.now()),
+                Output::Json => serde_json::json!(progress).to_string(),
+            });
+        };
+        match upgrader.run(&plan, show).await {
+            Ok(end) => output.show(&end).map(|()| Exit::Done),
+            Err(error) if error.needs_attention() => Err(Exit::Refused.because(error.to_string())),
+            Err(error) => Err(error.into()),
+        }
+    }
+}
+
+/// Returns the upgrade of the flags, with its graphs.
+async fn upgrade_of(goal: &Goal, clusters: &[Cluster<'_>]) -> Result<Upgrade> {
+    let mut upgrade = goal.upgrade();
+    upgrade.only = Some(clusters.iter().map(Cluster::name).collect());
+    if let Some(source) = goal.graphs()? {
+        upgrade.policy.graphs = source.load(clusters, upgrade.target.minor()).await?;
+    }
+    Ok(upgrade)
+}
+
+/// A verdict only counts if all objects could be read.
+fn if_readable(clusters: &[Cluster<'_>], verdict: Exit) -> Exit {
+    let is_readable = |it: &Cluster<'_>| it.hosted_cluster.is_ok() && it.unreadable.is_empty();
+    if clusters.iter().all(is_readable) { verdict } else { Exit::Failed }
 }

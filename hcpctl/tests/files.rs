@@ -38,6 +38,25 @@ fn every_command_has_help() {
 }
 
 #[test]
+fn upgrades_are_planned_from_files() {
+    let files = "-f examples/data/preflight.yaml --graph examples/data/update-graph.json";
+    for (line, code, words) in [
+        ("plan clusters/prod --to 4.17", 0, "step 1: hosted cluster 4.16.20 -> 4.17.14"),
+        ("plan clusters/prod --to 4.17.15", 1, "--accept-risk"),
+        ("check clusters/prod --to 4.17.15 --accept-risk SlowVolumes", 0, "not evaluated"),
+        ("plan --to 4.17 --waves examples/data/waves.yaml", 1, "waits for the wave canary"),
+        ("plan --to 4.17 --skip clusters/stage", 0, "ready for its next step"),
+        ("plan --to 4.17 --skip clusters/stag", 3, "correct --skip"),
+        ("plan --to 4.17.999", 3, "no update graph has"),
+        ("plan --to 4.17 --graph missing.json", 3, "missing.json"),
+    ] {
+        let (out, err) = ends(&mut hcpctl(&format!("upgrade {line} {files}")), code);
+        assert!(out.contains(words) || err.contains(words), "{line}\n{out}{err}");
+    }
+    assert!(ends(&mut hcpctl("upgrade run --to 4.17 --yes"), 2).1.contains("--all"));
+}
+
+#[test]
 fn exit_codes_tell_refusals_from_failures_and_from_wrong_usage() {
     for (line, code, words) in [
         ("completion bash", 0, "--source-is-off"),

@@ -25,6 +25,7 @@ use hcp::runbooks::{
     MoveCluster, MovePlan, RecoverCluster, RestoreInPlace, Salvage, SourceIsOff, back_up_cluster,
 };
 use hcp::runtime::Runtime;
+use hcp::upgrade::{GraphSource, Upgrade, Upgrader, Waves};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -77,6 +78,15 @@ pub async fn upgrade(client: Client, image: &str) -> Result {
     for cluster in fleet.clusters() {
         println!("{}", cluster.check_upgrade(&target, &UpgradePolicy::default(), Timestamp::now()));
     }
+    Ok(())
+}
+
+pub async fn upgrade_in_waves(client: Client) -> Result {
+    let mut upgrade = Upgrade::new("4.18".parse()?);
+    upgrade.waves = Waves::read("waves.yaml")?;
+    let mut upgrader = Upgrader::new(&client, upgrade).with_graphs(GraphSource::red_hat());
+    let plan = upgrader.plan().await?;
+    upgrader.run(&plan, |progress| println!("{progress}")).await?;
     Ok(())
 }
 

@@ -20,7 +20,7 @@ const ROUNDS: &[&[&str]] = &[
     &["hcp-nodepool/kube", "hcp/runtime"],
     &["hcp-etcd/age", "hcp-metrics/usage"],
     &["hcp-etcd/compression", "hcp/objects"],
-    &["hcp-etcd/azure"],
+    &["hcp-etcd/azure", "hcp/upgrade"],
     &["hcp-etcd/gcs"],
 ];
 

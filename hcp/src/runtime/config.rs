@@ -2,7 +2,6 @@
 
 mod duration;
 mod rules;
-mod selector;
 mod store;
 #[cfg(test)]
 mod tests;

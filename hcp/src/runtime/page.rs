@@ -5,6 +5,7 @@ mod filter;
 mod fleet;
 mod frame;
 mod pools;
+mod upgrade;
 
 pub(super) use self::cluster::cluster;
 pub(super) use self::filter::Filter;

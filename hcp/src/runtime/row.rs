@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::jiff::Timestamp;
+use hcp_core::upgrade::rollout::RolloutPolicy;
+use hcp_core::upgrade::{UpgradeProgress, UpgradeRecord};
 use hcp_etcd::backup::{Backup, Schedule};
 use hcp_etcd::kube::Repairer;
 use hcp_etcd::recovery::Action;
@@ -62,12 +64,17 @@ impl Row {
         } else {
             rollout_word(&view.rollout)
         };
+        let upgrade = UpgradeRecord::of(cluster).ok().flatten().map(|record| {
+            let pools = view.pools.iter().map(|(pool, _)| *pool);
+            UpgradeProgress::new(record, cluster, pools, &RolloutPolicy::default(), now)
+        });
         let status = ClusterStatus {
             cluster: id,
             control_plane_namespace: control_plane,
             severity: Severity::Unknown,
             version: view.version.map(str::to_owned),
             rollout,
+            upgrade: upgrade.filter(UpgradeProgress::is_under_way),
             problems: Vec::new(),
             etcd: None,
             backups: None,

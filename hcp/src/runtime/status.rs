@@ -4,6 +4,7 @@ mod parts;
 mod text;
 
 use hcp_core::jiff::Timestamp;
+use hcp_core::upgrade::UpgradeProgress;
 use hcp_etcd::backup::Backup;
 use hcp_etcd::recovery::Plan;
 use hcp_etcd::{ClusterState, MemberState};
@@ -41,6 +42,8 @@ pub struct ClusterStatus {
     pub version: Option<String>,
     /// The state of the rollout, for people.
     pub rollout: String,
+    /// The progress of an upgrade that a run has begun, until it is finished.
+    pub upgrade: Option<UpgradeProgress>,
     /// The problems, the worst first.
     pub problems: Vec<ProblemStatus>,
     /// The status of etcd, if it is watched.
@@ -170,7 +173,12 @@ impl ClusterStatus {
         let finished = self.node_pools.iter().filter(|pool| pool.is_up_to_date).count();
         [
             self.version.as_deref().unwrap_or("not installed").to_owned(),
-            self.rollout.clone(),
+            match &self.upgrade {
+                Some(it) => {
+                    format!("to {}, {} of {} parts done", it.record.to, it.done(), it.parts.len())
+                }
+                None => self.rollout.clone(),
+            },
             format!("{finished} of {} up to date", self.node_pools.len()),
             self.etcd.as_ref().map_or("not watched", |etcd| &etcd.summary).to_owned(),
             self.backups.as_ref().map_or("not watched", |backups| &backups.summary).to_owned(),

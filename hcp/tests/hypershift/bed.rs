@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 pub(crate) const PROD: &str = "clusters/prod";
 pub(crate) const HYPERSHIFT: &str = "hypershift.openshift.io/v1beta1";
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
-const JOURNEY_TIMEOUT: Duration = Duration::from_secs(25 * 60);
+const JOURNEY_TIMEOUT: Duration = Duration::from_secs(40 * 60);
 
 pub(crate) struct Bed {
     pub(crate) management: ManagementCluster,
@@ -27,6 +27,12 @@ pub(crate) struct Bed {
 impl Bed {
     /// Returns `None` once the test has passed in another process, which has a network of its own.
     pub(crate) async fn start() -> Option<Self> {
+        let bed = Self::without_cluster().await?;
+        bed.management.create_cluster().await.unwrap();
+        Some(bed)
+    }
+
+    pub(crate) async fn without_cluster() -> Option<Self> {
         let cloud = Cloud::start(isolate().unwrap()?).await.unwrap();
         let management = ManagementCluster::start(&cloud).await.unwrap();
         let s3 = S3Server::start().await.unwrap();
@@ -37,7 +43,6 @@ impl Bed {
         eprintln!("store: {}, trust {}", config.endpoint.as_ref().unwrap(), s3.ca().display());
         let programs = EtcdAssets::find().unwrap().etcd;
         let store = BackupStore::s3(&config).unwrap().with_programs(programs.parent().unwrap());
-        management.create_cluster().await.unwrap();
         Some(Self { management, cloud, store, s3 })
     }
 

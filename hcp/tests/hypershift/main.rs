@@ -6,10 +6,12 @@
 #[path = "../age_keys/mod.rs"]
 mod age_keys;
 mod bed;
+mod ctl;
 mod disasters;
 mod etcd;
 mod moves;
 mod pools;
+mod upgrades;
 mod writer;
 
 use futures_util::FutureExt as _;
@@ -62,4 +64,17 @@ async fn a_cluster_survives_its_members_and_its_management_cluster() {
     drop(source);
     disasters::recover(&destination, &cloud, &store, &secrets).boxed_local().await;
     disasters::recover_deleted(&destination, &cloud, &store, &secrets).boxed_local().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn clusters_are_upgraded() {
+    let Some(bed) = Bed::without_cluster().boxed_local().await else { return };
+    upgrades::install(&bed.management).boxed_local().await;
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    bed.run([
+        ("two minor versions", upgrades::two_minor_versions(&bed, &ctl).boxed_local()),
+        ("a canary fails", upgrades::a_canary_fails(&bed, &ctl).boxed_local()),
+    ])
+    .await;
 }

@@ -1,5 +1,5 @@
-//! `cargo xtask bench fleet`: the number of upgrades that one core checks per second, the memory of a fleet, and how
-//! the cost of checking files grows. With the argument `growth`, the program measures only the last.
+//! `cargo xtask bench fleet`: the number of upgrades that one core checks per second, the time to plan their waves, the memory
+//! of a fleet, and how the cost of checking files grows. With the argument `growth`, the program measures only the last.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
 #[path = "../relabel/core.rs"]
@@ -8,6 +8,7 @@ mod growth;
 mod memory;
 mod objects;
 mod verdicts;
+mod waves;
 
 use std::alloc::System;
 use std::error::Error;
@@ -26,7 +27,7 @@ fn main() -> Result<(), Failure> {
     let mut report = Report::new("fleet");
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     match &*arguments {
-        [] => report.rows.extend([verdicts::rows()?, memory::rows()?].concat()),
+        [] => report.rows.extend([verdicts::rows()?, waves::rows()?, memory::rows()?].concat()),
         [part] if part == "growth" => {}
         [part, task, folder] if part == "growth" => return growth::work(task, folder.as_ref()),
         _ => return Err("give no argument, or growth".into()),

@@ -10,7 +10,7 @@ pub(crate) fn image(version: &str) -> String {
 }
 
 /// Returns the image of a version, as clusters report it.
-fn reported(version: &str) -> String {
+pub(crate) fn reported(version: &str) -> String {
     let (minor, patch) = version.rsplit_once('.').unwrap_or_default();
     format!("{RELEASE}@sha256:{:0>62}{patch:0>2}", minor.replace('.', ""))
 }

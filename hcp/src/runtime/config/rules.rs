@@ -7,7 +7,8 @@ use hcp_etcd::recovery::{MaintenancePolicy, RecoveryPolicy};
 use kube::core::Selector;
 use serde::Deserialize;
 
-use super::{duration, selector};
+use super::duration;
+use crate::selector;
 
 /// The node of a member may be restarting for so long.
 const REPLACE_AFTER: Duration = Duration::from_secs(30 * 60);

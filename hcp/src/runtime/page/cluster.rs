@@ -5,6 +5,7 @@ use hcp_etcd::MemberState;
 use maud::{Markup, html};
 
 use super::frame::{badge, frame, problem, table};
+use super::upgrade::upgrade;
 use crate::runtime::reason::Severity;
 use crate::runtime::status::{ClusterStatus, EtcdStatus, FleetStatus, PoolStatus};
 use crate::runtime::words::{UNKNOWN_AGE, age, contents, or_dash, size};
@@ -26,6 +27,7 @@ pub(in crate::runtime) fn cluster(fleet: &FleetStatus, status: &ClusterStatus) -
             }
             p.muted { "Version " (version) " · rollout " (rollout) " · control plane in " (status.control_plane_namespace) }
             @for own in &status.problems { (problem(own, &html! {})) }
+            @if let Some(progress) = &status.upgrade { (upgrade(progress)) }
             h2 { "etcd " span.muted { (etcd) } }
             @if let Some(etcd) = &status.etcd { (members(etcd)) }
             h2 { "Node pools " span.muted { (pools) } }

@@ -26,6 +26,18 @@ fn row(text: &str) -> Row {
 }
 
 #[test]
+fn an_upgrade_is_shown_until_all_parts_have_its_target() {
+    let rollout = |to: &str| {
+        let record =
+            json!({ "format": 1, "from": "4.16.11", "to": to, "started": "2026-03-01T11:00:00Z" });
+        let annotated = format!("  name: prod\n  annotations: {{hcp/upgrade: '{record}'}}\n");
+        row(&SAMPLE.replacen("  name: prod\n", &annotated, 1)).finish().summaries()[1].clone()
+    };
+    assert_eq!(rollout("4.17.14"), "to 4.17.14, 0 of 3 parts done");
+    assert_eq!(rollout("4.16.20"), "finished");
+}
+
+#[test]
 fn a_rollout_that_waits_for_a_person_needs_attention() {
     let first = "- {type: AutoscalingEnabled,";
     let stalled =

@@ -24,7 +24,7 @@ struct Requirement {
     values: Option<Vec<String>>,
 }
 
-pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Selector, D::Error> {
+pub(crate) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Selector, D::Error> {
     let Written { match_labels, match_expressions } = not_null(from)?;
     let labels = match_labels.into_iter().map(|(key, value)| Ok(Expression::Equal(key, value)));
     let expressions = match_expressions.into_iter().map(|Requirement { key, operator, values }| {

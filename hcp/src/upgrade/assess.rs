@@ -1,0 +1,163 @@
+//! Finds out where one cluster stands, without regard to the others.
+
+use hcp_core::api::{HostedCluster, NodePool};
+use hcp_core::conditions::names::node_pool_conditions::{ROLLOUT_PROGRESSING, UPDATING_VERSION};
+use hcp_core::conditions::{Condition, find};
+use hcp_core::jiff::Timestamp;
+use hcp_core::upgrade::rollout::{RolloutState, cluster_state, pool_rollout, pool_state};
+use hcp_core::upgrade::{Cluster, Step, UpgradeCheck, UpgradePolicy, UpgradeRecord, UpgradeRule};
+use hcp_core::version::ReleaseVersion;
+use hcp_core::{Finding, JsonPath, Severity, Time};
+
+use super::gitops::{patches, pool_of};
+use super::plan::{ClusterPlan, Standing};
+
+/// A readable cluster, and the result of its check.
+struct Subject<'a> {
+    cluster: &'a Cluster<'a>,
+    object: &'a HostedCluster,
+    plan: &'a ClusterPlan,
+    target: &'a ReleaseVersion,
+    policy: &'a UpgradePolicy,
+    now: Timestamp,
+}
+
+/// Plans one cluster. Its standing is [`Standing::Due`] if only the waves could hold it.
+pub(super) fn assess(
+    cluster: &Cluster<'_>,
+    check: &UpgradeCheck,
+    target: &ReleaseVersion,
+    policy: &UpgradePolicy,
+    now: Timestamp,
+) -> ClusterPlan {
+    let mut plan = without_steps(cluster, check.findings_of_steps().to_vec(), target);
+    let (Ok(object), Standing::Blocked) = (cluster.hosted_cluster, &plan.standing) else {
+        return plan;
+    };
+    match UpgradeRecord::of(object) {
+        Ok(record) => plan.record = record.filter(|record| record.to == *target),
+        Err(error) => {
+            let remedy = "use the program that wrote it, or remove it".to_owned();
+            let rule = UpgradeRule::UnusableObject { cause: error.to_string(), remedy };
+            let finding = Finding::refusal(JsonPath::fields("metadata.annotations"), rule);
+            plan.findings.push(finding.of(format!("HostedCluster {}", plan.cluster)));
+            return plan;
+        }
+    }
+    plan.steps = check.steps().to_vec();
+    plan.patches = patches(cluster, &plan.steps);
+    plan.standing = Subject { cluster, object, plan: &plan, target, policy, now }.standing();
+    match plan.standing {
+        Standing::Finished { .. } => plan.findings.clear(),
+        // A rollout restarts etcd, and degrades the control plane for a while.
+        Standing::Rolling { .. } => plan.findings.retain(|it| it.severity < Severity::Refusal),
+        _ => {}
+    }
+    plan
+}
+
+/// Plans a cluster that is blocked by these findings, unless it needs no upgrade.
+pub(super) fn without_steps(
+    cluster: &Cluster<'_>,
+    findings: Vec<Finding<UpgradeRule>>,
+    target: &ReleaseVersion,
+) -> ClusterPlan {
+    let version = cluster.version();
+    let (standing, findings) = if version.as_ref() > Some(target) {
+        (Standing::Ahead, Vec::new())
+    } else {
+        (Standing::Blocked, findings)
+    };
+    ClusterPlan {
+        cluster: cluster.name(),
+        version,
+        standing,
+        findings,
+        steps: Vec::new(),
+        patches: Vec::new(),
+        record: None,
+    }
+}
+
+impl Subject<'_> {
+    fn standing(&self) -> Standing {
+        // Without nodes, no rollout ends.
+        if self.plan.findings.iter().any(|finding| finding.rule == UpgradeRule::NoNodes) {
+            return Standing::Blocked;
+        }
+        let control_plane = cluster_state(self.object, &self.policy.rollout, self.now);
+        let next = self.plan.steps.first();
+        let is_rolling = next.is_some_and(|step| step.node_pool.is_none() && step.in_progress)
+            || matches!(
+                control_plane,
+                RolloutState::ControlPlaneRolling | RolloutState::DataPlaneRolling
+            );
+        if !control_plane.is_finished() && (self.is_touched() || is_rolling) {
+            return self.of_rollout(None, control_plane);
+        }
+        match next {
+            Some(step) if step.in_progress => self.of_step(step),
+            Some(_) => Standing::Due,
+            None if self.is_complete() => Standing::Finished { at: self.end() },
+            None => Standing::Blocked,
+        }
+    }
+
+    /// Returns `true` if this upgrade can be the cause of a fault.
+    fn is_touched(&self) -> bool {
+        self.plan.is_under_way() || self.plan.version.as_ref() == Some(self.target)
+    }
+
+    fn of_step(&self, step: &Step) -> Standing {
+        let Some(pool) = pool_of(self.cluster, step) else { return Standing::Blocked };
+        let rollout = pool_rollout(pool, Some(&step.to), &self.policy.rollout, self.now);
+        self.of_rollout(step.node_pool.clone(), rollout.state)
+    }
+
+    fn of_rollout(&self, node_pool: Option<String>, rollout: RolloutState) -> Standing {
+        let has_failed = match &rollout {
+            // These states have no deadline.
+            RolloutState::Unproven | RolloutState::Deleting | RolloutState::Finished => {
+                return Standing::Blocked;
+            }
+            // The operator also refuses a release while the registry is down for a moment.
+            RolloutState::Refused(by) => by.may_have_lasted(self.policy.rollout.start, self.now),
+            state => matches!(state, RolloutState::Stuck(_) | RolloutState::Failed(_)),
+        };
+        match (has_failed, self.is_touched()) {
+            (false, _) => Standing::Rolling { node_pool, rollout },
+            (true, true) => Standing::Failed { node_pool, rollout },
+            (true, false) => Standing::Blocked,
+        }
+    }
+
+    /// Returns `true` if the cluster and all pools have the target. A paused pool has no step, but is not done.
+    fn is_complete(&self) -> bool {
+        let has_all_pools = self.cluster.unreadable.is_empty()
+            && (self.cluster.complete || !self.cluster.node_pools.is_empty());
+        let is_done = |pool: &&NodePool| {
+            let state = pool_state(pool, &self.policy.rollout, self.now);
+            let is_healthy = state.is_finished() || self.policy.accepted.contains("pool-failed");
+            is_healthy
+                && pool.version().parse().is_ok_and(|own: ReleaseVersion| own >= *self.target)
+        };
+        let mut pools = self.cluster.node_pools.iter();
+        has_all_pools
+            && self.plan.version.as_ref() == Some(self.target)
+            && pools.all(|pool| pool.metadata.deletion_timestamp.is_some() || is_done(pool))
+    }
+
+    /// Returns the end of the upgrade. If somebody else has made it, the objects tell the time.
+    fn end(&self) -> Timestamp {
+        if let Some(record) = &self.plan.record {
+            return record.finished.unwrap_or(self.now);
+        }
+        let version = self.object.status.as_ref().and_then(|status| status.version.as_ref());
+        let own = version.and_then(|version| version.history().first()?.completion_time.value());
+        let of_pools = self.cluster.node_pools.iter().flat_map(|pool| {
+            [UPDATING_VERSION, ROLLOUT_PROGRESSING].map(|kind| find(pool.conditions(), kind))
+        });
+        let times = of_pools.flatten().filter_map(Condition::since).chain(own.map(Time::timestamp));
+        times.max().unwrap_or(self.now).min(self.now)
+    }
+}

@@ -1,0 +1,76 @@
+//! [`UpgradeStatus`]: the upgrade of a cluster, for somebody who does not know its target.
+
+use std::fmt;
+
+use hcp_core::Printable;
+use hcp_core::jiff::Timestamp;
+use hcp_core::upgrade::rollout::{RolloutPolicy, RolloutState, cluster_state};
+use hcp_core::upgrade::{Cluster, UpgradeProgress, UpgradeRecord};
+use hcp_core::version::ReleaseVersion;
+use serde::Serialize;
+
+/// The version of a cluster, and the progress of the last upgrade that a run began.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct UpgradeStatus {
+    /// `NAMESPACE/NAME`.
+    pub cluster: String,
+    /// The version that is completely rolled out.
+    pub version: Option<ReleaseVersion>,
+    /// The state of the control plane, unless it is finished and healthy.
+    pub rollout: Option<RolloutState>,
+    /// The progress, if the cluster has a record.
+    pub upgrade: Option<UpgradeProgress>,
+    /// The objects and records that cannot be read.
+    pub unreadable: Vec<String>,
+}
+
+impl UpgradeStatus {
+    /// Reads the status from the objects, with the default deadlines.
+    #[must_use]
+    pub fn of(cluster: &Cluster<'_>, now: Timestamp) -> Self {
+        let errors = cluster.unreadable.iter().copied().chain(cluster.hosted_cluster.err());
+        let mut unreadable: Vec<_> = errors.map(ToString::to_string).collect();
+        let upgrade = cluster.hosted_cluster.ok().and_then(|object| {
+            let record = UpgradeRecord::of(object).map_err(|it| unreadable.push(it.to_string()));
+            let pools = cluster.node_pools.iter().copied();
+            Some(UpgradeProgress::new(record.ok()??, object, pools, &RolloutPolicy::default(), now))
+        });
+        let state =
+            cluster.hosted_cluster.map(|it| cluster_state(it, &RolloutPolicy::default(), now));
+        let rollout = state.ok().filter(|state| !state.is_finished());
+        Self { cluster: cluster.name(), version: cluster.version(), rollout, upgrade, unreadable }
+    }
+
+    /// Returns `true` if a rollout is refused, stuck or has failed, or if something cannot be read. Outside a run, any
+    /// unfinished or unhealthy control plane counts.
+    #[must_use]
+    pub fn needs_attention(&self) -> bool {
+        let mut parts = self.upgrade.iter().flat_map(|upgrade| &upgrade.parts);
+        let is_in_run = self.upgrade.as_ref().is_some_and(UpgradeProgress::is_under_way);
+        (self.rollout.is_some() && !is_in_run)
+            || !self.unreadable.is_empty()
+            || parts.any(|part| part.needs_attention)
+    }
+}
+
+impl fmt::Display for UpgradeStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Printable::new(&self.cluster).fmt(f)?;
+        self.version.iter().try_for_each(|version| write!(f, " at {version}"))?;
+        match &self.upgrade {
+            None if self.unreadable.is_empty() => f.write_str(": no run has begun an upgrade")?,
+            None => f.write_str(": unknown")?,
+            Some(upgrade) => {
+                write!(f, ": {upgrade}")?;
+                if upgrade.done() < upgrade.parts.len() {
+                    upgrade.parts.iter().try_for_each(|part| write!(f, "\n  {part}"))?;
+                }
+            }
+        }
+        if let (None, Some(state)) = (&self.upgrade, &self.rollout) {
+            write!(f, "\n  its rollout needs attention: {}", Printable::new(&state.to_string()))?;
+        }
+        self.unreadable.iter().try_for_each(|error| write!(f, "\n  error: {error}"))
+    }
+}

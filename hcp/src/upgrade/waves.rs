@@ -1,0 +1,125 @@
+//! The order and the pace of an upgrade.
+
+use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
+use std::path::Path;
+
+use hcp_core::input::{Input, InputError};
+use hcp_core::jiff::{SignedDuration, Timestamp};
+use hcp_core::upgrade::Cluster;
+use hcp_nodepool::rollout::Window;
+use kube::ResourceExt;
+use kube::core::{Selector, SelectorExt as _};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
+
+/// The waves of an upgrade. By default, one wave upgrades all clusters, one after another.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Waves {
+    /// The waves in their order. A cluster belongs to the first one that chooses it.
+    pub waves: Vec<Wave>,
+}
+
+/// Clusters that are upgraded together.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Wave {
+    /// The name, for people.
+    pub name: String,
+    /// Chooses clusters by `NAMESPACE/NAME`.
+    #[serde(default)]
+    pub clusters: BTreeSet<String>,
+    /// Also chooses clusters by the labels of their `HostedCluster`. An empty selector chooses all.
+    #[serde(default, deserialize_with = "selector")]
+    pub selector: Option<Selector>,
+    /// The highest number of clusters that change at one time.
+    #[serde(default = "one")]
+    pub concurrency: NonZeroUsize,
+    /// The time from the end of this wave to the beginning of the next.
+    #[serde(default, deserialize_with = "soak")]
+    pub soak: SignedDuration,
+    /// The times at which a step may begin; any time if empty. A step that has begun goes on.
+    #[serde(default, deserialize_with = "windows")]
+    pub windows: Vec<Window>,
+}
+
+impl Waves {
+    /// Reads a file with YAML or JSON.
+    ///
+    /// # Errors
+    /// [`InputError`] with the line of the mistake. An unknown key is one.
+    pub fn read(path: impl AsRef<Path>) -> Result<Self, InputError> {
+        Input::read([path])?.single()?.parse()
+    }
+}
+
+impl Default for Waves {
+    fn default() -> Self {
+        vec![Wave::of_all("all")].into()
+    }
+}
+
+impl From<Vec<Wave>> for Waves {
+    fn from(waves: Vec<Wave>) -> Self {
+        Self { waves }
+    }
+}
+
+impl Wave {
+    /// Creates a wave of named clusters.
+    #[must_use]
+    pub fn of(name: &str, clusters: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        let clusters = clusters.into_iter().map(Into::into).collect();
+        Self { clusters, selector: None, ..Self::of_all(name) }
+    }
+
+    /// Creates a wave of all clusters that no earlier wave has.
+    #[must_use]
+    pub fn of_all(name: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            clusters: BTreeSet::new(),
+            selector: Some(Selector::default()),
+            concurrency: one(),
+            soak: SignedDuration::ZERO,
+            windows: Vec::new(),
+        }
+    }
+
+    /// An unreadable cluster may have any label, so the first selector takes it.
+    pub(super) fn chooses(&self, name: &str, cluster: &Cluster<'_>) -> bool {
+        let labels = cluster.hosted_cluster.ok().map(ResourceExt::labels);
+        let matches = |selector: &Selector| labels.is_none_or(|labels| selector.matches(labels));
+        self.clusters.contains(name) || self.selector.as_ref().is_some_and(matches)
+    }
+
+    /// Returns the time at which the next window opens, or `None` if a step may begin now.
+    pub(super) fn next_opening(&self, now: Timestamp) -> Option<Timestamp> {
+        let openings = self.windows.iter().map(|it| it.opening(now).unwrap_or(Timestamp::MAX));
+        openings.min().filter(|opening| *opening > now)
+    }
+}
+
+const fn one() -> NonZeroUsize {
+    NonZeroUsize::MIN
+}
+
+fn selector<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Selector>, D::Error> {
+    crate::selector::read(from).map(Some)
+}
+
+fn soak<'de, D: Deserializer<'de>>(from: D) -> Result<SignedDuration, D::Error> {
+    let soak = String::deserialize(from)?.parse().ok();
+    soak.filter(|soak: &SignedDuration| !soak.is_negative())
+        .ok_or_else(|| D::Error::custom("write a duration such as 30m or 48h"))
+}
+
+/// Refuses a key without a value, which would allow steps at any time.
+fn windows<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Window>, D::Error> {
+    Option::<Vec<Window>>::deserialize(from)?
+        .filter(|all| all.iter().all(|window| window.length.is_positive()))
+        .ok_or_else(|| D::Error::custom("list windows with a length above 0s, or remove the key"))
+}

@@ -1,0 +1,10 @@
+//! Upgrades: the planner on played fleets, and a run on a real API server.
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod fleets;
+mod played;
+mod rules;
+mod runs;
+#[path = "../sample/mod.rs"]
+mod sample;
+mod service;

@@ -1,0 +1,157 @@
+//! Runs on a real API server, with a played operator.
+
+use std::time::Duration;
+
+use hcp::core::api::{HostedCluster, NodePool};
+use hcp::core::upgrade::UpgradeRecord;
+use hcp::etcd::backup::BackupStore;
+use hcp::etcd::kube::Access;
+use hcp::upgrade::{Backups, GraphSource, Progress, UpgradeError, UpgradePlan, Upgrader, Wave};
+use hcp_testkit::KubeEnv;
+use kube::Client;
+use kube::api::{Api, Patch, PatchParams};
+use serde_json::json;
+use tokio::sync::mpsc::unbounded_channel;
+
+use crate::played::{Played, SAMPLE, START, graph_json, image, upgrade_to};
+
+struct Site {
+    client: Client,
+    clusters: Api<HostedCluster>,
+    pools: Api<NodePool>,
+}
+
+impl Site {
+    async fn new(env: &KubeEnv) -> Self {
+        let mut documents =
+            vec![SAMPLE.split("---").next().unwrap().replace("\"4.17\"", "\"4.21\"")];
+        for name in ["a", "b"] {
+            let Played { cluster, pools } = Played::new(name, "4.18.2", &["4.18.2"]);
+            documents.extend([json!(cluster).to_string(), json!(pools[0]).to_string()]);
+        }
+        crate::sample::create(env, &documents.join("\n---\n")).await.unwrap();
+        Self {
+            clusters: Api::namespaced(env.client(), "clusters"),
+            pools: Api::namespaced(env.client(), "clusters"),
+            client: env.client(),
+        }
+    }
+
+    fn upgrader(&self, target: &str) -> Upgrader {
+        let mut upgrade = upgrade_to(target);
+        upgrade.waves.waves.insert(0, Wave::of("canary", ["clusters/a"]));
+        Upgrader::new(&self.client, upgrade).with_interval(Duration::from_millis(50))
+    }
+
+    async fn read(&self, name: &str) -> Played {
+        let pool = self.pools.get(&format!("{name}-0")).await.unwrap();
+        Played { cluster: self.clusters.get(name).await.unwrap(), pools: vec![pool] }
+    }
+
+    /// Writes the statuses of a cluster and its pool.
+    async fn operate(&self, name: &str, change: impl FnOnce(&mut Played)) {
+        let mut played = self.read(name).await;
+        change(&mut played);
+        let [own, pool] = [json!(played.cluster.status), json!(played.pools[0].status)]
+            .map(|status| Patch::Merge(json!({ "status": status })));
+        self.clusters.patch_status(name, &PatchParams::default(), &own).await.unwrap();
+        self.pools
+            .patch_status(&format!("{name}-0"), &PatchParams::default(), &pool)
+            .await
+            .unwrap();
+    }
+
+    /// Kills a run after its first write, and returns that step.
+    async fn one_step(&self, target: &str) -> String {
+        let mut upgrader = self.upgrader(target);
+        let plan = upgrader.plan().await.unwrap();
+        let (sender, mut steps) = unbounded_channel();
+        let run = upgrader.run(&plan, |progress| {
+            if let Progress::Began { step, .. } = progress {
+                sender.send(step.to_string()).unwrap();
+            }
+        });
+        tokio::select! {
+            end = run => format!("{end:?}"),
+            step = steps.recv() => step.unwrap(),
+        }
+    }
+}
+
+async fn run(mut upgrader: Upgrader) -> Result<UpgradePlan, UpgradeError> {
+    let plan = upgrader.plan().await?;
+    upgrader.run(&plan, |_| {}).await
+}
+
+#[tokio::test]
+async fn killed_runs_continue_and_stop_for_backups_git_and_failures() {
+    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let site = Site::new(&env).await;
+    let journey = async {
+        nothing_is_written_without_the_backup_or_the_graph(&site).await;
+        two_minor_versions(&site).await;
+        a_failed_canary_stops_the_next_wave(&site).await;
+    };
+    tokio::time::timeout(Duration::from_secs(300), Box::pin(journey)).await.unwrap();
+}
+
+async fn nothing_is_written_without_the_backup_or_the_graph(site: &Site) {
+    let before = site.read("a").await.cluster;
+    let directory = tempfile::tempdir().unwrap();
+    let backups = Backups::Etcd(BackupStore::directory(directory.path()).unwrap(), Access::Direct);
+    let error = run(site.upgrader("4.20").with_backups(backups)).await.unwrap_err();
+    assert!(matches!(error, UpgradeError::Backup { .. }), "{error:?}");
+
+    let file = directory.path().join("graph.json");
+    std::fs::write(&file, graph_json().to_string()).unwrap();
+    let source = GraphSource::Files(vec![file.to_str().unwrap().into()]);
+    let mut upgrader = site.upgrader("4.20").with_graphs(source);
+    let plan = upgrader.plan().await.unwrap();
+    std::fs::write(&file, "").unwrap();
+    let error = upgrader.run(&plan, |_| {}).await.unwrap_err();
+    assert!(matches!(error, UpgradeError::Graph(_)), "{error:?}");
+    assert_eq!(site.read("a").await.cluster, before);
+}
+
+async fn two_minor_versions(site: &Site) {
+    let sync = async |version| {
+        let pool = json!({
+            "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "NodePool", "spec": { "release": { "image": image(version) } },
+        });
+        let argo = PatchParams::apply("argocd-controller").force();
+        site.pools.patch("b-0", &argo, &Patch::Apply(pool)).await.unwrap();
+        site.operate("b", |played| played.finish(Some(0), START)).await;
+    };
+    sync("4.18.2").await;
+    for (name, pool, step) in [
+        ("a", None, "hosted cluster 4.18.2 -> 4.19.2"),
+        ("a", None, "hosted cluster 4.19.2 -> 4.20.2"),
+        ("a", Some(0), "node pool a-0 4.18.2 -> 4.20.2"),
+        ("b", None, "hosted cluster 4.18.2 -> 4.19.2"),
+        ("b", None, "hosted cluster 4.19.2 -> 4.20.2"),
+    ] {
+        assert_eq!(site.one_step("4.20").await, step);
+        let plan = site.upgrader("4.20").plan().await.unwrap();
+        assert!(plan.due().next().is_none() && !plan.needs_attention(), "{plan}");
+        site.operate(name, |played| played.finish(pool, START)).await;
+    }
+    let error = run(site.upgrader("4.20")).await.unwrap_err();
+    assert!(matches!(&error, UpgradeError::NeedsCommit(all) if all[0].name == "b-0"), "{error}");
+    assert_eq!(site.read("b").await.pools[0].spec.release.image, image("4.18.2"));
+    sync("4.20.2").await;
+    assert!(run(site.upgrader("4.20")).await.unwrap().is_finished());
+    for name in ["a", "b"] {
+        let record = UpgradeRecord::of(&site.read(name).await.cluster).unwrap().unwrap();
+        assert!(record.finished.is_some() && record.from.to_string() == "4.18.2", "{record:?}");
+    }
+}
+
+async fn a_failed_canary_stops_the_next_wave(site: &Site) {
+    let before = site.read("b").await.cluster;
+    assert_eq!(site.one_step("4.21").await, "hosted cluster 4.20.2 -> 4.21.2");
+    let long_ago = jiff::Timestamp::constant(1_600_000_000, 0);
+    site.operate("a", |played| played.set(None, "ValidReleaseImage", false, long_ago)).await;
+    let error = run(site.upgrader("4.21")).await.unwrap_err().to_string();
+    assert!(error.contains("clusters/a: FAILED") && error.contains("ValidReleaseImage"), "{error}");
+    assert_eq!(site.read("b").await.cluster, before);
+}

@@ -1,0 +1,171 @@
+//! The flags that describe an upgrade.
+
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use hcp::core::jiff::SignedDuration;
+use hcp::core::upgrade::{Cluster, Fleet, Release, Target};
+use hcp::upgrade::{GraphSource, Upgrade, Wave, Waves};
+
+use crate::cluster::{Connection, Kube};
+use crate::exit::Exit;
+use crate::selection::{labelled, labels};
+
+#[derive(clap::Args)]
+pub(crate) struct Clusters {
+    /// The hosted cluster: NAMESPACE/NAME, or NAME with -n
+    #[arg(conflicts_with_all = ["selector", "all"])]
+    cluster: Option<String>,
+    /// All clusters with these labels, such as tier=gold
+    #[arg(long, short = 'l', value_name = "LABELS", value_parser = labels)]
+    selector: Option<String>,
+    /// All clusters, or with -n those of a namespace [default, except for run]
+    #[arg(long)]
+    all: bool,
+    /// Leave a cluster out; can be repeated
+    #[arg(long, value_name = "CLUSTER")]
+    skip: Vec<String>,
+}
+
+#[derive(clap::Args)]
+#[command(next_help_heading = "Release")]
+pub(crate) struct Goal {
+    /// The release to reach: 4.18, 4.18.9 or 4.18.9=IMAGE
+    #[arg(long, value_name = "TARGET")]
+    to: Target,
+    /// The URL of an update service, FILE or ARCHITECTURE=FILE; files can be repeated [default: Red Hat's service, unless --to has an image]
+    #[arg(long, value_name = "SOURCE")]
+    graph: Vec<String>,
+    /// The channels to ask the update service for
+    #[arg(long, default_value = "stable", value_parser = ["stable", "eus", "fast", "candidate"])]
+    channel: String,
+    /// A release on the way; can be repeated (`UpgradePolicy::via`)
+    #[arg(long, value_name = "VERSION=IMAGE", value_parser = release)]
+    via: Vec<Release>,
+    /// Turn the refusals of a rule into warnings; can be repeated (`UpgradePolicy::accepted`)
+    #[arg(long, value_name = "RULE")]
+    accept: Vec<String>,
+    /// Accept a published risk; can be repeated (`accepted_risks`)
+    #[arg(long, value_name = "NAME")]
+    accept_risk: Vec<String>,
+}
+
+#[derive(clap::Args)]
+#[command(next_help_heading = "Waves and deadlines")]
+pub(crate) struct Pace {
+    /// A file with waves, their selectors and their maintenance windows
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["canary", "soak", "concurrency"])]
+    waves: Option<PathBuf>,
+    /// A cluster that goes first; can be repeated
+    #[arg(long, value_name = "CLUSTER")]
+    canary: Vec<String>,
+    /// The time between the canaries and the other clusters, such as 2h
+    #[arg(long, value_name = "DURATION", value_parser = duration, requires = "canary")]
+    soak: Option<Duration>,
+    /// The number of other clusters that change at one time
+    #[arg(long, value_name = "N", default_value = "1")]
+    concurrency: NonZeroUsize,
+    /// The time for the operator to accept a release, and for a block or an outage to end [default: 10m]
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    patience: Option<Duration>,
+    /// The time for the rollout of a control plane [default: 1h]
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    control_plane_deadline: Option<Duration>,
+    /// The time for the rollout of a node pool, or inside a hosted cluster [default: 3h]
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    data_plane_deadline: Option<Duration>,
+}
+
+impl Clusters {
+    pub(super) async fn read(&self, kube: &Kube, management: &Connection) -> Result<Fleet> {
+        let named = self.cluster.as_ref().map(|text| kube.id(text)).transpose()?;
+        Ok(match named.map(|id| id.namespace).or_else(|| kube.namespace.clone()) {
+            Some(namespace) => Fleet::read_namespace(&management.client, &namespace).await?,
+            None => Fleet::read(&management.client).await?,
+        })
+    }
+
+    /// Returns the chosen clusters of a fleet.
+    pub(super) async fn of<'a>(&self, kube: &Kube, fleet: &'a Fleet) -> Result<Vec<Cluster<'a>>> {
+        let mut clusters: Vec<_> = fleet.clusters().collect();
+        let skipped = names(kube, &self.skip)?;
+        for name in &skipped {
+            let exists = clusters.iter().any(|cluster| cluster.name() == *name);
+            ensure!(exists, "there is no HostedCluster {name:?}; correct --skip");
+        }
+        let wanted = match &self.selector {
+            Some(selector) => {
+                labelled(kube, selector).await?.iter().map(ToString::to_string).collect()
+            }
+            None => names(kube, self.cluster.as_slice())?,
+        };
+        let prefix = kube.namespace.as_ref().map(|name| format!("{name}/")).unwrap_or_default();
+        clusters.retain(|cluster| {
+            let name = cluster.name();
+            (wanted.is_empty() || wanted.contains(&name))
+                && name.starts_with(&prefix)
+                && !skipped.contains(&name)
+        });
+        ensure!(!clusters.is_empty(), "no HostedCluster matches; check the name and the namespace");
+        Ok(clusters)
+    }
+}
+
+impl Goal {
+    pub(super) fn upgrade(&self) -> Upgrade {
+        let mut upgrade = Upgrade::new(self.to.clone());
+        upgrade.policy.via.clone_from(&self.via);
+        upgrade.policy.accepted.extend(self.accept.clone());
+        upgrade.policy.accepted_risks.extend(self.accept_risk.clone());
+        upgrade
+    }
+
+    pub(super) fn graphs(&self) -> Result<Option<GraphSource>> {
+        let service =
+            |url: &str| GraphSource::Service { url: url.to_owned(), channel: self.channel.clone() };
+        match &*self.graph {
+            [] if matches!(self.to, Target::Release(_)) => Ok(None),
+            [] => Ok(Some(service(GraphSource::RED_HAT))),
+            files if files.iter().all(|file| !file.contains("://")) => Ok(Some(
+                GraphSource::Files(files.iter().map(|file| file.as_str().into()).collect()),
+            )),
+            [url] => Ok(Some(service(url))),
+            _ => Err(Exit::Usage.because("--graph takes one URL, or only files")),
+        }
+    }
+}
+
+impl Pace {
+    pub(super) fn apply(&self, kube: &Kube, upgrade: &mut Upgrade) -> Result<()> {
+        let deadlines = &mut upgrade.policy.rollout;
+        deadlines.start = self.patience.unwrap_or(deadlines.start);
+        deadlines.control_plane = self.control_plane_deadline.unwrap_or(deadlines.control_plane);
+        deadlines.data_plane = self.data_plane_deadline.unwrap_or(deadlines.data_plane);
+        let mut canaries = Wave::of("canary", names(kube, &self.canary)?);
+        canaries.soak = self.soak.unwrap_or_default().try_into()?;
+        let mut others = Wave::of_all("main");
+        others.concurrency = self.concurrency;
+        upgrade.waves = match &self.waves {
+            Some(file) => Waves::read(file)?,
+            None if self.canary.is_empty() => vec![others].into(),
+            None => vec![canaries, others].into(),
+        };
+        Ok(())
+    }
+}
+
+fn names(kube: &Kube, texts: &[String]) -> Result<Vec<String>> {
+    texts.iter().map(|text| Ok(kube.id(text)?.to_string())).collect()
+}
+
+fn release(text: &str) -> Result<Release, String> {
+    let (version, image) = text.split_once('=').ok_or("write the version, =, and its image")?;
+    Release::new(version, image).map_err(|error| error.to_string())
+}
+
+fn duration(text: &str) -> Result<Duration, &'static str> {
+    let duration = text.parse::<SignedDuration>().ok().and_then(|it| it.try_into().ok());
+    duration.ok_or("write a duration such as 30m or 48h")
+}
