@@ -14,7 +14,6 @@ use super::gitops::GitPatch;
 /// The state of an upgrade at one time. `Display` prints all of it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
-#[must_use]
 pub struct UpgradePlan {
     /// The version that all clusters get.
     pub version: ReleaseVersion,
