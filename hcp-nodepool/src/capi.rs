@@ -52,7 +52,7 @@ pub(crate) fn failure(machine: &DynamicObject) -> Option<&str> {
         .find_map(|status| status["failureMessage"].as_str())
 }
 
-/// Returns the condition with which a `MachineSet` says that it cannot create machines.
+/// Returns the failed condition if a `MachineSet` cannot create machines.
 pub(crate) fn creation_failure(set: &DynamicObject) -> Option<Condition> {
     let blocked =
         || condition(set, "ScalingUp").filter(|scaling| scaling.message().contains("is blocked"));

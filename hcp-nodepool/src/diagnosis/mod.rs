@@ -1,4 +1,4 @@
-//! Why is this rollout stuck? Names the machine, and the quota, budget, pod, volume or ignition that holds it.
+//! Explains a stuck rollout. Names the machine, and the quota, budget, pod, volume or ignition that holds it.
 //!
 //! This works for every pool, whoever rolls it out. [`diagnose`] is pure. With the feature `kube`, `kube::diagnose` reads the objects
 //! first.

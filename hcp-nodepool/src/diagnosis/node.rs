@@ -75,7 +75,7 @@ fn blockers(node: &Node, seen: &Observation, now: Timestamp) -> Vec<Cause> {
     let responds = ready(node).is_none_or(|ready| ready.status != "Unknown");
     let is_here =
         |pod: &&Pod| pod.spec.as_ref().is_some_and(|spec| spec.node_name == node.metadata.name);
-    // Each pod is judged alone. A budget that lets one pod after the other go is no cause.
+    // Each pod is judged alone. A budget does not block the drain if it allows one eviction at a time.
     let cause = |object: &Pod| {
         let step = drain::plan([object], &seen.budgets, responds, now, None, now).pods.pop()?;
         let pod = format!("{}/{}", step.namespace, step.name);

@@ -33,7 +33,7 @@ pub struct Diagnosis {
 pub enum State {
     /// The rollout has finished, and no machine waits.
     Settled,
-    /// Nothing takes longer than usual.
+    /// The rollout proceeds at the usual pace.
     Progressing,
     /// At least one hold needs a person.
     Stuck,
@@ -59,7 +59,7 @@ pub struct Hold {
 }
 
 impl Diagnosis {
-    /// Returns the answer for a pool of which nothing could be read.
+    /// Returns the diagnosis of an unreadable pool.
     #[must_use]
     pub fn unknown(pool: String, why: impl Into<String>) -> Self {
         Self {

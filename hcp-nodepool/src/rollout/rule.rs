@@ -109,7 +109,7 @@ pub enum RolloutRule {
         /// The problem that the machine reports.
         problem: Option<String>,
     },
-    /// Nothing on a node would carry out an update in place. The rollout waits, and cordons no node.
+    /// A node has no daemon for updates in place. The rollout waits, and cordons no node.
     NoDaemon {
         /// The name of one such node.
         node: String,

@@ -41,7 +41,7 @@ pub struct Wave {
     /// The time from the end of this wave to the beginning of the next.
     #[serde(default, deserialize_with = "soak")]
     pub soak: SignedDuration,
-    /// The times at which a step may begin; any time if empty. A step that has begun goes on.
+    /// The maintenance windows in which steps may begin; any time if empty. A rollout continues after its window closes.
     #[serde(default, deserialize_with = "windows")]
     pub windows: Vec<Window>,
 }

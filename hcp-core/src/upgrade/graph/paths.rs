@@ -40,7 +40,7 @@ impl<'a> Paths<'a> {
             let plain = so_far + Cost { updates: 1, ..Cost::default() };
             for (&to, risks) in updates {
                 let cost = risks.iter().fold(plain, |cost, risk| cost + risk_costs[*risk]);
-                // Of equal paths, the one through the newer release wins.
+                // If two paths cost the same, prefer the newer intermediate release.
                 if best[to].is_none_or(|(known, _)| cost <= known) {
                     best[to] = Some((cost, from));
                 }
