@@ -16,6 +16,13 @@ use kube::{Client, ResourceExt};
 use serde_json::{Value, json};
 
 const SAMPLE: &str = include_str!("../../../examples/data/preflight.yaml");
+/// The verdict for a healthy cluster without an update graph.
+const ONLY_RELEASE_UNCHECKED: &str = "allowed
+  notice  release-unchecked (Precaution)
+          HostedCluster clusters/prod spec.release.image
+          the existence and the risks of 4.17.12 were not checked
+          -> give an update graph
+  step 1";
 
 fn resource(kind: &str) -> ApiResource {
     let hypershift = GroupVersionKind::gvk("hypershift.openshift.io", "v1beta1", kind);
@@ -110,7 +117,8 @@ async fn a_cluster_and_a_file_give_the_same_answers() {
         serde_json::from_value(json!({ "metadata": { "name": "etcd" }, "spec": spec })).unwrap();
     let sets = Api::<StatefulSet>::namespaced(client.clone(), "clusters-prod");
     sets.create(&PostParams::default(), &set).await.unwrap();
-    for (ready, expected) in [(2, "REFUSED\n  refusal etcd-member-down"), (3, "allowed\n  step 1")]
+    for (ready, expected) in
+        [(2, "REFUSED\n  refusal etcd-member-down"), (3, ONLY_RELEASE_UNCHECKED)]
     {
         let status = Patch::Merge(json!({ "status": { "replicas": 3, "readyReplicas": ready } }));
         sets.patch_status("etcd", &PatchParams::default(), &status).await.unwrap();
