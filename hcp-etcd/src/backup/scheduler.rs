@@ -326,26 +326,26 @@ impl Backups {
     /// Deletes what has expired. Otherwise, a full store would wait for a success that cannot come.
     async fn make_room(&self, openshift_id: Option<&str>) {
         let hosted_cluster = self.client.topology().name();
-        match self.store.make_room(&self.cluster, openshift_id, &self.retention).await {
-            Ok(deleted) => {
-                for expired in deleted {
-                    info!(hosted_cluster, time = %expired.time, "old backup deleted");
-                    (self.on_deletion)(&expired);
-                }
-            }
-            Err(error) => warn!(hosted_cluster, %error, "old backups stay"),
+        let report = |expired: &Backup| self.report_deletion(expired);
+        let made =
+            self.store.make_room(&self.cluster, openshift_id, &self.retention, &report).await;
+        if let Err(error) = made {
+            warn!(hosted_cluster, %error, "old backups stay");
         }
     }
 
     async fn prune(&mut self) -> Result<(), BackupError> {
         let Some(good) = &self.unpruned else { return Ok(()) };
-        let hosted_cluster = self.client.topology().name();
-        for expired in self.store.prune_after(Some(good), &self.cluster, &self.retention).await? {
-            info!(hosted_cluster, time = %expired.time, "old backup deleted");
-            (self.on_deletion)(&expired);
-        }
+        let report = |expired: &Backup| self.report_deletion(expired);
+        self.store.prune_after(Some(good), &self.cluster, &self.retention, &report).await?;
         self.unpruned = None;
         Ok(())
+    }
+
+    fn report_deletion(&self, expired: &Backup) {
+        let hosted_cluster = self.client.topology().name();
+        info!(hosted_cluster, time = %expired.time, "old backup deleted");
+        (self.on_deletion)(expired);
     }
 
     /// Lets another replica take the backup at once. If this replica is killed instead, the others wait for an hour.

@@ -960,6 +960,31 @@ impl Turns {
 }
 
 #[tokio::test]
+async fn a_deletion_is_reported_although_the_rest_of_the_cleaning_fails() {
+    let ((_cluster, client), server) = (single().await, S3Server::start().await.unwrap());
+    let store = BackupStore::s3(server.config()).unwrap();
+    for _ in 0..3 {
+        store.take(PROD, &client).await.unwrap();
+    }
+    for manifest in manifests(&server.bucket()) {
+        let json = fs::read_to_string(&manifest).unwrap();
+        fs::write(manifest, json.replace("\"time\": \"20", "\"time\": \"19")).unwrap();
+    }
+    let bucket = server.bucket();
+    server.harm(move |call| {
+        let deletes = call.method == Method::DELETE || call.query.starts_with("delete");
+        (deletes && manifests(&bucket).len() < 4).then_some(Before(Harm::Status(403)))
+    });
+
+    let (sender, reported) = std::sync::mpsc::channel();
+    let backups = Backups::new(store.clone(), PROD, client)
+        .with_retention(keep_least())
+        .with_deletion_listener(move |backup| sender.send(backup.time).unwrap());
+    assert!(Turns::of(backups).next().await.unwrap().is_forbidden());
+    assert_eq!((store.list(PROD).await.unwrap().len(), reported.try_iter().count()), (3, 1));
+}
+
+#[tokio::test]
 async fn a_full_store_is_pruned_and_takes_backups_again() {
     let ((_cluster, client), server) = (single().await, S3Server::start().await.unwrap());
     let (store, bucket) = (BackupStore::s3(server.config()).unwrap(), server.bucket());

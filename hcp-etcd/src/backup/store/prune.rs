@@ -14,6 +14,9 @@ use super::list::Found;
 use super::objects::written_at;
 use super::{BackupStore, LEFT_OVER};
 
+/// Hears of each deleted backup at once, because a later request may fail.
+type Listener<'a> = &'a (dyn Fn(&Backup) + Sync);
+
 impl BackupStore {
     /// Deletes the backups that `retention` does not keep, and returns them. First reads the newest backup to its end:
     /// if it is damaged, an old one may be the last good one. If several OpenShift clusters have this name, the rules
@@ -31,7 +34,7 @@ impl BackupStore {
         cluster: &str,
         retention: &Retention,
     ) -> Result<Vec<Backup>, BackupError> {
-        self.prune_after(None, cluster, retention).await
+        self.prune_after(None, cluster, retention, &|_| ()).await
     }
 
     /// Does the same as [`prune`](Self::prune). `good` is a backup that was just read to its end. If it is given, only
@@ -41,13 +44,14 @@ impl BackupStore {
         good: Option<&Backup>,
         cluster: &str,
         retention: &Retention,
+        on_deletion: Listener<'_>,
     ) -> Result<Vec<Backup>, BackupError> {
         let found = self.find(cluster).await?;
 
         let is_ours =
             |backup: &&Backup| good.is_none_or(|good| good.openshift_id == backup.openshift_id);
         let ours = found.backups.iter().filter(is_ours).cloned().collect();
-        let expired = self.delete_expired(ours, retention, good).await?;
+        let expired = self.delete_expired(ours, retention, good, on_deletion).await?;
         // Use the clock that is behind, ours or that of the store, because another replica may be about to write a
         // manifest.
         let now = found.files.iter().map(written_at).max().unwrap_or_default();
@@ -62,13 +66,14 @@ impl BackupStore {
         cluster: &str,
         openshift_id: Option<&str>,
         retention: &Retention,
+        on_deletion: Listener<'_>,
     ) -> Result<Vec<Backup>, BackupError> {
         let found = self.find(cluster).await?;
         // A full store gets no new files, so they do not tell its time.
         self.delete_abandoned(cluster, &found, SystemClock.now()).await?;
         let mut ours = found.backups;
         ours.retain(|backup| backup.openshift_id.as_deref() == openshift_id);
-        self.delete_expired(ours, retention, None).await
+        self.delete_expired(ours, retention, None, on_deletion).await
     }
 
     /// Deletes one backup, even if it is the last one. Nothing else deletes an imported backup.
@@ -76,8 +81,17 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::Store`] if the store fails. Call this function again to continue.
     pub async fn delete(&self, backup: &Backup) -> Result<(), BackupError> {
+        self.delete_and_tell(backup, &|_| ()).await
+    }
+
+    async fn delete_and_tell(
+        &self,
+        backup: &Backup,
+        on_deletion: Listener<'_>,
+    ) -> Result<(), BackupError> {
         // Delete the manifest first, so that it never exists without its snapshot.
         self.delete_object(&backup.manifest_path()).await?;
+        on_deletion(backup);
         self.delete_files(backup).await
     }
 
@@ -86,6 +100,7 @@ impl BackupStore {
         backups: Vec<Backup>,
         retention: &Retention,
         good: Option<&Backup>,
+        on_deletion: Listener<'_>,
     ) -> Result<Vec<Backup>, BackupError> {
         let mut clusters = BTreeMap::<_, Vec<_>>::new();
         for backup in backups.into_iter().filter(|backup| backup.imported.is_none()) {
@@ -96,7 +111,7 @@ impl BackupStore {
             expired.extend(self.replaced(backups, retention, good).await?);
         }
         for backup in &expired {
-            self.delete(backup).await?;
+            self.delete_and_tell(backup, on_deletion).await?;
         }
         Ok(expired)
     }
