@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use crate::health::names_missing_permission;
 use crate::recovery::{ApiError, ApiErrorKind};
 use crate::snapshot::RestoreError;
 
@@ -154,6 +155,7 @@ impl BackupError {
         match self {
             Self::Store { reason, .. } => reason.ends_with(DENIED),
             Self::Snapshot(error) => error.is_forbidden(),
+            Self::Untrusted { reason, .. } => names_missing_permission(reason),
             Self::File { source, .. } | Self::Output { source, .. } => {
                 source.kind() == io::ErrorKind::PermissionDenied
             }

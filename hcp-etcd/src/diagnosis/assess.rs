@@ -41,11 +41,11 @@ use crate::topology::MemberName;
 ///
 /// let topology = Topology::new([TopologyMember::parse("etcd-0", "http://h:2379", "http://h:2380")?])?;
 /// let now = "2026-11-01T03:00:00Z".parse().unwrap();
-/// let nobody_answered = Observation::new(now, topology, Vec::new());
+/// let nobody_was_asked = Observation::new(now, topology, Vec::new());
 ///
 /// let diagnosis =
-///     diagnose(&nobody_answered, &History::default(), &DiagnosisPolicy::default(), now);
-/// assert_eq!(diagnosis.cluster, ClusterState::QuorumLost);
+///     diagnose(&nobody_was_asked, &History::default(), &DiagnosisPolicy::default(), now);
+/// assert_eq!(diagnosis.cluster, ClusterState::Unknown);
 /// # Ok::<(), hcp_etcd::TopologyError>(())
 /// ```
 #[must_use]

@@ -194,7 +194,7 @@ pub enum ClusterState {
     HistoryLost,
     /// Members hold different data, and no majority can be trusted. Or they form several clusters.
     Split,
-    /// Most members cannot be asked, because of a tunnel, a certificate or a login. The cluster may be healthy.
+    /// Most members cannot be asked, for example because of a tunnel, a certificate or a login. The cluster may be healthy.
     Unknown,
 }
 
@@ -341,12 +341,13 @@ impl Diagnosis {
 }
 
 impl MemberDiagnosis {
-    /// Returns the fault of a tunnel, a certificate or a login that hides whether the member serves.
+    /// Returns the fault on our side that hides whether the member serves.
     pub(crate) fn hidden_by(&self) -> Option<ProbeErrorKind> {
         let has_no_leader = self.evidence.contains(&Evidence::FollowsNoLeader);
         self.evidence.iter().find_map(|evidence| match *evidence {
             Evidence::NoAnswer { kind }
-                if kind == ProbeErrorKind::Tunnel || kind.denies_access() =>
+                if matches!(kind, ProbeErrorKind::Tunnel | ProbeErrorKind::NotProbed)
+                    || kind.denies_access() =>
             {
                 Some(kind)
             }
@@ -486,7 +487,11 @@ impl fmt::Display for Diagnosis {
         if self.cluster == ClusterState::Unknown
             && let Some(kind) = self.members.iter().find_map(MemberDiagnosis::hidden_by)
         {
-            let context = if kind.denies_access() { "its members cannot be asked: " } else { "" };
+            let context = match kind {
+                ProbeErrorKind::NotProbed => "its members were ",
+                _ if kind.denies_access() => "its members cannot be asked: ",
+                _ => "",
+            };
             return writeln!(
                 f,
                 "cluster unknown: it may be healthy, but {context}{kind}; {}",

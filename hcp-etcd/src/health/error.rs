@@ -63,6 +63,11 @@ pub enum ProbeErrorKind {
     Tunnel,
 }
 
+/// Returns `true` if a message has the words with which etcd or Kubernetes names a missing permission.
+pub(crate) fn names_missing_permission(message: &str) -> bool {
+    message.contains("etcdserver: permission denied") || message.contains(" is forbidden: User ")
+}
+
 impl ProbeError {
     /// Creates an error with the message of the transport or the server.
     #[must_use]
@@ -74,6 +79,12 @@ impl ProbeError {
     #[must_use]
     pub const fn remedy(&self) -> &'static str {
         self.kind.remedy()
+    }
+
+    /// Returns `true` if the user of etcd, or of the Kubernetes API, lacks a permission.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        names_missing_permission(&self.message)
     }
 
     /// Returns the failure and its remedy, more exactly than the kind if the message allows it.
@@ -153,7 +164,9 @@ impl ProbeErrorKind {
     #[must_use]
     pub const fn remedy(self) -> &'static str {
         match self {
-            Self::NotProbed => "probe the member",
+            Self::NotProbed => {
+                "check that this process can read the pods, and has processor time and file descriptors left"
+            }
             Self::Timeout => {
                 "check that the process is not stopped or starved, and the network path"
             }

@@ -17,6 +17,7 @@ use crate::topology::{ClusterId, MemberId, MemberName, Topology};
 
 pub(crate) use table::bytes;
 
+pub(crate) use error::names_missing_permission;
 pub use error::{ProbeError, ProbeErrorKind};
 pub use process::{DataState, ExitCause, LastExit, ProcessObservation, ProcessState};
 

@@ -268,10 +268,10 @@ impl ApiError {
         matches!(self.kind, ApiErrorKind::Retry)
     }
 
-    /// Returns `true` if the user of etcd lacks a permission.
+    /// Returns `true` if the user of etcd, or of the Kubernetes API, lacks a permission.
     #[must_use]
     pub fn is_forbidden(&self) -> bool {
-        self.message.contains("etcdserver: permission denied")
+        crate::health::names_missing_permission(&self.message)
     }
 }
 

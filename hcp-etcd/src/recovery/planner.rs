@@ -93,7 +93,10 @@ fn blockers(diagnosis: &Diagnosis) -> Vec<Reason> {
     let lost = lost.map(|how| Reason::HistoryLost { how: how.clone() });
     let is_unknown = diagnosis.cluster == ClusterState::Unknown;
     let hidden = diagnosis.members.iter().filter(|_| is_unknown).filter_map(|member| {
-        Some(Reason::FaultIsOurs { member: member.name.clone(), kind: Some(member.hidden_by()?) })
+        // An overload ends without a person.
+        let kind =
+            member.hidden_by().filter(|kind| *kind != crate::health::ProbeErrorKind::NotProbed)?;
+        Some(Reason::FaultIsOurs { member: member.name.clone(), kind: Some(kind) })
     });
     split.into_iter().chain(lost).chain(hidden).collect()
 }

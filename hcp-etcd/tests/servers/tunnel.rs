@@ -56,6 +56,7 @@ async fn hidden_members_are_reached() {
     pods.client("etcd-0").await.unwrap().put("large", vec![7; 1_000_000], None).await.unwrap();
     let store = BackupStore::directory(env.dir().join("backups")).unwrap();
     assert_eq!(store.take("clusters/prod", &client).await.unwrap().keys, 1);
+    Box::pin(names_a_missing_permission(&env, &store)).await;
     honours_proxy_variables(&env).await;
     Box::pin(leaves_a_member_behind_a_broken_tunnel_alone(&env)).await;
 
@@ -90,6 +91,20 @@ async fn expect(client: &Client, expected: &[Option<Kind>]) {
         (seen == expected).then_some(())
     });
     assert!(waited.await.is_ok(), "{seen:?}, not {expected:?}");
+}
+
+async fn names_a_missing_permission(env: &KubeEnv, store: &BackupStore) {
+    for line in [
+        "create clusterrole reader --verb=get --resource=pods,statefulsets,secrets,configmaps",
+        "create clusterrolebinding reader --clusterrole=reader --user=reader",
+    ] {
+        assert!(env.kubectl().args(line.split(' ')).output().unwrap().status.success());
+    }
+    let reader = env.client_for("reader", &[]).unwrap();
+    let find = async || HostedEtcd::of_namespace(&reader, NAMESPACE).await.ok();
+    let client = eventually("the role", TIMEOUT, find).await.unwrap().client().unwrap();
+    let error = store.take("clusters/prod", &client).await.unwrap_err();
+    assert!(error.is_forbidden() && !error.is_retryable(), "{error}");
 }
 
 async fn leaves_a_member_behind_a_broken_tunnel_alone(env: &KubeEnv) {

@@ -215,3 +215,19 @@ fn an_old_exit_says_nothing_about_a_ready_process() {
         assert_eq!(found.members[2].state.is_data_bad(), !ready);
     }
 }
+
+#[test]
+fn members_that_were_not_asked_prove_no_loss_of_the_quorum() {
+    for (kind, expected) in [
+        (ProbeErrorKind::NotProbed, ClusterState::Unknown),
+        (ProbeErrorKind::ConnectionRefused, ClusterState::QuorumLost),
+    ] {
+        let mut seen = look(&[(9, 9); 3], None);
+        for member in &mut seen.members {
+            *member =
+                MemberObservation::unanswered(member.name.clone(), &ProbeError::new(kind, ""));
+        }
+        let diagnosis = diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
+        assert_eq!(diagnosis.cluster, expected);
+    }
+}
