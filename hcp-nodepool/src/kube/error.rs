@@ -1,5 +1,7 @@
 //! [`ControllerError`].
 
+use hcp_core::kube_error;
+
 /// The reason why a pass of the controller has ended early. The next pass continues.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -30,8 +32,20 @@ impl ControllerError {
         |source| Self::Api { action: action.into(), source }
     }
 
-    pub(super) fn is_forbidden(&self) -> bool {
-        matches!(self, Self::Api { source: ::kube::Error::Api(status), .. } if status.code == 403)
+    /// Returns `true` if a later pass can succeed without the help of a person.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        match self {
+            Self::Api { source, .. } => self.is_conflict() || kube_error::is_retryable(source),
+            Self::Slow => true,
+            Self::Refused(_) | Self::NotOurs => false,
+        }
+    }
+
+    /// Returns `true` if a permission is missing.
+    #[must_use]
+    pub fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Api { source, .. } if kube_error::is_forbidden(source))
     }
 
     /// Returns `true` if an object has changed since it was read. The next pass sees the change.

@@ -1,13 +1,17 @@
 //! Asks the errors of real servers whether a retry can help, and whether a permission is missing.
 
+use futures_util::TryFutureExt as _;
 use hcp::core::pause::{Target, unpause};
 use hcp::core::upgrade::Fleet;
 use hcp::dump::Dump;
 use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::HostedEtcd;
+use hcp::nodepool::kube::ControllerError;
 use hcp::permissions::Task;
 use hcp::runbooks::RestoreInPlace;
 use hcp_testkit::{Harm, KubeEnv, KubeFault, S3Server, faulty_client};
+use k8s_openapi::api::core::v1::Pod;
+use kube::Api;
 
 const PROD: &str = "clusters/prod";
 const RETRYABLE: (bool, bool) = (true, false);
@@ -34,6 +38,8 @@ async fn errors_of_the_api_server_are_classified() {
         assert_fails!(Fleet::read(client), expected);
         assert_fails!(unpause(client, &target, &owner), expected);
         assert_fails!(HostedEtcd::of_namespace(client, "clusters-prod"), expected);
+        let pods = Api::<Pod>::namespaced(client.clone(), "clusters");
+        assert_fails!(pods.get("a").map_err(ControllerError::api("get a pod")), expected);
         assert_fails!(RestoreInPlace::try_plan(client, PROD, &store, None), expected);
     }
     assert_eq!(Task::RepairEtcd.denied(&guest).await.unwrap()[0].to_string(), "delete pods");
