@@ -66,6 +66,8 @@ pub mod upgrade;
 mod causes;
 #[cfg(any(feature = "dump", feature = "runtime"))]
 mod html;
+#[cfg(any(feature = "runtime", feature = "upgrade"))]
+mod pool_diagnosis;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod run_id;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]

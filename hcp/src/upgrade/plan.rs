@@ -247,21 +247,25 @@ impl fmt::Display for ClusterPlan {
 
 impl fmt::Display for Standing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let part = |pool: &Option<String>, rollout: &RolloutState| match pool {
-            Some(pool) => format!("node pool {pool}: {rollout}"),
-            None => format!("hosted cluster: {rollout}"),
-        };
         let text = match self {
             Self::Due => "ready for its next step".to_owned(),
             Self::Waiting { reason } => reason.to_string(),
-            Self::Rolling { node_pool, rollout } => part(node_pool, rollout),
+            Self::Rolling { node_pool, rollout } => rollout_line(node_pool.as_deref(), rollout),
             Self::Blocked => "BLOCKED".to_owned(),
-            Self::Failed { node_pool, rollout } => format!("FAILED: {}", part(node_pool, rollout)),
+            Self::Failed { node_pool, rollout } => {
+                format!("FAILED: {}", rollout_line(node_pool.as_deref(), rollout))
+            }
             Self::Finished { .. } => "finished".to_owned(),
             Self::Ahead => "is newer than the target, and stays as it is".to_owned(),
         };
         Printable::new(&text).fmt(f)
     }
+}
+
+/// Describes the rollout of a pool or of the control plane. Secrets in the messages of operators are redacted.
+pub(super) fn rollout_line(pool: Option<&str>, rollout: &RolloutState) -> String {
+    let part = pool.map_or_else(|| "hosted cluster".to_owned(), |pool| format!("node pool {pool}"));
+    format!("{part}: {}", crate::dump::redact::text(&rollout.to_string()))
 }
 
 impl fmt::Display for Wait {

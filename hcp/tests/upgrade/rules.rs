@@ -136,10 +136,11 @@ fn the_status_shows_an_upgrade_that_no_run_continues() {
 
 #[test]
 fn the_status_does_not_pass_over_a_cluster_that_changes_or_fails_outside_a_run() {
-    let mut fleet = ["a", "b", "c"].map(|name| Played::new(name, "4.19.2", &["4.19.2"]));
+    let mut fleet = ["a", "b", "c", "d"].map(|name| Played::new(name, "4.19.2", &["4.19.2"]));
     fleet[1].begin(None, &image("4.21.2"), START);
     fleet[2].set(None, "Available", false, START);
-    for (cluster, is_bad) in clusters(&fleet, "4.21").iter().zip([false, true, true]) {
+    fleet[3].set(Some(0), "ValidReleaseImage", false, START);
+    for (cluster, is_bad) in clusters(&fleet, "4.21").iter().zip([false, true, true, true]) {
         let status = UpgradeStatus::of(cluster, START);
         assert_eq!(
             [status.needs_attention(), status.to_string().contains("attention")],

@@ -91,6 +91,7 @@ async fn killed_runs_continue_and_stop_for_backups_git_and_failures() {
         nothing_is_written_without_the_backup_or_the_graph(&site).await;
         two_minor_versions(&site).await;
         a_failed_canary_stops_the_next_wave(&site).await;
+        the_error_of_a_pool_repeats_no_password(&site).await;
     };
     tokio::time::timeout(Duration::from_secs(300), Box::pin(journey)).await.unwrap();
 }
@@ -154,4 +155,25 @@ async fn a_failed_canary_stops_the_next_wave(site: &Site) {
     let error = run(site.upgrader("4.21")).await.unwrap_err().to_string();
     assert!(error.contains("clusters/a: FAILED") && error.contains("ValidReleaseImage"), "{error}");
     assert_eq!(site.read("b").await.cluster, before);
+}
+
+async fn the_error_of_a_pool_repeats_no_password(site: &Site) {
+    site.operate("a", |played| played.set(None, "ValidReleaseImage", true, START)).await;
+    site.operate("a", |played| played.finish(None, START)).await;
+    assert_eq!(site.one_step("4.21").await, "node pool a-0 4.20.2 -> 4.21.2");
+    let refuse = |played: &mut Played| {
+        played.set(
+            Some(0),
+            "ValidReleaseImage",
+            false,
+            jiff::Timestamp::constant(1_600_000_000, 0),
+        );
+        let conditions = played.pools[0].status.as_mut().unwrap().conditions.iter_mut().flatten();
+        for condition in conditions.filter(|it| it.kind == "ValidReleaseImage") {
+            condition.message = Some("cannot reach https://user:hunter2@proxy".to_owned());
+        }
+    };
+    site.operate("a", refuse).await;
+    let error = run(site.upgrader("4.21")).await.unwrap_err().to_string();
+    assert!(error.contains("@proxy") && !error.contains("hunter2"), "{error}");
 }

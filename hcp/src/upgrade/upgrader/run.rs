@@ -14,6 +14,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Upgrader;
 use crate::causes::causes;
+use crate::pool_diagnosis::redacted;
 use crate::upgrade::error::UpgradeError;
 use crate::upgrade::gitops::GitPatch;
 use crate::upgrade::plan::{ClusterPlan, Standing, UpgradePlan};
@@ -199,7 +200,9 @@ impl Run<'_> {
             let pool =
                 clusters[cluster].node_pools.iter().find(|it| it.metadata.name == *node_pool);
             let diagnosis: Option<Diagnosis> = match pool {
-                Some(pool) => Some(diagnose(&self.upgrader.client, None, pool, now).await),
+                Some(pool) => {
+                    Some(redacted(diagnose(&self.upgrader.client, None, pool, now).await))
+                }
                 None => None,
             };
             if let Standing::Failed { .. } = standing {
