@@ -95,7 +95,12 @@ impl MachineProvider for Recorded {
         revision: &str,
         count: u32,
     ) -> Result<(), ControllerError> {
+        let before = self.machines.list(pool).await?;
         self.machines.create(pool, revision, count).await?;
+        // The provider creates nothing if a MachineSet keeps the number of machines, or if the template has changed.
+        if before.kept.is_some() || before.revision != revision {
+            return Ok(());
+        }
         let message = format!("node pool {}: {count} more with {revision}", pool.name_any());
         self.recorder.record(&self.cluster, "MachinesCreated", &message);
         Ok(())
