@@ -41,6 +41,7 @@ pub(super) async fn add(
     let pools = Box::pin(pools::add(&mut status.node_pools, cluster, client));
     let ((), (), events) =
         tokio::join!(listing, pools, timeout(PATIENCE, actions::read(client, cluster)));
+    pools::add_problems(status);
     let Ok(Ok(mut others)) = events else {
         return warn!(cluster = cluster.id, "Events cannot be listed, so actions may be missing");
     };

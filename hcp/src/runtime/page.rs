@@ -4,10 +4,8 @@ mod cluster;
 mod filter;
 mod fleet;
 mod frame;
-mod pools;
 mod upgrade;
 
 pub(super) use self::cluster::cluster;
 pub(super) use self::filter::Filter;
 pub(super) use self::fleet::fleet;
-pub(super) use self::pools::with_stuck_pools;

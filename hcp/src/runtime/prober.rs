@@ -19,7 +19,7 @@ use super::cluster::Cluster;
 use super::context::{Context, HEAD_START};
 use super::read_only::{Knowledge, REFUSAL};
 
-/// Repeats the observation of a healthy etcd while its health checks pass. Never returns a probe that this process has spoilt.
+/// Repeats the observation of a healthy etcd while its health checks pass. If a member could not be asked, it probes again.
 pub(super) struct Prober {
     client: Client,
     context: Arc<Context>,
@@ -64,7 +64,7 @@ impl Prober {
         Some(Healthy { check, ..healthy })
     }
 
-    /// Probes when it is the turn of this cluster. A slow probe goes on without its permit.
+    /// Waits for a permit, and probes. A slow probe returns the permit early, so that other clusters need not wait.
     async fn probe_in_turn(&self, depth: Depth) -> (Observation, Option<Healthy>) {
         let mut waiting = pin!(self.context.probes.acquire());
         let permit = if let Ok(permit) = timeout(HEAD_START, &mut waiting).await {
@@ -93,7 +93,7 @@ impl Prober {
         }
         let healthy = self.client.health_check().await.map(|check| {
             let mut observation = seen.clone();
-            // A repetition is no new comparison.
+            // Old hashes must not count as a new comparison.
             for member in &mut observation.members {
                 (member.hash, member.peers) = (None, None);
             }

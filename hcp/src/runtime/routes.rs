@@ -40,7 +40,7 @@ impl Routes {
             }
             ["clusters", namespace, name] => {
                 self.cluster(namespace, name, |fleet| {
-                    ok(HTML, page::cluster(fleet, &page::with_stuck_pools(&fleet.clusters[0])))
+                    ok(HTML, page::cluster(fleet, &fleet.clusters[0]))
                 })
                 .await
             }

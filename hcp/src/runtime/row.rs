@@ -21,6 +21,7 @@ use super::problem::{Problem, Scope};
 use super::reason::{Reason, Severity};
 use super::status::{BackupStatus, ClusterStatus, EtcdStatus, MemberStatus, PoolStatus};
 use super::words::{age, rollout_word};
+use crate::dump::redact;
 
 /// The time that a probe or a step may take, before the last report counts as stale.
 const PROBE_GRACE: Duration = Duration::from_secs(3 * 60);
@@ -66,7 +67,12 @@ impl Row {
         };
         let upgrade = UpgradeRecord::of(cluster).ok().flatten().map(|record| {
             let pools = view.pools.iter().map(|(pool, _)| *pool);
-            UpgradeProgress::new(record, cluster, pools, &RolloutPolicy::default(), now)
+            let mut progress =
+                UpgradeProgress::new(record, cluster, pools, &RolloutPolicy::default(), now);
+            for text in progress.parts.iter_mut().flat_map(|part| &mut part.rollout) {
+                *text = redact::text(text).into_owned();
+            }
+            progress
         });
         let status = ClusterStatus {
             cluster: id,
@@ -185,7 +191,7 @@ impl Row {
         problems.retain(|problem| !self.is_expected(problem));
         problems.sort_by_key(|problem| problem.reason);
         self.status.problems =
-            problems.iter().map(|problem| problem.status(self.command(problem.reason))).collect();
+            problems.iter().map(|problem| problem.status(self.command_for(problem))).collect();
         let is_known = self.freshness == Freshness::Fresh
             && self.status.etcd.as_ref().is_none_or(|etcd| etcd.state != ClusterState::Unknown);
         let least = if is_known { Severity::Ok } else { Severity::Unknown };
@@ -202,7 +208,17 @@ impl Row {
             || (self.is_deleted && needs_etcd)
     }
 
-    /// Returns the next command for a problem. Nothing may disturb a runbook, and only its owner knows its arguments.
+    fn command_for(&self, problem: &Problem) -> Option<String> {
+        let usual = self.command(problem.reason)?;
+        Some(match (&problem.scope, self.status.cluster.split_once('/')) {
+            (Scope::NodePool(pool), Some((namespace, _))) => {
+                format!("hcpctl pool status {namespace}/{pool}")
+            }
+            _ => usual,
+        })
+    }
+
+    /// Returns the next command for a reason. Nothing may disturb a runbook, and only its owner knows its arguments.
     fn command(&self, reason: Reason) -> Option<String> {
         if self.is_in_runbook {
             return None;

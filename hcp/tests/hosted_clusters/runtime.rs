@@ -8,6 +8,7 @@ mod journey;
 mod overload;
 mod private_cluster;
 mod sample;
+mod stuck_pool;
 mod webdriver;
 
 use std::error::Error;

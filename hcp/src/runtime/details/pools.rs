@@ -6,19 +6,20 @@ use futures_util::future::BoxFuture;
 use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::with_time_limit;
 use hcp_etcd::{Clock as _, SystemClock};
-use hcp_nodepool::diagnosis::{Diagnosis, Observation, Part, Unchecked, diagnose};
+use hcp_nodepool::diagnosis::{Diagnosis, Observation, Part, State, Unchecked, diagnose};
 use hcp_nodepool::kube::observe;
 use kube::api::{Api, ListParams};
 use kube::core::DeserializeGuard;
 use kube::{Client, ResourceExt as _};
-use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::causes::causes;
 use crate::dump::redact;
+use crate::pool_diagnosis::redacted;
 use crate::runtime::cluster::Cluster;
 use crate::runtime::kubeconfig;
-use crate::runtime::status::PoolStatus;
+use crate::runtime::reason::{Reason, Severity};
+use crate::runtime::status::{ClusterStatus, PoolStatus, ProblemStatus};
 use crate::runtime::task::Error;
 
 /// The time limit of one step for a page.
@@ -78,6 +79,24 @@ pub(super) async fn add(statuses: &mut [PoolStatus], cluster: &Cluster, client: 
     }
 }
 
+/// Adds a problem for each pool that is stuck, or could not be checked.
+pub(super) fn add_problems(status: &mut ClusterStatus) {
+    for diagnosis in status.node_pools.iter().flat_map(|pool| &pool.diagnosis) {
+        let severity = match diagnosis.state {
+            State::Stuck => Severity::Warning,
+            State::Unknown => Severity::Unknown,
+            _ => continue,
+        };
+        status.severity = status.severity.max(severity);
+        status.problems.push(ProblemStatus {
+            reason: Reason::NodePool,
+            severity,
+            message: diagnosis.to_string(),
+            command: Some(format!("hcpctl pool status {}", diagnosis.pool)),
+        });
+    }
+}
+
 async fn diagnoses(
     client: &Client,
     cluster: &Cluster,
@@ -116,17 +135,6 @@ async fn read(
     seen
 }
 
-/// Providers and daemons may repeat a URL with a password, or a token, in their messages.
 fn conclude(pool: &NodePool, seen: &Observation) -> Diagnosis {
-    let diagnosis = diagnose(pool, seen, SystemClock.now());
-    let mut fields = json!(diagnosis);
-    for (list, field) in [("holds", "message"), ("unchecked", "why")] {
-        for item in fields[list].as_array_mut().into_iter().flatten() {
-            if let Some(Value::String(text)) = item.get_mut(field) {
-                *text = redact::text(text).into_owned();
-            }
-        }
-    }
-    serde_json::from_value(fields)
-        .unwrap_or_else(|error| Diagnosis::unknown(diagnosis.pool, error.to_string()))
+    redacted(diagnose(pool, seen, SystemClock.now()))
 }

@@ -26,6 +26,24 @@ fn row(text: &str) -> Row {
 }
 
 #[test]
+fn the_progress_of_an_upgrade_repeats_no_password() {
+    let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+    let mut prod = json!(fleet.clusters().next().unwrap().hosted_cluster.unwrap());
+    let record = json!({ "format": 1, "from": "4.16.20", "to": "4.17.14", "started": "2026-03-01T11:00:00Z" });
+    prod["metadata"]["annotations"]["hcp/upgrade"] = record.to_string().into();
+    for condition in prod["status"]["conditions"].as_array_mut().unwrap() {
+        if condition["type"] == "ValidReleaseImage" {
+            condition["status"] = "False".into();
+            condition["message"] = "cannot reach https://user:hunter2@proxy".into();
+        }
+    }
+    let status =
+        json!(Row::new(&serde_json::from_value(prod).unwrap(), &[], Timestamp::MAX).finish());
+    assert!(status["upgrade"].to_string().contains("@proxy"), "{status}");
+    assert!(!status.to_string().contains("hunter2"), "{status}");
+}
+
+#[test]
 fn an_upgrade_is_shown_until_all_parts_have_its_target() {
     let rollout = |to: &str| {
         let record =
@@ -228,6 +246,10 @@ fn the_failure_of_a_pool_is_shown_once_and_hides_no_other_pool() {
         row.add_failure(Problem::failure(Scope::NodePool(pool.to_owned()), "forbidden"));
     }
     assert_eq!(row.attention(), ["node pool workers-2: forbidden", "node pool workers: forbidden"]);
+    assert_eq!(
+        row.finish().problems[1].command.as_deref(),
+        Some("hcpctl pool status clusters/workers")
+    );
 }
 
 #[test]

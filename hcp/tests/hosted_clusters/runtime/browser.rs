@@ -12,15 +12,21 @@ use super::webdriver::Browser;
 
 /// Lets the pool `NAME-workers` be in an upgrade for so long: five of twelve nodes are new, and one is missing.
 fn upgrading(minutes: i64) -> impl Fn(&mut Value) {
-    move |pool| {
-        if !pool["metadata"]["name"].as_str().unwrap().ends_with("-workers") {
+    move |object| {
+        let since = format!("{:.0}", SystemClock.now() - SignedDuration::from_mins(minutes));
+        if object["kind"] == "HostedCluster" {
+            let record =
+                json!({ "format": 1, "from": "4.16.11", "to": "4.16.20", "started": since });
+            object["metadata"]["annotations"]["hcp/upgrade"] = record.to_string().into();
+        }
+        if !object["metadata"]["name"].as_str().unwrap().ends_with("-workers") {
             return;
         }
-        pool["spec"]["replicas"] = 12.into();
+        object["spec"]["replicas"] = 12.into();
         let nodes = [("4.16.11", 6, 0), ("4.16.20", 5, 1)].map(|(version, ready, unready)| {
             json!({ "ocpVersion": version, "kubeletVersion": "v1.29.8", "readyNodeCount": ready, "unreadyNodeCount": unready })
         });
-        let status = &mut pool["status"];
+        let status = &mut object["status"];
         status["replicas"] = 11.into();
         status["version"] = "4.16.11".into();
         status["nodesInfo"] = json!({ "nodeVersions": nodes });
@@ -34,7 +40,6 @@ fn upgrading(minutes: i64) -> impl Fn(&mut Value) {
                 }
                 _ => continue,
             };
-            let since = format!("{:.0}", SystemClock.now() - SignedDuration::from_mins(minutes));
             *condition = json!({
                 "type": condition["type"], "status": status, "reason": reason, "message": message, "observedGeneration": 1, "lastTransitionTime": since,
             });
@@ -48,6 +53,7 @@ async fn a_person_finds_the_failed_member_and_the_next_command() {
     // Its start needs all cores, and would let probes time out.
     let browser = Browser::start().await;
     let prod = sample::cluster(&env, "prod", 3, upgrading(5)).await;
+    sample::exceed_quota(&env, "prod").await;
     let mut others = vec![sample::cluster(&env, "shop", 3, upgrading(26 * 60)).await];
     for (name, members) in [("billing", 3), ("dev", 1), ("test", 1)] {
         others.push(sample::cluster(&env, name, members, |_| ()).await);
@@ -67,7 +73,10 @@ async fn a_person_finds_the_failed_member_and_the_next_command() {
     // The page refreshes itself.
     prod.corrupt_database("etcd-2").await.unwrap();
     browser
-        .shows(".problem code", &["hcpctl etcd repair clusters/prod", "hcpctl dump clusters/shop"])
+        .shows(
+            ".problem code",
+            &["hcpctl etcd repair clusters/prod", "hcpctl pool status clusters/shop-workers"],
+        )
         .await;
     browser.screenshot("status.png", 1200).await;
     browser.click(".tile.warning").await;
@@ -79,6 +88,12 @@ async fn a_person_finds_the_failed_member_and_the_next_command() {
     browser.click("td a").await;
     browser
         .shows(".legend span", &["3 up to date", "5 up to date", "6 to update", "1 not in service"])
+        .await;
+    browser
+        .shows(
+            ".problem code",
+            &["hcpctl etcd repair clusters/prod", "hcpctl pool status clusters/prod-workers"],
+        )
         .await;
     browser.screenshot("status-cluster.png", 1200).await;
     let linked =

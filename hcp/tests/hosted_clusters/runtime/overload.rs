@@ -11,6 +11,7 @@ use hcp::etcd::recovery::Depth;
 use hcp::runtime::{ClusterStatus, Config, Reason, Runtime, Severity, StatusQuery};
 use hcp_testkit::{Harm, KubeFault, eventually, faulty_client};
 
+use super::deploy::deployed;
 use super::http::{PATIENCE, Served};
 use super::sample;
 use crate::in_full_run;
@@ -23,7 +24,8 @@ fn has(status: &ClusterStatus, reason: Reason) -> bool {
 async fn a_starved_probe_blames_no_member_and_a_health_check_notices_a_restart() {
     let Some(env) = in_full_run(sample::management()).await else { return };
     let etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
-    let found = HostedEtcd::of_namespace(&env.client(), "clusters-prod").await.unwrap();
+    let found =
+        HostedEtcd::of_namespace(&deployed(&env, &[]).await, "clusters-prod").await.unwrap();
     let client = found.with_access(Access::Direct).client().unwrap();
     let starving = async {
         loop {
@@ -52,7 +54,7 @@ async fn without_the_addresses_of_its_pods_a_cluster_is_neither_down_nor_healthy
     let etcd = sample::cluster(&env, "prod", 3, |_| ()).await;
     let is_blind = Arc::new(AtomicBool::new(false));
     let switch = Arc::clone(&is_blind);
-    let (client, _) = faulty_client(&env.client(), move |call| {
+    let (client, _) = faulty_client(&deployed(&env, &[]).await, move |call| {
         let hangs = is_blind.load(Ordering::SeqCst) && call.path.contains("/pods/");
         hangs.then_some(KubeFault::Before(Harm::Hang))
     });

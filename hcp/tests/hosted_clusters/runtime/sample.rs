@@ -1,7 +1,9 @@
 //! Healthy hosted clusters with real etcd.
 
 use hcp_testkit::{HostedEtcd, KubeEnv};
-use kube::api::{Api, DynamicObject, Patch, PatchParams, PostParams};
+use kube::api::{
+    Api, ApiResource, DynamicObject, GroupVersionKind, Patch, PatchParams, PostParams,
+};
 use serde_json::{Value, json};
 
 use super::deploy::kubectl;
@@ -55,4 +57,27 @@ pub(super) async fn cluster(
             .unwrap();
     }
     Box::pin(HostedEtcd::start(env, name, members)).await.unwrap()
+}
+
+/// Gives the pool `NAME-workers` a machine for which the cloud has no instance.
+pub(super) async fn exceed_quota(env: &KubeEnv, name: &str) {
+    let of_sets = json!(definitions().last()).to_string();
+    let definition = of_sets.replace("MachineSet", "Machine").replace("machineset", "machine");
+    env.install_crds(&[serde_json::from_str(&definition).unwrap()]).await.unwrap();
+    let kind =
+        ApiResource::from_gvk(&GroupVersionKind::gvk("cluster.x-k8s.io", "v1beta1", "Machine"));
+    let condition = json!({
+        "type": "InfrastructureReady", "status": "False", "reason": "InstanceProvisionFailed",
+        "message": "VcpuLimitExceeded: You have requested more vCPU capacity than your limit allows",
+    });
+    let pool = json!({ "hypershift.openshift.io/nodePool": format!("clusters/{name}-workers") });
+    let machine = json!({
+        "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "Machine",
+        "metadata": { "name": format!("{name}-workers-x7k2p"), "annotations": pool },
+        "status": { "conditions": [condition] },
+    });
+    Api::<DynamicObject>::namespaced_with(env.client(), &format!("clusters-{name}"), &kind)
+        .create(&PostParams::default(), &serde_json::from_value(machine).unwrap())
+        .await
+        .unwrap();
 }
