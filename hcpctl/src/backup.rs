@@ -11,6 +11,7 @@ use hcp::runbooks::{Salvage, back_up_cluster};
 use crate::cluster::{ClusterArg, Id, Kube, Route};
 use crate::consent::Consent;
 use crate::exit::Exit;
+use crate::hints::with_flags;
 use crate::objects::{Diff, Get};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, during};
@@ -104,7 +105,7 @@ impl Command {
                             .take(&name, &route.etcd(&management, cluster).await?.client()?)
                             .await?
                     };
-                    Answer::new(row(&backup), &backup, Exit::Done)
+                    Answer::new(with_flags(row(&backup)), &backup, Exit::Done)
                 };
                 clusters.each(output, take).await
             }
@@ -115,7 +116,7 @@ impl Command {
                     if backups.is_empty() {
                         note(format!("the store has no backup of {cluster}"));
                     }
-                    Answer::new(lines(backups.iter().map(row)), &backups, Exit::Done)
+                    Answer::new(with_flags(lines(backups.iter().map(row))), &backups, Exit::Done)
                 };
                 clusters.each(output, list).await
             }
@@ -138,7 +139,7 @@ impl Command {
                 (options.time, options.size_limit) = (time, size_limit);
                 let backup =
                     during("importing", store.create()?.import(&cluster, &file, &options)).await?;
-                output.either(row(&backup), &backup)?;
+                output.either(with_flags(row(&backup)), &backup)?;
                 Ok(Exit::Done)
             }
             Self::Salvage(save) => Box::pin(save.run(kube, output)).await.map(|()| Exit::Done),
@@ -172,7 +173,7 @@ impl Save {
         };
         note(&salvage);
         let backup = during("saving the member", salvage.save(member)).await?;
-        output.either(row(&backup), &backup)?;
+        output.either(with_flags(row(&backup)), &backup)?;
         note(format!(
             "next, with the same store, and its --identity-file if it is encrypted: hcpctl restore {cluster} --backup {}",
             backup.id()

@@ -12,6 +12,8 @@ mod exit;
 mod hints;
 mod metrics;
 mod objects;
+#[cfg(unix)]
+mod open_files;
 mod output;
 mod pause;
 mod pool;
@@ -81,7 +83,7 @@ enum Command {
     /// Check, plan and run upgrades
     #[command(subcommand)]
     Upgrade(upgrade::Command),
-    /// Preview changes of node pools, or scale them to zero and back
+    /// Explain stuck node pools, preview changes, or scale to zero and back
     #[command(subcommand)]
     Pool(pool::Command),
     /// Apply, check and derive relabel rules
@@ -110,6 +112,8 @@ fn start(cli: Cli) -> Result<Exit> {
     let log = tracing_subscriber::fmt().with_max_level(level.min(LevelFilter::DEBUG));
     log.with_writer(std::io::stderr).log_internal_errors(false).init();
 
+    #[cfg(unix)]
+    open_files::raise_limit();
     let runtime = tokio::runtime::Runtime::new()?;
     let result = runtime.block_on(Box::pin(run(cli)));
     // A thread may still wait for the answer to a question.
@@ -135,7 +139,9 @@ async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
         Command::Check(it) => it.run(output),
         Command::Upgrade(it) => interruptible(it.run(kube, output), upgrade::CONTINUE).await,
         Command::Pool(pool::Command::Preview(it)) => it.run(output),
-        Command::Pool(pool::Command::Scale(it)) => interruptible(it.run(kube, output), AGAIN).await,
+        Command::Pool(pool::Command::OnCluster(it)) => {
+            interruptible(it.run(kube, output), AGAIN).await
+        }
         Command::Metrics(it) => it.run(output),
         Command::Serve(it) => Box::pin(it.run(kube, output)).await,
         Command::Completion { shell } => {

@@ -20,7 +20,7 @@ pub(crate) enum Command {
     /// Explain what a change of manifests does to the nodes
     Preview(Preview),
     #[command(flatten)]
-    Scale(OnCluster),
+    OnCluster(OnCluster),
 }
 
 // The commands that need a management cluster.

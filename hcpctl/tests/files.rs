@@ -178,3 +178,15 @@ fn only_text_on_a_terminal_has_colours() {
         assert!(plain.contains("refusal") && !plain.contains('\x1b'), "{plain}");
     }
 }
+
+#[test]
+#[cfg(unix)]
+fn a_low_soft_limit_on_open_files_is_raised() {
+    let mut shell = Command::new("sh");
+    shell.args([
+        "-c",
+        r#"ulimit -Sn 5 && exec "$0" completion bash"#,
+        env!("CARGO_BIN_EXE_hcpctl"),
+    ]);
+    assert!(ends(&mut shell, 0).0.contains("salvage"));
+}
