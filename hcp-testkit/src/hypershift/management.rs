@@ -195,6 +195,12 @@ impl ManagementCluster {
         &self.env
     }
 
+    /// Returns the address of the hosted cluster's API, which listens on port 6443.
+    #[must_use]
+    pub const fn api_address(&self) -> Ipv4Addr {
+        self.api_address
+    }
+
     /// Returns the members of the hosted cluster's etcd, for faults.
     #[must_use]
     pub const fn etcd(&self) -> &HostedEtcd {

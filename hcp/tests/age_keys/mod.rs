@@ -4,8 +4,9 @@ use std::path::Path;
 
 use hcp::etcd::backup::BackupStore;
 
-const RECIPIENT: &str = "age1y9nwp56g0wsny8q5ma2mh47gk7xr7dlkxsdf0wqt5jmynr22hddsp00zdw";
-const IDENTITY: &str = "AGE-SECRET-KEY-1TYLDKAJ6TMKVXTPS0E9T8WDTD4860EGMD4WFEKN0YM2L9MPL2AEQR6QSDL";
+pub(crate) const RECIPIENT: &str = "age1y9nwp56g0wsny8q5ma2mh47gk7xr7dlkxsdf0wqt5jmynr22hddsp00zdw";
+pub(crate) const IDENTITY: &str =
+    "AGE-SECRET-KEY-1TYLDKAJ6TMKVXTPS0E9T8WDTD4860EGMD4WFEKN0YM2L9MPL2AEQR6QSDL";
 
 /// Returns the store of a process that takes backups, and has no private key.
 pub(crate) fn writing(directory: &Path) -> BackupStore {

@@ -33,6 +33,10 @@ impl Ctl {
         self.directory.path()
     }
 
+    pub(crate) fn write(&self, file: &str, text: &str) {
+        std::fs::write(self.directory().join(file), text).unwrap();
+    }
+
     /// Runs a command, whose arguments spaces separate, and checks its exit code.
     pub(crate) async fn ends(&self, line: &str, code: i32) -> Printed {
         self.run(line, None, code).await

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use crate::bed::{Bed, HYPERSHIFT, PROD, merge, until};
 use crate::writer::Writer;
 
-pub(crate) async fn dump_has_no_problem(bed: &Bed) {
+pub(crate) async fn end_of_installation(bed: &Bed) {
     let clusters = bed.roots("HostedCluster");
     until("the end of the installation", async || {
         let cluster = clusters.get("prod").await.unwrap();
@@ -35,6 +35,10 @@ pub(crate) async fn dump_has_no_problem(bed: &Bed) {
             .await
             .unwrap();
     }
+}
+
+pub(crate) async fn dump_has_no_problem(bed: &Bed) {
+    end_of_installation(bed).await;
     let directory = bed.management.env().dir().join("dump");
     let report = Dump::new(bed.client(), PROD).write_to(&directory).await.unwrap();
     assert_eq!(report.problems, 0, "{report}");
@@ -201,7 +205,7 @@ async fn back_up(bed: &Bed) -> Backup {
     bed.store.take(PROD, &found(bed).await.client().unwrap()).await.unwrap()
 }
 
-async fn has_recovery_job(bed: &Bed) -> bool {
+pub(crate) async fn has_recovery_job(bed: &Bed) -> bool {
     let jobs = bed.management.objects(CONTROL_PLANE, "batch/v1", "Job");
     jobs.get_opt("etcd-recovery").await.unwrap().is_some()
 }

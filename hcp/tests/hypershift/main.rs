@@ -6,6 +6,7 @@
 #[path = "../age_keys/mod.rs"]
 mod age_keys;
 mod bed;
+mod commands;
 mod ctl;
 mod disasters;
 mod etcd;
@@ -75,6 +76,24 @@ async fn clusters_are_upgraded() {
     bed.run([
         ("two minor versions", upgrades::two_minor_versions(&bed, &ctl).boxed_local()),
         ("a canary fails", upgrades::a_canary_fails(&bed, &ctl).boxed_local()),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn hcpctl_looks_after_a_cluster() {
+    let Some(bed) = Bed::start().boxed_local().await else { return };
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    bed.run([
+        ("a healthy cluster", commands::look(&bed, &ctl).boxed_local()),
+        ("a pause", commands::pause(&bed, &ctl).boxed_local()),
+        ("backups are read", commands::read_backups(&bed, &ctl).boxed_local()),
+        ("all members are corrupt", commands::restore(&bed, &ctl).boxed_local()),
+        ("a member is repaired", commands::repair(&bed, &ctl).boxed_local()),
+        ("one member survives", commands::salvage(&bed, &ctl).boxed_local()),
+        ("a pool rolls", commands::roll(&bed, &ctl).boxed_local()),
+        ("a move and a recovery", commands::move_and_recover(&bed, &ctl).boxed_local()),
     ])
     .await;
 }

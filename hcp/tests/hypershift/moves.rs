@@ -63,7 +63,7 @@ async fn plan(bed: &Bed, destination: &ManagementCluster) -> MoveCluster {
     plan.unwrap().with_ca(bed.ca())
 }
 
-async fn assert_is_only_on(side: &ManagementCluster, other: &ManagementCluster) {
+pub(crate) async fn assert_is_only_on(side: &ManagementCluster, other: &ManagementCluster) {
     side.wait_settled().await.unwrap();
     let pool = side.objects("clusters", HYPERSHIFT, "NodePool").get("workers").await.unwrap();
     assert_eq!(pool.annotations().get("hypershift.openshift.io/canonical-data-plane-images"), None);

@@ -1,5 +1,6 @@
 //! A rollout by the controller of node pools, with machines of the real Cluster API.
 
+use futures_util::future::LocalBoxFuture;
 use hcp::nodepool::Handover;
 use hcp::nodepool::kube::{ClusterApi, Controller, PROGRESSING};
 use hcp_testkit::hypershift::{CONTROL_PLANE, condition};
@@ -10,8 +11,15 @@ use serde_json::json;
 use crate::bed::{Bed, merge, until};
 use crate::writer::Writer;
 
-/// Rolls `workers` to the configuration of a pool from an older operator, whose nodes use the mirror. The moves need such a pool.
 pub(crate) async fn roll(bed: &Bed) {
+    let hosted = bed.management.hosted_client().await.unwrap();
+    let machines = ClusterApi::new(bed.client(), hosted.clone(), CONTROL_PLANE);
+    let controller = Controller::new(bed.client(), hosted, "clusters", "prod", machines);
+    roll_with(bed, Box::pin(controller.run())).await;
+}
+
+/// Rolls `workers` to the configuration of a pool from an older operator, whose nodes use the mirror. The moves need such a pool.
+pub(crate) async fn roll_with(bed: &Bed, controller: LocalBoxFuture<'_, ()>) {
     let hosted = bed.management.hosted_client().await.unwrap();
     let writer = Writer::start(&[&hosted]).await;
     let pools = bed.roots("NodePool");
@@ -22,8 +30,6 @@ pub(crate) async fn roll(bed: &Bed) {
         json!(null);
     merge(&pools, "workers", change).await;
 
-    let machines = ClusterApi::new(bed.client(), hosted.clone(), CONTROL_PLANE);
-    let controller = Controller::new(bed.client(), hosted.clone(), "clusters", "prod", machines);
     let rolled = until("the rollout", async || {
         let nodes = Api::<Node>::all(hosted.clone())
             .list(&ListParams::default().fields("spec.unschedulable=false"))
@@ -34,7 +40,7 @@ pub(crate) async fn roll(bed: &Bed) {
             && condition(&pool, PROGRESSING)["message"].to_string().contains("finished")
     });
     tokio::select! {
-        () = controller.run() => unreachable!("a controller never ends"),
+        () = controller => unreachable!("a controller never ends"),
         () = rolled => {}
     }
     bed.management.wait_settled().await.unwrap();

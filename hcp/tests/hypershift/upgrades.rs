@@ -30,7 +30,7 @@ fn write_graph(ctl: &Ctl) {
         "nodes": (["4.20.8", "4.21.5", "4.22.1", "4.22.2"].map(node)), "edges": [[0, 1], [1, 2]],
         "conditionalEdges": [{ "edges": [{ "from": "4.22.1", "to": "4.22.2" }], "risks": [risk] }],
     });
-    std::fs::write(ctl.directory().join("graph.json"), graph.to_string()).unwrap();
+    ctl.write("graph.json", &graph.to_string());
 }
 
 pub(crate) async fn two_minor_versions(bed: &Bed, ctl: &Ctl) {
