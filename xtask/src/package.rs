@@ -1,17 +1,18 @@
-//! Packages the library crates, and compiles them in a program outside the workspace.
+//! Packages the library crates and `hcpctl`, and compiles them outside the workspace.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::error::{Error, Result};
 use crate::run::{Run, root, shown};
 
 pub(crate) const CRATES: [&str; 5] = ["hcp-core", "hcp-etcd", "hcp-metrics", "hcp-nodepool", "hcp"];
+const PROGRAM: &str = "hcpctl";
 
-/// Packages the crates, and compiles `xtask/consumer` with them.
+/// Packages the crates. Compiles `xtask/consumer` with them, and installs `hcpctl` into `target/package/bin`.
 pub(crate) fn try_all() -> Result<()> {
     Run::cargo(["package", "--no-verify", "--allow-dirty"])
-        .args(CRATES.iter().flat_map(|name| ["--package", name]))
+        .args(CRATES.iter().chain([&PROGRAM]).flat_map(|name| ["--package", name]))
         .show("complete the manifest that is named above")?;
     let packages = root().join("target/package");
     let consumer = packages.join("consumer");
@@ -23,16 +24,43 @@ pub(crate) fn try_all() -> Result<()> {
     ] {
         fs::copy(root().join(from), consumer.join(to)).map_err(failed(&consumer.join(to)))?;
     }
-    let mut check = Run::cargo(["check", "--target-dir"]).args([root().join("target")]);
+    let mut patches = Vec::new();
     for name in CRATES {
-        let package = format!("{name}-{}", env!("CARGO_PKG_VERSION"));
-        let remedy = "check the package that cargo has written";
-        Run::new("tar").dir(&packages).args(["xzf", &format!("{package}.crate")]).show(remedy)?;
-        let path = packages.join(package);
-        let setting = format!("patch.crates-io.{name}.path={:?}", path.display().to_string());
-        check = check.args(["--config", &setting]);
+        let path = unpack(&packages, name)?.display().to_string();
+        patches.push(format!("--config=patch.crates-io.{name}.path={path:?}"));
     }
-    check.dir(&consumer).show("fix the errors above, because other programs cannot use the crates")
+    let cargo = |command| {
+        Run::cargo([command, "--target-dir"]).args([root().join("target")]).args(&patches)
+    };
+    cargo("install")
+        .args(["--locked", "--debug", "--force", "--path=.", "--root=.."])
+        .env("CARGO_PROFILE_DEV_DEBUG", "false")
+        .dir(&unpack(&packages, PROGRAM)?)
+        .show("fix the errors above, because nobody can install the program")?;
+    Run::new(packages.join("bin").join(PROGRAM))
+        .args([
+            "upgrade",
+            "plan",
+            "clusters/prod",
+            "--to=4.17",
+            "-f",
+            "preflight.yaml",
+            "--graph=update-graph.json",
+        ])
+        .dir(&root().join("examples/data"))
+        .show("find out what the package lacks")?;
+    cargo("check")
+        .dir(&consumer)
+        .show("fix the errors above, because other programs cannot use the crates")
+}
+
+/// Unpacks a package, and returns its folder.
+fn unpack(packages: &Path, name: &str) -> Result<PathBuf> {
+    let package = format!("{name}-{}", env!("CARGO_PKG_VERSION"));
+    // Packaged files have a fixed time. Without `m`, cargo would not notice their changes.
+    let tar = Run::new("tar").dir(packages).args(["xzmf", &format!("{package}.crate")]);
+    tar.show("check the package that cargo has written")?;
+    Ok(packages.join(package))
 }
 
 fn failed(file: &Path) -> impl FnOnce(std::io::Error) -> Error {

@@ -77,7 +77,7 @@ pub(crate) const STAGES: &[Stage] = &[
     Stage { name: "oracle-exposition", from: Extent::All, track: Track::Background,
         what: "20,000 expositions read as Prometheus does", run: oracle_exposition },
     Stage { name: "package", from: Extent::All, track: Track::Background,
-        what: "the packaged crates compile in a program outside the workspace", run: try_packages },
+        what: "the packaged crates compile outside the workspace, and hcpctl installs", run: try_packages },
     Stage { name: "features", from: Extent::All, track: Track::Background,
         what: "every crate compiles without features, and with each one alone", run: features },
     Stage { name: "faults-3.5.12", from: Extent::All, track: Track::Servers,
