@@ -59,7 +59,11 @@ impl PodRoute {
         let found =
             dial.witness.look_up(timeout_at(dial.deadline, self.pods.get_opt(name)).boxed()).await;
         let found = found.map_err(|_| failed(Kind::NotProbed, &"the API server did not answer"))?;
-        let pod = found.map_err(|error| failed(Kind::NotProbed, &error))?.unwrap_or_default();
+        let found = found.map_err(|error| match error {
+            kube::Error::Api(status) => failed(Kind::NotProbed, &status.message),
+            other => failed(Kind::NotProbed, &other),
+        });
+        let pod = found?.unwrap_or_default();
         let address = pod.status.as_ref().and_then(|status| status.pod_ip.as_ref()?.parse().ok());
         Ok((pod, address.ok_or_else(|| failed(Kind::UnknownHost, &"it has no address"))?))
     }

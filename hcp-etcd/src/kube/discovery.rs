@@ -45,7 +45,7 @@ pub struct HostedEtcd {
 #[derive(Debug, thiserror::Error)]
 pub enum KubeError {
     /// The Kubernetes API refused a call, or did not answer.
-    #[error("{what}; check the connection and the permissions")]
+    #[error("{what}; {}", remedy(source))]
     Api {
         /// The object that was asked for.
         what: String,
@@ -318,6 +318,15 @@ pub(super) async fn answer<T>(
         Err(kube::Error::Service(format!("no answer within {API_PATIENCE:?}").into()))
     });
     answer.map_err(|source| KubeError::Api { what: what.into(), source: Box::new(source) })
+}
+
+fn remedy(error: &kube::Error) -> &'static str {
+    match error {
+        kube::Error::Api(status) if status.code == 404 => {
+            "check the name of the cluster, and that it is installed"
+        }
+        _ => "check the connection and the permissions",
+    }
 }
 
 pub(super) fn is_forbidden(error: &kube::Error) -> bool {
