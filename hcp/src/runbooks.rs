@@ -55,6 +55,7 @@ mod timing;
 mod view;
 mod whole_backup;
 
+pub use crate::run_id::is_runbook;
 pub use bundle::Bundle;
 pub use delivery::Delivery;
 pub use error::{RunbookError, Stopped};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hcp_core::api::{HostedCluster, NodePool, UpdateHistory};
-use hcp_core::conditions::names::hosted_cluster_conditions::AVAILABLE;
+use hcp_core::conditions::names::hosted_cluster_conditions::{AVAILABLE, RECONCILIATION_ACTIVE};
 use hcp_core::conditions::names::node_pool_conditions::ALL_NODES_HEALTHY;
 use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::jiff::{SignedDuration, Timestamp};
@@ -84,7 +84,10 @@ impl<'a> ClusterView<'a> {
                 .map(|text| Problem::finding(Scope::Whole, text).because(Reason::SlowDeletion)),
         );
         problems.extend(self.pools.iter().flat_map(|(pool, state)| of_pool(pool, state, self.now)));
-        problems.extend(of_pause(self.cluster));
+        if let Some(pause) = of_pause(self.cluster) {
+            problems.retain(|problem| !problem.quotes(RECONCILIATION_ACTIVE));
+            problems.push(pause);
+        }
         problems
     }
 
@@ -171,10 +174,14 @@ fn of_pool(pool: &NodePool, state: &RolloutState, now: Timestamp) -> impl Iterat
 /// Reports a pause with a marker. A killed runbook leaves the API down, and has stopped the operator that would report it.
 fn of_pause(cluster: &HostedCluster) -> Option<Problem> {
     let Marker { owner, since, .. } = pause_marker(cluster)?;
-    let text = format!(
-        "paused by {} since {since:.0}; its conditions may be out of date; during a runbook, the API may be down and no backups are taken: plan it again to see its step",
-        owner.as_str()
-    );
+    let mut text =
+        format!("paused by {} since {since:.0}; its conditions may be out of date", owner.as_str());
+    if is_in_runbook(cluster) {
+        text.push_str(
+            "\nA restore, move or recovery has not finished. The API may be down, and no backups are taken. Do not unpause.\n\
+             If its process has ended, repeat its hcpctl command: --dry-run shows the step, and --undo goes back.",
+        );
+    }
     Some(Problem::finding(Scope::Whole, text).because(Reason::Paused))
 }
 
@@ -200,8 +207,15 @@ pub(super) fn of_etcd(
     if diagnosis.cluster != ClusterState::Healthy || report.plan.is_refusal() {
         let advice = etcd_advice(&report.plan, rival, is_in_runbook);
         let reason = if is_in_runbook { Reason::Paused } else { etcd_reason(report) };
-        problems
-            .push(Problem::finding(Scope::Etcd, format!("{diagnosis}{advice}")).because(reason));
+        let mut errors =
+            report.observation.members.iter().filter_map(|member| member.status.as_ref().err());
+        let text = match errors.find(|error| error.is_forbidden()) {
+            Some(error) if diagnosis.cluster == ClusterState::Unknown => {
+                format!("a permission is missing: {}", error.message)
+            }
+            _ => format!("{diagnosis}{advice}"),
+        };
+        problems.push(Problem::finding(Scope::Etcd, text).because(reason));
     }
     problems.extend(report.problem.iter().map(|text| Problem::failure(Scope::Etcd, text)));
     problems
@@ -281,6 +295,12 @@ pub(super) fn unattended(namespace: &str) -> Problem {
         "has no ready pod in {namespace}, so the API may be down although the conditions are good; look at the pods there"
     );
     Problem::finding(Scope::ControlPlaneOperator, text)
+}
+
+/// Describes an outage that the conditions of a paused cluster do not show.
+pub(super) fn stopped_api(namespace: &str) -> Problem {
+    let text = format!("the API is down: Deployment {namespace}/kube-apiserver has no ready pod");
+    Problem::finding(Scope::Whole, text).because(Reason::Unavailable)
 }
 
 /// Describes node pools whose cluster does not exist.

@@ -29,6 +29,7 @@ pub(super) struct Board {
     pools: Store<NodePool>,
     notes: Mutex<BTreeMap<String, Notes>>,
     unattended: Mutex<BTreeSet<String>>,
+    stopped_apis: Mutex<BTreeSet<String>>,
 }
 
 /// The reports of one cluster's tasks.
@@ -98,7 +99,13 @@ impl Notes {
 
 impl Board {
     pub(super) fn new(clusters: Store<HostedCluster>, pools: Store<NodePool>) -> Self {
-        Self { clusters, pools, notes: Mutex::default(), unattended: Mutex::default() }
+        Self {
+            clusters,
+            pools,
+            notes: Mutex::default(),
+            unattended: Mutex::default(),
+            stopped_apis: Mutex::default(),
+        }
     }
 
     fn notes(&self) -> MutexGuard<'_, BTreeMap<String, Notes>> {
@@ -181,6 +188,17 @@ impl Board {
         *self.unattended.lock().unwrap_or_else(PoisonError::into_inner) = namespaces;
     }
 
+    pub(super) fn paused_control_planes(&self) -> Vec<String> {
+        let paused = self.clusters.state_filter(|cluster| cluster.spec.paused_until.is_some());
+        let planes = paused.iter().map(|cluster| Cluster::of(cluster).control_plane);
+        planes.filter(|namespace| !namespace.is_empty()).collect()
+    }
+
+    /// Notes the paused control planes whose API server does not run.
+    pub(super) fn set_stopped_apis(&self, namespaces: BTreeSet<String>) {
+        *self.stopped_apis.lock().unwrap_or_else(PoisonError::into_inner) = namespaces;
+    }
+
     /// Returns `true` once all clusters and pools were read.
     pub(super) fn is_complete(&self) -> bool {
         let clusters = self.clusters.wait_until_ready().now_or_never();
@@ -251,6 +269,9 @@ impl Board {
         let plane = &row.status.control_plane_namespace;
         if self.unattended.lock().unwrap_or_else(PoisonError::into_inner).contains(plane) {
             row.problems.push(attention::unattended(plane));
+        }
+        if self.stopped_apis.lock().unwrap_or_else(PoisonError::into_inner).contains(plane) {
+            row.problems.push(attention::stopped_api(plane));
         }
         if let Some(notes) = self.notes().get(&row.status.cluster) {
             notes.add_to(&mut row, now);

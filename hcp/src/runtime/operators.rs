@@ -1,5 +1,6 @@
-//! Notices operators that do not run. The conditions that they write keep their last values then.
+//! Notices operators that do not run, or are paused. The conditions that they write keep their last values then.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -37,20 +38,32 @@ pub(super) async fn look(client: &Client, board: &Board) -> Result<(), Error> {
         it.metadata.namespace.as_deref() == Some(OPERATOR_NAMESPACE)
             || pod.and_then(|pod| pod.labels.as_ref()?.get(COMPONENT)).is_some()
     };
-    let is_gone = named(client, "operator").await?.iter().filter(is_hypershift).all(is_down);
+    let everywhere = Api::all(client.clone());
+    let is_gone = named(&everywhere, "operator").await?.iter().filter(is_hypershift).all(is_down);
     let problem = is_gone.then(|| format!(
         "has no ready pod, so the conditions of all clusters are out of date; repair Deployment {OPERATOR_NAMESPACE}/operator"
     ));
     board.report("", &Scope::HyperShiftOperator, problem);
-    let all = named(client, "control-plane-operator").await?.into_iter();
+    let all = named(&everywhere, "control-plane-operator").await?.into_iter();
     board.set_unattended(all.filter(is_down).filter_map(|it| it.namespace()).collect());
+    board.set_stopped_apis(stopped_apis(client, board.paused_control_planes()).await?);
     Ok(())
 }
 
-/// Returns the Deployments of this name in all namespaces.
-async fn named(client: &Client, name: &str) -> Result<Vec<Deployment>, Error> {
+/// Returns the control planes whose API server has no ready pod.
+async fn stopped_apis(client: &Client, namespaces: Vec<String>) -> Result<BTreeSet<String>, Error> {
+    let mut stopped = BTreeSet::new();
+    for namespace in namespaces {
+        let servers = named(&Api::namespaced(client.clone(), &namespace), "kube-apiserver").await?;
+        stopped.extend(servers.iter().any(is_down).then_some(namespace));
+    }
+    Ok(stopped)
+}
+
+/// Returns the Deployments of this name.
+async fn named(deployments: &Api<Deployment>, name: &str) -> Result<Vec<Deployment>, Error> {
     let named = ListParams::default().fields(&format!("metadata.name={name}")).match_any();
-    Ok(Api::<Deployment>::all(client.clone()).list(&named).await?.items)
+    Ok(deployments.list(&named).await?.items)
 }
 
 fn is_down(deployment: &Deployment) -> bool {

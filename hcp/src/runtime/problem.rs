@@ -89,8 +89,12 @@ impl Problem {
 
     /// Returns `true` if the problem shows this condition of the hosted cluster.
     pub(super) fn shows(&self, condition: &Condition) -> bool {
-        matches!(self.scope, Scope::Whole | Scope::Rollout)
-            && matches!(&self.kind, ProblemKind::Condition(kind) if *kind == condition.kind)
+        matches!(self.scope, Scope::Whole | Scope::Rollout) && self.quotes(&condition.kind)
+    }
+
+    /// Returns `true` if the problem shows a condition of this type, of any object.
+    pub(super) fn quotes(&self, condition: &str) -> bool {
+        matches!(&self.kind, ProblemKind::Condition(kind) if kind == condition)
     }
 
     /// Returns `true` if the other problem would only print the same words again.

@@ -117,6 +117,14 @@ impl StatusQuery {
         Box::pin(async { self.status(&with_time_limit(client, PATIENCE)).await })
     }
 
+    /// Returns `true` if the namespace or the selector has matched no cluster. A typing error is then more likely than a healthy fleet.
+    #[must_use]
+    pub fn has_missed(&self, fleet: &FleetStatus) -> bool {
+        (self.namespace.is_some() || self.selector.is_some())
+            && fleet.clusters.is_empty()
+            && fleet.problems.iter().all(|problem| problem.reason != super::Reason::InvalidObject)
+    }
+
     async fn status(&self, client: &Client) -> Result<FleetStatus, StatusError> {
         let (objects, pools) = self.objects(client).await?;
         let clusters: Vec<_> =

@@ -57,7 +57,7 @@ impl Routes {
             ["readyz"] if !self.board.is_complete() => response(
                 StatusCode::SERVICE_UNAVAILABLE,
                 TEXT,
-                "the hosted clusters are not read yet\n",
+                "the hosted clusters or node pools are not read yet; see /\n",
             ),
             ["livez" | "readyz"] => ok(TEXT, "ok\n"),
             _ => response(

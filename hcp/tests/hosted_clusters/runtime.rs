@@ -3,12 +3,12 @@
 mod alerts;
 mod browser;
 mod deploy;
+mod good_conditions;
 mod http;
 mod journey;
 mod overload;
 mod private_cluster;
 mod sample;
-mod stuck_pool;
 mod webdriver;
 
 use std::error::Error;

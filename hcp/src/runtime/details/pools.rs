@@ -79,8 +79,11 @@ pub(super) async fn add(statuses: &mut [PoolStatus], cluster: &Cluster, client: 
     }
 }
 
-/// Adds a problem for each pool that is stuck, or could not be checked.
+/// Adds a problem for each pool that is stuck, or could not be checked. The pause of a cluster holds all its pools, and is shown once.
 pub(super) fn add_problems(status: &mut ClusterStatus) {
+    if status.problems.iter().any(|problem| problem.reason == Reason::Paused) {
+        return;
+    }
     for diagnosis in status.node_pools.iter().flat_map(|pool| &pool.diagnosis) {
         let severity = match diagnosis.state {
             State::Stuck => Severity::Warning,

@@ -1,8 +1,9 @@
-//! A pool that cannot grow has good conditions. Only its machines show the cause.
+//! Faults that the conditions of a cluster and its pools do not show.
 
-use hcp::runtime::{Runtime, Severity, StatusQuery};
+use hcp::etcd::kube::Access;
+use hcp::runtime::{Reason, Runtime, Severity, StatusQuery};
 
-use super::deploy::deployed;
+use super::deploy::{deployed, kubectl};
 use super::http::Served;
 use super::sample;
 
@@ -34,4 +35,18 @@ async fn the_text_and_the_json_of_a_cluster_have_its_stuck_pool() {
             "{text}"
         );
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_paused_cluster_without_api_servers_is_critical_and_a_missing_permission_is_named() {
+    let Some(env) = crate::in_full_run(sample::management()).await else { return };
+    let _etcd =
+        sample::cluster(&env, "prod", 1, |object| object["spec"]["pausedUntil"] = "true".into())
+            .await;
+    kubectl(&env, "-n clusters-prod create deployment kube-apiserver --image=a --replicas=0");
+    let mut query = StatusQuery::default();
+    query.etcd = Some(Access::PortForward);
+    let prod = query.read(&deployed(&env, &[]).await).await.unwrap().clusters.remove(0);
+    assert_eq!((prod.severity, prod.problems[0].reason), (Severity::Critical, Reason::Unavailable));
+    assert!(prod.to_string().contains(r#"cannot get resource "pods/portforward""#), "{prod}");
 }
