@@ -10,8 +10,9 @@ use kube::Client;
 use serde::Serialize;
 
 use crate::cluster::{Kube, Route};
-use crate::exit::Exit;
+use crate::exit::{Exit, causes};
 use crate::output::{Output, lines};
+use crate::selection::NO_MATCH;
 use crate::store::Store;
 
 const TASKS: [(&str, Task); 3] = [
@@ -75,6 +76,9 @@ impl Doctor {
             ok: false,
             message: message.to_owned(),
         };
+        if query.has_missed(&fleet) {
+            return vec![failed("hosted clusters", NO_MATCH)];
+        }
         let mut rows =
             vec![Row::new("hosted clusters", Ok(format!("{} found", fleet.clusters.len())))];
         rows.extend(fleet.problems.iter().map(|it| failed(it.reason.name(), &it.message)));
@@ -117,7 +121,7 @@ impl Row {
         Self {
             check: check.to_owned(),
             ok: result.is_ok(),
-            message: result.unwrap_or_else(|error| format!("{error:#}")),
+            message: result.unwrap_or_else(|error| causes(&*error).join(": ")),
         }
     }
 }
@@ -125,6 +129,7 @@ impl Row {
 impl fmt::Display for Row {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mark = if self.ok { "" } else { "FAILED: " };
-        write!(f, "{:18} {mark}{}", self.check, Printable::new(&self.message))
+        let message = lines(self.message.lines().map(Printable::new)).replace('\n', "\n  | ");
+        write!(f, "{:18} {mark}{message}", self.check)
     }
 }

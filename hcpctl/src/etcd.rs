@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::cluster::{ClusterArg, Id, Kube, Route};
 use crate::consent::Consent;
-use crate::exit::Exit;
+use crate::exit::{Exit, causes};
 use crate::output::Output;
 use crate::progress::Bar;
 use crate::selection::{Answer, Selection};
@@ -112,9 +112,7 @@ impl Repair {
 }
 
 fn describe(Turn { diagnosis, plan, problem, .. }: &Turn) -> (String, Value) {
-    let problem = problem.as_ref().map(|error| {
-        anyhow::Chain::new(error).map(ToString::to_string).collect::<Vec<_>>().join(": ")
-    });
+    let problem = problem.as_ref().map(|error| causes(error).join(": "));
     let remark = problem.as_ref().map(|text| format!("\nproblem: {text}")).unwrap_or_default();
     let way_out = if diagnosis.cluster == ClusterState::QuorumLost {
         "\nNo member is replaced without a quorum. If the others stay down, run `hcpctl backup salvage`."

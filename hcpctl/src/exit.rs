@@ -52,14 +52,24 @@ impl Strictness {
     }
 }
 
-/// Prints an error with its causes, and returns its code.
-pub(crate) fn report(error: &Error) -> Exit {
-    let mut text = format!("error: {error}");
-    for cause in error.chain().skip(1).map(ToString::to_string) {
-        if !text.contains(&cause) {
-            text = format!("{text}\n  because {cause}");
+/// Returns the messages of an error and of its causes, without repetitions.
+pub(crate) fn causes(error: &(dyn std::error::Error + 'static)) -> Vec<String> {
+    let mut texts: Vec<String> = Vec::new();
+    for cause in anyhow::Chain::new(error) {
+        // Such an error would print all fields of the server's answer. Its source prints the message.
+        let boxed = cause.downcast_ref::<Box<kube::Error>>().map(|error| &**error);
+        let is_dump = matches!(boxed.or_else(|| cause.downcast_ref()), Some(kube::Error::Api(_)));
+        let text = cause.to_string();
+        if !is_dump && !texts.iter().any(|earlier| earlier.contains(&text)) {
+            texts.push(text);
         }
     }
+    texts
+}
+
+/// Prints an error with its causes, and returns its code.
+pub(crate) fn report(error: &Error) -> Exit {
+    let text = format!("error: {}", causes(&**error).join("\n  because "));
     let _ = writeln!(io::stderr(), "{}", coloured(&with_flags(text), &io::stderr()));
     if let Some(Ended(exit, _)) = error.downcast_ref() {
         return *exit;

@@ -6,11 +6,12 @@ use anyhow::{Context as _, Result};
 use hcp::core::api::HostedCluster;
 use hcp::core::jiff::Timestamp;
 use hcp::core::pause::{
-    PauseOwner, PauseRequest, PausedUntil, Target, WaitOptions, pause, unpause, wait_paused,
-    wait_unpaused,
+    MARKER_ANNOTATION, Marker, PauseOwner, PauseRequest, PausedUntil, Target, WaitOptions, pause,
+    unpause, wait_paused, wait_unpaused,
 };
 use hcp::etcd::{Clock as _, SystemClock};
-use kube::{Api, Client};
+use hcp::runbooks::is_runbook;
+use kube::{Api, Client, ResourceExt as _};
 use serde_json::json;
 
 use crate::cluster::{Id, Kube};
@@ -112,11 +113,17 @@ impl Shared {
         work: impl AsyncFn(&Client, &Target) -> Result<Answer>,
     ) -> Result<Exit> {
         let (clusters, management) = (self.clusters.find(kube).await?, kube.connect().await?);
-        let mut targets = BTreeMap::new();
+        let (mut targets, mut has_other_owner) = (BTreeMap::new(), false);
         for id in clusters.ids() {
             let objects = Api::<HostedCluster>::namespaced(management.impatient(), &id.namespace);
             let found = objects.get_metadata(&id.name).await;
             let found = found.with_context(|| format!("cannot read {id} on {management}"))?;
+            if let Some(Ok(marker)) =
+                found.annotations().get(MARKER_ANNOTATION).map(|text| Marker::parse(text))
+            {
+                has_other_owner |= marker.owner != self.owner;
+                self.warn_of_pause(id, &marker.owner);
+            }
             let mut target = Target::new(&id.namespace, &id.name);
             target.uid = found.metadata.uid;
             targets.insert(id.to_string(), target);
@@ -129,11 +136,22 @@ impl Shared {
             Selected::Labelled(ids) => ids.iter().map(row).collect(),
         };
         if !self.consent.ask(&management, lines(targets.keys().map(line)), &json, output).await? {
-            return Ok(Exit::Done);
+            return Ok(Exit::refused_unless(!has_other_owner));
         }
         clusters
             .each(output, async |id| work(&management.client, &targets[&id.to_string()]).await)
             .await
+    }
+
+    fn warn_of_pause(&self, cluster: &Id, owner: &PauseOwner) {
+        if *owner != self.owner {
+            note(format!("warning: {cluster} is paused by {owner}, and that pause will stay"));
+        }
+        if is_runbook(owner) {
+            note(format!(
+                "warning: a restore, move or recovery of {cluster} has not finished, and needs its pause. Repeat its command, with --undo to go back."
+            ));
+        }
     }
 }
 

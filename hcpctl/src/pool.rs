@@ -124,7 +124,7 @@ impl Scale {
             return Ok(Exit::Done);
         };
         let patch = patch.merge_patch();
-        let plan = format!("Scale NodePool {id} to {goal}:\n{patch:#}");
+        let plan = format!("Scale NodePool {id} to {goal}, with this patch:\n{patch:#}");
         if self.consent.ask(&management, plan, &patch, output).await? {
             let patched =
                 pools.patch(&id.name, &PatchParams::default(), &Patch::Merge(&patch)).await;

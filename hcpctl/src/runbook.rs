@@ -19,7 +19,7 @@ use crate::progress::Bar;
 use crate::store::{Store, find};
 
 pub(crate) const CONTINUE: &str = "if a step has begun, the cluster may be paused or down. \
-    To continue, run the same command again, but without --anew. To go back, add --undo";
+    To continue, run the same command again (if it had --anew, leave that out). To go back, add --undo";
 
 #[derive(clap::Args)]
 pub(crate) struct Restore {
@@ -272,7 +272,12 @@ fn undoing(runbook: &str, cluster: &str, steps: &Steps) -> (String, Value) {
         "runbook": runbook, "cluster": cluster, "is_continued": true, "is_undo": true, "steps": steps.steps,
         "undo": cluster,
     });
-    (format!("Undo the {runbook} of {cluster}:\n{steps}"), json)
+    (
+        format!(
+            "Undo the {runbook} of {cluster}. Steps that are not needed count as done.\n{steps}"
+        ),
+        json,
+    )
 }
 
 fn reporter(cluster: &str, is_continued: bool) -> impl FnMut(&Progress<'_>) + Send + use<> {

@@ -23,6 +23,8 @@ pub(crate) struct Selection {
     selector: Option<String>,
 }
 
+pub(crate) const NO_MATCH: &str = "no HostedCluster matches; check -l and -n";
+
 pub(crate) enum Selected {
     Named(Id),
     Labelled(Vec<Id>),
@@ -74,7 +76,7 @@ impl Selected {
                     (exit, "result", json)
                 }
                 Err(error) => {
-                    let message = json!(format!("{error:#}"));
+                    let message = json!(exit::causes(&*error).join(": "));
                     (
                         exit::report(&error.context(format!("the command has failed for {id}"))),
                         "error",

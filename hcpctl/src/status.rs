@@ -1,11 +1,12 @@
 //! `hcpctl status`
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use hcp::runtime::{Severity, StatusQuery};
 
 use crate::cluster::{Kube, Route};
 use crate::exit::Exit;
 use crate::output::{Output, lines, note};
+use crate::selection::NO_MATCH;
 use crate::store::Store;
 
 #[derive(clap::Args)]
@@ -15,6 +16,9 @@ pub(crate) struct Status {
     /// Only clusters with these labels, such as tier=gold
     #[arg(long, short = 'l')]
     selector: Option<String>,
+    /// Ignore -n; without -n, all namespaces are the default
+    #[arg(long, short = 'A')]
+    all_namespaces: bool,
     /// Do not probe etcd
     #[arg(long)]
     no_etcd: bool,
@@ -31,7 +35,7 @@ impl Status {
             Some(text) if text.contains('/') => {
                 kube.id(&text).map(|id| (Some(id.namespace), Some(id.name)))?
             }
-            name => (kube.namespace.clone(), name),
+            name => (kube.namespace.clone().filter(|_| !self.all_namespaces), name),
         };
         query.selector = self.selector;
         query.etcd = (!self.no_etcd).then(|| self.route.access());
@@ -40,6 +44,7 @@ impl Status {
             Err(error) => note(format!("warning: backups are left out: {error:#}")),
         }
         let fleet = query.read(&kube.connect().await?.client).await?;
+        ensure!(!query.has_missed(&fleet), NO_MATCH);
         match (&query.name, fleet.clusters.as_slice()) {
             (Some(_), [one]) => {
                 output.either(format!("{one}{}", lines(&fleet.problems)), &fleet)?;

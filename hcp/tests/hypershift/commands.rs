@@ -26,6 +26,13 @@ pub(crate) async fn look(bed: &Bed, ctl: &Ctl) {
     assert_eq!(ctl.json("etcd status prod -n clusters").await["diagnosis"]["cluster"], "healthy");
     assert!(ctl.ends("status clusters/prod", 0).await.out.contains("healthy, 1 may fail"));
     assert_eq!(ctl.json("dump clusters/prod").await["problems"], 0);
+    for (line, code) in
+        [("status -A", 0), ("status -n typo", 3), ("status -l tier=typo", 3), ("doctor -n typo", 1)]
+    {
+        ctl.ends(line, code).await;
+    }
+    let error = ctl.ends("etcd status clusters/typo", 3).await.err;
+    assert!(error.contains("check the name") && !error.contains("Status {"), "{error}");
 }
 
 pub(crate) async fn pause(bed: &Bed, ctl: &Ctl) {
@@ -36,6 +43,7 @@ pub(crate) async fn pause(bed: &Bed, ctl: &Ctl) {
         ("pause -l tier=gold", 2, false),
         ("pause -l tier=gold --dry-run", 0, false),
         ("pause -l tier=gold --yes", 0, true),
+        ("unpause clusters/prod --owner other --dry-run", 1, true),
         ("unpause clusters/prod --owner other --yes", 1, true),
         ("unpause clusters/prod --yes", 0, false),
     ] {
@@ -80,6 +88,13 @@ pub(crate) async fn restore(bed: &Bed, ctl: &Ctl) {
 
     let restore = "restore clusters/prod --yes";
     assert!(ctl.interrupt_at(restore, "[4/").await.err.contains("the same command again"));
+    let status = ctl.ends("status clusters/prod", 1).await.out;
+    assert!(
+        status.contains("critical (unavailable)")
+            && status.contains("--undo")
+            && !status.contains("(node-pool)")
+    );
+    assert!(ctl.ends("unpause clusters/prod --dry-run", 1).await.err.contains("has not finished"));
     assert_eq!(ctl.json("restore clusters/prod --dry-run").await["is_continued"], true);
     assert_eq!(ctl.json(restore).await["result"], "finished");
     let lost = writer.lost_by(&hosted).await;
