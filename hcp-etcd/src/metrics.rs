@@ -2,6 +2,7 @@
 //! chooses the prefix.
 
 use std::collections::BTreeSet;
+use std::hash::Hash;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -21,20 +22,20 @@ use crate::report::Report;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct StateLabels {
-    hosted_cluster: String,
+    hosted_cluster: Arc<str>,
     state: &'static str,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, EncodeLabelSet)]
 struct MemberLabels {
-    hosted_cluster: String,
-    member: String,
+    hosted_cluster: Arc<str>,
+    member: Arc<str>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct MemberStateLabels {
-    hosted_cluster: String,
-    member: String,
+    hosted_cluster: Arc<str>,
+    member: Arc<str>,
     state: &'static str,
 }
 
@@ -88,6 +89,8 @@ pub struct EtcdMetrics {
 pub(crate) struct ClusterMetrics {
     all: EtcdMetrics,
     cluster: ClusterLabels,
+    /// The name, which about 70 series share.
+    name: Arc<str>,
     members: Mutex<BTreeSet<MemberLabels>>,
 }
 
@@ -153,7 +156,7 @@ impl EtcdMetrics {
 
     pub(crate) fn of_cluster(&self, name: &str) -> ClusterMetrics {
         let cluster = ClusterLabels { hosted_cluster: name.to_owned() };
-        ClusterMetrics { all: self.clone(), cluster, members: Mutex::default() }
+        ClusterMetrics { all: self.clone(), cluster, name: name.into(), members: Mutex::default() }
     }
 }
 
@@ -167,14 +170,9 @@ impl MemberLabels {
 impl ClusterMetrics {
     pub(crate) fn observe(&self, report: &Report, took: Duration) {
         let (all, cluster, diagnosis) = (&self.all, &self.cluster, &report.diagnosis);
-        for &state in ClusterState::ALL_NAMES {
-            let value = i64::from(state == diagnosis.cluster.name());
-            all.cluster_state.get_or_create(&self.state(state)).set(value);
-        }
-        for action in Action::NAMES {
-            let value = i64::from(action == report.plan.action.name());
-            all.plan.get_or_create(&self.state(action)).set(value);
-        }
+        let labels = |state| self.state(state);
+        set_state(&all.cluster_state, ClusterState::ALL_NAMES, diagnosis.cluster.name(), labels);
+        set_state(&all.plan, &Action::NAMES, report.plan.action.name(), labels);
         all.voters.get_or_create(cluster).set(signed(diagnosis.quorum.voters as u64));
         all.healthy_voters.get_or_create(cluster).set(signed(diagnosis.quorum.healthy as u64));
         all.fault_tolerance.get_or_create(cluster).set(diagnosis.quorum.fault_tolerance());
@@ -194,11 +192,10 @@ impl ClusterMetrics {
         known.difference(&present).for_each(|member| self.remove(member));
         *known = present;
         for member in &diagnosis.members {
-            for state in MemberState::NAMES {
-                let labels = self.member(member.name.as_str()).in_state(state);
-                let value = i64::from(state == member.state.name());
-                all.member_state.get_or_create(&labels).set(value);
-            }
+            let labels = self.member(member.name.as_str());
+            set_state(&all.member_state, &MemberState::NAMES, member.state.name(), |state| {
+                labels.in_state(state)
+            });
         }
         report.observation.members.iter().for_each(|member| self.observe_member(member));
     }
@@ -218,12 +215,12 @@ impl ClusterMetrics {
     }
 
     fn state(&self, state: &'static str) -> StateLabels {
-        StateLabels { hosted_cluster: self.cluster.hosted_cluster.clone(), state }
+        StateLabels { hosted_cluster: Arc::clone(&self.name), state }
     }
 
     fn member(&self, name: &str) -> MemberLabels {
-        let hosted_cluster = self.cluster.hosted_cluster.clone();
-        MemberLabels { hosted_cluster, member: name.to_owned() }
+        let hosted_cluster = Arc::clone(&self.name);
+        MemberLabels { hosted_cluster, member: name.into() }
     }
 
     fn remove(&self, member: &MemberLabels) {
@@ -235,6 +232,21 @@ impl ClusterMetrics {
         all.member_db.remove(member);
         all.member_db_in_use.remove(member);
         all.member_revision.remove(member);
+    }
+}
+
+/// Sets the series of the present state to 1, and all others to 0. Most probes change nothing, and need one lookup.
+fn set_state<L: Clone + Eq + Hash>(
+    family: &Family<L, Gauge>,
+    states: &[&'static str],
+    present: &'static str,
+    labels: impl Fn(&'static str) -> L,
+) {
+    if family.get_or_create(&labels(present)).get() == 1 {
+        return;
+    }
+    for &state in states {
+        family.get_or_create(&labels(state)).set(i64::from(state == present));
     }
 }
 

@@ -1,11 +1,12 @@
 //! [`HealthCheck`]: a cheap way to see that a healthy cluster stays healthy.
 
 use std::fmt;
+use std::sync::Arc;
 
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
-use super::route::Transport;
+use super::http1::Idle;
 use super::{Client, http1, stall};
 
 /// Idle connections to `/health` of all members. They need a fraction of the memory and processor time of probes.
@@ -14,7 +15,7 @@ use super::{Client, http1, stall};
 /// member that has restarted fails. A check does not notice an added member, a growing database, or different contents.
 pub struct HealthCheck {
     client: Client,
-    connections: Vec<Box<dyn Transport>>,
+    connections: Vec<Arc<Idle>>,
 }
 
 impl Client {
@@ -30,7 +31,12 @@ impl Client {
             .links
             .iter()
             .map(|link| http1::open(&link.member.client_url, route, inner.tls_for(link), deadline));
-        let connections = join_all(opening).await.into_iter().collect::<Option<_>>()?;
+        let mut connections = Vec::new();
+        for (stream, link) in join_all(opening).await.into_iter().zip(&inner.links) {
+            let connection = Arc::new(Idle::new(stream?));
+            *link.idle.lock().await = Arc::downgrade(&connection);
+            connections.push(connection);
+        }
         HealthCheck { client: self.clone(), connections }.repeat().await
     }
 }
@@ -39,12 +45,13 @@ impl HealthCheck {
     /// Asks all members. Returns `None` if one fails; [`Client::observe`] then finds the reason.
     ///
     /// After a success, the client closes its gRPC connections, until its next call. Calls that are under way go on.
-    pub async fn repeat(mut self) -> Option<Self> {
+    pub async fn repeat(self) -> Option<Self> {
         let inner = &self.client.inner;
-        let asking =
-            inner.links.iter().zip(&mut self.connections).map(|(link, connection)| {
-                http1::get(&link.member.client_url, "/health", connection)
-            });
+        let asking = inner
+            .links
+            .iter()
+            .zip(&self.connections)
+            .map(|(link, connection)| connection.get(&link.member.client_url, "/health"));
         for answer in stall::within(inner.options.timeout, join_all(asking)).await? {
             let answer: serde_json::Value = answer?.parse().ok()?;
             if answer["health"] != "true" {

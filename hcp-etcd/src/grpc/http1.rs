@@ -9,6 +9,7 @@ use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
+use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use crate::topology::EtcdUrl;
@@ -18,6 +19,23 @@ use super::route::{Dial, Route, Transport, Witness};
 
 /// The limit for an answer in bytes. The metrics of etcd have about 200 KiB.
 const MAX_SIZE: usize = 16 << 20;
+
+/// A connection that stays open between requests. It is closed for good if one fails or is cancelled.
+pub(super) struct Idle(Mutex<Option<Box<dyn Transport>>>);
+
+impl Idle {
+    pub(super) fn new(stream: Box<dyn Transport>) -> Self {
+        Self(Mutex::new(Some(stream)))
+    }
+
+    pub(super) async fn get(&self, url: &EtcdUrl, path: &str) -> Option<String> {
+        let mut slot = self.0.lock().await;
+        let mut stream = slot.take()?;
+        let body = get(url, path, &mut stream).await?;
+        *slot = Some(stream);
+        Some(body)
+    }
+}
 
 pub(super) async fn open(
     url: &EtcdUrl,

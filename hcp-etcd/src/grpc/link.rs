@@ -1,7 +1,7 @@
 //! The connection to one member, and calls with a time limit.
 
 use std::future::Future;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use etcd_client::ConnectOptions;
@@ -15,6 +15,7 @@ use crate::topology::{EtcdUrl, TopologyMember};
 
 use super::classify;
 use super::connect::Connector;
+use super::http1::Idle;
 use super::route::Witness;
 use super::scheme;
 use super::tls::Tls;
@@ -30,6 +31,8 @@ pub(super) struct Link {
     pub(super) member: TopologyMember,
     name: ServerName<'static>,
     session: Mutex<Option<Arc<Session>>>,
+    /// The connection of a health check, while that exists. Probes use it too, which saves a TLS handshake.
+    pub(super) idle: Mutex<Weak<Idle>>,
 }
 
 /// A connection to one member. It opens at first use, and again after it has broken.
@@ -88,7 +91,7 @@ impl Link {
             member: member.name.clone(),
             url: member.client_url.clone(),
         })?;
-        Ok(Self { member, name, session: Mutex::new(None) })
+        Ok(Self { member, name, session: Mutex::new(None), idle: Mutex::default() })
     }
 
     /// Returns the host name for which the member's certificate must be valid.

@@ -7,19 +7,29 @@ use rustls::pki_types::ServerName;
 use tokio::time::Instant;
 
 use crate::health::Peers;
-use crate::topology::{EtcdUrl, MemberId};
+use crate::topology::MemberId;
 
 use super::http1::{get, open};
+use super::link::Link;
 use super::route::Route;
 
-/// Returns the traffic of the member at `url`, and its quota in bytes. `None` if it does not answer before `deadline`.
+/// Returns the traffic of a member, and its quota in bytes. `None` if it does not answer before `deadline`.
 pub(super) async fn peers(
-    url: &EtcdUrl,
+    link: &Link,
     route: Option<&dyn Route>,
     tls: Option<(Arc<ClientConfig>, ServerName<'static>)>,
     deadline: Instant,
 ) -> Option<(Peers, Option<u64>)> {
-    let asking = async { get(url, "/metrics", &mut open(url, route, tls, deadline).await?).await };
+    let asking = async {
+        let url = &link.member.client_url;
+        let idle = link.idle.lock().await.upgrade();
+        if let Some(idle) = idle
+            && let Some(text) = idle.get(url, "/metrics").await
+        {
+            return Some(text);
+        }
+        get(url, "/metrics", &mut open(url, route, tls, deadline).await?).await
+    };
     let text = tokio::time::timeout_at(deadline, asking).await.ok()??;
     Some(parse(&text))
 }

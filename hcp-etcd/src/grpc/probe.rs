@@ -149,7 +149,7 @@ async fn add_peers(inner: &Inner, members: &mut [MemberObservation], depth: Dept
     let deadline = Instant::now() + inner.options.call_timeout();
     let route = inner.options.route.as_deref();
     let asked = inner.links.iter().zip(&*members).map(async |(link, seen)| match seen.read {
-        Ok(_) => peers(&link.member.client_url, route, inner.tls_for(link), deadline).await,
+        Ok(_) => peers(link, route, inner.tls_for(link), deadline).await,
         Err(_) => None,
     });
     let told = join_all(asked).await;
