@@ -110,10 +110,11 @@ static TEMPLATE: LazyLock<Regex> = LazyLock::new(|| {
 static RULES: LazyLock<[Rule; 17]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
+    // Tokens are ASCII. With `\w`, each repetition would copy an automaton for all of Unicode.
     let known_tokens = r#"(?x)
-        \beyJ[\w-]{8,}\.[\w.-]+ | \bA[KS]IA[0-9A-Z]{16}\b | sha256~[\w-]{20,} | AGE-SECRET-KEY-[\w-]+
-        | \bgh[a-z]_\w{20,} | \bgithub_pat_\w{20,} | \bglpat-[\w-]{16,} | \bxox[a-z]-[\w-]{10,}
-        | \bAIza[\w-]{30,} | \bhooks\.slack\.com/services/[\w/]+ | \bdiscord\.com/api/webhooks/[\w/-]+
+        \beyJ[[:word:]-]{8,}\.[\w.-]+ | \bA[KS]IA[0-9A-Z]{16}\b | sha256~[[:word:]-]{20,} | AGE-SECRET-KEY-[\w-]+
+        | \bgh[a-z]_[[:word:]]{20,} | \bgithub_pat_[[:word:]]{20,} | \bglpat-[[:word:]-]{16,} | \bxox[a-z]-[[:word:]-]{10,}
+        | \bAIza[[:word:]-]{30,} | \bhooks\.slack\.com/services/[\w/]+ | \bdiscord\.com/api/webhooks/[\w/-]+
         | \b[0-9a-f]{96,}\b | /webhooks/[\w=-]+/(?:github|gitlab|bitbucket|generic)\b
         | \$(?:2[aby]|[156y]|apr1)\$[^\s"':]{20,}"#;
     // Go refuses a URL with a slash in the password, and repeats the URL in the error. A port has only digits before a slash.

@@ -15,7 +15,7 @@ use hcp_etcd::kube::Repairer;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
-use super::attention::{self, is_in_runbook};
+use super::attention;
 use super::cluster::{Cluster, cluster_of};
 use super::problem::{Problem, Scope};
 use super::reason::Reason;
@@ -158,14 +158,6 @@ impl Board {
             // The watch has begun again, and may have missed changes.
             Event::InitDone => self.pools.state().iter().for_each(|pool| tell(pool)),
             Event::Delete(_) | Event::Init | Event::InitApply(_) => {}
-        }
-    }
-
-    /// Waits until a runbook has paused the cluster, or until none has.
-    pub(super) async fn until_runbook(&self, cluster: &Cluster, runs: bool) {
-        let name = ObjectRef::new(&cluster.name).within(&cluster.namespace);
-        while self.clusters.get(&name).is_some_and(|cluster| is_in_runbook(&cluster)) != runs {
-            tokio::time::sleep(std::time::Duration::from_secs(5)).await;
         }
     }
 

@@ -12,6 +12,7 @@ use tokio::sync::watch::{Receiver, Sender, channel};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
+use super::attention::is_in_runbook;
 use super::cluster::{Cluster, id};
 use super::config::Config;
 use super::context::Context;
@@ -37,12 +38,18 @@ struct Duties {
     pools: Option<Duty>,
 }
 
+/// The channels to the tasks of one cluster. Dropping them ends the tasks.
+struct Assignment {
+    uid: String,
+    duties: Sender<Duties>,
+    is_in_runbook: Sender<bool>,
+}
+
 /// The tasks of all clusters.
 pub(super) struct Roster {
     context: Arc<Context>,
     clusters: Store<HostedCluster>,
-    /// The UID and the duties of each cluster. Dropping the sender ends its tasks.
-    known: BTreeMap<String, (String, Sender<Duties>)>,
+    known: BTreeMap<String, Assignment>,
 }
 
 impl Duties {
@@ -92,16 +99,17 @@ impl Roster {
     fn assign(&mut self, object: &HostedCluster, tasks: &mut JoinSet<()>) {
         let cluster = Cluster::of(object);
         let duties = Duties::of(&cluster, object.labels(), &self.context.config);
-        if let Some((_, sender)) =
-            self.known.get(&cluster.id).filter(|(uid, _)| *uid == cluster.uid)
-        {
-            let _ = sender.send_replace(duties);
+        if let Some(known) = self.known.get(&cluster.id).filter(|known| known.uid == cluster.uid) {
+            let _ = known.is_in_runbook.send_replace(is_in_runbook(object));
+            let _ = known.duties.send_replace(duties);
             return;
         }
         self.remove(&cluster.id);
         let (sender, duties) = channel(duties);
-        self.known.insert(cluster.id.clone(), (cluster.uid.clone(), sender));
-        let task = Arc::new(EtcdTask::new(Arc::clone(&self.context), cluster));
+        let (is_in_runbook, runbook) = channel(is_in_runbook(object));
+        let assignment = Assignment { uid: cluster.uid.clone(), duties: sender, is_in_runbook };
+        self.known.insert(cluster.id.clone(), assignment);
+        let task = Arc::new(EtcdTask::new(Arc::clone(&self.context), cluster, runbook));
         tasks.spawn(serve(Arc::clone(&task), Scope::Etcd, duties.clone(), |duties| duties.etcd));
         tasks.spawn(serve(Arc::clone(&task), Scope::BackupScheduler, duties.clone(), |duties| {
             duties.backups

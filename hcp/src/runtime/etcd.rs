@@ -26,6 +26,7 @@ use super::task::Error;
 pub(super) struct EtcdTask {
     pub(super) context: Arc<Context>,
     pub(super) cluster: Arc<Cluster>,
+    is_in_runbook: Receiver<bool>,
     /// Probes and backups use the same connections.
     connection: OnceCell<Connection>,
 }
@@ -36,8 +37,12 @@ struct Connection {
 }
 
 impl EtcdTask {
-    pub(super) fn new(context: Arc<Context>, cluster: Cluster) -> Self {
-        Self { context, cluster: Arc::new(cluster), connection: OnceCell::new() }
+    pub(super) fn new(
+        context: Arc<Context>,
+        cluster: Cluster,
+        is_in_runbook: Receiver<bool>,
+    ) -> Self {
+        Self { context, cluster: Arc::new(cluster), is_in_runbook, connection: OnceCell::new() }
     }
 
     /// Waits for the turn of this cluster, and finds its members.
@@ -146,7 +151,7 @@ impl EtcdTask {
     ) -> Result<(), Error> {
         let Context { config, store, board, .. } = &*self.context;
         let connecting = async {
-            board.until_runbook(&self.cluster, false).await;
+            self.until_runbook(false).await;
             self.connect().await.map(|(connection, _turn)| connection.client.clone())
         };
         let Some(client) = stop.run_until_cancelled(connecting.boxed()).await else {
@@ -163,12 +168,21 @@ impl EtcdTask {
         let mut run = backups.run(stop.clone()).boxed();
         tokio::select! {
             biased;
-            () = board.until_runbook(&self.cluster, true) => stop.cancel(),
+            () = self.until_runbook(true) => stop.cancel(),
             () = self.record_backups(newest) => return Ok(()),
             () = &mut run => return Ok(()),
         }
         run.await;
         Err("none are taken during a runbook; finish it, or undo it".into())
+    }
+
+    /// Waits until a runbook has paused the cluster, or until none has.
+    async fn until_runbook(&self, runs: bool) {
+        let is_gone = self.is_in_runbook.clone().wait_for(|now| *now == runs).await.is_err();
+        if is_gone {
+            // The task is about to be cancelled.
+            std::future::pending::<()>().await;
+        }
     }
 
     fn scheduler(&self, store: &BackupStore, client: Client, rule: &BackupRule) -> Backups {

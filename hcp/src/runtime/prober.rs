@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
+use futures_util::future::OptionFuture;
 use hcp_etcd::diagnosis::{DiagnosisPolicy, History, diagnose};
 use hcp_etcd::recovery::{ApiError, ApiErrorKind, ClusterApi, Depth, Maintenance, Replaceable};
 use hcp_etcd::{
@@ -65,7 +66,11 @@ impl Prober {
     }
 
     /// Waits for a permit, and probes. A slow probe returns the permit early, so that other clusters need not wait.
-    async fn probe_in_turn(&self, depth: Depth) -> (Observation, Option<Healthy>) {
+    async fn probe_in_turn(
+        &self,
+        depth: Depth,
+        check: Option<HealthCheck>,
+    ) -> (Observation, Option<Healthy>) {
         let mut waiting = pin!(self.context.probes.acquire());
         let permit = if let Ok(permit) = timeout(HEAD_START, &mut waiting).await {
             permit
@@ -73,7 +78,7 @@ impl Prober {
             self.doubt(Some("its probe waits for those of other clusters".to_owned()));
             waiting.await
         };
-        let mut probing = self.probe(depth).boxed();
+        let mut probing = self.probe(depth, check).boxed();
         if let Ok(probed) = timeout(HEAD_START, &mut probing).await {
             return probed;
         }
@@ -81,7 +86,12 @@ impl Prober {
         probing.await
     }
 
-    async fn probe(&self, depth: Depth) -> (Observation, Option<Healthy>) {
+    /// Probes all members. The connections of an earlier `check` stay in use if they still work.
+    async fn probe(
+        &self,
+        depth: Depth,
+        check: Option<HealthCheck>,
+    ) -> (Observation, Option<Healthy>) {
         let seen = self.client.observe(depth).await;
         let state =
             || diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at).cluster;
@@ -91,7 +101,11 @@ impl Prober {
         {
             return (seen, None);
         }
-        let healthy = self.client.health_check().await.map(|check| {
+        let check = match OptionFuture::from(check.map(HealthCheck::repeat)).await.flatten() {
+            None => self.client.health_check().await,
+            kept => kept,
+        };
+        let healthy = check.map(|check| {
             let mut observation = seen.clone();
             // Old hashes must not count as a new comparison.
             for member in &mut observation.members {
@@ -110,14 +124,15 @@ impl ClusterApi for Prober {
 
     async fn observe(&self, depth: Depth) -> Observation {
         let mut healthy = self.healthy.lock().await;
-        if let Some(last) = healthy.take().filter(|_| depth == Depth::Status)
+        if let Some(last) = healthy.take_if(|_| depth == Depth::Status)
             && let Some(mut last) = self.confirm(last).boxed().await
         {
             last.observation.at = SystemClock.now();
             return healthy.insert(last).observation.clone();
         }
         loop {
-            let (observation, found) = self.probe_in_turn(depth).await;
+            let check = healthy.take().map(|last| last.check);
+            let (observation, found) = self.probe_in_turn(depth, check).await;
             let Some(why) = unprobed(&observation) else {
                 self.doubt(None);
                 *healthy = found;

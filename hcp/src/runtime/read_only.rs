@@ -18,8 +18,9 @@ use tokio::time::Instant;
 
 use super::config::RepairRule;
 
-/// The longest time for which an answer counts while etcd is healthy.
-const MAX_AGE: Duration = Duration::from_secs(10 * 60);
+/// The longest times for which the logbook and the pods count while etcd is healthy. Pods only explain a failure.
+const LOGBOOK_MAX_AGE: Duration = Duration::from_secs(10 * 60);
+const POD_MAX_AGE: Duration = Duration::from_secs(60 * 60);
 pub(super) const REFUSAL: &str = "this process only watches";
 
 /// The state of the monitor, by which its sources decide if an old answer is good enough.
@@ -76,11 +77,16 @@ impl<S, K: Eq + Hash, V: Clone> ReadOnly<S, K, V> {
         Self { source, answers: Mutex::default(), knowledge: Arc::clone(knowledge) }
     }
 
-    async fn cached<E>(&self, key: K, ask: impl Future<Output = Result<V, E>>) -> Result<V, E> {
+    async fn cached<E>(
+        &self,
+        key: K,
+        max_age: Duration,
+        ask: impl Future<Output = Result<V, E>>,
+    ) -> Result<V, E> {
         let answers = || self.answers.lock().unwrap_or_else(PoisonError::into_inner);
         let report = self.knowledge.report();
         let is_healthy = report.is_some_and(|report| report.plan.action == Action::Nothing);
-        let known = answers().remove(&key).filter(|(at, _)| is_healthy && at.elapsed() < MAX_AGE);
+        let known = answers().remove(&key).filter(|(at, _)| is_healthy && at.elapsed() < max_age);
         let (at, answer) = match known {
             Some(known) => known,
             None => (Instant::now(), ask.await?),
@@ -92,7 +98,10 @@ impl<S, K: Eq + Hash, V: Clone> ReadOnly<S, K, V> {
 
 impl MemberControl for Members {
     async fn inspect(&self, member: &MemberName) -> Result<ProcessObservation, ControlError> {
-        self.cached(member.clone(), async { Box::pin(self.source.inspect(member)).await }).await
+        self.cached(member.clone(), POD_MAX_AGE, async {
+            Box::pin(self.source.inspect(member)).await
+        })
+        .await
     }
 
     async fn restart(
@@ -115,7 +124,7 @@ impl MemberControl for Members {
 impl LogbookStore for ReadOnly<LeaseLogbook, (), Logbook> {
     fn load(&self) -> BoxFuture<'_, Result<Logbook, LogbookError>> {
         Box::pin(async {
-            let logbook = self.cached((), self.source.load()).await?;
+            let logbook = self.cached((), LOGBOOK_MAX_AGE, self.source.load()).await?;
             let version = self.knowledge.logbook_version.lock();
             version.unwrap_or_else(PoisonError::into_inner).clone_from(&logbook.version);
             Ok(logbook)

@@ -43,7 +43,12 @@ async fn a_starved_probe_blames_no_member_and_a_health_check_notices_a_restart()
 
     let passing = || eventually("a health check", PATIENCE, async || client.health_check().await);
     let check = passing().await.unwrap().repeat().await.unwrap();
+    // A comparison borrows the connection of the check, and gives it back.
+    assert!(client.observe(Depth::Everyone).await.members[0].peers.is_some());
+    let check = check.repeat().await.unwrap();
     etcd.kill("etcd-0").await.unwrap();
+    let compared = async || client.observe(Depth::Everyone).await.members.remove(0).peers;
+    eventually("a new connection", PATIENCE, compared).await.unwrap();
     passing().await.unwrap();
     assert!(check.repeat().await.is_none());
 }

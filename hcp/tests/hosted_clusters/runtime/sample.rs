@@ -62,8 +62,14 @@ pub(super) async fn cluster(
 /// Gives the pool `NAME-workers` a machine for which the cloud has no instance.
 pub(super) async fn exceed_quota(env: &KubeEnv, name: &str) {
     let of_sets = json!(definitions().last()).to_string();
-    let definition = of_sets.replace("MachineSet", "Machine").replace("machineset", "machine");
-    env.install_crds(&[serde_json::from_str(&definition).unwrap()]).await.unwrap();
+    let of_platform = of_sets.replace("cluster.x-k8s.io", "infrastructure.cluster.x-k8s.io");
+    let definitions = [(of_sets, "Machine"), (of_platform, "AWSMachine")].map(|(text, kind)| {
+        serde_json::from_str(
+            &text.replace("MachineSet", kind).replace("machineset", &kind.to_lowercase()),
+        )
+        .unwrap()
+    });
+    env.install_crds(&definitions).await.unwrap();
     let kind =
         ApiResource::from_gvk(&GroupVersionKind::gvk("cluster.x-k8s.io", "v1beta1", "Machine"));
     let condition = json!({
@@ -74,6 +80,7 @@ pub(super) async fn exceed_quota(env: &KubeEnv, name: &str) {
     let machine = json!({
         "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "Machine",
         "metadata": { "name": format!("{name}-workers-x7k2p"), "annotations": pool },
+        "spec": { "infrastructureRef": { "apiVersion": "infrastructure.cluster.x-k8s.io/v1beta1", "kind": "AWSMachine", "name": "a" } },
         "status": { "conditions": [condition] },
     });
     Api::<DynamicObject>::namespaced_with(env.client(), &format!("clusters-{name}"), &kind)
