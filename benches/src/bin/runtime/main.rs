@@ -1,6 +1,6 @@
-//! `cargo xtask bench runtime`: the cost of watching and backing up 1,000 hosted clusters. An argument chooses another number.
+//! `cargo xtask bench runtime`: the cost of watching and backing up 1,000 hosted clusters. Arguments choose other numbers of clusters and members.
 //!
-//! One real etcd plays the members of all clusters. Each cluster has its own three TLS connections, so raise `ulimit -n`.
+//! One real etcd plays the members of all clusters. Each cluster has its own TLS connection to each member, so raise `ulimit -n`.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
 mod process;
@@ -17,38 +17,42 @@ use kube::api::{
     Api, ApiResource, DynamicObject, GroupVersionKind, Patch, PatchParams, PostParams,
 };
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, interval_at, sleep, timeout};
 
 use self::process::{Failure, Process};
 
 /// A hosted cluster and its node pool, as `HyperShift` writes them.
 const SAMPLE: &str = include_str!("../../../../examples/data/preflight.yaml");
-/// The time in which the steady process is measured. It has two health checks of each cluster, and one scrape.
-const STEADY: Duration = Duration::from_secs(60);
-/// The time between two comparisons of the members. The whole start, with a comparison and a backup, counts once in this time.
+/// The time between two comparisons of the members.
 const ROUND: Duration = Duration::from_secs(10 * 60);
+const SCRAPE_INTERVAL: Duration = Duration::from_secs(60);
+/// The number of scrapes while the process is measured. A comparison can be late by one health check, so they last longer than a round.
+const SCRAPES: u32 = 11;
+/// The default time between two backups. The whole start, with its backups, counts once in this time.
+const BACKUP_INTERVAL: Duration = Duration::from_secs(60 * 60);
 const CHANGES: u32 = 20;
 
 #[tokio::main]
 async fn main() -> Result<(), Failure> {
-    let count = match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
-        [] => 1_000,
-        [count] => count.parse()?,
+    let (count, members) = match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
+        [] => (1_000, 3),
+        [count] => (count.parse()?, 3),
         [serve, store] if serve == "serve" => return process::serve(store).await,
-        _ => return Err("usage: runtime [CLUSTERS]".into()),
+        [count, members] => (count.parse()?, members.parse()?),
+        _ => return Err("usage: runtime [CLUSTERS [MEMBERS]]".into()),
     };
     let mut report = Report::new("runtime");
-    report.rows = Box::pin(measure(count)).await?;
+    report.rows = Box::pin(measure(count, members)).await?;
     println!("{report}");
     println!("written to {}", report.write()?.display());
     Ok(())
 }
 
-async fn measure(count: u32) -> Result<Vec<Row>, Failure> {
+async fn measure(count: u32, members: usize) -> Result<Vec<Row>, Failure> {
     let env = KubeEnv::builder().with_controller_manager().start().await?;
     env.install_crds(&api::crds()).await?;
     env.create_namespace("clusters").await?;
-    let _etcd = HostedEtcd::start(&env, "prod", 3).await?;
+    let _etcd = HostedEtcd::start(&env, "prod", members).await?;
     let clusters = objects(&env, "HostedCluster");
     create(&clusters, &objects(&env, "NodePool"), count).await?;
 
@@ -63,9 +67,13 @@ async fn measure(count: u32) -> Result<Vec<Row>, Failure> {
     };
     let started = timeout(ROUND * count.div_ceil(500), starting).await??;
     let start = runtime.processor_seconds()?;
-    sleep(STEADY).await;
-    runtime.get("/metrics").await?;
-    let steady = 100.0 * (runtime.processor_seconds()? - start) / STEADY.as_secs_f64();
+    let mut scrapes = interval_at(Instant::now() + SCRAPE_INTERVAL, SCRAPE_INTERVAL);
+    for _ in 0..SCRAPES {
+        scrapes.tick().await;
+        runtime.get("/metrics").await?;
+        settled(&runtime, &mut most_broken).await?;
+    }
+    let watching = 100.0 * (runtime.processor_seconds()? - start) / ROUND.as_secs_f64();
     let healthy = settled(&runtime, &mut most_broken).await?;
     let reaction = reaction(&runtime, &clusters).await?;
     // Ten times the clusters may cost twelve times as much.
@@ -74,13 +82,14 @@ async fn measure(count: u32) -> Result<Vec<Row>, Failure> {
         Row::at_least("clusters that are healthy and backed up", "", healthy.into(), count.into()),
         Row::within("clusters shown as broken, at worst", "", most_broken.into(), 0.0),
         Row::within("peak memory", "MiB", runtime.peak_mib()?, 200.0 * scale),
-        Row::plain("one core, for health checks and scrapes", "%", steady),
+        Row::plain("one core, for health checks, comparisons and scrapes", "%", watching),
         Row::within(
-            "one core, with comparisons and backups",
+            "one core, with hourly backups",
             "%",
-            steady + 100.0 * start / ROUND.as_secs_f64(),
+            watching + 100.0 * start / BACKUP_INTERVAL.as_secs_f64(),
             10.0 * scale,
         ),
+        Row::plain("processor time of the start", "s", start),
         Row::plain("from the start to the last backup", "s", started.as_secs_f64()),
         Row::plain("from a change to the status page, median", "ms", reaction.as_secs_f64() * 1e3),
     ])
@@ -100,9 +109,10 @@ async fn settled(runtime: &Process, most_broken: &mut u32) -> Result<u32, Failur
             && cluster.backups.as_ref().is_some_and(|backups| !backups.list.is_empty())
     });
     println!(
-        "{} clusters are settled and {broken} broken, in {:.0} MiB",
+        "{} clusters are settled and {broken} broken, in {:.0} MiB and {:.1} processor seconds",
         clusters.len(),
-        runtime.peak_mib()?
+        runtime.peak_mib()?,
+        runtime.processor_seconds()?
     );
     Ok(clusters.len().try_into()?)
 }
