@@ -17,9 +17,8 @@ pub(crate) const FAULTS: &str = "hcp-etcd/tests/fault_matrix";
 pub(crate) const HYPERSHIFT: &str = "hcp/tests/hypershift";
 /// The tests of `hcp-etcd` on real servers.
 pub(crate) const ETCD_SERVERS: &str = "hcp-etcd/tests/servers";
-/// The programs that take minutes. They start first. The other programs with servers start last, because many
-/// starts of API servers at once make etcd's tests miss their deadlines.
-const LONG: [&str; 3] = ["hcp/tests/hosted_clusters", "hcp-nodepool/tests/servers", ETCD_SERVERS];
+/// The programs that take minutes. They start first, and the other programs with servers last.
+const LONG: [&str; 2] = ["hcp/tests/hosted_clusters", "hcp-nodepool/tests/servers"];
 /// The ends of the names of programs in which all tests need servers.
 const WITH_SERVERS: [&str; 4] = ["/servers", "/hosted_clusters", FAULTS, HYPERSHIFT];
 /// The unit tests of `hcp-etcd` that run etcd's programs. Unit tests that need an API server leave a quick run by themselves.
@@ -105,15 +104,13 @@ impl Programs {
         Ok(program.command(self.extent))
     }
 
-    /// Runs every program but the fault matrix.
+    /// Runs every program but the fault matrix. [`ETCD_SERVERS`] runs alone, because its probes time out beside many API servers.
     pub(crate) fn run(&self, assets: &Folders, notes: &Notes) -> Result<()> {
         let programs = self.built.iter().filter(|program| program.name != FAULTS);
-        run_in_lanes(
-            programs.map(|program| {
-                (program.name.clone(), program.command(self.extent).with_assets(assets))
-            }),
-            notes,
-        )
+        let (etcd, others): (Vec<_>, Vec<_>) = programs
+            .map(|program| (program.name.clone(), program.command(self.extent).with_assets(assets)))
+            .partition(|(name, _)| name == ETCD_SERVERS);
+        run_in_lanes([etcd, others], notes)
     }
 
     /// Runs the tests that need no servers, and notes the others.
@@ -134,12 +131,13 @@ impl Programs {
             }
             commands.push((name, command));
         }
-        run_in_lanes(commands, notes)
+        run_in_lanes([commands], notes)
     }
 }
 
-fn run_in_lanes(commands: impl IntoIterator<Item = (String, Run)>, notes: &Notes) -> Result<()> {
-    let failed = lanes::run(commands, notes);
+/// Runs one group of programs after the other.
+fn run_in_lanes(groups: impl IntoIterator<Item = Vec<(String, Run)>>, notes: &Notes) -> Result<()> {
+    let failed: Vec<_> = groups.into_iter().flat_map(|group| lanes::run(group, notes)).collect();
     if failed.is_empty() {
         return Ok(());
     }

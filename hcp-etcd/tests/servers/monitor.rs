@@ -39,7 +39,9 @@ fn executor(cluster: &EtcdCluster) -> Executor<Client, LocalMembers> {
 
 async fn wait(reports: &mut Reports, so: impl Fn(&Report) -> bool) -> Arc<Report> {
     let report = reports.wait_for(|report| report.as_deref().is_some_and(&so));
-    timeout(PATIENCE, report).await.expect("in time").expect("a monitor").clone().expect("a report")
+    let found = timeout(PATIENCE, report).await.ok().and_then(|found| found.ok()?.clone());
+    assert!(found.is_some(), "the last report: {:?}", *reports.borrow());
+    found.expect("a report")
 }
 
 #[tokio::test]

@@ -49,7 +49,9 @@ async fn a_member_is_replaced_where_users_must_log_in() {
 
 #[tokio::test]
 async fn a_refused_permission_proves_the_quorum_and_a_refused_login_does_not() {
-    let cluster = EtcdCluster::builder().members(1).plaintext().start().await.unwrap();
+    // Each call with a wrong password logs in again. At the default cost, the hashes can use up the time of a probe.
+    let cluster =
+        EtcdCluster::builder().members(1).plaintext().arg("--bcrypt-cost=4").start().await.unwrap();
     // A user does no harm if authentication is not enabled.
     let observed = observe(&cluster, Some(("root", "hunter2"))).await;
     assert_eq!(failures(&observed.members[0]), []);
@@ -73,6 +75,9 @@ async fn a_refused_permission_proves_the_quorum_and_a_refused_login_does_not() {
         assert_eq!(error.kind, ProbeErrorKind::Unauthorized, "{error}");
         assert!(!error.to_string().contains("wrong"), "{error}");
         // Some versions of etcd answer a status or a list without a user.
-        assert!(failures(refused).iter().all(|kind| *kind == ProbeErrorKind::Unauthorized));
+        assert!(
+            failures(refused).iter().all(|kind| *kind == ProbeErrorKind::Unauthorized),
+            "{refused:?}"
+        );
     }
 }
