@@ -8,6 +8,7 @@ mod http;
 mod journey;
 mod overload;
 mod private_cluster;
+mod runbook_pause;
 mod sample;
 mod webdriver;
 
