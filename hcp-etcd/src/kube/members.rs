@@ -73,7 +73,7 @@ impl PodMembers {
         if job.is_some_and(|job| !has_ended(&job)) {
             let problem = "HyperShift's own job etcd-recovery repairs this cluster, so all members are left alone; wait for its end; \
                            to leave repairs to hcp, install HyperShift with --enable-etcd-recovery=false";
-            return Err(ControlError::new(ControlAction::Inspect, member.clone(), problem));
+            return Err(ControlError::busy(ControlAction::Inspect, member.clone(), problem));
         }
         let set = self.api::<StatefulSet>().get(ETCD).await.map_err(failed)?;
         let pod = set.spec.and_then(|spec| spec.template.spec);
@@ -82,7 +82,7 @@ impl PodMembers {
         if has(RESTORES_SNAPSHOT) {
             let problem = "the cluster is being restored from restoreSnapshotURL, and a new member would get the old snapshot; \
                            wait for the condition EtcdSnapshotRestored";
-            return Err(ControlError::new(ControlAction::Inspect, member.clone(), problem));
+            return Err(ControlError::busy(ControlAction::Inspect, member.clone(), problem));
         }
         Ok(has(RESET_MEMBER))
     }

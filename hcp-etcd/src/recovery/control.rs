@@ -166,8 +166,16 @@ pub struct ControlError {
     pub action: ControlAction,
     /// The problem and its remedy.
     pub problem: String,
-    stale: bool,
-    forbidden: bool,
+    cause: Cause,
+}
+
+/// The kinds of [`ControlError`] that callers treat differently.
+#[derive(Debug, Clone, Copy)]
+enum Cause {
+    Stale,
+    Busy,
+    Forbidden,
+    Other,
 }
 
 /// An action of a [`MemberControl`].
@@ -218,13 +226,19 @@ impl ControlError {
     /// Creates an error of `action` on `member`.
     #[must_use]
     pub fn new(action: ControlAction, member: MemberName, problem: impl Into<String>) -> Self {
-        Self { member, action, problem: problem.into(), stale: false, forbidden: false }
+        Self { member, action, problem: problem.into(), cause: Cause::Other }
     }
 
     /// Creates an error for a process or data that are not those that the caller meant.
     #[must_use]
     pub fn stale(action: ControlAction, member: MemberName, problem: impl Into<String>) -> Self {
-        Self { stale: true, ..Self::new(action, member, problem) }
+        Self { cause: Cause::Stale, ..Self::new(action, member, problem) }
+    }
+
+    /// Creates an error for members on which another program works. A run waits for its end, as long as the cluster has a quorum.
+    #[must_use]
+    pub fn busy(action: ControlAction, member: MemberName, problem: impl Into<String>) -> Self {
+        Self { cause: Cause::Busy, ..Self::new(action, member, problem) }
     }
 
     /// Creates an error for a missing permission.
@@ -234,19 +248,25 @@ impl ControlError {
         member: MemberName,
         problem: impl Into<String>,
     ) -> Self {
-        Self { forbidden: true, ..Self::new(action, member, problem) }
+        Self { cause: Cause::Forbidden, ..Self::new(action, member, problem) }
     }
 
     /// Returns `true` if the caller has used outdated information. Observe again, and make a new plan.
     #[must_use]
     pub const fn is_stale(&self) -> bool {
-        self.stale
+        matches!(self.cause, Cause::Stale)
+    }
+
+    /// Returns `true` if another program works on the members.
+    #[must_use]
+    pub const fn is_busy(&self) -> bool {
+        matches!(self.cause, Cause::Busy)
     }
 
     /// Returns `true` if a permission is missing.
     #[must_use]
     pub const fn is_forbidden(&self) -> bool {
-        self.forbidden
+        matches!(self.cause, Cause::Forbidden)
     }
 }
 

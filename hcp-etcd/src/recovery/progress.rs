@@ -175,7 +175,7 @@ impl RecoveryError {
     pub const fn is_retryable(&self) -> bool {
         match self {
             Self::Api { source, .. } => !matches!(source.kind, ApiErrorKind::Fatal),
-            Self::Control(error) => error.is_stale(),
+            Self::Control(error) => error.is_stale() || error.is_busy(),
             Self::Logbook(error) => error.is_retryable(),
             Self::Unproved { .. } | Self::TooManyReplacements | Self::AnotherActs { .. } => true,
             Self::SnapshotDirectory { .. } | Self::HandsOff { .. } => false,

@@ -48,7 +48,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
                 pause = pause.min(wait);
             }
             depth = if turn.is_unproved_health() { Depth::Everyone } else { Depth::Status };
-            refusals = if turn.plan.is_refusal() { refusals + 1 } else { 0 };
+            refusals = if turn.needs_a_person() { refusals + 1 } else { 0 };
             failures = if turn.is_hindered() { failures + 1 } else { 0 };
             let is_late = begun.elapsed() >= self.deadline;
             if turn.proves_health() {

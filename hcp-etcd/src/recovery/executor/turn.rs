@@ -1,6 +1,6 @@
 //! [`Turn`], and the conclusions that the executor draws from it.
 
-use crate::diagnosis::{Diagnosis, MemberDiagnosis};
+use crate::diagnosis::{ClusterState, Diagnosis, MemberDiagnosis};
 use crate::health::{DataState, Observation, ProcessObservation};
 use crate::recovery::control::{ControlAction, ControlError};
 use crate::recovery::plan::{Action, Plan, Replacement, Step};
@@ -80,6 +80,15 @@ impl Turn {
             }
             problem => problem.is_some(),
         }
+    }
+
+    /// Returns `true` if the plan is a refusal that no other program is about to settle. Nobody repairs a cluster without a quorum.
+    pub(super) fn needs_a_person(&self) -> bool {
+        let is_busy =
+            matches!(&self.problem, Some(RecoveryError::Control(error)) if error.is_busy());
+        let can_heal =
+            matches!(self.diagnosis.cluster, ClusterState::Degraded | ClusterState::AtRisk);
+        self.plan.is_refusal() && !(is_busy && can_heal)
     }
 
     /// Returns `true` if the plan has no action, and all members have the same data.
