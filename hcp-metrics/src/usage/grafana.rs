@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use hcp_core::input::Document;
 
-use super::query::{Obstacle, Query, User, UserKind};
+use super::obstacle::Obstacle;
+use super::query::{Query, User, UserKind};
 use super::{promql, variables};
 
 /// Types of data sources that certainly do not use PromQL.

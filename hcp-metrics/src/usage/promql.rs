@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use promql_parser::label::{self, MatchOp};
 use promql_parser::parser::{self, Expr, LabelModifier, VectorMatchCardinality, VectorSelector};
 
-use super::query::Obstacle;
+use super::obstacle::Obstacle;
 use super::selector::{Matcher, Selector};
 use super::variables::{PLACEHOLDER, Strings};
 use crate::label::{METRIC_NAME, NameScheme};

@@ -7,6 +7,7 @@ use hcp_core::Printable;
 use hcp_core::input::Place;
 use serde::Serialize;
 
+use super::obstacle::Obstacle;
 use super::promql;
 use super::selector::Selector;
 
@@ -65,25 +66,6 @@ pub struct NotUnderstood {
     pub user: User,
     /// The reason.
     pub obstacle: Obstacle,
-}
-
-/// The reason why a query is not understood.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
-#[serde(rename_all = "kebab-case", tag = "kind", content = "message")]
-#[non_exhaustive]
-pub enum Obstacle {
-    /// The parser rejects the query with this message.
-    #[error("{}", Printable::new(.0))]
-    Syntax(String),
-    /// The query is too long or too deep for the parser.
-    #[error("the query has too many operators and brackets")]
-    TooComplex,
-    /// A variable of the dashboard stands for a metric name or an expression.
-    #[error("a variable chooses the metric")]
-    VariableMetric,
-    /// The file does not have the query, as for a library panel.
-    #[error("the text of the query is not in the file")]
-    Missing,
 }
 
 impl Usage {

@@ -2,7 +2,8 @@
 
 use hcp_core::input::{Document, Input, InputError, InputRule};
 
-use super::query::{Obstacle, Query, Usage, User, UserKind};
+use super::obstacle::Obstacle;
+use super::query::{Query, Usage, User, UserKind};
 use super::{grafana, promql};
 use crate::label::METRIC_NAME;
 
