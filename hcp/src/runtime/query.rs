@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt as _, stream};
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::with_time_limit;
+use hcp_core::{kube_error, with_time_limit};
 use hcp_etcd::backup::BackupStore;
 use hcp_etcd::kube::{Access, HostedEtcd};
 use hcp_etcd::{Clock as _, Report, SystemClock};
@@ -84,17 +84,13 @@ impl StatusError {
     /// Returns `true` if a permission is missing.
     #[must_use]
     pub fn is_forbidden(&self) -> bool {
-        matches!(self, Self::Api { source, .. } if matches!(&**source, kube::Error::Api(status) if status.code == 403))
+        matches!(self, Self::Api { source, .. } if kube_error::is_forbidden(source))
     }
 
     /// Returns `true` if another attempt can help.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
-        let Self::Api { source, .. } = self else { return false };
-        match &**source {
-            kube::Error::Api(status) => matches!(status.code, 429 | 500..),
-            other => matches!(other, kube::Error::Service(_) | kube::Error::HyperError(_)),
-        }
+        matches!(self, Self::Api { source, .. } if kube_error::is_retryable(source))
     }
 }
 
