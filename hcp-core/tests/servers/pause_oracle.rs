@@ -99,7 +99,7 @@ fn ask_go(texts: &[String]) -> Option<Vec<Answer>> {
     let build = Command::new("go")
         // With the settings of `cargo xtask assets`, Go reuses the packages that it has compiled.
         .env("CGO_ENABLED", "0")
-        .args(["build", "-trimpath", "-o"])
+        .args(["build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o"])
         .arg(&program)
         .arg(".")
         .current_dir(module)

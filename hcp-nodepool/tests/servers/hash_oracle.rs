@@ -136,7 +136,7 @@ fn theirs(variants: &[Vec<String>]) -> Option<Vec<String>> {
     let build = Command::new("go")
         // With the settings of `cargo xtask assets`, Go reuses the packages that it has compiled.
         .env("CGO_ENABLED", "0")
-        .args(["build", "-trimpath", "-o"])
+        .args(["build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o"])
         .arg(&program)
         .arg(".")
         .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/hypershift"))
