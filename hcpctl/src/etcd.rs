@@ -50,6 +50,13 @@ pub(crate) struct Repair {
     consent: Consent,
 }
 
+/// The last plan and the last problem that were printed. A repair that waits reports both again in each turn.
+#[derive(Default)]
+struct Narrator {
+    plan: String,
+    problem: String,
+}
+
 impl Command {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         match self {
@@ -93,11 +100,12 @@ impl Repair {
             return Ok(Exit::Done);
         }
         let mut bar = Bar::new(format!("repairing the etcd of {cluster}"));
+        let mut narrator = Narrator::default();
         let report = move |progress: &Progress<'_>| {
             if let Progress::Begins { number, total, .. } = progress {
                 bar.set(number - 1, *total);
             }
-            if let Some(line) = line(progress) {
+            if let Some(line) = narrator.news(progress) {
                 bar.note(line);
             }
         };
@@ -108,6 +116,21 @@ impl Repair {
             Outcome::Refused(_) => Exit::Refused,
             _ => Exit::Failed,
         })
+    }
+}
+
+impl Narrator {
+    fn news(&mut self, progress: &Progress<'_>) -> Option<String> {
+        let line = line(progress)?;
+        let last = match progress {
+            Progress::Decided { .. } => &mut self.plan,
+            Progress::Retries { .. } => &mut self.problem,
+            _ => {
+                self.problem.clear();
+                return Some(line);
+            }
+        };
+        (std::mem::replace(last, line.clone()) != line).then_some(line)
     }
 }
 
