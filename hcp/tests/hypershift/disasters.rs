@@ -75,6 +75,21 @@ pub(crate) async fn recover_deleted(
     store: &BackupStore,
     secrets: &Api<Secret>,
 ) {
+    delete_cluster(management, cloud).await;
+    let recovered = plan(management, store)
+        .await
+        .leaving_silent_nodes()
+        .run(|progress| eprintln!("{progress}"))
+        .await
+        .unwrap();
+    eprintln!("{recovered}");
+    assert_eq!((recovered.silent.len(), cloud.log().len()), (3, 6));
+    assert_eq!(secrets.get("old").await.unwrap().data.unwrap()["word"].0, b"open sesame");
+    replace_machines(management, cloud, &recovered.to_string()).await;
+}
+
+/// Deletes the `HostedCluster`, and waits until it and its three instances are gone.
+pub(crate) async fn delete_cluster(management: &ManagementCluster, cloud: &Cloud) {
     let clusters = management.objects("clusters", HYPERSHIFT, "HostedCluster");
     clusters.delete("prod", &DeleteParams::default()).await.unwrap();
     let planes = management.objects(CONTROL_PLANE, HYPERSHIFT, "HostedControlPlane");
@@ -87,17 +102,11 @@ pub(crate) async fn recover_deleted(
         clusters.get_opt("prod").await.unwrap().is_none()
     })
     .await;
-    let recovered = plan(management, store)
-        .await
-        .leaving_silent_nodes()
-        .run(|progress| eprintln!("{progress}"))
-        .await
-        .unwrap();
-    eprintln!("{recovered}");
-    assert_eq!((recovered.silent.len(), cloud.log().len()), (3, 6));
-    assert_eq!(secrets.get("old").await.unwrap().data.unwrap()["word"].0, b"open sesame");
-    for (_, command) in recovered.to_string().lines().filter_map(|line| line.split_once("kubectl "))
-    {
+}
+
+/// Types the commands in the result of a recovery, and waits for three new instances.
+pub(crate) async fn replace_machines(management: &ManagementCluster, cloud: &Cloud, result: &str) {
+    for (_, command) in result.lines().filter_map(|line| line.split_once("kubectl ")) {
         assert!(management.env().kubectl().args(command.split(' ')).status().unwrap().success());
     }
     until("new instances", async || cloud.log().len() >= 9).await;

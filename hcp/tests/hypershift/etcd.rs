@@ -104,8 +104,16 @@ pub(crate) async fn restore_corrupt_members(bed: &Bed) {
     assert_eq!(bed.cloud.log(), instances);
 }
 
-/// First the release cannot be read, then an upgrade is blocked.
 pub(crate) async fn restore_blocked_cluster(bed: &Bed) {
+    while_blocked(bed, async |cause| {
+        back_up(bed).await;
+        restore(bed, cause).await;
+    })
+    .await;
+}
+
+/// First the release cannot be read, then an upgrade is blocked. Each time, the closure gets a word of HyperShift's message.
+pub(crate) async fn while_blocked(bed: &Bed, back_up_and_restore: impl AsyncFn(&str)) {
     let hosted = bed.management.hosted_client().await.unwrap();
     let clusters = bed.roots("HostedCluster");
     let planes = bed.management.objects(CONTROL_PLANE, HYPERSHIFT, "HostedControlPlane");
@@ -130,8 +138,7 @@ pub(crate) async fn restore_blocked_cluster(bed: &Bed) {
         .await;
         let writer = Writer::start(&[&hosted]).await;
         let before_backup = writer.acknowledged();
-        back_up(bed).await;
-        restore(bed, cause).await;
+        back_up_and_restore(cause).await;
         assert!(writer.lost_by(&hosted).await.is_disjoint(&before_backup));
         assert!(planes.get("prod").await.unwrap().data["spec"]["pausedUntil"].is_null());
     }
@@ -164,11 +171,7 @@ async fn restore(bed: &Bed, hindrance: &str) {
 
 /// Corrupts a member, and runs an executor until etcd is healthy again. Returns the name of the member's old volume.
 async fn damage_and_wait(bed: &Bed, member: &str, policy: Option<RecoveryPolicy>) -> String {
-    let claims = bed.management.objects(CONTROL_PLANE, "v1", "PersistentVolumeClaim");
-    let volume = async || {
-        claims.get(&format!("data-{member}")).await.unwrap().data["spec"]["volumeName"].take()
-    };
-    let old = volume().await;
+    let old = volume_of(bed, member).await;
     let mut executor = found(bed).await.executor(bed.management.env().dir()).unwrap();
     if let Some(policy) = policy {
         executor = executor.with_policy(policy);
@@ -178,18 +181,20 @@ async fn damage_and_wait(bed: &Bed, member: &str, policy: Option<RecoveryPolicy>
     let writer = Writer::start(&[&hosted]).await;
     assert!(executor.run(&never, |_| {}).await.unwrap().is_healthy());
     bed.management.etcd().corrupt_database(member).await.unwrap();
-    until("a healthy etcd", async || {
-        // While HyperShift's Job works, a run may end with an error that says so.
-        let outcome = executor.run(&never, |_| {}).await.inspect_err(|error| eprintln!("{error}"));
-        outcome.inspect(|outcome| eprintln!("{outcome}")).is_ok_and(|outcome| outcome.is_healthy())
-    })
-    .await;
+    let outcome = executor.run(&never, |_| {}).await.unwrap();
+    assert!(outcome.is_healthy(), "{outcome}");
     assert_eq!(writer.lost_by(&hosted).await, [].into());
-    assert_ne!(volume().await, old);
-    old.as_str().unwrap().to_owned()
+    assert_ne!(volume_of(bed, member).await, old);
+    old
 }
 
-async fn assert_is_set_aside(bed: &Bed, volume: &str) {
+pub(crate) async fn volume_of(bed: &Bed, member: &str) -> String {
+    let claims = bed.management.objects(CONTROL_PLANE, "v1", "PersistentVolumeClaim");
+    let claim = claims.get(&format!("data-{member}")).await.unwrap();
+    claim.data["spec"]["volumeName"].as_str().unwrap().to_owned()
+}
+
+pub(crate) async fn assert_is_set_aside(bed: &Bed, volume: &str) {
     let executor = found(bed).await.executor(bed.management.env().dir()).unwrap();
     assert!(executor.set_aside().await.unwrap().iter().any(|data| data.data_id == volume));
     let volume = bed.management.objects("", "v1", "PersistentVolume").get(volume).await.unwrap();

@@ -10,6 +10,7 @@ mod commands;
 mod ctl;
 mod disasters;
 mod etcd;
+mod interference;
 mod moves;
 mod pools;
 mod upgrades;
@@ -94,6 +95,19 @@ async fn hcpctl_looks_after_a_cluster() {
         ("one member survives", commands::salvage(&bed, &ctl).boxed_local()),
         ("a pool rolls", commands::roll(&bed, &ctl).boxed_local()),
         ("a move and a recovery", commands::move_and_recover(&bed, &ctl).boxed_local()),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn hcpctl_works_when_hypershift_has_acted_first() {
+    let Some(bed) = Bed::start().boxed_local().await else { return };
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    bed.run([
+        ("HyperShift repairs a member", interference::hypershift_repairs(&bed, &ctl).boxed_local()),
+        ("a blocked cluster", interference::restore_blocked_cluster(&bed, &ctl).boxed_local()),
+        ("a deleted cluster", interference::recover_deleted(&bed, &ctl).boxed_local()),
     ])
     .await;
 }
