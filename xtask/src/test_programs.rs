@@ -51,6 +51,8 @@ impl Program {
             .dir(&self.package)
             // With a fixed seed, a new failure is caused by a change of the code. `cargo test` uses new cases each time.
             .env("PROPTEST_RNG_SEED", "1")
+            // Tests start hundreds of small members of etcd, which would collect their garbage all the time.
+            .env("GOGC", "400")
             // Tests with servers often wait.
             .env("RUST_TEST_THREADS", if self.needs_servers() { "3" } else { "2" });
         match extent.variable() {
