@@ -84,6 +84,8 @@ fn conditions(object: &Value, place: &str) -> Vec<Finding> {
         let is_neutral = NEUTRAL.split(' ').any(|neutral| kind == neutral)
             || (kind.ends_with("KMSConfig") || OPTIONAL.split(' ').any(|optional| kind == optional))
                 && status == "Unknown"
+            // Cluster API never judges the machines of an InPlace pool, because they have no MachineDeployment.
+            || kind == "MachinesUpToDate" && text(condition, "/reason") == "UpToDateUnknown"
             // A pool without nodes has no healthy ones.
             || kind.starts_with("All") && text(condition, "/reason") == "AsExpected";
         // An update or a repair that has failed is not under way either.
@@ -263,6 +265,16 @@ mod tests {
         assert_eq!(states(&failed), ["UpdatingVersion is False: InplaceUpgradeFailed"]);
         let deployment = [("Progressing", "True"), ("ReplicaFailure", "True")];
         assert_eq!(states(&with_conditions("apps/v1", &deployment)), ["ReplicaFailure is True"]);
+    }
+
+    #[test]
+    fn the_machine_set_of_a_healthy_in_place_pool_is_no_problem() {
+        let mut set =
+            with_conditions("cluster.x-k8s.io/v1beta2", &[("MachinesUpToDate", "Unknown")]);
+        for (reason, problems) in [("UpToDateUnknown", 0), ("InternalError", 1)] {
+            set["status"]["conditions"][0]["reason"] = reason.into();
+            assert_eq!(states(&set).len(), problems, "{reason}");
+        }
     }
 
     #[test]
