@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 pub(crate) const PROD: &str = "clusters/prod";
 pub(crate) const HYPERSHIFT: &str = "hypershift.openshift.io/v1beta1";
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
+pub(crate) const CHANGE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 const JOURNEY_TIMEOUT: Duration = Duration::from_secs(40 * 60);
 
 pub(crate) struct Bed {

@@ -10,9 +10,10 @@ use hcp::runbooks::RestoreInPlace;
 use hcp_testkit::hypershift::{CONTROL_PLANE, condition};
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use serde_json::json;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::bed::{Bed, HYPERSHIFT, PROD, merge, until};
+use crate::bed::{Bed, CHANGE_TIMEOUT, HYPERSHIFT, PROD, merge, until};
 use crate::writer::Writer;
 
 pub(crate) async fn end_of_installation(bed: &Bed) {
@@ -181,7 +182,7 @@ async fn damage_and_wait(bed: &Bed, member: &str, policy: Option<RecoveryPolicy>
     let writer = Writer::start(&[&hosted]).await;
     assert!(executor.run(&never, |_| {}).await.unwrap().is_healthy());
     bed.management.etcd().corrupt_database(member).await.unwrap();
-    let outcome = executor.run(&never, |_| {}).await.unwrap();
+    let outcome = timeout(CHANGE_TIMEOUT, executor.run(&never, |_| {})).await.unwrap().unwrap();
     assert!(outcome.is_healthy(), "{outcome}");
     assert_eq!(writer.lost_by(&hosted).await, [].into());
     assert_ne!(volume_of(bed, member).await, old);

@@ -2,9 +2,10 @@
 
 use hcp_testkit::hypershift::CONTROL_PLANE;
 use kube::api::ListParams;
+use tokio::time::timeout;
 
 use crate::age_keys::{IDENTITY, RECIPIENT};
-use crate::bed::{Bed, until};
+use crate::bed::{Bed, CHANGE_TIMEOUT, until};
 use crate::ctl::Ctl;
 use crate::disasters::{delete_cluster, replace_machines};
 use crate::etcd::{assert_is_set_aside, has_recovery_job, volume_of, while_blocked};
@@ -21,7 +22,8 @@ pub(crate) async fn hypershift_repairs(bed: &Bed, ctl: &Ctl) {
         bed.management.etcd().corrupt_database("etcd-2").await.unwrap();
         until("HyperShift's Job", async || has_recovery_job(bed).await).await;
 
-        let progress = ctl.ends("etcd repair clusters/prod --yes", 0).await.err;
+        let repair = ctl.ends("etcd repair clusters/prod --yes", 0);
+        let progress = timeout(CHANGE_TIMEOUT, repair).await.unwrap().err;
         let is_waiting = |line: &&str| line.starts_with("trying again") && line.contains("own job");
         assert_eq!(progress.lines().filter(is_waiting).count(), 1);
         ctl.ends("etcd status clusters/prod", 0).await;
