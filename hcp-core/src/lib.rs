@@ -64,6 +64,7 @@ pub mod api;
 mod cel;
 #[cfg(feature = "kube")]
 mod client;
+mod cluster_name;
 pub mod conditions;
 pub mod features;
 mod finding;
@@ -89,6 +90,7 @@ pub mod yaml;
 
 #[cfg(feature = "kube")]
 pub use client::with_time_limit;
+pub use cluster_name::ClusterName;
 pub use finding::{Finding, FindingRow, Report, Rule, Severity};
 pub use go_duration::{GoDuration, GoDurationError};
 pub use jiff;

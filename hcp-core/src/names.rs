@@ -31,6 +31,12 @@ pub enum NameError {
         /// The namespace.
         value: String,
     },
+    /// The text does not have the form `NAMESPACE/NAME`.
+    #[error("{value:?} is no cluster; write NAMESPACE/NAME")]
+    NoNamespace {
+        /// The text.
+        value: String,
+    },
 }
 
 /// Returns the namespace of a control plane: `<namespace>-<name>`, with dashes instead of dots.

@@ -46,6 +46,8 @@ pub mod objects;
 #[cfg(feature = "runbooks")]
 pub mod permissions;
 
+#[cfg(feature = "runbooks")]
+pub use error::Error;
 pub use hcp_core as core;
 #[cfg(feature = "etcd")]
 pub use hcp_etcd as etcd;
@@ -55,6 +57,7 @@ pub use hcp_metrics as metrics;
 pub use hcp_nodepool as nodepool;
 #[cfg(any(feature = "dump", feature = "runbooks", feature = "runtime"))]
 pub use kube;
+pub use next_action::NextAction;
 #[cfg(feature = "runbooks")]
 pub mod runbooks;
 #[cfg(feature = "runtime")]
@@ -64,8 +67,13 @@ pub mod upgrade;
 
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod causes;
+#[cfg(feature = "runbooks")]
+mod conditions;
+#[cfg(feature = "runbooks")]
+mod error;
 #[cfg(any(feature = "dump", feature = "runtime"))]
 mod html;
+mod next_action;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 mod pool_diagnosis;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]

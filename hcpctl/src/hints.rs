@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use hcp::NextAction;
+
 /// The names in the messages of the libraries, and their flags.
 const FLAGS: &[(&str, &str)] = &[
     ("leaving_silent_nodes", "--leave-silent-nodes"),
@@ -34,4 +36,39 @@ pub(crate) fn with_flags(message: impl fmt::Display) -> String {
     named.fold(message.trim_end().to_owned(), |text, (method, flag)| {
         format!("{text}\n  `{method}` is {flag} here")
     })
+}
+
+/// Adds a line for each action that has a flag or a command.
+pub(crate) fn with_hints(message: impl fmt::Display, actions: &[NextAction]) -> String {
+    let hints = actions.iter().filter_map(|action| hint(*action));
+    hints.fold(message.to_string().trim_end().to_owned(), |text, hint| {
+        format!("{text}\n  hint: {hint}")
+    })
+}
+
+fn hint(action: NextAction) -> Option<String> {
+    let hint = match action {
+        NextAction::Wait => return None,
+        NextAction::Undo => "to undo the run, add --undo",
+        NextAction::NameBackup => {
+            "to name a backup, add --backup ID; `hcpctl backup list` shows the ids"
+        }
+        NextAction::Salvage => "to save the newest member, run `hcpctl backup salvage`",
+        NextAction::RestoreAnew => "for a new restore, add --anew --backup ID",
+        NextAction::SkipTrial => "to leave out the trial, add --skip-trial",
+        NextAction::GiveStoreCa => "to give the CA of the store, add --ca-file FILE",
+        NextAction::DeliverThroughApiServer => {
+            "to send the backup through the API server, add --delivery api-server"
+        }
+        NextAction::GiveUpDestination => {
+            "to give up the destination, add --undo --give-up-destination"
+        }
+        NextAction::GiveUpSource => "to give up the source, add --give-up-source",
+        NextAction::AbandonUndo => "to abandon the undo, replace --undo by --abandon-undo",
+        NextAction::ExpectNodes => "to expect fewer nodes, add --expect-nodes POOL=NUMBER",
+        NextAction::LeaveSilentNodes => "to go on without them, add --leave-silent-nodes",
+        // A newer library has an action for which this program has no flag.
+        other => return Some(other.to_string()),
+    };
+    Some(hint.to_owned())
 }

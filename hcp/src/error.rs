@@ -1,0 +1,39 @@
+//! [`Error`]: one error for a whole `reconcile`.
+
+use hcp_core::kube_error;
+use hcp_etcd::backup::BackupError;
+
+use crate::runbooks::Stopped;
+
+/// Any error that a controller meets while it drives this crate. `?` converts each of them.
+#[non_exhaustive]
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// A runbook has stopped.
+    #[error(transparent)]
+    Runbook(#[from] Stopped),
+    /// A store cannot be opened, read or written.
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+    /// A request of your own has failed, such as the update of a status.
+    #[error(transparent)]
+    Kube(Box<kube::Error>),
+}
+
+impl Error {
+    /// Returns `true` if another attempt can succeed later, without the help of a person.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        match self {
+            Self::Runbook(stopped) => stopped.is_retryable(),
+            Self::Backup(error) => error.is_retryable(),
+            Self::Kube(error) => kube_error::is_retryable(error),
+        }
+    }
+}
+
+impl From<kube::Error> for Error {
+    fn from(error: kube::Error) -> Self {
+        Self::Kube(Box::new(error))
+    }
+}
