@@ -78,6 +78,8 @@ mod version;
 pub use jiff;
 #[cfg(feature = "metrics")]
 pub use prometheus_client;
+#[cfg(feature = "schemars")]
+pub use schemars;
 
 pub use clock::{Clock, SystemClock};
 pub use diagnosis::{

@@ -71,6 +71,7 @@ mod attachment;
 #[cfg(feature = "azure")]
 mod azure;
 mod codec;
+mod config;
 mod drill;
 mod environment;
 mod error;
@@ -93,11 +94,13 @@ mod scheduler;
 mod scratch;
 mod source;
 mod store;
+mod summary;
 mod unpack;
 
 pub use attachment::Attachment;
 #[cfg(feature = "azure")]
 pub use azure::AzureConfig;
+pub use config::StoreConfig;
 pub use drill::Drill;
 pub use error::BackupError;
 #[cfg(feature = "gcs")]
@@ -112,3 +115,4 @@ pub use schedule::Schedule;
 pub use scheduler::Backups;
 pub use scratch::Scratch;
 pub use store::BackupStore;
+pub use summary::BackupSummary;

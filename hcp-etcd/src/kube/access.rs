@@ -38,6 +38,27 @@ pub enum Access {
     PortForward,
 }
 
+// The derived schema would be a `oneOf`, which a CRD does not allow in this form.
+#[cfg(feature = "schemars")]
+impl schemars::JsonSchema for Access {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Access".into()
+    }
+
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        let ways = [Self::Auto, Self::Direct, Self::PortForward];
+        schemars::json_schema!({
+            "description": "The way to the members of etcd.",
+            "type": "string",
+            "enum": ways,
+        })
+    }
+}
+
 /// The route to the pods of one namespace.
 pub(super) struct PodRoute {
     pods: Api<Pod>,

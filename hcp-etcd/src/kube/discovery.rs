@@ -20,6 +20,7 @@ use crate::recovery::{Executor, RecoveryPolicy};
 use crate::topology::{Topology, TopologyError, TopologyMember};
 
 use super::access::{Access, PodRoute};
+use super::spec::pod_of_set;
 use super::{LeaseLogbook, PodMembers, Repairer};
 
 /// The time between two checks for new certificates.
@@ -280,8 +281,7 @@ fn topology(set: &StatefulSet, namespace: &str) -> Result<Topology, KubeError> {
         object: format!("StatefulSet {namespace}/etcd"),
         problem: problem.to_owned(),
     };
-    let spec = set.spec.as_ref().ok_or_else(|| unexpected("has no spec"))?;
-    let pod = spec.template.spec.as_ref().ok_or_else(|| unexpected("has no pod template"))?;
+    let pod = pod_of_set(set).ok_or_else(|| unexpected("has no pod template"))?;
     let container = pod.containers.iter().find(|container| container.name == ETCD);
     let container = container.ok_or_else(|| unexpected("has no container etcd"))?;
     // Older releases, such as 4.15, start etcd with flags in a script.

@@ -20,6 +20,7 @@ use crate::time::after;
 use crate::topology::MemberName;
 
 use super::pod::{ETCD, etcd_status, is_ready};
+use super::spec::pod_of_set;
 
 /// The init container that changes the member list when a member starts without data.
 const RESET_MEMBER: &str = "reset-member";
@@ -76,8 +77,8 @@ impl PodMembers {
             return Err(ControlError::busy(ControlAction::Inspect, member.clone(), problem));
         }
         let set = self.api::<StatefulSet>().get(ETCD).await.map_err(failed)?;
-        let pod = set.spec.and_then(|spec| spec.template.spec);
-        let init = pod.and_then(|pod| pod.init_containers).unwrap_or_default();
+        let init = pod_of_set(&set).and_then(|pod| pod.init_containers.as_deref());
+        let init = init.unwrap_or_default();
         let has = |name| init.iter().any(|container| container.name == name);
         if has(RESTORES_SNAPSHOT) {
             let problem = "the cluster is being restored from restoreSnapshotURL, and a new member would get the old snapshot; \

@@ -33,6 +33,7 @@ mod lease;
 mod members;
 mod pod;
 mod repairer;
+mod spec;
 mod tunnel;
 mod volumes;
 

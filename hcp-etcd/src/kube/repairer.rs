@@ -5,6 +5,8 @@ use std::fmt;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Container;
 
+use super::spec::pod_of_deployment;
+
 /// The program that replaces a damaged member of a hosted cluster. Print it: the text says how to choose.
 #[non_exhaustive]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,7 +42,7 @@ impl Repairer {
 
 /// Returns the container of the HyperShift operator. Other software names its Deployment "operator", too.
 fn operator_container(deployment: &Deployment) -> Option<&Container> {
-    let containers = &deployment.spec.as_ref()?.template.spec.as_ref()?.containers;
+    let containers = &pod_of_deployment(deployment)?.containers;
     let container = containers.iter().find(|container| container.name == "operator")?;
     let is_hypershift = deployment.metadata.namespace.as_deref() == Some("hypershift")
         || container.command.iter().flatten().any(|word| word.ends_with("hypershift-operator"));

@@ -1,0 +1,156 @@
+//! [`StoreConfig`]: the place of backups, as in a file or on a command line.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use super::{BackupError, BackupStore, S3Config};
+
+/// The place of backups. It has no secrets: credentials come from the environment, as for the cloud's own tools.
+#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+// A CRD must not have `additionalProperties` beside `properties`.
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(!deny_unknown_fields))]
+#[serde(default, deny_unknown_fields)]
+pub struct StoreConfig {
+    /// A directory, `s3://BUCKET`, `gs://BUCKET` or `azure://ACCOUNT/CONTAINER`.
+    pub url: String,
+    /// The URL of another server than the cloud's own. For S3, the bucket then goes into the path, as `MinIO` and Ceph need it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<String>,
+    /// The region of an S3 bucket. It is required, unless there is an endpoint.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
+    /// The KMS key with which S3 encrypts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kms_key: Option<String>,
+    /// Compresses new snapshots with zstd.
+    pub compression: bool,
+    /// The public `age` keys to which new backups are encrypted.
+    pub recipients: Vec<String>,
+    /// A file with such keys, instead of `recipients`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub recipients_file: Option<PathBuf>,
+    /// A file with private `age` keys. Only reading an encrypted backup needs it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub identity_file: Option<PathBuf>,
+    /// Encrypts only the objects of whole backups, so that etcd can be restored without a private key.
+    pub plain_snapshots: bool,
+    /// The names of the Kubernetes encryption keys that you have saved elsewhere.
+    pub saved_keys: Vec<String>,
+    /// The directory for snapshots on their way. Default: that for temporary files.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scratch_directory: Option<PathBuf>,
+}
+
+impl StoreConfig {
+    /// Creates the configuration for a directory or a bucket.
+    #[must_use]
+    pub fn new(url: impl Into<String>) -> Self {
+        Self { url: url.into(), ..Self::default() }
+    }
+
+    /// Opens the store. It creates a missing directory, but does not connect to a server yet.
+    ///
+    /// # Errors
+    /// [`BackupError`] with the setting that is wrong, or with the feature that this program lacks.
+    pub fn open(&self) -> Result<BackupStore, BackupError> {
+        let mut store = self.with_keys(self.place()?)?.with_saved_keys(&self.saved_keys);
+        if let Some(directory) = &self.scratch_directory {
+            store = store.with_scratch_directory(directory);
+        }
+        if self.plain_snapshots {
+            store = store.with_plain_snapshots();
+        }
+        if !self.compression {
+            return Ok(store);
+        }
+        #[cfg(not(feature = "compression"))]
+        return Err(refused("build this program with the feature compression"));
+        #[cfg(feature = "compression")]
+        Ok(store.with_compression())
+    }
+
+    /// No error repeats the URL, because somebody may have written a password into it.
+    fn place(&self) -> Result<BackupStore, BackupError> {
+        const FORMS: &str = "its URL must be a directory, s3://BUCKET, gs://BUCKET or azure://ACCOUNT/CONTAINER, without a path or credentials";
+        if self.kms_key.is_some() && !self.url.starts_with("s3://") {
+            return Err(refused("only S3 has a KMS key; use recipients"));
+        }
+        let Some((scheme, rest)) = self.url.split_once("://") else {
+            // A mistyped bucket, such as `s3:/backups`, must not become a local directory.
+            if self.url.is_empty()
+                || self.url.split('/').next().is_some_and(|first| first.contains(':'))
+            {
+                return Err(refused(FORMS));
+            }
+            if self.endpoint.is_some() || self.region.is_some() {
+                return Err(refused(
+                    "a directory has no endpoint or region; write a bucket as s3://BUCKET",
+                ));
+            }
+            return BackupStore::directory(&self.url);
+        };
+        let names: Vec<_> = rest.trim_end_matches('/').split('/').collect();
+        if names.iter().any(|name| name.is_empty() || name.contains(['@', '?', ':'])) {
+            return Err(refused(FORMS));
+        }
+        match (scheme, names.as_slice()) {
+            ("s3", &[bucket]) => self.s3(bucket),
+            #[cfg(feature = "gcs")]
+            ("gs", &[bucket]) => {
+                let mut config = super::GcsConfig::new(bucket);
+                config.endpoint.clone_from(&self.endpoint);
+                BackupStore::gcs(&config)
+            }
+            #[cfg(feature = "azure")]
+            ("azure", &[account, container]) => {
+                let mut config = super::AzureConfig::new(account, container);
+                config.endpoint.clone_from(&self.endpoint);
+                BackupStore::azure(&config)
+            }
+            #[cfg(not(feature = "gcs"))]
+            ("gs", _) => Err(refused("build this program with the feature gcs")),
+            #[cfg(not(feature = "azure"))]
+            ("azure", _) => Err(refused("build this program with the feature azure")),
+            _ => Err(refused(FORMS)),
+        }
+    }
+
+    fn s3(&self, bucket: &str) -> Result<BackupStore, BackupError> {
+        let region = self.region.as_deref().or_else(|| self.endpoint.as_ref().map(|_| "us-east-1"));
+        let mut config =
+            S3Config::new(bucket, region.ok_or_else(|| refused("name the region of the bucket"))?);
+        config.endpoint.clone_from(&self.endpoint);
+        config.path_style = self.endpoint.is_some();
+        config.kms_key.clone_from(&self.kms_key);
+        BackupStore::s3(&config)
+    }
+
+    #[cfg(feature = "age")]
+    fn with_keys(&self, mut store: BackupStore) -> Result<BackupStore, BackupError> {
+        use super::{Identities, Recipients};
+
+        if let Some(file) = &self.identity_file {
+            store = store.with_identities(Identities::read(file)?);
+        }
+        match (self.recipients.as_slice(), &self.recipients_file) {
+            ([], None) => Ok(store),
+            ([], Some(file)) => Ok(store.with_recipients(Recipients::read(file)?)),
+            (keys, None) => Ok(store.with_recipients(keys.join("\n").parse()?)),
+            (_, Some(_)) => Err(refused("give recipients or a file with them, but not both")),
+        }
+    }
+
+    #[cfg(not(feature = "age"))]
+    fn with_keys(&self, store: BackupStore) -> Result<BackupStore, BackupError> {
+        match (self.recipients.as_slice(), &self.recipients_file, &self.identity_file) {
+            ([], None, None) => Ok(store),
+            _ => Err(refused("build this program with the feature age")),
+        }
+    }
+}
+
+fn refused(problem: &str) -> BackupError {
+    BackupError::Config(problem.to_owned())
+}
