@@ -59,6 +59,8 @@ pub use hcp_nodepool as nodepool;
 pub use kube;
 pub use next_action::NextAction;
 #[cfg(feature = "runbooks")]
+pub use runbooks::{move_cluster, recover, restore};
+#[cfg(feature = "runbooks")]
 pub mod runbooks;
 #[cfg(feature = "runtime")]
 pub mod runtime;

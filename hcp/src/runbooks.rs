@@ -1,31 +1,44 @@
 //! Long procedures on hosted clusters, which can be killed and run again.
 //!
-//! ```no_run
-//! # async fn example(client: hcp::kube::Client) -> Result<(), Box<dyn std::error::Error>> {
-//! use hcp::etcd::backup::{BackupStore, S3Config};
-//! use hcp::runbooks::RestoreInPlace;
+//! In a controller, a run takes turns. Its key makes it happen once:
 //!
-//! let store = BackupStore::s3(&S3Config::new("my-bucket", "eu-central-1"))?;
-//! // The newest backup of clusters/prod in the store.
-//! let restore = RestoreInPlace::plan(&client, "clusters/prod", &store, None).await?;
-//! println!("{restore}"); // every step, and the backup
-//! restore.run(|progress| println!("{progress}")).await?; // killed? run the program again
+//! ```no_run
+//! # use std::time::Duration;
+//! # async fn example(client: hcp::kube::Client, store: hcp::etcd::backup::BackupStore, runs: hcp::runbooks::Runs, uid: String) -> Result<(), hcp::Error> {
+//! let turn = hcp::restore(&client, "clusters/prod", &store)
+//!     .once(uid)
+//!     .turn(&runs, Duration::from_secs(10))
+//!     .await?;
+//! println!("{}; again after {:?}", turn.status(None).message, turn.again_after());
 //! # Ok(()) }
 //! ```
 //!
-//! [`MoveCluster`] gives a hosted cluster its control plane on another management cluster, in the same way.
-//! [`RecoverCluster`] does so from a backup alone, and [`Salvage`] makes a backup of the last member of an etcd.
+//! A program for people shows the plan first:
+//!
+//! ```no_run
+//! # async fn example(client: hcp::kube::Client, store: hcp::etcd::backup::BackupStore) -> Result<(), hcp::Error> {
+//! use hcp::runbooks::Planned;
+//!
+//! if let Planned::Ready(plan) = hcp::restore(&client, "clusters/prod", &store).plan().await? {
+//!     println!("{plan}"); // every step, and the backup
+//!     plan.run(|progress| println!("{progress}")).await?; // killed? run the program again
+//! }
+//! # Ok(()) }
+//! ```
+//!
+//! [`move_cluster()`] and [`recover()`] work in the same way, and [`Salvage`] makes a backup of the last member of an
+//! etcd. [`RestoreInPlace`], [`MoveCluster`] and [`RecoverCluster`] are the same runbooks without keys and turns.
 //!
 //! A runbook is a table of steps. Each step compares the cluster with its goal and changes it, until
 //! the goal is reached, so a process can repeat a step at any time. The Lease `hcp-runbook` of the
 //! control-plane namespace keeps the position, and lets only one process work. **Do not delete it
-//! after a crash.** It does not keep the store or options such as `with_ca`; give them to each process.
+//! after a crash.** It does not keep the store or the [`RunOptions`]; give them to each process.
 //!
 //! Before it stops an API, a runbook checks its permissions, the size of the volumes, and its way to
 //! the members. It also starts the pod `hcp-trial` with the image of etcd, where the data will
 //! arrive. This pod must get data on the [way of the backup](Delivery), and answer your program.
 //!
-//! `try_plan`, `try_run` and `try_undo` return each refusal as a [`Reason`] with an id, and
+//! [`Stopped`] has each refusal as a [`Reason`] with an id and its next actions, and
 //! [`Progress::reason`] does the same for waits. Each step has a `tracing` span, and each change an event.
 //!
 //! `docs/MOVE.md` says what people must not do during a run, and how to rescue a run by hand.
@@ -35,21 +48,33 @@ mod archive;
 mod bundle;
 mod decision;
 mod delivery;
+mod driver;
 mod effect;
 mod engine;
 mod error;
 mod failures;
+#[cfg(feature = "fake")]
+mod fake;
 mod journal;
+mod key;
 mod location;
-#[cfg(test)]
+#[cfg(any(test, feature = "fake"))]
 mod model;
 mod move_cluster;
+mod options;
+mod order;
 mod permissions;
+mod planned;
+mod process;
 mod reason;
 mod recover;
+mod request;
 mod restore;
+mod result;
 mod rules;
+mod runs;
 mod salvage;
+mod status;
 mod steps;
 mod timing;
 mod view;
@@ -59,12 +84,20 @@ pub use crate::run_id::is_runbook;
 pub use bundle::Bundle;
 pub use delivery::Delivery;
 pub use error::{RunbookError, Stopped};
+#[cfg(feature = "fake")]
+pub use fake::FakeCluster;
 pub use move_cluster::{MoveCluster, MovePlan};
+pub use options::{MoveChoices, RecoverChoices, RestoreChoices, RunOptions};
+pub use planned::{Plan, Planned, Running};
 pub use reason::Reason;
 pub use recover::report::{Nodes, Recovered, SilentMachine};
 pub use recover::{RecoverCluster, SourceIsOff};
+pub use request::{Once, Request, move_cluster, recover, restore};
 pub use restore::RestoreInPlace;
+pub use result::RunResult;
+pub use runs::{Runs, Turn};
 pub use salvage::Salvage;
+pub use status::{RunPhase, RunStatus, StatusReason};
 pub use steps::{PlannedStep, Progress, Steps};
 pub use view::survivors::{MemberData, Survivor, Survivors};
 pub use whole_backup::{back_up_cluster, cluster_objects};

@@ -47,7 +47,7 @@ impl Codec {
         }
     }
 
-    fn public_keys(&self) -> Vec<String> {
+    pub(super) fn public_keys(&self) -> Vec<String> {
         #[cfg(feature = "age")]
         if let Some(recipients) = &self.recipients {
             return recipients.public_keys();

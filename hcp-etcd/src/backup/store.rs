@@ -139,6 +139,12 @@ impl BackupStore {
         self
     }
 
+    /// Returns `true` if the store has `age` recipients. Only then can a backup have an attachment.
+    #[must_use]
+    pub fn has_recipients(&self) -> bool {
+        !self.codec.public_keys().is_empty()
+    }
+
     /// Encrypts new snapshots and attachments, so that each of the recipients can read them. `age -d` opens the files.
     #[cfg(feature = "age")]
     #[must_use]

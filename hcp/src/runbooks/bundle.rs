@@ -16,6 +16,8 @@ use super::view::object::ObjectId;
 
 /// The place and the public key for an encrypted copy of a cluster's objects. See [`MoveCluster::with_bundle`](super::MoveCluster::with_bundle).
 ///
+/// **Deprecated:** a move takes whole backups if its store has recipients, and only those can be recovered from.
+///
 /// A backup of etcd is useless without the certificates and encryption keys of its cluster. A bundle has them, and the `HostedCluster`, its
 /// node pools and its machines. The program [age](https://age-encryption.org) encrypts the objects before they reach the disk.
 ///
@@ -40,6 +42,10 @@ impl Bundle {
     ///
     /// # Errors
     /// [`RunbookError::Refused`] if `recipient` does not begin like a public key.
+    #[deprecated(
+        since = "0.1.1",
+        note = "give the store recipients: a move then takes whole backups, which a recovery reads"
+    )]
     pub fn new(directory: impl Into<PathBuf>, recipient: &str) -> Result<Self, RunbookError> {
         let recipient = recipient.trim().to_owned();
         if !(recipient.starts_with("age1") || recipient.starts_with("ssh-"))

@@ -76,6 +76,8 @@ pub(crate) enum Probe {
     UsesUrl(Arc<Backup>),
     /// Refuses if the client must not use `pods/exec`.
     MayExec,
+    /// Refuses if the client must not write the record of a key.
+    MayRecordKey,
     /// This process can read the whole backup, and has its private key if it needs one.
     BackupIsIntact(Arc<Backup>),
 }
@@ -106,7 +108,7 @@ macro_rules! parts {
             })*
         }
 
-        #[cfg(test)]
+        #[cfg(any(test, feature = "fake"))]
         impl SiteView {
             pub(crate) fn empty() -> Self {
                 Self { $($field: Seen::Known(<$type>::default()),)* ..Self::default() }
@@ -139,6 +141,8 @@ parts! {
     NestedClusters nested_clusters: Vec<Meta>,
     /// The `HostedControlPlane`s.
     Planes planes: Vec<Meta>,
+    /// Those that lack the label with the name of their `Cluster`.
+    UnlabelledPlanes unlabelled_planes: Vec<Meta>,
     PlaneSettings plane_settings: Vec<Setting>,
     /// The hashes of the CAs and signing keys.
     Signers signers: BTreeMap<String, Sha256Digest>,
@@ -166,6 +170,8 @@ parts! {
     UrlIsFresh url_is_fresh: bool,
     /// `true` if the caller has named a place for bundles.
     WantsBundle wants_bundle: bool,
+    /// `true` if the store has recipients, so that it can keep whole backups.
+    KeepsSecrets keeps_secrets: bool,
     /// The backups of the cluster, the newest first.
     Backups backups: Vec<Backup>,
     /// The manifests in the store that this version cannot read.
@@ -273,7 +279,16 @@ impl<'a> Site<'a> {
 
     /// Asks for a backup. Returns it when this attempt has taken it.
     pub(crate) fn back_up(self) -> Decision<&'a Arc<Backup>> {
-        match self.outcome(&Effect::BackUp).get(|| Next::Act(self.side, vec![Effect::BackUp]))? {
+        self.backup_of(Effect::BackUp)
+    }
+
+    /// Does the same for a whole backup with these objects.
+    pub(crate) fn back_up_whole(self, objects: Vec<ObjectId>) -> Decision<&'a Arc<Backup>> {
+        self.backup_of(Effect::BackUpWhole(objects))
+    }
+
+    fn backup_of(self, effect: Effect) -> Decision<&'a Arc<Backup>> {
+        match self.outcome(&effect).get(|| Next::Act(self.side, vec![effect]))? {
             Outcome::BackedUp(backup) => Ok(backup),
             Outcome::Changed | Outcome::Unchanged => refuse(Refusal::NoBackupOnRecord),
         }

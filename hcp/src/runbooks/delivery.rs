@@ -1,8 +1,12 @@
 //! [`Delivery`]: the way of a backup from its store to the members of etcd.
 
+use serde::{Deserialize, Serialize};
+
 /// The way in which the members get a backup. Each member verifies the digest of what arrives.
 #[non_exhaustive]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
 pub enum Delivery {
     /// [`PresignedUrl`](Self::PresignedUrl) for a plain backup in S3, because the API is down
     /// during the transfer, and the line of a laptop is slow. Otherwise [`ApiServer`](Self::ApiServer).

@@ -33,6 +33,8 @@ pub(crate) enum Effect {
     AcceptCluster,
     SetRepairHistory(Box<History>),
     BackUp,
+    /// Backs up etcd together with these objects.
+    BackUpWhole(Vec<ObjectId>),
     WriteBundle(Arc<Backup>, Vec<ObjectId>),
     RunTrial(Arc<Backup>),
     /// Tells the script its URL, or that it must wait for [`Self::SendBackup`].
@@ -61,6 +63,10 @@ pub(crate) enum Effect {
     /// Marks an object as one that this run has created.
     Mark(ObjectId),
     MarkNamespace,
+    /// Removes the mark which says that the API of this `HostedCluster` has served.
+    ForgetAvailability(ObjectId),
+    /// Gives a `HostedControlPlane` the label with the name of its `Cluster`.
+    LabelPlane(ObjectId, String),
     SetOwners(ObjectId, Vec<OwnerReference>),
 
     SaveRoots(Vec<ObjectId>),
@@ -158,6 +164,7 @@ impl Effect {
                 | Self::AcceptCluster
                 | Self::SetRepairHistory(_)
                 | Self::BackUp
+                | Self::BackUpWhole(_)
                 | Self::WriteBundle(..)
                 | Self::RunTrial(_)
                 | Self::WriteUrl(_)
@@ -195,6 +202,7 @@ impl fmt::Display for Effect {
             Self::AcceptCluster => f.write_str("accept the restored etcd in the logbook"),
             Self::SetRepairHistory(_) => f.write_str("write the old history into the logbook"),
             Self::BackUp => f.write_str("back up etcd"),
+            Self::BackUpWhole(_) => f.write_str("back up etcd and the objects of the cluster"),
             Self::WriteBundle(backup, _) => write!(f, "write the bundle for {}", backup.file),
             Self::RunTrial(backup) => write!(f, "run the trial pod with {}", backup.file),
             Self::WriteUrl(backup) => write!(f, "write the Secret with the URL of {}", backup.file),
@@ -213,6 +221,8 @@ impl fmt::Display for Effect {
             Self::CopyPoolStatus(_, pool) => write!(f, "copy the status of {pool}"),
             Self::Mark(object) => write!(f, "mark {object} as a copy"),
             Self::MarkNamespace => f.write_str("mark the namespace as a copy"),
+            Self::ForgetAvailability(cluster) => write!(f, "mark {cluster} as not yet available"),
+            Self::LabelPlane(plane, _) => write!(f, "label {plane} for Cluster API"),
             Self::SetOwners(object, _) => write!(f, "set the owners of {object}"),
             Self::SaveRoots(roots) => write!(f, "save {}", joined(roots)),
             Self::DeleteSavedRoots => f.write_str("delete the saved cluster and pools"),

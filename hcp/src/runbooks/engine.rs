@@ -6,21 +6,21 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::{Clock as _, SystemClock};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 use tracing::{Instrument as _, debug, info, info_span, warn};
 
 use super::adapter::connection::Connections;
 use super::adapter::{apply, observe};
 use super::decision::{Decision, Next, Seen, SiteView, Views};
 use super::effect::{Effect, Outcome, joined};
-use super::error::{Fault, Stopped};
+use super::error::Fault;
 use super::failures::Failures;
 use super::journal::Journal;
-use super::journal::v8::Stored;
+use super::journal::record::Stored;
 use super::location::{Location, Side};
 use super::reason::Wait;
-use super::steps::{Progress, Row, RunState};
-use super::timing::{POLL_INTERVAL, STALL_TIMEOUT, STEP_TIMEOUT};
+use super::steps::{Progress, Row};
+use super::timing::{STALL_TIMEOUT, STEP_TIMEOUT};
 use crate::causes::causes;
 
 /// The rounds of effects in one attempt. More mean that somebody works against the run.
@@ -29,20 +29,6 @@ const MAX_ROUNDS: usize = 50;
 /// The caller's function for progress.
 pub(crate) type Listener<'a> = &'a mut (dyn FnMut(&Progress<'_>) + Send);
 
-/// Does the work of one process in the span of its run, and describes a fault for the caller.
-pub(crate) async fn report<S: RunState, T>(
-    location: &Location,
-    state: &S,
-    work: BoxFuture<'_, Result<T, Fault>>,
-) -> Result<T, Stopped> {
-    let span = info_span!("runbook", runbook = S::RUNBOOK, hosted_cluster = %location.target, run = state.run());
-    let result = work.instrument(span.clone()).await.map_err(|fault| fault.describe(location));
-    result.inspect_err(|stopped| {
-        let reasons = joined(stopped.reasons.iter().map(|reason| reason.id));
-        warn!(parent: &span, reasons, error = causes(stopped), "stopped");
-    })
-}
-
 /// Makes one attempt: reads and acts as `decide` asks, until it is done, waits or refuses.
 pub(crate) fn attempt<'a, T: Send + 'a>(
     connections: &'a Connections,
@@ -50,6 +36,10 @@ pub(crate) fn attempt<'a, T: Send + 'a>(
     decide: impl Fn(&Views, Timestamp) -> Decision<T> + Send + 'a,
 ) -> BoxFuture<'a, Result<T, Fault>> {
     async move {
+        #[cfg(feature = "fake")]
+        if let Some(world) = &connections.process.world {
+            return world.attempt(&connections.location.target.to_string(), run, decide);
+        }
         connections.disconnect_etcd().await;
         let mut views = Views::new(connections.location.clone());
         let mut failures = Failures::default();
@@ -184,7 +174,7 @@ impl<S: Stored> Runner<'_, S> {
                 last_news = Instant::now();
                 last_wait = Some(wait);
             }
-            self.journal.hold(sleep(POLL_INTERVAL)).await?;
+            self.journal.rest().await?;
         };
         self.journal.state.finish_step(event);
         self.journal.save().await?;

@@ -3,20 +3,25 @@
 use std::error::Error;
 use std::fmt;
 
-use hcp_core::kube_error;
 use hcp_core::pause::PauseError;
+use hcp_core::{NameError, kube_error};
 use hcp_etcd::backup::BackupError;
 use hcp_etcd::kube::KubeError;
 use hcp_etcd::recovery::{ApiError, ApiErrorKind, LogbookError, RecoveryError};
 
 use super::location::{Location, Side};
-use super::reason::{Reason, Refusal, Wait};
+use super::reason::{Reason, Refusal, Remedy, Wait};
+use crate::NextAction;
+
+/// The end of a refusal that can pass by itself. The released variant has only room for text.
+const TRY_LATER: &str = " (try again later)";
 
 /// The reason why a runbook did not begin, or stopped.
 #[non_exhaustive]
 #[derive(Debug, thiserror::Error)]
 pub enum RunbookError {
-    /// The runbook must not begin, or not go on. Another attempt changes nothing until the cause is removed.
+    /// The runbook must not begin, or not go on. [`is_retryable`](Self::is_retryable) says
+    /// whether the cause can end by itself.
     #[error("{0}")]
     Refused(String),
     /// Another process works on the cluster.
@@ -61,7 +66,8 @@ impl RunbookError {
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         match self {
-            Self::Refused(_) | Self::Stuck { .. } => false,
+            Self::Refused(text) => text.ends_with(TRY_LATER),
+            Self::Stuck { .. } => false,
             Self::Taken { .. } => true,
             Self::Api { source, .. } => {
                 kube_error::is_retryable(source)
@@ -98,6 +104,8 @@ impl RunbookError {
 }
 
 /// A [`RunbookError`] together with its reasons as values.
+///
+/// As for a [`Reason`], `{:#}` leaves out the names of Rust items.
 #[non_exhaustive]
 #[derive(Debug)]
 pub struct Stopped {
@@ -127,30 +135,81 @@ impl Stopped {
         self.has("permissions") || self.error.is_forbidden()
     }
 
+    /// Returns the choices that the reasons offer, each once.
+    #[must_use]
+    pub fn next_actions(&self) -> Vec<NextAction> {
+        let mut actions = Vec::new();
+        for action in self.reasons.iter().flat_map(|reason| &reason.next) {
+            if !actions.contains(action) {
+                actions.push(*action);
+            }
+        }
+        actions
+    }
+
+    /// Adds a way out to a run that is stuck.
+    pub(crate) fn or_if(mut self, condition: &str, remedy: &Remedy) -> Self {
+        let RunbookError::Stuck { step, .. } = self.error else { return self };
+        let Some(mut reason) = self.reasons.pop() else { return self };
+        let first = reason.remedy.map(|first| format!("{first}; ")).unwrap_or_default();
+        reason.remedy = Some(format!("{first}if {condition}, {remedy}"));
+        for action in remedy.actions() {
+            if !reason.next.contains(&action) {
+                reason.next.push(action);
+            }
+        }
+        Self::stuck(step, reason)
+    }
+
     /// Refuses a name that is not `NAMESPACE/NAME`.
-    pub(crate) fn bad_name(problem: String) -> Self {
+    pub(crate) fn bad_name(error: NameError) -> Self {
+        let problem = match error {
+            NameError::NoNamespace { value } => format!("{value:?} is no cluster"),
+            other => other.to_string(),
+        };
         Self::refused(vec![Reason {
             id: "bad-cluster-name",
             place: "the name of the cluster".to_owned(),
             problem,
             remedy: Some("write NAMESPACE/NAME".to_owned()),
             details: None,
+            next: Vec::new(),
         }])
     }
 
     fn refused(reasons: Vec<Reason>) -> Self {
-        let lines: Vec<_> = reasons.iter().map(Reason::to_string).collect();
-        let text = match lines.as_slice() {
-            [only] => only.clone(),
-            _ => format!("{} obstacles:\n- {}", lines.len(), lines.join("\n- ")),
-        };
+        let text = list(&reasons, Reason::to_string);
         Self { reasons, error: RunbookError::Refused(text) }
+    }
+
+    fn stuck(step: &'static str, reason: Reason) -> Self {
+        let error = RunbookError::Stuck { step, missing: reason.to_string() };
+        Self { reasons: vec![reason], error }
+    }
+}
+
+/// Returns the text of refusals.
+fn list(reasons: &[Reason], word: fn(&Reason) -> String) -> String {
+    let lines: Vec<_> = reasons.iter().map(word).collect();
+    let may_pass = reasons.iter().all(|reason| reason.next.contains(&NextAction::Wait));
+    let end = if may_pass { TRY_LATER } else { "" };
+    match lines.as_slice() {
+        [only] => format!("{only}{end}"),
+        _ => format!("{} obstacles:\n- {}{end}", lines.len(), lines.join("\n- ")),
     }
 }
 
 impl fmt::Display for Stopped {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.error.fmt(f)
+        let plain: fn(&Reason) -> String = |reason| format!("{reason:#}");
+        match &self.error {
+            error if !f.alternate() || self.reasons.is_empty() => write!(f, "{error}"),
+            RunbookError::Stuck { step, .. } => {
+                let missing = list(&self.reasons, plain);
+                write!(f, "{}", RunbookError::Stuck { step, missing })
+            }
+            _ => f.write_str(&list(&self.reasons, plain)),
+        }
     }
 }
 
@@ -225,11 +284,7 @@ impl Fault {
                 let error = RunbookError::Etcd(reason.to_string().into());
                 Stopped { reasons: vec![reason], error }
             }
-            Self::Stuck(step, wait) => {
-                let reason = wait.describe(location);
-                let error = RunbookError::Stuck { step, missing: reason.to_string() };
-                Stopped { reasons: vec![reason], error }
-            }
+            Self::Stuck(step, wait) => Stopped::stuck(step, wait.describe(location)),
             Self::Failed(error, _) => Stopped { reasons: Vec::new(), error: *error },
         }
     }

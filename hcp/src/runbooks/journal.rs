@@ -1,11 +1,11 @@
 //! The Lease of a run: it keeps other processes out, and what a process that continues the run must know.
 
+mod migrate;
+pub(crate) mod record;
 #[cfg(test)]
 mod released;
 #[cfg(test)]
 mod tests;
-pub(crate) mod v8;
-mod v9;
 
 use std::future::poll_fn;
 use std::hash::{BuildHasher as _, RandomState};
@@ -19,13 +19,13 @@ use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use kube::api::{Api, DeleteParams, ObjectMeta, PostParams, Preconditions};
 use kube::{Client, ResourceExt as _};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
-use self::v8::Stored;
+use self::record::{Entry, Stored, decode, encode};
 use super::error::{Fault, RunbookError};
 use super::location::JOURNAL_LEASE;
+use super::process::Process;
 use super::reason::Refusal;
-use super::timing::POLL_INTERVAL;
 
 /// The annotation with the record.
 const RECORD: &str = "hcp/runbook";
@@ -41,17 +41,25 @@ pub(super) fn new_run() -> String {
     format!("{:08x}", RandomState::new().hash_one(()) >> 32)
 }
 
-/// The Lease of a run that this process holds.
-pub(super) struct Journal<S> {
+/// The place of a journal, and the process that wants to work on it.
+#[derive(Clone)]
+pub(super) struct Claim {
     leases: Api<Lease>,
     namespace: String,
-    holder: String,
+    process: Process,
+}
+
+/// The Lease of a run that this process holds.
+pub(super) struct Journal<S> {
+    claim: Claim,
     /// The version of our last write.
     version: Option<String>,
     /// The UID of the Lease. Without it, a write would create a Lease that another process has deleted at the end of the run.
     uid: Option<String>,
     written: Moment,
     pub(super) state: S,
+    /// The key that makes this run happen once.
+    pub(super) key: Option<String>,
 }
 
 /// A moment on two clocks. The first one stands still while the computer sleeps, and people can set the second one.
@@ -63,66 +71,108 @@ impl Moment {
         Self(Instant::now(), SystemClock.now())
     }
 
-    /// Returns `true` if the Lease that was written at this moment needs no new write yet.
-    fn is_recent(self) -> bool {
-        let asleep = SystemClock.now().duration_since(self.1).unsigned_abs();
-        self.0.elapsed() < RENEW_INTERVAL && asleep < RENEW_INTERVAL
+    fn age(self) -> Duration {
+        self.0.elapsed().max(SystemClock.now().duration_since(self.1).unsigned_abs())
     }
 }
 
-/// Returns the record of an unfinished run.
-pub(super) async fn unfinished<S: Stored>(
-    client: &Client,
-    namespace: &str,
-) -> Result<Option<S>, Fault> {
-    let lease = read(&Api::namespaced(client.clone(), namespace)).await?;
-    lease.as_ref().map_or(Ok(None), record)
-}
+impl Claim {
+    pub(super) fn new(client: &Client, namespace: &str, process: &Process) -> Self {
+        Self {
+            leases: Api::namespaced(client.clone(), namespace),
+            namespace: namespace.to_owned(),
+            process: process.clone(),
+        }
+    }
 
-impl<S: Stored> Journal<S> {
-    /// Begins the planned run, or continues it if its process has ended.
-    pub(super) async fn take(
-        client: &Client,
-        namespace: &str,
-        planned: S,
-        is_continued: bool,
-    ) -> Result<Self, Fault> {
-        let leases = Api::namespaced(client.clone(), namespace);
+    /// Returns the record of an unfinished run.
+    pub(super) async fn unfinished<S: Stored>(&self) -> Result<Option<Entry<S>>, Fault> {
+        self.read().await?.as_ref().map_or(Ok(None), entry)
+    }
+
+    /// Lets the next process continue at once, if this one has the Lease. Drop the work first.
+    pub(super) async fn give_back(&self) -> Result<(), Fault> {
+        loop {
+            let ours = |lease: &Lease| holder(lease).as_ref() == Some(&self.process.holder);
+            let Some(mut lease) = self.read().await?.filter(ours) else { return Ok(()) };
+            lease.spec.get_or_insert_default().holder_identity = None;
+            match self.leases.replace(JOURNAL_LEASE, &PostParams::default(), &lease).await {
+                // The last write of the work has arrived meanwhile.
+                Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => {}
+                written => return written.map(drop).map_err(self.write_failed()),
+            }
+        }
+    }
+
+    async fn read(&self) -> Result<Option<Lease>, Fault> {
+        let found = self.leases.get_opt(JOURNAL_LEASE).await;
+        found.map_err(Fault::api(format!("read Lease {JOURNAL_LEASE}")))
+    }
+
+    /// Returns the Lease when no other process holds it, or when its holder has died.
+    async fn read_when_free(&self) -> Result<Option<Lease>, Fault> {
+        let other = |lease: Option<&Lease>| {
+            lease.and_then(holder).filter(|holder| *holder != self.process.holder)
+        };
+        let mut lease = self.read().await?;
         let begun = Instant::now();
-        let mut lease = read(&leases).await?;
         let first = version(lease.as_ref());
-        if let Some(holder) = lease.as_ref().and_then(holder) {
+        if let Some(holder) = other(lease.as_ref()) {
             tracing::info!(holder, "waiting up to 30 seconds for the Lease of an earlier process");
         }
-        while let Some(holder) = lease.as_ref().and_then(holder) {
+        while let Some(holder) = other(lease.as_ref()) {
             // A process that lives writes the Lease. The clocks of two machines do not matter.
             if version(lease.as_ref()) != first {
-                return Err(RunbookError::Taken { namespace: namespace.to_owned(), holder }.into());
+                return Err(self.taken_by(holder));
             }
             if begun.elapsed() > LEASE_DURATION {
                 break;
             }
-            sleep(POLL_INTERVAL).await;
-            lease = read(&leases).await?;
+            self.process.rest().await;
+            lease = self.read().await?;
         }
-        let found: Option<S> = lease.as_ref().map_or(Ok(None), record)?;
+        Ok(lease)
+    }
+
+    fn taken_by(&self, holder: String) -> Fault {
+        RunbookError::Taken { namespace: self.namespace.clone(), holder }.into()
+    }
+
+    fn write_failed(&self) -> impl FnOnce(kube::Error) -> Fault {
+        Fault::api(format!("write Lease {}/{JOURNAL_LEASE}", self.namespace))
+    }
+}
+
+impl<S: Stored> Journal<S> {
+    /// Begins the planned run, or continues it if its process has ended.
+    pub(super) async fn take(claim: Claim, planned: S, is_continued: bool) -> Result<Self, Fault> {
+        let lease = claim.read_when_free().await?;
+        let found: Option<Entry<S>> = lease.as_ref().map_or(Ok(None), entry)?;
         match &found {
-            Some(found) if found.run() != planned.run() => return Err(Refusal::AnotherRun.into()),
+            Some(found) if found.state.run() != planned.run() => {
+                return Err(Refusal::AnotherRun.into());
+            }
             None if is_continued => return Err(Refusal::RunEnded.into()),
             _ => {}
         }
+        let (state, key) = found.map(|found| (found.state, found.key)).unzip();
         let mut journal = Self {
-            holder: format!("hcp-{:016x}", RandomState::new().hash_one(())),
-            leases,
-            namespace: namespace.to_owned(),
+            claim,
             version: version(lease.as_ref()),
             uid: lease.as_ref().and_then(Lease::uid),
             written: Moment::now(),
             // Before its first step is done, a run can still restore another backup.
-            state: found.filter(S::has_begun).unwrap_or(planned),
+            state: state.filter(S::has_begun).unwrap_or(planned),
+            key: key.flatten(),
         };
         journal.save().await?;
         Ok(journal)
+    }
+
+    /// Waits before the next attempt.
+    pub(super) async fn rest(&mut self) -> Result<(), Fault> {
+        let process = self.claim.process.clone();
+        self.hold(process.rest()).await
     }
 
     /// Does a part of the work, and shows other processes meanwhile that this one lives. The work stops if one of them has taken
@@ -132,7 +182,7 @@ impl<S: Stored> Journal<S> {
         loop {
             let fresh = poll_fn(|context| {
                 // A process that was suspended must look at the Lease first.
-                if !written.is_recent() {
+                if written.age() >= RENEW_INTERVAL {
                     return Poll::Ready(None);
                 }
                 work.as_mut().poll(context).map(Some)
@@ -141,20 +191,18 @@ impl<S: Stored> Journal<S> {
                 return Ok(done);
             }
             self.save().await?;
-            written = Moment::now();
+            // The work must get time even if writes are slow. But the answer to a write that began
+            // before a long gap between two turns says nothing about the present.
+            if self.written.age() + RENEW_INTERVAL < LEASE_DURATION {
+                written = Moment::now();
+            }
         }
     }
 
-    /// Keeps the Lease only if `result` is a success. After a failure, the next process can continue at once.
-    pub(super) async fn keep_if(self, result: Result<(), Fault>) -> Result<Self, Fault> {
-        match result {
-            Ok(()) => Ok(self),
-            Err(fault) => {
-                // This cannot overwrite another holder. If it fails, the next process only has to wait.
-                let _ = self.write(None).await;
-                Err(fault)
-            }
-        }
+    /// Gives the Lease back after a failure, so that the next process can continue at once.
+    pub(super) async fn release(self) {
+        // This cannot overwrite another holder. If it fails, the next process only has to wait.
+        let _ = self.write(None).await;
     }
 
     /// Writes the record. Fails if another process has taken the Lease.
@@ -162,7 +210,7 @@ impl<S: Stored> Journal<S> {
         let begun = Instant::now();
         loop {
             let now = Moment::now();
-            let failed = match self.write(Some(self.holder.clone())).await {
+            let failed = match self.write(Some(self.claim.process.holder.clone())).await {
                 Ok(lease) => {
                     (self.version, self.uid) = (version(Some(&lease)), lease.uid());
                     self.written = now;
@@ -171,10 +219,10 @@ impl<S: Stored> Journal<S> {
                 Err(error) => error,
             };
             let is_conflict = matches!(&failed, kube::Error::Api(status) if status.code == 409);
-            if is_conflict && let Ok(lease) = read(&self.leases).await {
+            if is_conflict && let Ok(lease) = self.claim.read().await {
                 match lease.as_ref().and_then(holder) {
                     // Our own write, whose answer was lost.
-                    Some(holder) if holder == self.holder => {
+                    Some(holder) if holder == self.claim.process.holder => {
                         (self.version, self.uid) =
                             (version(lease.as_ref()), lease.and_then(|lease| lease.uid()));
                     }
@@ -183,8 +231,7 @@ impl<S: Stored> Journal<S> {
                     }
                     holder => {
                         let holder = holder.unwrap_or_else(|| "another process".to_owned());
-                        let namespace = self.namespace.clone();
-                        return Err(RunbookError::Taken { namespace, holder }.into());
+                        return Err(self.claim.taken_by(holder));
                     }
                 }
             }
@@ -192,11 +239,9 @@ impl<S: Stored> Journal<S> {
             let is_refused = matches!(&failed, kube::Error::Api(status) if status.code < 429);
             let patience = if is_refused { LEASE_DURATION } else { OUTAGE_TIMEOUT };
             if begun.elapsed() > patience {
-                return Err(Fault::api(format!("write Lease {}/{JOURNAL_LEASE}", self.namespace))(
-                    failed,
-                ));
+                return Err(self.claim.write_failed()(failed));
             }
-            sleep(POLL_INTERVAL).await;
+            self.claim.process.rest().await;
         }
     }
 
@@ -208,19 +253,19 @@ impl<S: Stored> Journal<S> {
         let begun = Instant::now();
         // After an error, the caller would run again, and so begin a second run if the Lease is gone.
         loop {
-            match self.leases.delete(JOURNAL_LEASE, &ours).await {
+            match self.claim.leases.delete(JOURNAL_LEASE, &ours).await {
                 Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => return Ok(()),
                 Ok(_) => return Ok(()),
                 Err(error) if begun.elapsed() > LEASE_DURATION => {
                     return Err(Refusal::JournalLeft { error: error.to_string() }.into());
                 }
-                Err(_) => sleep(POLL_INTERVAL).await,
+                Err(_) => self.claim.process.rest().await,
             }
         }
     }
 
     async fn write(&self, holder: Option<String>) -> kube::Result<Lease> {
-        let record = self.state.encode().map_err(kube::Error::SerdeError)?;
+        let record = encode(&self.state, self.key.as_deref()).map_err(kube::Error::SerdeError)?;
         let lease = Lease {
             metadata: ObjectMeta {
                 name: Some(JOURNAL_LEASE.to_owned()),
@@ -238,14 +283,10 @@ impl<S: Stored> Journal<S> {
         };
         let parameters = PostParams::default();
         match self.version {
-            Some(_) => self.leases.replace(JOURNAL_LEASE, &parameters, &lease).await,
-            None => self.leases.create(&parameters, &lease).await,
+            Some(_) => self.claim.leases.replace(JOURNAL_LEASE, &parameters, &lease).await,
+            None => self.claim.leases.create(&parameters, &lease).await,
         }
     }
-}
-
-async fn read(leases: &Api<Lease>) -> Result<Option<Lease>, Fault> {
-    leases.get_opt(JOURNAL_LEASE).await.map_err(Fault::api(format!("read Lease {JOURNAL_LEASE}")))
 }
 
 fn version(lease: Option<&Lease>) -> Option<String> {
@@ -256,6 +297,6 @@ fn holder(lease: &Lease) -> Option<String> {
     lease.spec.as_ref()?.holder_identity.clone()
 }
 
-fn record<S: Stored>(lease: &Lease) -> Result<Option<S>, Fault> {
-    Ok(lease.annotations().get(RECORD).map(|text| S::decode(text)).transpose()?)
+fn entry<S: Stored>(lease: &Lease) -> Result<Option<Entry<S>>, Fault> {
+    Ok(lease.annotations().get(RECORD).map(|text| decode(text)).transpose()?)
 }

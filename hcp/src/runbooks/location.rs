@@ -3,6 +3,7 @@
 use std::fmt;
 
 use hcp_core::pause::Target;
+use hcp_core::{ClusterName, NameError};
 
 /// The name of the Lease with the journal, in the control-plane namespace.
 pub(crate) const JOURNAL_LEASE: &str = "hcp-runbook";
@@ -54,11 +55,11 @@ pub(crate) struct Location {
 
 impl Location {
     /// Reads a name such as `clusters/prod`.
-    pub(crate) fn parse(cluster: &str) -> Result<Self, String> {
-        let (shared, name) =
-            cluster.split_once('/').ok_or_else(|| format!("\"{cluster}\" is no cluster"))?;
-        let namespace =
-            hcp_core::control_plane_namespace(shared, name).map_err(|error| error.to_string())?;
-        Ok(Self { target: Target::new(shared, name), namespace })
+    pub(crate) fn parse(cluster: &str) -> Result<Self, NameError> {
+        let cluster: ClusterName = cluster.parse()?;
+        Ok(Self {
+            target: Target::new(cluster.namespace(), cluster.name()),
+            namespace: cluster.control_plane_namespace(),
+        })
     }
 }

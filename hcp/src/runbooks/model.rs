@@ -2,14 +2,27 @@
 //!
 //! The world plays the operators, Cluster API, DNS and a client that writes. It treats the members
 //! of an etcd as one store, and its views are never out of date. The tests on real servers cover the rest.
+#![cfg_attr(
+    not(test),
+    expect(clippy::unwrap_used, reason = "a model that is wrong must fail loudly")
+)]
 
+pub(super) mod attempt;
 mod controllers;
 mod effects;
+#[cfg(test)]
 mod move_refusals;
+#[cfg(test)]
 pub(super) mod process;
+#[cfg(test)]
 mod recovery;
+#[cfg(test)]
 mod restore_refusals;
 pub(super) mod samples;
+#[cfg(test)]
 mod scenarios;
+#[cfg(feature = "fake")]
+pub(super) mod shared;
+#[cfg(test)]
 mod shared_rules;
 pub(super) mod world;

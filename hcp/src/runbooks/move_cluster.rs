@@ -16,29 +16,34 @@ pub(super) mod turn;
 mod undo;
 
 use std::fmt;
+use std::future::ready;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, TryFutureExt as _};
+use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::BackupStore;
 use hcp_etcd::kube::Access;
 use kube::Client;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
-use self::look::{Look, Overrides};
-use self::state::MoveState;
+use self::look::{Look, wanted_nodes};
+use self::state::{Event, MoveState};
 use self::table::Step;
 use super::adapter::connection::Connections;
 use super::bundle::Bundle;
-use super::decision::Decision;
+use super::decision::{Decision, Views};
 use super::delivery::Delivery;
+use super::driver::{self, Opening, Runbook, Shell, Work, claim, drive};
 use super::effect::joined;
-use super::engine::{self, Listener};
+use super::engine;
 use super::error::{Fault, RunbookError, Stopped};
-use super::journal::{Journal, new_run, unfinished};
+use super::journal::{Journal, new_run};
 use super::location::Location;
+use super::options::MoveChoices;
 use super::reason::Refusal;
-use super::steps::{Progress, RunState as _, Steps};
+use super::steps::{Direction, Progress, RunState as _, Steps};
+use super::view::object::Namespace;
 
 /// Moves the control plane of a hosted cluster to another management cluster. The machines stay as
 /// they are, and go on running.
@@ -49,11 +54,10 @@ use super::steps::{Progress, RunState as _, Steps};
 ///
 /// `docs/MOVE.md` has the requirements, what people must not do during a run, and the rescue by hand.
 pub struct MoveCluster {
-    connections: Connections,
-    overrides: Overrides,
-    state: MoveState,
-    /// `true` if another process has begun the run.
-    is_continued: bool,
+    shell: Shell<MoveState>,
+    choices: MoveChoices,
+    /// `true` if the store has recipients, so that the backups of the move are whole.
+    backs_up_whole: bool,
 }
 
 /// The result of [`MoveCluster::try_plan`].
@@ -100,67 +104,66 @@ impl MoveCluster {
     ) -> Result<MovePlan, Stopped> {
         let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
         let connections = Connections::new(&[source, destination], location.clone(), store);
-        Self::find(connections).boxed().await.map_err(|fault| fault.describe(&location))
+        Self::find(connections, MoveChoices::default())
+            .boxed()
+            .await
+            .map_err(|fault| fault.describe(&location))
     }
 
-    async fn find(mut connections: Connections) -> Result<MovePlan, Fault> {
-        let begun: Option<MoveState> =
-            unfinished(connections.home(), &connections.location.namespace).await?;
+    pub(super) async fn find(
+        mut connections: Connections,
+        choices: MoveChoices,
+    ) -> Result<MovePlan, Fault> {
+        let begun = claim(&connections).unfinished::<MoveState>().await?.map(|entry| entry.state);
         let run = begun.as_ref().map_or_else(new_run, |begun| begun.run.clone());
         let planned = engine::attempt(&connections, &run, |views, now| {
             plan::plan(begun.as_ref(), &run, views, now)
         });
         let Some(state) = planned.await? else { return Ok(MovePlan::Finished) };
         connections.location.target.uid = Some(state.uid.clone());
-        Ok(MovePlan::Ready(Box::new(Self {
-            connections,
-            overrides: Overrides::default(),
-            state,
-            is_continued: begun.is_some(),
-        })))
+        let backs_up_whole = connections.store.has_recipients();
+        let shell = Shell::new(connections, state, begun.is_some());
+        Ok(MovePlan::Ready(Box::new(Self { shell, choices, backs_up_whole })))
     }
 
     /// Chooses the way of the backup to the members. The default is [`Delivery::Auto`].
     #[must_use]
     pub const fn with_delivery(mut self, delivery: Delivery) -> Self {
-        self.connections.delivery = delivery;
+        self.shell.connections.options.delivery = delivery;
         self
     }
 
     /// Sets the certificate authority of the store, in PEM, if the members download the backup and do not trust it.
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
-        self.connections.ca = Some(pem.into());
+        self.shell.connections.options.store_ca = Some(pem.into());
         self
     }
 
     /// Chooses the way to the members of etcd for `run` and `undo`. The default, which `plan` always uses, is [`Access::Auto`].
     #[must_use]
     pub const fn with_access(mut self, access: Access) -> Self {
-        self.connections.access = access;
+        self.shell.connections.options.access = access;
         self
     }
 
     /// Leaves out the [trial pod](super), for example if a policy forbids it. A fault on the way of the data then shows only when the API is down.
     #[must_use]
     pub const fn skipping_trial(mut self) -> Self {
-        self.connections.skips_trial = true;
+        self.shell.connections.options.skip_trial = true;
         self
     }
 
     /// Also saves the objects of the cluster with each backup of the source, for a person who must rebuild the cluster later. The move
     /// itself copies the objects directly. The backups are steps 2 and 5, so call this again when you continue a move before
     /// step 6. Later, it has no effect.
-    ///
-    /// ```no_run
-    /// # async fn example(plan: hcp::runbooks::MoveCluster, public_key: &str) -> Result<(), hcp::runbooks::RunbookError> {
-    /// let bundle = hcp::runbooks::Bundle::new("/var/backups/hcp", public_key)?;
-    /// plan.with_bundle(bundle).run(|progress| println!("{progress}")).await
-    /// # }
-    /// ```
     #[must_use]
+    #[deprecated(
+        since = "0.1.1",
+        note = "give the store recipients: the move then takes whole backups, which a recovery reads"
+    )]
     pub fn with_bundle(mut self, bundle: Bundle) -> Self {
-        self.connections.bundle = Some(bundle);
+        self.shell.connections.bundle = Some(bundle);
         self
     }
 
@@ -174,7 +177,7 @@ impl MoveCluster {
     /// source then, with [`RestoreInPlace`](super::RestoreInPlace).
     #[must_use]
     pub const fn giving_up_destination(mut self) -> Self {
-        self.overrides.gives_up_destination = true;
+        self.choices.give_up_destination = true;
         self
     }
 
@@ -183,7 +186,7 @@ impl MoveCluster {
     /// has no effect.
     #[must_use]
     pub const fn giving_up_source(mut self) -> Self {
-        self.overrides.gives_up_source = true;
+        self.choices.give_up_source = true;
         self
     }
 
@@ -192,7 +195,7 @@ impl MoveCluster {
     /// This is possible until the undo has finished the start of the source.
     #[must_use]
     pub const fn abandoning_undo(mut self) -> Self {
-        self.overrides.abandons_undo = true;
+        self.choices.abandon_undo = true;
         self
     }
 
@@ -203,20 +206,20 @@ impl MoveCluster {
     /// not only unable to reach the API.
     #[must_use]
     pub fn expecting_nodes(mut self, pool: impl Into<String>, ready: u32) -> Self {
-        self.overrides.expected_nodes.insert(pool.into(), ready.into());
+        self.choices.expected_nodes.insert(pool.into(), ready);
         self
     }
 
     /// Returns `true` if the plan continues an unfinished move or undo.
     #[must_use]
     pub const fn is_continued(&self) -> bool {
-        self.is_continued
+        self.shell.is_continued
     }
 
     /// Returns the steps that the plan prints: those of the move, or of an undo that has begun.
     #[must_use]
     pub fn steps(&self) -> Steps {
-        self.state.listing()
+        self.shell.state.listing()
     }
 
     /// Returns the steps that [`undo`](Self::undo) would take now. Changes nothing.
@@ -227,11 +230,7 @@ impl MoveCluster {
     /// # Errors
     /// [`Stopped`] if the move has not begun, or has no route back.
     pub async fn undo_steps(&self) -> Result<Steps, Stopped> {
-        let routed = async { self.attempt(self.begun().await?, turn::routed).await };
-        routed
-            .await
-            .map(|state| state.listing())
-            .map_err(|fault| fault.describe(&self.connections.location))
+        driver::undo_steps(self).await
     }
 
     /// Moves the cluster. After the last step, this waits until the old namespace is gone, and reports no progress meanwhile.
@@ -254,17 +253,9 @@ impl MoveCluster {
     /// [`Stopped`] with the reason as a value.
     pub fn try_run<'a>(
         self,
-        mut progress: impl FnMut(&Progress<'_>) + Send + 'a,
+        progress: impl FnMut(&Progress<'_>) + Send + 'a,
     ) -> BoxFuture<'a, Result<(), Stopped>> {
-        async move {
-            engine::report(
-                &self.connections.location,
-                &self.state,
-                self.go_forward(&mut progress).boxed(),
-            )
-            .await
-        }
-        .boxed()
+        drive(self, Direction::Run, progress).map_ok(drop).boxed()
     }
 
     /// Brings the cluster back to the source, with everything that was written to its API. Possible
@@ -289,126 +280,120 @@ impl MoveCluster {
     /// [`Stopped`] with the reason as a value.
     pub fn try_undo<'a>(
         self,
-        mut progress: impl FnMut(&Progress<'_>) + Send + 'a,
+        progress: impl FnMut(&Progress<'_>) + Send + 'a,
     ) -> BoxFuture<'a, Result<(), Stopped>> {
-        async move {
-            engine::report(
-                &self.connections.location,
-                &self.state,
-                self.go_back(&mut progress).boxed(),
-            )
-            .await
-        }
-        .boxed()
-    }
-
-    async fn go_forward(&self, progress: Listener<'_>) -> Result<(), Fault> {
-        // Later, the cluster may have been moved back, and have a new namespace of this name.
-        let old = self.attempt(self.state.clone(), |look| look.source.namespace().cloned()).await?;
-        self.work(turn::forward, progress).await?;
-        let Some(old) = old else { return Ok(()) };
-        self.attempt(self.state.clone(), |look| forward::remove_namespace(look.source, &old.uid))
-            .await
-    }
-
-    async fn go_back(&self, progress: Listener<'_>) -> Result<(), Fault> {
-        self.begun().await?;
-        self.work(turn::back, progress).await?.close().await
-    }
-
-    /// Takes the Lease, turns in one direction, and runs its steps.
-    async fn work(
-        &self,
-        turn: fn(Look<'_>) -> Decision<MoveState>,
-        progress: Listener<'_>,
-    ) -> Result<Journal<MoveState>, Fault> {
-        let pools = &self.state.before.nodes;
-        if let Some(pool) =
-            self.overrides.expected_nodes.keys().find(|pool| !pools.contains_key(*pool))
-        {
-            return Err(
-                Refusal::UnknownPool { pool: pool.clone(), known: joined(pools.keys()) }.into()
-            );
-        }
-        let location = &self.connections.location;
-        let mut journal = Journal::take(
-            self.connections.home(),
-            &location.namespace,
-            self.state.clone(),
-            self.is_continued,
-        )
-        .await?;
-        let result = async {
-            let turned = journal.hold(self.attempt(journal.state.clone(), turn)).await??;
-            if turned.is_undo() || journal.state.is_undo() {
-                journal.state = turned;
-                journal.save().await?;
-            }
-            engine::run_steps(
-                location,
-                &mut journal,
-                |state| self.attempt(state, decide::decide),
-                progress,
-            )
-            .await
-        }
-        .await;
-        journal.keep_if(result).await
-    }
-
-    async fn begun(&self) -> Result<MoveState, Fault> {
-        let begun =
-            unfinished(self.connections.home(), &self.connections.location.namespace).await?;
-        Ok(begun.ok_or(Refusal::NothingToUndo { runbook: MoveState::RUNBOOK })?)
+        drive(self, Direction::Undo, progress).map_ok(drop).boxed()
     }
 
     fn attempt<'a, T: Send + 'a>(
         &'a self,
         state: MoveState,
         decide: impl Fn(Look<'_>) -> Decision<T> + Send + 'a,
-    ) -> BoxFuture<'a, Result<T, Fault>> {
-        engine::attempt(&self.connections, &self.state.run, move |views, now| {
-            decide(Look::new(&state, &self.overrides, views, now))
+    ) -> Work<'a, T> {
+        self.shell.attempt(state, move |state, views, now| {
+            decide(Look::new(state, &self.choices, views, now))
         })
+    }
+}
+
+impl Runbook for MoveCluster {
+    type State = MoveState;
+    /// The old namespace. Later, the cluster may have been moved back, and have a new one.
+    type Prepared = Option<Namespace>;
+
+    fn shell(&self) -> &Shell<MoveState> {
+        &self.shell
+    }
+
+    fn shell_mut(&mut self) -> &mut Shell<MoveState> {
+        &mut self.shell
+    }
+
+    fn turned_back(&self, begun: MoveState) -> Work<'_, MoveState> {
+        self.attempt(begun, turn::routed)
+    }
+
+    fn prepare(&self, direction: Direction) -> Work<'_, Option<Namespace>> {
+        let state = &self.shell.state;
+        let pools = &state.before.nodes;
+        let mut expected = self.choices.expected_nodes.keys();
+        if let Some(pool) = expected.find(|pool| !pools.contains_key(*pool)) {
+            let unknown = Refusal::UnknownPool { pool: pool.clone(), known: joined(pools.keys()) };
+            return ready(Err(unknown.into())).boxed();
+        }
+        match direction {
+            Direction::Run => self.attempt(state.clone(), |look| look.source.namespace().cloned()),
+            Direction::Undo => ready(Ok(None)).boxed(),
+        }
+    }
+
+    fn open(&self, direction: Direction, state: MoveState) -> Work<'_, Opening<MoveState>> {
+        let turn = match direction {
+            Direction::Run => turn::forward,
+            Direction::Undo => turn::back,
+        };
+        self.attempt(state, turn).map_ok(Opening::Go).boxed()
+    }
+
+    fn decide(&self, state: &MoveState, views: &Views, now: Timestamp) -> Decision<Event> {
+        decide::decide(Look::new(state, &self.choices, views, now))
+    }
+
+    fn end(&self, journal: Journal<MoveState>, old: Option<Namespace>) -> Work<'_, ()> {
+        let Some(old) = old else { return journal.close().boxed() };
+        self.attempt(journal.state, move |look| forward::remove_namespace(look.source, &old.uid))
     }
 }
 
 impl Serialize for MoveCluster {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let Shell { connections, state, is_continued, .. } = &self.shell;
         let details = json!({
-            "wanted_nodes": self.overrides.wanted_nodes(&self.state),
-            "gives_up_source": self.overrides.gives_up_source,
-            "gives_up_destination": self.overrides.gives_up_destination || self.state.stays_given_up(),
+            "wanted_nodes": wanted_nodes(&self.choices, state),
+            "gives_up_source": self.choices.give_up_source,
+            "gives_up_destination": self.choices.give_up_destination || state.stays_given_up(),
+            "backs_up_whole": self.backs_up_whole,
         });
-        self.state.planned(&self.connections.location, self.is_continued, details).serialize(to)
+        state.planned(&connections.location, *is_continued, details).serialize(to)
     }
 }
 
 impl fmt::Display for MoveCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { connections, overrides, state, .. } = self;
+        let Self { shell: Shell { connections, state, .. }, choices, backs_up_whole } = self;
+        let trial = Step::TryStore.number();
+        let backup = Step::BackUp.number();
         let what = if state.is_undo() { "undo the move of" } else { "move" };
         writeln!(f, "{what} {} to another management cluster", connections.location.target)?;
         self.steps().fmt(f)?;
-        if let Some(bundle) = &connections.bundle
-            && !state.is_undo()
-            && !state.phase.has_reached(Step::AddScript)
-        {
-            writeln!(
-                f,
-                "Steps 2 and 5 write bundles to {}; keep the newest.",
-                bundle.directory.display()
-            )?;
+        if !state.is_undo() && !state.phase.has_reached(Step::AddScript) {
+            if let Some(bundle) = &connections.bundle {
+                let directory = bundle.directory.display();
+                writeln!(
+                    f,
+                    "Steps {trial} and {backup} write bundles to {directory}; keep the newest."
+                )?;
+            } else if *backs_up_whole {
+                writeln!(
+                    f,
+                    "Steps {trial} and {backup} take whole backups, for a recovery if the source dies."
+                )?;
+            } else {
+                writeln!(
+                    f,
+                    "The store has no recipients, so the move takes no whole backup. Without one, the loss of the source can lose the cluster."
+                )?;
+            }
         }
         for (pool, nodes) in
-            overrides.wanted_nodes(state).into_iter().filter(|(_, nodes)| *nodes > 0)
+            wanted_nodes(choices, state).into_iter().filter(|(_, nodes)| *nodes > 0)
         {
             writeln!(f, "Ready nodes that NodePool {pool} must get back: {nodes}.")?;
         }
-        if overrides.gives_up_source {
-            writeln!(f, "All writes on the source since step 5 are lost.")?;
+        if choices.give_up_source {
+            writeln!(f, "All writes on the source since step {backup} are lost.")?;
         }
-        f.write_str(if overrides.gives_up_destination || state.stays_given_up() {
+        f.write_str(if choices.give_up_destination || state.stays_given_up() {
             "`undo` loses all writes on the destination. Afterwards, restart the kubelets and all \
              other clients that have used it."
         } else if state.is_undo() {
@@ -417,14 +402,20 @@ impl fmt::Display for MoveCluster {
         } else if state.phase.has_reached(Step::RemoveSource) {
             "The cluster runs on the destination, and `undo` is no longer possible."
         } else {
-            "The API is down from step 4 to step 11. Until step 12 has ended, `undo` brings the \
-             cluster back."
+            return write!(
+                f,
+                "The API is down from step {} to step {}. Until step {} has ended, `undo` brings \
+                 the cluster back.",
+                Step::StopSource.number(),
+                Step::Unpublish.number(),
+                Step::StartPools.number()
+            );
         })
     }
 }
 
 impl fmt::Debug for MoveCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("MoveCluster").field("state", &self.state).finish_non_exhaustive()
+        f.debug_struct("MoveCluster").field("state", &self.shell.state).finish_non_exhaustive()
     }
 }

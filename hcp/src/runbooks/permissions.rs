@@ -51,6 +51,13 @@ impl Permissions {
         needed
     }
 
+    /// Returns what it takes to note that a key was used.
+    pub(crate) fn to_record_key(location: &Location) -> Self {
+        let mut needed = Self(BTreeSet::new());
+        needed.add("create update", "leases.coordination.k8s.io", &location.target.namespace);
+        needed
+    }
+
     /// Returns what a move and its undo need on the source. `moved` has the roots and the machines.
     pub(crate) fn to_send<'a>(
         location: &Location,

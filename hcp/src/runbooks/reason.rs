@@ -8,4 +8,5 @@ mod wait;
 pub(crate) use refusal::Refusal;
 pub(crate) use remedy::{Change, Remedy};
 pub use text::Reason;
+pub(crate) use text::rust_names;
 pub(crate) use wait::Wait;

@@ -13,8 +13,9 @@ pub(super) mod table;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
+use futures_util::{FutureExt as _, TryFutureExt as _};
+use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::Access;
 use kube::Client;
@@ -23,17 +24,19 @@ use serde_json::json;
 
 use self::look::{Look, SilentNodes};
 use self::report::{Notice, Recovered};
-use self::state::RecoverState;
+use self::state::{Event, RecoverState};
+use self::table::Step;
 use super::adapter::connection::Connections;
-use super::archive::Archive;
-use super::decision::Decision;
+use super::decision::{Decision, Views};
 use super::delivery::Delivery;
-use super::engine::{self, Listener};
+use super::driver::{self, Opening, Runbook, Shell, Work, claim, drive};
+use super::engine;
 use super::error::{Fault, Stopped};
-use super::journal::{Journal, new_run, unfinished};
+use super::journal::{Journal, new_run};
 use super::location::{Location, Side};
 use super::reason::Refusal;
-use super::steps::{Progress, RunState as _, Steps};
+use super::result::RunResult;
+use super::steps::{Direction, Progress, RunState as _, Steps};
 
 /// Your statement that the old control plane is off, and cannot start again.
 ///
@@ -57,11 +60,8 @@ pub struct SourceIsOff;
 ///
 /// `docs/RECOVER.md` has the requirements, and the fate of the nodes on each platform.
 pub struct RecoverCluster {
-    connections: Connections,
-    state: RecoverState,
+    shell: Shell<RecoverState>,
     silent_nodes: SilentNodes,
-    /// `true` if another process has begun the run.
-    is_continued: bool,
     notices: Vec<Notice>,
     host_names: BTreeSet<String>,
 }
@@ -80,42 +80,33 @@ impl RecoverCluster {
         _: SourceIsOff,
     ) -> Result<Self, Stopped> {
         let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
-        Self::find(destination, &location, store, backup)
-            .boxed()
-            .await
-            .map_err(|fault| fault.describe(&location))
+        let connections = Connections::to_recover(destination, location.clone(), store);
+        Self::find(connections, backup).boxed().await.map_err(|fault| fault.describe(&location))
     }
 
-    async fn find(
-        destination: &Client,
-        location: &Location,
-        store: &BackupStore,
+    pub(super) async fn find(
+        mut connections: Connections,
         named: Option<&Backup>,
     ) -> Result<Self, Fault> {
-        let connect =
-            |archive| Connections::with_archive(archive, destination, location.clone(), store);
-        let closed = connect(Archive::new(Vec::new()));
-        let begun: Option<RecoverState> =
-            unfinished(closed.client(Side::Destination), &location.namespace).await?;
+        let begun = claim(&connections).unfinished::<RecoverState>().await?;
+        let begun = begun.map(|entry| entry.state);
         let run = new_run();
-        let state = engine::attempt(&closed, &run, |views, now| {
+        let state = engine::attempt(&connections, &run, |views, now| {
             plan::choose(begun.as_ref(), named, &run, views.site(Side::Destination, now))
         })
         .await?;
-        let objects = store.attachment(&state.backup).await?.ok_or(Refusal::NoWholeBackup)?;
+        connections.open(&state.backup).await?;
         let mut planned = Self {
-            connections: connect(Archive::parse(&objects)?),
-            state,
+            shell: Shell::new(connections, state.clone(), begun.is_some()),
             silent_nodes: SilentNodes::Await,
-            is_continued: begun.is_some(),
             notices: Vec::new(),
             host_names: BTreeSet::new(),
         };
-        if !planned.is_continued {
-            planned.attempt(planned.state.clone(), plan::has_no_obstacle).await?;
+        if begun.is_none() {
+            planned.attempt(state.clone(), plan::has_no_obstacle).await?;
         }
-        planned.notices = planned.attempt(planned.state.clone(), plan::notices).await?;
-        planned.host_names = planned.attempt(planned.state.clone(), plan::host_names).await?;
+        planned.notices = planned.attempt(state.clone(), plan::notices).await?;
+        planned.host_names = planned.attempt(state, plan::host_names).await?;
         Ok(planned)
     }
 
@@ -130,41 +121,41 @@ impl RecoverCluster {
     /// Chooses the way of the backup to the members. The default is [`Delivery::Auto`].
     #[must_use]
     pub const fn with_delivery(mut self, delivery: Delivery) -> Self {
-        self.connections.delivery = delivery;
+        self.shell.connections.options.delivery = delivery;
         self
     }
 
     /// Sets the certificate authority of the store, in PEM, for [`Delivery::PresignedUrl`].
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
-        self.connections.ca = Some(pem.into());
+        self.shell.connections.options.store_ca = Some(pem.into());
         self
     }
 
     /// Chooses the way to the members of etcd. The default is [`Access::Auto`].
     #[must_use]
     pub const fn with_access(mut self, access: Access) -> Self {
-        self.connections.access = access;
+        self.shell.connections.options.access = access;
         self
     }
 
     /// Leaves out the [trial pod](super), for example if a policy forbids it.
     #[must_use]
     pub const fn skipping_trial(mut self) -> Self {
-        self.connections.skips_trial = true;
+        self.shell.connections.options.skip_trial = true;
         self
     }
 
     /// Returns `true` if the plan continues an unfinished recovery or undo.
     #[must_use]
     pub const fn is_continued(&self) -> bool {
-        self.is_continued
+        self.shell.is_continued
     }
 
     /// Returns the steps that the plan prints: those of the recovery, or of an undo that has begun.
     #[must_use]
     pub fn steps(&self) -> Steps {
-        self.state.listing()
+        self.shell.state.listing()
     }
 
     /// Returns the steps that [`undo`](Self::undo) would take now. Changes nothing.
@@ -172,33 +163,20 @@ impl RecoverCluster {
     /// # Errors
     /// [`Stopped`] if the recovery has not begun, or can no longer be undone.
     pub async fn undo_steps(&self) -> Result<Steps, Stopped> {
-        let turned = if self.is_continued {
-            self.attempt(self.state.clone(), plan::back).await
-        } else {
-            Err(Refusal::NothingToUndo { runbook: RecoverState::RUNBOOK }.into())
-        };
-        turned
-            .map(|state| state.listing())
-            .map_err(|fault| fault.describe(&self.connections.location))
+        driver::undo_steps(self).await
     }
 
     /// Rebuilds the cluster. If the process is killed, plan and run again to continue.
     ///
     /// # Errors
     /// [`Stopped`] with the step and what it lacks. The cluster stays as it is then.
+    #[expect(clippy::missing_panics_doc, reason = "each finished recovery has a report")]
     pub fn run<'a>(
         self,
-        mut progress: impl FnMut(&Progress<'_>) + Send + 'a,
+        progress: impl FnMut(&Progress<'_>) + Send + 'a,
     ) -> BoxFuture<'a, Result<Recovered, Stopped>> {
-        async move {
-            engine::report(
-                &self.connections.location,
-                &self.state,
-                self.go_forward(&mut progress).boxed(),
-            )
-            .await
-        }
-        .boxed()
+        let recovered = |result: RunResult| result.recovered.expect("`conclude` adds the report");
+        drive(self, Direction::Run, progress).map_ok(recovered).boxed()
     }
 
     /// Removes all that the recovery has created. This is possible until step 6 creates the `HostedCluster`.
@@ -207,113 +185,117 @@ impl RecoverCluster {
     /// As [`run`](Self::run).
     pub fn undo<'a>(
         self,
-        mut progress: impl FnMut(&Progress<'_>) + Send + 'a,
+        progress: impl FnMut(&Progress<'_>) + Send + 'a,
     ) -> BoxFuture<'a, Result<(), Stopped>> {
-        async move {
-            engine::report(
-                &self.connections.location,
-                &self.state,
-                self.go_back(&mut progress).boxed(),
-            )
-            .await
-        }
-        .boxed()
+        drive(self, Direction::Undo, progress).map_ok(drop).boxed()
     }
 
-    async fn go_forward(&self, progress: Listener<'_>) -> Result<Recovered, Fault> {
-        if !self.is_continued {
-            self.attempt(self.state.clone(), decide::create_namespace).await?;
-        }
-        let mut journal = self.work(plan::forward, progress).await?;
-        let recovered =
-            journal.hold(self.attempt(journal.state.clone(), adoption::report)).await??;
-        journal.close().await?;
-        Ok(recovered)
-    }
-
-    async fn go_back(&self, progress: Listener<'_>) -> Result<(), Fault> {
-        if !self.is_continued {
-            return Err(Refusal::NothingToUndo { runbook: RecoverState::RUNBOOK }.into());
-        }
-        self.work(plan::back, progress).await?;
-        self.attempt(self.state.clone(), decide::remove_namespace).await
-    }
-
-    /// Takes the Lease, turns in one direction, and runs its steps.
-    async fn work(
-        &self,
-        turn: Decide<RecoverState>,
-        progress: Listener<'_>,
-    ) -> Result<Journal<RecoverState>, Fault> {
-        let location = &self.connections.location;
-        let home = self.connections.client(Side::Destination);
-        let mut journal =
-            Journal::take(home, &location.namespace, self.state.clone(), self.is_continued).await?;
-        let result = async {
-            if journal.state.backup.file != self.state.backup.file {
-                return Err(Refusal::AnotherRun.into());
-            }
-            journal.state = journal.hold(self.attempt(journal.state.clone(), turn)).await??;
-            if journal.state.is_undo {
-                journal.save().await?;
-            }
-            engine::run_steps(
-                location,
-                &mut journal,
-                |state| self.attempt(state, decide::decide),
-                progress,
-            )
-            .await
-        }
-        .await;
-        journal.keep_if(result).await
-    }
-
-    fn attempt<T: Send + 'static>(
-        &self,
-        state: RecoverState,
-        decide: Decide<T>,
-    ) -> BoxFuture<'_, Result<T, Fault>> {
-        engine::attempt(&self.connections, &self.state.run, move |views, now| {
-            decide(Look::new(&state, self.silent_nodes, views, now))
+    fn attempt<T: Send + 'static>(&self, state: RecoverState, decide: Decide<T>) -> Work<'_, T> {
+        self.shell.attempt(state, move |state, views, now| {
+            decide(Look::new(state, self.silent_nodes, views, now))
         })
     }
 }
 
 type Decide<T> = fn(Look<'_>) -> Decision<T>;
 
+impl Runbook for RecoverCluster {
+    type State = RecoverState;
+    type Prepared = ();
+
+    fn shell(&self) -> &Shell<RecoverState> {
+        &self.shell
+    }
+
+    fn shell_mut(&mut self) -> &mut Shell<RecoverState> {
+        &mut self.shell
+    }
+
+    fn turned_back(&self, begun: RecoverState) -> Work<'_, RecoverState> {
+        self.attempt(begun, plan::back)
+    }
+
+    fn prepare(&self, direction: Direction) -> Work<'_, ()> {
+        if direction == Direction::Undo || self.shell.is_continued {
+            return std::future::ready(Ok(())).boxed();
+        }
+        self.attempt(self.shell.state.clone(), decide::create_namespace)
+    }
+
+    fn replaces(&self, found: &RecoverState) -> Result<bool, Refusal> {
+        if found.backup.file == self.shell.state.backup.file {
+            Ok(false)
+        } else {
+            Err(Refusal::AnotherRun)
+        }
+    }
+
+    fn open(&self, direction: Direction, state: RecoverState) -> Work<'_, Opening<RecoverState>> {
+        let turn = match direction {
+            Direction::Run => plan::forward,
+            Direction::Undo => plan::back,
+        };
+        self.attempt(state, turn).map_ok(Opening::Go).boxed()
+    }
+
+    fn decide(&self, state: &RecoverState, views: &Views, now: Timestamp) -> Decision<Event> {
+        decide::decide(Look::new(state, self.silent_nodes, views, now))
+    }
+
+    fn conclude(&self, state: RecoverState, mut result: RunResult) -> Work<'_, RunResult> {
+        async move {
+            if !state.is_undo {
+                result.recovered = Some(self.attempt(state, adoption::report).await?);
+            }
+            Ok(result)
+        }
+        .boxed()
+    }
+
+    fn end(&self, journal: Journal<RecoverState>, (): ()) -> Work<'_, ()> {
+        if journal.state.is_undo {
+            self.attempt(journal.state, decide::remove_namespace)
+        } else {
+            journal.close().boxed()
+        }
+    }
+}
+
 impl Serialize for RecoverCluster {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let Shell { connections, state, is_continued, .. } = &self.shell;
         let details = json!({
-            "backup": *self.state.backup,
+            "backup": *state.backup,
             "host_names": self.host_names,
             "notices": self.notices,
         });
-        self.state.planned(&self.connections.location, self.is_continued, details).serialize(to)
+        state.planned(&connections.location, *is_continued, details).serialize(to)
     }
 }
 
 impl fmt::Display for RecoverCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "recover {}", self.state.backup)?;
+        let state = &self.shell.state;
+        writeln!(f, "recover {}", state.backup)?;
         self.steps().fmt(f)?;
-        if self.state.is_undo {
+        if state.is_undo {
             return f.write_str("This recovery is being undone.");
         }
         writeln!(
             f,
             "All writes since {:.0} are lost. The old control plane must never start again.",
-            self.state.backup.time
+            state.backup.time
         )?;
         self.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
         let hosts = report::hosts(&self.host_names);
-        writeln!(f, "In step 6, DNS must lead {hosts} to the destination.")?;
+        let step = Step::StartCluster.number();
+        writeln!(f, "In step {step}, DNS must lead {hosts} to the destination.")?;
         f.write_str("Before that step, `undo` removes everything.")
     }
 }
 
 impl fmt::Debug for RecoverCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RecoverCluster").field("state", &self.state).finish_non_exhaustive()
+        f.debug_struct("RecoverCluster").field("state", &self.shell.state).finish_non_exhaustive()
     }
 }

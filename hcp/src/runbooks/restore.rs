@@ -14,6 +14,7 @@ use std::fmt;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, TryFutureExt as _};
+use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::Access;
 use kube::Client;
@@ -22,19 +23,22 @@ use serde_json::json;
 
 use self::hindrance::Hindrance;
 use self::plan::{Unfinished, etcd_generation};
-use self::state::{Phase, RestoreState};
+use self::state::{Event, Phase, RestoreState};
 use self::table::Step;
 use super::adapter::connection::Connections;
-use super::decision::{Decision, Site};
+use super::decision::{Decision, Site, Views};
 use super::delivery::Delivery;
-use super::engine::{self, Listener};
+use super::driver::{self, Opening, Runbook, Shell, Work, claim, drive};
+use super::engine;
 use super::error::{Fault, RunbookError, Stopped};
-use super::journal::{Journal, new_run, unfinished};
+use super::journal::new_run;
 use super::location::{Location, Side};
-use super::reason::{Refusal, Remedy};
+use super::reason::{Refusal, Remedy, rust_names};
+use super::result::RunResult;
 use super::rules::space::needed_space;
-use super::steps::{Progress, RunState as _, Steps};
+use super::steps::{Direction, Progress, RunState as _, Steps};
 use super::view::survivors::{MemberData, Survivors};
+use crate::NextAction;
 
 /// Replaces the data of a hosted cluster's etcd by those of a backup, in all members at once.
 ///
@@ -51,12 +55,7 @@ use super::view::survivors::{MemberData, Survivors};
 /// so first take back a change whose rollout fails. Choose a backup from the present release: the restore does not compare versions.
 /// Nor does it compare the size with the quota of etcd, so the backup of a full etcd gives a full one.
 pub struct RestoreInPlace {
-    connections: Connections,
-    state: RestoreState,
-    /// `true` if another process has begun the run.
-    is_continued: bool,
-    /// The reason why a restore that was killed in its first step can only be undone.
-    obstacle: Option<Box<Stopped>>,
+    shell: Shell<RestoreState>,
     /// The generation of etcd's StatefulSet at the time of the plan.
     etcd_generation: Option<i64>,
     hindrances: Vec<Hindrance>,
@@ -92,7 +91,9 @@ impl RestoreInPlace {
         store: &BackupStore,
         backup: Option<&Backup>,
     ) -> Result<Self, Stopped> {
-        Self::find(client, cluster, store, backup, Unfinished::Continue).boxed().await
+        let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
+        let connections = Connections::new(&[client], location, store);
+        Self::find(connections, backup, Unfinished::Continue).boxed().await
     }
 
     /// Plans a new restore in place of one that can neither be finished nor undone, for example because somebody has deleted the
@@ -120,19 +121,18 @@ impl RestoreInPlace {
         store: &BackupStore,
         backup: Option<&Backup>,
     ) -> Result<Self, Stopped> {
-        Self::find(client, cluster, store, backup, Unfinished::Replace).boxed().await
+        let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
+        let connections = Connections::new(&[client], location, store);
+        Self::find(connections, backup, Unfinished::Replace).boxed().await
     }
 
-    async fn find(
-        client: &Client,
-        cluster: &str,
-        store: &BackupStore,
+    pub(super) async fn find(
+        mut connections: Connections,
         named: Option<&Backup>,
         wish: Unfinished,
     ) -> Result<Self, Stopped> {
-        let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
+        let location = connections.location.clone();
         let describe = |fault: Fault| fault.describe(&location);
-        let mut connections = Connections::new(&[client], location.clone(), store);
         let run = new_run();
         // The generation is read before the journal, so that a restore that ends meanwhile changes it.
         let surroundings = engine::attempt(&connections, &run, |views, now| {
@@ -140,8 +140,8 @@ impl RestoreInPlace {
             Ok((hindrance::all(site)?, etcd_generation(site)?, plan::survivors(site)?))
         });
         let (hindrances, etcd_generation, survivors) = surroundings.await.map_err(describe)?;
-        let found: Option<RestoreState> =
-            unfinished(connections.home(), &location.namespace).await.map_err(describe)?;
+        let found = claim(&connections).unfinished::<RestoreState>().await.map_err(describe)?;
+        let found = found.map(|entry| entry.state);
         let is_continued = found.is_some();
         let run = found.as_ref().map_or(run, |found| found.run.clone());
         let planned = engine::attempt(&connections, &run, |views, now| {
@@ -156,58 +156,51 @@ impl RestoreInPlace {
         };
         connections.location.target.uid = Some(state.uid.clone());
         let survivors = survivors.filter(|_| !state.has_begun()).map(Box::new);
-        Ok(Self {
-            connections,
-            state,
-            is_continued,
-            obstacle,
-            etcd_generation,
-            hindrances,
-            survivors,
-        })
+        let shell = Shell { obstacle, ..Shell::new(connections, state, is_continued) };
+        Ok(Self { shell, etcd_generation, hindrances, survivors })
     }
 
     /// Chooses the way of the backup to the members. The default is [`Delivery::Auto`].
     #[must_use]
     pub const fn with_delivery(mut self, delivery: Delivery) -> Self {
-        self.connections.delivery = delivery;
+        self.shell.connections.options.delivery = delivery;
         self
     }
 
     /// Sets the certificate authority of the store, in PEM, if the members download the backup and do not trust it.
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
-        self.connections.ca = Some(pem.into());
+        self.shell.connections.options.store_ca = Some(pem.into());
         self
     }
 
     /// Chooses the way to the members of etcd for `run` and `undo`. The default, which `plan` always uses, is [`Access::Auto`].
     #[must_use]
     pub const fn with_access(mut self, access: Access) -> Self {
-        self.connections.access = access;
+        self.shell.connections.options.access = access;
         self
     }
 
     /// Leaves out the [trial pod](super), for example if a policy forbids it. A fault on the way of the data then shows only when the API is down.
     #[must_use]
     pub const fn skipping_trial(mut self) -> Self {
-        self.connections.skips_trial = true;
+        self.shell.connections.options.skip_trial = true;
         self
     }
 
     /// Returns `true` if the plan continues an unfinished restore.
     ///
-    /// A finished restore leaves no record, so the next plan is for a new one, which loses all writes since. A program that starts again by
-    /// itself, such as a Job, must check this on its later starts.
+    /// After a finished restore, the next plan is for a new one, which loses all writes since. A program that starts again by
+    /// itself, such as a Job, needs [`restore`](super::restore()) with a key.
     #[must_use]
     pub const fn is_continued(&self) -> bool {
-        self.is_continued
+        self.shell.is_continued
     }
 
     /// Returns the steps that the plan prints: those of the restore, or of an undo that has begun.
     #[must_use]
     pub fn steps(&self) -> Steps {
-        self.state.listing()
+        self.shell.state.listing()
     }
 
     /// Returns the steps that [`undo`](Self::undo) would take now. Changes nothing. The steps that
@@ -216,10 +209,7 @@ impl RestoreInPlace {
     /// # Errors
     /// [`Stopped`] if the restore has not begun, or cannot be undone.
     pub async fn undo_steps(&self) -> Result<Steps, Stopped> {
-        let turned = self.begun().await.and_then(|begun| Ok(resume::turned(&begun)?));
-        turned
-            .map(|state| state.listing())
-            .map_err(|fault| fault.describe(&self.connections.location))
+        driver::undo_steps(self).await
     }
 
     /// Restores the backup.
@@ -242,16 +232,9 @@ impl RestoreInPlace {
     /// [`Stopped`] with the reason as a value.
     pub fn try_run<'a>(
         self,
-        mut progress: impl FnMut(&Progress<'_>) + Send + 'a,
+        progress: impl FnMut(&Progress<'_>) + Send + 'a,
     ) -> BoxFuture<'a, Result<(), Stopped>> {
-        async move {
-            if let Some(obstacle) = self.obstacle {
-                return Err(*obstacle);
-            }
-            let work = self.go_forward(&mut progress).boxed();
-            engine::report(&self.connections.location, &self.state, work).await.map_err(with_remedy)
-        }
-        .boxed()
+        drive(self, Direction::Run, progress).map_ok(drop).boxed()
     }
 
     /// Gives all members of an unfinished restore the data back that they had before it, and starts the cluster again.
@@ -284,181 +267,141 @@ impl RestoreInPlace {
     /// [`Stopped`] with the reason as a value.
     pub fn try_undo<'a>(
         self,
-        mut progress: impl FnMut(&Progress<'_>) + Send + 'a,
+        progress: impl FnMut(&Progress<'_>) + Send + 'a,
     ) -> BoxFuture<'a, Result<(), Stopped>> {
-        async move {
-            let work = self.go_back(&mut progress).boxed();
-            engine::report(&self.connections.location, &self.state, work).await.map_err(with_remedy)
-        }
-        .boxed()
+        drive(self, Direction::Undo, progress).map_ok(drop).boxed()
     }
 
-    async fn go_forward(&self, progress: Listener<'_>) -> Result<(), Fault> {
-        if !self.is_continued
-            && self.attempt(self.state.clone(), |_, site| etcd_generation(site)).await?
-                != self.etcd_generation
-        {
-            return Err(Refusal::EtcdChanged.into());
-        }
-        let mut journal = self.close_if_abandoned(self.take_journal().await?).await?;
-        let checked = self.attempt_in(&mut journal, resume::forward).await.map(drop);
-        if checked.is_err() && !self.is_continued {
-            // The trial has failed, and no process has paused the cluster.
-            return journal.close().await.and(checked);
-        }
-        self.run_steps(journal.keep_if(checked).await?, progress).await
+    fn attempt<T: Send + 'static>(&self, state: RestoreState, decide: Decide<T>) -> Work<'_, T> {
+        self.shell
+            .attempt(state, move |state, views, now| decide(state, views.site(Side::Only, now)))
     }
 
-    async fn go_back(&self, progress: Listener<'_>) -> Result<(), Fault> {
-        self.begun().await?;
-        if self.state.attempts > 0 {
-            return Err(Refusal::ReplacementHasNoUndo.into());
-        }
-        let mut journal = self.close_if_abandoned(self.take_journal().await?).await?;
-        if journal.state.phase == Phase::Forward(Step::End) {
-            journal.close().await?;
-            return Err(Refusal::RestoreComplete.into());
-        }
-        let turned = async {
-            journal.state = self.attempt_in(&mut journal, resume::back).await?;
-            journal.save().await
-        }
-        .await;
-        self.run_steps(journal.keep_if(turned).await?, progress).await
-    }
-
-    /// Takes the Lease, and writes the plan of `plan_anew` into it.
-    async fn take_journal(&self) -> Result<Journal<RestoreState>, Fault> {
-        let namespace = &self.connections.location.namespace;
-        let mut journal = Journal::take(
-            self.connections.home(),
-            namespace,
-            self.state.clone(),
-            self.is_continued,
-        )
-        .await?;
-        let taken = match resume::replaces(&self.state, &journal.state) {
-            Ok(true) => {
-                journal.state = self.state.clone();
-                journal.save().await
-            }
-            Ok(false) => Ok(()),
-            Err(refusal) => Err(refusal.into()),
-        };
-        journal.keep_if(taken).await
-    }
-
-    async fn close_if_abandoned(
-        &self,
-        mut journal: Journal<RestoreState>,
-    ) -> Result<Journal<RestoreState>, Fault> {
-        let released = match self.attempt_in(&mut journal, resume::is_abandoned).await {
-            Ok(false) => return Ok(journal),
-            Ok(true) => self.attempt_in(&mut journal, resume::release).await,
-            Err(fault) => Err(fault),
-        };
-        match released {
-            Ok(closed) => {
-                journal.close().await?;
-                Err(closed.into())
-            }
-            Err(fault) => journal.keep_if(Err(fault)).await,
-        }
-    }
-
-    async fn run_steps(
-        &self,
-        mut journal: Journal<RestoreState>,
-        progress: Listener<'_>,
-    ) -> Result<(), Fault> {
-        let result = async {
-            let attempt = |state| self.attempt(state, decide::decide);
-            engine::run_steps(&self.connections.location, &mut journal, attempt, progress).await?;
-            self.attempt_in(&mut journal, resume::outdate_undone_backup).await
-        }
-        .await;
-        journal.keep_if(result).await?.close().await
-    }
-
-    async fn begun(&self) -> Result<RestoreState, Fault> {
-        let begun =
-            unfinished(self.connections.home(), &self.connections.location.namespace).await?;
-        Ok(begun.ok_or(Refusal::NothingToUndo { runbook: RestoreState::RUNBOOK })?)
-    }
-
-    /// Makes an attempt with the state in the journal, and renews the Lease meanwhile.
-    async fn attempt_in<T: Send + 'static>(
-        &self,
-        journal: &mut Journal<RestoreState>,
-        decide: Decide<T>,
-    ) -> Result<T, Fault> {
-        journal.hold(self.attempt(journal.state.clone(), decide)).await?
-    }
-
-    fn attempt<T: Send + 'static>(
-        &self,
-        state: RestoreState,
-        decide: Decide<T>,
-    ) -> BoxFuture<'_, Result<T, Fault>> {
-        engine::attempt(&self.connections, &self.state.run, move |views, now| {
-            decide(&state, views.site(Side::Only, now))
-        })
+    /// Returns `true` if a member may have newer data than the backup.
+    fn should_salvage(&self) -> bool {
+        let backup = &self.shell.state.backup;
+        let may_be_newer =
+            |data: &MemberData| data.revision().is_none_or(|revision| revision > backup.revision);
+        let mut members = self.survivors.iter().flat_map(|survivors| &survivors.members);
+        backup.imported.is_none() && members.any(|member| may_be_newer(&member.data))
     }
 }
 
 type Decide<T> = fn(&RestoreState, Site<'_>) -> Decision<T>;
 
-/// Names the way out if a run is stuck, because waiting does not bring a volume back.
-fn with_remedy(mut stopped: Stopped) -> Stopped {
-    if let RunbookError::Stuck { missing, .. } = &mut stopped.error {
-        *missing = format!(
-            "{missing} (if etcd has lost a volume during this run, {})",
-            Remedy::RestoreAnew
-        );
+impl Runbook for RestoreInPlace {
+    type State = RestoreState;
+    type Prepared = ();
+
+    fn shell(&self) -> &Shell<RestoreState> {
+        &self.shell
     }
-    stopped
+
+    fn shell_mut(&mut self) -> &mut Shell<RestoreState> {
+        &mut self.shell
+    }
+
+    fn advice(&self) -> Vec<NextAction> {
+        Vec::from_iter(self.should_salvage().then_some(NextAction::Salvage))
+    }
+
+    fn turned_back(&self, begun: RestoreState) -> Work<'_, RestoreState> {
+        std::future::ready(resume::turned(&begun).map_err(Fault::from)).boxed()
+    }
+
+    fn prepare(&self, direction: Direction) -> Work<'_, ()> {
+        async move {
+            let Shell { state, is_continued, .. } = &self.shell;
+            match direction {
+                Direction::Undo if state.attempts > 0 => Err(Refusal::ReplacementHasNoUndo.into()),
+                Direction::Run if !is_continued => {
+                    let found =
+                        self.attempt(state.clone(), |_, site| etcd_generation(site)).await?;
+                    if found == self.etcd_generation {
+                        Ok(())
+                    } else {
+                        Err(Refusal::EtcdChanged.into())
+                    }
+                }
+                Direction::Run | Direction::Undo => Ok(()),
+            }
+        }
+        .boxed()
+    }
+
+    fn replaces(&self, found: &RestoreState) -> Result<bool, Refusal> {
+        resume::replaces(&self.shell.state, found)
+    }
+
+    fn open(&self, direction: Direction, state: RestoreState) -> Work<'_, Opening<RestoreState>> {
+        async move {
+            if self.attempt(state.clone(), resume::is_abandoned).await? {
+                return self.attempt(state, resume::release).await.map(Opening::Over);
+            }
+            match direction {
+                Direction::Run => self.attempt(state, resume::forward).await.map(Opening::Go),
+                Direction::Undo if state.phase == Phase::Forward(Step::End) => {
+                    Ok(Opening::Over(Refusal::RestoreComplete))
+                }
+                Direction::Undo => self.attempt(state, resume::back).await.map(Opening::Go),
+            }
+        }
+        .boxed()
+    }
+
+    fn decide(&self, state: &RestoreState, views: &Views, now: Timestamp) -> Decision<Event> {
+        decide::decide(state, views.site(Side::Only, now))
+    }
+
+    fn conclude(&self, state: RestoreState, result: RunResult) -> Work<'_, RunResult> {
+        self.attempt(state, resume::outdate_undone_backup).map_ok(|()| result).boxed()
+    }
+
+    /// Waiting does not bring a volume back.
+    fn explain(stopped: Stopped) -> Stopped {
+        stopped.or_if("etcd has lost a volume during this run", &Remedy::RestoreAnew)
+    }
 }
 
 impl Serialize for RestoreInPlace {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let Shell { connections, state, is_continued, .. } = &self.shell;
         let details = json!({
-            "backup": *self.state.backup,
-            "needed_space": needed_space(&self.state.backup),
+            "backup": *state.backup,
+            "needed_space": needed_space(&state.backup),
             "hindrances": self.hindrances,
             "survivors": self.survivors,
-            "obstacle": self.obstacle.as_ref().map(ToString::to_string),
+            "obstacle": self.shell.obstacle.as_ref().map(ToString::to_string),
         });
-        self.state.planned(&self.connections.location, self.is_continued, details).serialize(to)
+        state.planned(&connections.location, *is_continued, details).serialize(to)
     }
 }
 
 impl fmt::Display for RestoreInPlace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let backup = &self.state.backup;
-        writeln!(f, "restore {} from {backup}", self.connections.location.target)?;
+        let Shell { connections, state, obstacle, .. } = &self.shell;
+        let backup = &state.backup;
+        writeln!(f, "restore {} from {backup}", connections.location.target)?;
         self.steps().fmt(f)?;
         for hindrance in &self.hindrances {
             writeln!(f, "In the way: {hindrance}")?;
         }
-        if self.state.is_undo() {
+        if state.is_undo() {
             return f.write_str("This restore is being undone.");
         }
-        if let Some(obstacle) = &self.obstacle {
-            return write!(f, "This plan can only be undone: {obstacle}");
+        if let Some(obstacle) = obstacle {
+            f.write_str("This plan can only be undone: ")?;
+            return obstacle.fmt(f);
         }
         if let Some(survivors) = &self.survivors {
             writeln!(f, "etcd is not healthy. These data are left:\n{survivors}")?;
-            let may_be_newer = |data: &MemberData| {
-                data.revision().is_none_or(|revision| revision > backup.revision)
-            };
-            if backup.imported.is_none()
-                && survivors.members.iter().any(|member| may_be_newer(&member.data))
-            {
-                writeln!(
-                    f,
-                    "To lose less, make a backup of the newest member with `Salvage`, and restore that."
-                )?;
-            }
+        }
+        if self.should_salvage() {
+            let names = if f.alternate() { String::new() } else { rust_names(&self.advice()) };
+            writeln!(
+                f,
+                "To lose less, make a backup of the newest member{names}, and restore that."
+            )?;
         }
         if backup.imported.is_some() {
             writeln!(f, "All writes after revision {} are lost.", backup.revision)?;
@@ -471,19 +414,30 @@ impl fmt::Display for RestoreInPlace {
         }
         let space = needed_space(backup).div_ceil(1_000_000);
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;
-        f.write_str("The API is down from step 3 to step 9. ")?;
-        f.write_str(if self.state.attempts > 0 {
-            "This restore replaces another one, and cannot be undone."
-        } else if self.state.had_quorum() {
-            "`undo` gives the members their old data back, until step 10 is done. An hour after step 4, it refuses if the API serves again."
+        let stop = Step::StopServers.number();
+        write!(f, "The API is down from step {stop} to step {}. ", Step::StartServers.number())?;
+        if state.attempts > 0 {
+            f.write_str("This restore replaces another one, and cannot be undone.")
+        } else if state.had_quorum() {
+            write!(
+                f,
+                "`undo` gives the members their old data back, until step {} is done. An hour \
+                 after step {}, it refuses if the API serves again.",
+                Step::Unpause.number(),
+                Step::StopEtcd.number()
+            )
         } else {
-            "etcd has no quorum, so the restore cannot be undone after step 3. The volumes keep their old data."
-        })
+            write!(
+                f,
+                "etcd has no quorum, so the restore cannot be undone after step {stop}. The \
+                 volumes keep their old data."
+            )
+        }
     }
 }
 
 impl fmt::Debug for RestoreInPlace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RestoreInPlace").field("state", &self.state).finish_non_exhaustive()
+        f.debug_struct("RestoreInPlace").field("state", &self.shell.state).finish_non_exhaustive()
     }
 }

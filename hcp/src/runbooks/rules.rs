@@ -10,5 +10,6 @@ pub(crate) mod refill;
 pub(crate) mod repairs;
 pub(crate) mod sides;
 pub(crate) mod space;
+pub(crate) mod start;
 pub(crate) mod survivors;
 pub(crate) mod workloads;

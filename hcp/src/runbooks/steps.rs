@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use hcp_etcd::backup::Backup;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -43,9 +44,16 @@ impl<Step, Guard> Row<Step, Guard> {
     }
 }
 
+/// The caller's wish for a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Direction {
+    Run,
+    Undo,
+}
+
 /// The state of a run, as the engine and the journal need it.
-pub(crate) trait RunState: Clone + Send + Sync {
-    type Step: Copy + PartialEq + Sync + 'static;
+pub(crate) trait RunState: Clone + Send + Sync + 'static {
+    type Step: Copy + PartialEq + Send + Sync + 'static;
     type Guard: Sync + 'static;
     /// The end of a step, with the values that it has found.
     type Event: Send;
@@ -56,6 +64,8 @@ pub(crate) trait RunState: Clone + Send + Sync {
     /// Returns the id that marks everything that the run makes.
     fn run(&self) -> &str;
     fn is_undo(&self) -> bool;
+    /// Returns the backup whose data the cluster gets, once there is one.
+    fn backup(&self) -> Option<&Backup>;
     /// Returns the steps in the present direction.
     fn rows(&self) -> &'static [Row<Self::Step, Self::Guard>];
     /// Returns the step that comes next. At the end of the run, this step has no row.
@@ -120,6 +130,11 @@ pub(crate) fn position<Step: PartialEq, Guard>(rows: &[Row<Step, Guard>], step: 
     rows.iter().position(|row| row.step == *step).unwrap_or(rows.len())
 }
 
+/// Returns the number that plans and progress give to a step.
+pub(crate) fn number<Step: PartialEq, Guard>(rows: &[Row<Step, Guard>], step: &Step) -> usize {
+    position(rows, step) + 1
+}
+
 /// The steps of a run or of its undo. Prints as a numbered list.
 #[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -154,7 +169,7 @@ impl fmt::Display for Steps {
     }
 }
 
-/// The state of a step.
+/// The state of a step. As for a [`Reason`], `{:#}` leaves out the names of Rust items.
 #[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Progress<'a> {
@@ -173,7 +188,11 @@ pub struct Progress<'a> {
 
 impl fmt::Display for Progress<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { step, number, of, missing, .. } = self;
-        write!(f, "[{number}/{of}] {step}: {}", missing.unwrap_or("done"))
+        let Self { step, number, of, missing, reason } = self;
+        write!(f, "[{number}/{of}] {step}: ")?;
+        match reason {
+            Some(reason) if f.alternate() => write!(f, "{reason:#}"),
+            _ => f.write_str(missing.unwrap_or("done")),
+        }
     }
 }

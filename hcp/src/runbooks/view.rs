@@ -4,6 +4,7 @@ pub(crate) mod etcd;
 pub(crate) mod heartbeats;
 pub(crate) mod machines;
 pub(crate) mod object;
+pub(crate) mod platform;
 pub(crate) mod roots;
 pub(crate) mod settings;
 pub(crate) mod survivors;

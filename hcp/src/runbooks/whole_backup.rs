@@ -52,6 +52,5 @@ async fn attachment(connections: &Connections) -> Result<Attachment, Fault> {
         contents::of_cluster(views.site(Side::Only, now))
     })
     .await?;
-    let archive = capture::archive(connections.to(Side::Only, ""), &ids).await?;
-    Ok(Attachment::new(archive.to_json(), archive.saved_keys()))
+    capture::attachment(connections.to(Side::Only, ""), &ids).await
 }

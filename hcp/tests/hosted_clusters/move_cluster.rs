@@ -280,7 +280,7 @@ impl World {
         deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
         // The way back takes a second backup if it cannot read the first one.
         self.killed_in(MoveCluster::undo, "back up the destination's etcd", true).await;
-        change_record(&self.source.env, |record| record["done"] = 0.into()).await;
+        change_record(&self.source.env, |record| record["step"] = "pause".into()).await;
         // An impatient person starts the old API server while its etcd waits for the data. That gives the source no writes to keep.
         self.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
         let one = Patch::Merge(json!({ "spec": { "replicas": 1 } }));
@@ -321,7 +321,7 @@ impl World {
         lease.metadata.resource_version = None;
         leases.create(&PostParams::default(), &lease).await.unwrap();
 
-        change_record(&self.source.env, |record| record["done"] = 0.into()).await;
+        change_record(&self.source.env, |record| record["step"] = "pause".into()).await;
         assert!(undo().await.unwrap_err().to_string().contains("secretEncryption has changed"));
         let abandon = |plan: MoveCluster, listener| plan.abandoning_undo().run(listener);
         self.killed_in(abandon, "start the control plane on the destination", true).await;
@@ -432,7 +432,7 @@ impl World {
         overwrite(&self.source, "key", "key").await;
         assert!(stale.run(|_| {}).await.unwrap_err().to_string().contains("plan again"));
         self.killed_at("pause the cluster", true).await;
-        change_record(&self.source.env, |record| record["done"] = 0.into()).await;
+        change_record(&self.source.env, |record| record["step"] = "pause".into()).await;
         overwrite(&self.source, "key", "wrong").await;
         for refused in [plan().await.run(|_| {}).await, plan().await.undo(|_| {}).await] {
             assert!(refused.unwrap_err().to_string().contains("clusters/key on the source"));
@@ -675,6 +675,7 @@ impl World {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[expect(deprecated, reason = "bundles are released")]
 async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let Some(world) = World::new().await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
@@ -1128,7 +1129,8 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         // An undo has just begun, and somebody deletes an object of Cluster API. The move can still go on.
         world.killed_at("back up etcd", true).await;
         change_record(&world.source.env, |it| {
-            (it["undo"], it["done"], it["work"]["turned_at"]) = (true.into(), 0.into(), 5.into());
+            (it["undo"], it["step"]) = (true.into(), "start-source".into());
+            it["work"]["turned_at"] = "add-script".into();
         })
         .await;
         let (machines, create) = (world.source.machines(), PostParams::default());
@@ -1184,7 +1186,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         assert!(refused.contains("continue the move"), "{refused}");
 
         // The same loss just before the backup must not reach the destination.
-        change_record(&world.source.env, |record| record["done"] = 4.into()).await;
+        change_record(&world.source.env, |record| record["step"] = "back-up".into()).await;
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("lost data during this move"), "{refused}");
@@ -1194,8 +1196,10 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("has lost its data during this run"), "{refused}");
         // The same holds if the undo began while etcd was down.
-        change_record(&world.source.env, |it| (it["undo"], it["done"]) = (true.into(), 0.into()))
-            .await;
+        change_record(&world.source.env, |it| {
+            (it["undo"], it["step"]) = (true.into(), "start-source".into())
+        })
+        .await;
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("has lost its data during this run"), "{refused}");

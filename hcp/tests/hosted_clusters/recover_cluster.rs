@@ -1,8 +1,8 @@
 //! Rebuilds a hosted cluster on another real kube-apiserver, from an encrypted backup in a directory.
 
 use futures_util::FutureExt as _;
-use hcp::etcd::backup::{BackupStore, Schedule};
-use hcp::runbooks::{Progress, RecoverCluster, SourceIsOff, Stopped};
+use hcp::etcd::backup::{Backup, BackupStore, Schedule};
+use hcp::runbooks::{Progress, RecoverCluster, RunPhase, Runs, SourceIsOff, Stopped};
 use hcp::runtime::Runtime;
 use hcp_testkit::eventually;
 use kube::ResourceExt as _;
@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::age_keys::{reading, writing};
 use crate::two_sides::{PATIENCE, World};
-use crate::{forget_the_dead, keys};
+use crate::{forget_the_dead, in_full_run, keys};
 
 const PROD: &str = "clusters/prod";
 /// A key that was made for this test, and opens nothing.
@@ -149,4 +149,36 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
     assert_eq!(world.cloud.lock().unwrap().log, ["started computer-0", "started computer-1"]);
     assert!(plan(&world, &store).await.unwrap_err().has("cluster-exists"));
     assert_eq!(keys(&world.new).await[0], "before");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_last_backup_of_a_move_rebuilds_the_cluster_without_the_pause_of_the_move() {
+    let Some(world) = in_full_run(World::new()).await else { return };
+    let _kubelet = world.new.hide_pods().await.unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let store = reading(directory.path());
+    let test = async {
+        world.is_ready().await;
+        let (source, destination) = (world.source.env.client(), world.destination.env.client());
+        let runs = Runs::new();
+        let turn = async |undo| {
+            let request = hcp::move_cluster(&source, &destination, PROD, &store).undo(undo);
+            let turn = request.once("a").turn(&runs, PATIENCE).await.unwrap();
+            tokio::time::sleep(turn.again_after().unwrap_or_default()).await;
+            turn.status(None)
+        };
+        while turn(false).await.steps_done < 5 {}
+        while turn(true).await.phase == RunPhase::Running {}
+        assert_eq!(turn(true).await.phase, RunPhase::Undone);
+        let backups = store.list(PROD).await.unwrap();
+        assert!(backups.len() == 2 && backups.iter().all(Backup::has_attachment), "{backups:?}");
+
+        lose_source(&world).await;
+        world.cloud.lock().unwrap().running =
+            ["computer-0", "computer-1"].map(str::to_owned).into();
+        plan(&world, &store).await.unwrap().run(|progress| eprintln!("{progress}")).await.unwrap()
+    };
+    let (recovered, _) = world.with_operators(test.boxed_local()).await;
+    assert_eq!((recovered.adopted.len(), recovered.paused_pools), (2, Vec::new()));
+    assert_eq!(world.cloud.lock().unwrap().log, ["started computer-0", "started computer-1"]);
 }

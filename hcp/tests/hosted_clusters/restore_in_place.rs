@@ -2,6 +2,7 @@
 
 mod beside_operators;
 mod from_anything;
+mod operator;
 
 use std::time::Duration;
 
@@ -280,7 +281,7 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
 
         // The process dies in its first step, and the store has no backup afterwards. The pause must not stay.
         drop(world.stalled_after_step("pause the cluster").await);
-        change_record(&world.env, |record| record["done"] = 0.into()).await;
+        change_record(&world.env, |record| record["step"] = "pause".into()).await;
         let directory = tempfile::tempdir().unwrap();
         let empty = BackupStore::directory(directory.path()).unwrap();
         let plan = async || RestoreInPlace::plan(&client, PROD, &empty, None).await.unwrap();
@@ -394,7 +395,7 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         assert!(refused.to_string().contains("have got writes since"), "{refused}");
         // The same holds if an undo was begun, and was killed at once.
         change_record(&world.env, |record| {
-            (record["undo"], record["done"]) = (true.into(), 1.into());
+            (record["undo"], record["step"]) = (true.into(), "forbid-repairs".into());
             record["work"]["has_stopped"] = true.into();
         })
         .await;
@@ -409,10 +410,16 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("cannot be backed up"), "{refused}");
         // Nor may the run put its old backup in place once more.
-        change_record(&world.env, |it| (it["undo"], it["done"]) = (false.into(), 5.into())).await;
+        change_record(&world.env, |it| {
+            (it["undo"], it["step"]) = (false.into(), "start-etcd".into())
+        })
+        .await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("the API was started since"), "{refused}");
-        change_record(&world.env, |it| (it["undo"], it["done"]) = (true.into(), 1.into())).await;
+        change_record(&world.env, |it| {
+            (it["undo"], it["step"]) = (true.into(), "forbid-repairs".into())
+        })
+        .await;
         sets.patch("etcd", &PatchParams::default(), &three).await.unwrap();
         world.etcd.wait_ready().await.unwrap();
         world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap();
@@ -667,7 +674,7 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
     assert_eq!(keys(&world.etcd).await, ["before"]);
 
     // A process that finds all steps done must look again.
-    change_record(&world.env, |record| record["done"] = 10.into()).await;
+    change_record(&world.env, |record| record["step"] = "end".into()).await;
     world.alarm(AlarmAction::Activate).await;
     let (sender, mut steps) = tokio::sync::mpsc::unbounded_channel();
     let mut run =

@@ -32,6 +32,8 @@ const DEPLOYMENTS: [(&str, i32); 4] = [
     ("openshift-apiserver", 2),
     ("cluster-api", 1),
 ];
+const HAS_BEEN_AVAILABLE: &str = "hypershift.openshift.io/HasBeenAvailable";
+const CLUSTER_NAME: &str = "cluster.x-k8s.io/cluster-name";
 const FINALIZER: &str = "machine.example/finalizer";
 /// Objects in the namespace of the control plane: the group, the kind, and a finalizer of an operator in this namespace.
 const OTHERS: [(&str, &str, Option<&str>); 2] = [
@@ -189,6 +191,10 @@ impl Side {
             return Ok(());
         }
         if self.operator.api("HostedControlPlane").get_opt("prod").await?.is_none() {
+            // For 4.14 to 4.19, the operator first dials an API that has been available.
+            if cluster.annotations().contains_key(HAS_BEEN_AVAILABLE) {
+                return Ok(());
+            }
             let plane =
                 json!({ "metadata": { "name": "prod" }, "spec": Specs::full().control_plane });
             self.operator.create("HostedControlPlane", plane).await?;
@@ -226,7 +232,8 @@ impl Side {
             .await?;
         let ready =
             |object: DynamicObject| object.data["status"]["readyReplicas"].as_i64().unwrap_or(0);
-        let is_available = ready(deployments.get("kube-apiserver").await?) > 0
+        let is_available = self.plane_has_label().await?
+            && ready(deployments.get("kube-apiserver").await?) > 0
             && ready(self.objects("apps/v1", "StatefulSet").get("etcd").await?) > 1;
         let conditions =
             cluster.data["status"]["conditions"].as_array().cloned().unwrap_or_default();
@@ -245,10 +252,29 @@ impl Side {
             "version": { "desired": release, "history": [update], "observedGeneration": 1, "availableUpdates": [] },
         } });
         let clusters = self.operator.api("HostedCluster");
+        if is_available && !cluster.annotations().contains_key(HAS_BEEN_AVAILABLE) {
+            let mark = json!({ "metadata": { "annotations": { HAS_BEEN_AVAILABLE: "true" } } });
+            clusters.patch("prod", &PatchParams::default(), &Patch::Merge(mark)).await?;
+        }
         clusters
             .patch_status("prod", &PatchParams::default(), &Patch::Merge(status))
             .await
             .map(drop)
+    }
+
+    /// KubeVirt needs a label that Cluster API writes only while its `Cluster` is not paused.
+    async fn plane_has_label(&self) -> kube::Result<bool> {
+        let planes = self.operator.api("HostedControlPlane");
+        let cluster = self.operator.api("Cluster").get_opt("infra").await?;
+        if planes.get("prod").await?.labels().contains_key(CLUSTER_NAME) {
+            return Ok(true);
+        } else if cluster
+            .is_some_and(|cluster| !cluster.annotations().contains_key("cluster.x-k8s.io/paused"))
+        {
+            let label = json!({ "metadata": { "labels": { CLUSTER_NAME: "infra" } } });
+            planes.patch("prod", &PatchParams::default(), &Patch::Merge(label)).await?;
+        }
+        Ok(false)
     }
 
     /// Plays Cluster API: creates the machines that are missing, and ends the computers of deleted ones.
@@ -467,7 +493,8 @@ impl World {
             let pool = pools.get("workers").await.ok()?;
             let cluster = self.source.operator.api("HostedCluster").get("prod").await.ok()?;
             let is_installed = cluster.data.pointer("/status/version/history/0").is_some();
-            (pool.data["status"]["replicas"] == 2 && is_installed).then_some(())
+            let has_served = cluster.annotations().contains_key(HAS_BEEN_AVAILABLE);
+            (pool.data["status"]["replicas"] == 2 && is_installed && has_served).then_some(())
         });
         ready.await.unwrap();
         assert_eq!(self.cloud.lock().unwrap().running.len(), 2);

@@ -5,11 +5,11 @@ use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::connection::{Connection, boxed};
-use super::{copy, etcd, pausing, remove, saved_roots, script, send, trial};
+use super::{capture, copy, etcd, pausing, remove, saved_roots, script, send, trial};
 use crate::runbooks::effect::{Effect, Outcome, Scale};
 use crate::runbooks::error::Fault;
 use crate::runbooks::view::machines::PAUSED;
-use crate::runbooks::view::object::{ObjectId, RUN};
+use crate::runbooks::view::object::{CAPI_CLUSTER, HAS_BEEN_AVAILABLE, ObjectId, RUN};
 use crate::runbooks::view::workloads::{RECOVERY_JOB, RESTORE, STOPPED_REPLICAS};
 
 /// The annotation of a Job that a runbook has suspended. Its value is the number of this format.
@@ -21,8 +21,9 @@ pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome
         Effect::Unpause => return boxed(|| pausing::unpause(at)).await,
         Effect::ResumeRecoveryJob => return boxed(|| resume_recovery_job(at)).await,
         Effect::BackUp => return boxed(|| etcd::back_up(at)).await,
+        Effect::BackUpWhole(objects) => return boxed(|| capture::back_up(at, objects)).await,
         Effect::SendBackup(backup, pods) => return boxed(|| send::to_pods(at, backup, pods)).await,
-        Effect::RunTrial(_) if at.all.skips_trial => return Ok(Outcome::Unchanged),
+        Effect::RunTrial(_) if at.all.options.skip_trial => return Ok(Outcome::Unchanged),
         Effect::RunTrial(backup) => boxed(|| trial::run(at, backup)),
         Effect::SetPausedUntil(root, until) => {
             boxed(|| patch(at, root, json!({ "spec": { "pausedUntil": until } })))
@@ -54,6 +55,13 @@ pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome
             boxed(|| patch(at, object, json!({ "metadata": { "annotations": { RUN: at.run } } })))
         }
         Effect::MarkNamespace => boxed(|| remove::mark_namespace(at, RUN)),
+        Effect::ForgetAvailability(cluster) => {
+            let annotations = json!({ HAS_BEEN_AVAILABLE: null });
+            boxed(|| patch(at, cluster, json!({ "metadata": { "annotations": annotations } })))
+        }
+        Effect::LabelPlane(plane, name) => {
+            boxed(|| patch(at, plane, json!({ "metadata": { "labels": { CAPI_CLUSTER: name } } })))
+        }
         Effect::SetOwners(object, owners) => {
             boxed(|| patch(at, object, json!({ "metadata": { "ownerReferences": owners } })))
         }

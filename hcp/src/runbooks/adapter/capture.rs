@@ -1,14 +1,26 @@
-//! Reads the objects of a hosted cluster into an archive.
+//! Reads the objects of a hosted cluster for a whole backup.
 
+use hcp_etcd::backup::Attachment;
+use kube::ResourceExt as _;
+use kube::api::DynamicObject;
 use serde_json::json;
 
 use super::connection::Connection;
 use super::copy::fetch;
 use crate::runbooks::archive::Archive;
+use crate::runbooks::effect::Outcome;
 use crate::runbooks::error::Fault;
-use crate::runbooks::view::object::ObjectId;
+use crate::runbooks::view::object::{Object as _, ObjectId};
+use crate::runbooks::view::roots::Root;
+use crate::runbooks::view::workloads::STOPPED_REPLICAS;
 
-pub(crate) async fn archive(at: Connection<'_>, ids: &[ObjectId]) -> Result<Archive, Fault> {
+pub(super) async fn back_up(at: Connection<'_>, ids: &[ObjectId]) -> Result<Outcome, Fault> {
+    let objects = attachment(at, ids).await?;
+    let backup = at.all.store.take_with(&at.cluster_name(), &at.etcd().await?, objects).await?;
+    Ok(Outcome::BackedUp(backup.into()))
+}
+
+pub(crate) async fn attachment(at: Connection<'_>, ids: &[ObjectId]) -> Result<Attachment, Fault> {
     let mut objects = Vec::new();
     for name in [&at.all.location.target.namespace, at.namespace] {
         let namespace = at.namespaces().get(name).await;
@@ -16,11 +28,29 @@ pub(crate) async fn archive(at: Connection<'_>, ids: &[ObjectId]) -> Result<Arch
     }
     for (id, mut object) in fetch(at, ids).await? {
         object.metadata.managed_fields = None;
+        take_back_run(id, &mut object, at.run);
         let mut object = json!(object);
         // The items of a list from the API server may lack their type.
         object["apiVersion"] = id.collection.resource.api_version.as_str().into();
         object["kind"] = id.kind().into();
         objects.push(object);
     }
-    Ok(Archive::new(objects))
+    let archive = Archive::new(objects);
+    Ok(Attachment::new(archive.to_json(), archive.saved_keys()))
+}
+
+/// Removes the pause and the stop of a move, which a recovery would take for a person's wish.
+fn take_back_run(id: &ObjectId, object: &mut DynamicObject, run: &str) {
+    if let Some(pause) = Root::read(&id.collection, object).pause_of(run) {
+        object.data["spec"]["pausedUntil"] = json!(pause.original);
+        if let Some(spec) = object.data["spec"].as_object_mut() {
+            spec.retain(|_, value| !value.is_null());
+        }
+        object.annotations_mut().remove(hcp_core::pause::MARKER_ANNOTATION);
+    }
+    let stopped = object.annotations().get(STOPPED_REPLICAS);
+    if let Some(replicas) = stopped.and_then(|replicas| replicas.parse::<i32>().ok()) {
+        object.data["spec"]["replicas"] = replicas.into();
+        object.annotations_mut().remove(STOPPED_REPLICAS);
+    }
 }

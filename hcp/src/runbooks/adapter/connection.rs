@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use hcp_core::with_time_limit;
-use hcp_etcd::backup::BackupStore;
-use hcp_etcd::kube::{Access, HostedEtcd, LeaseLogbook};
+use hcp_etcd::backup::{Backup, BackupStore};
+use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::DynamicObject;
@@ -17,9 +17,10 @@ use tokio::time::Instant;
 use super::objects::Objects;
 use crate::runbooks::archive::Archive;
 use crate::runbooks::bundle::Bundle;
-use crate::runbooks::delivery::Delivery;
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::{Location, Side};
+use crate::runbooks::options::RunOptions;
+use crate::runbooks::process::Process;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::timing::REQUEST_TIMEOUT;
 use crate::runbooks::view::heartbeats::Heartbeats;
@@ -37,12 +38,11 @@ const MACHINE_GROUPS: [&str; 3] = [
 pub(crate) struct Connections {
     pub(crate) location: Location,
     pub(crate) store: BackupStore,
-    /// The certificate authority of the store, in PEM.
-    pub(crate) ca: Option<String>,
-    pub(crate) access: Access,
-    pub(crate) delivery: Delivery,
-    pub(crate) skips_trial: bool,
+    pub(crate) options: RunOptions,
+    pub(crate) process: Process,
     pub(crate) bundle: Option<Bundle>,
+    /// The side that has the journal.
+    pub(crate) home: Side,
     sides: Vec<(Client, Memory)>,
 }
 
@@ -76,36 +76,54 @@ impl Connections {
         Self {
             location,
             store: store.clone(),
-            ca: None,
-            access: Access::default(),
-            delivery: Delivery::Auto,
-            skips_trial: false,
+            options: RunOptions::default(),
+            process: Process::new(),
+            home: if clients.len() == 1 { Side::Only } else { Side::Source },
             bundle: None,
             sides: sides.collect(),
         }
     }
 
-    /// Takes the objects in a backup for the source.
-    pub(crate) fn with_archive(
-        archive: Archive,
+    /// Takes the client of a recovery. Its source is empty until [`open`](Self::open).
+    pub(crate) fn to_recover(
         destination: &Client,
         location: Location,
         store: &BackupStore,
     ) -> Self {
+        let closed = Archive::new(Vec::new()).into_client();
+        Self { home: Side::Destination, ..Self::new(&[&closed, destination], location, store) }
+    }
+
+    /// Takes the objects in a whole backup for the source.
+    pub(crate) async fn open(&mut self, backup: &Backup) -> Result<(), Fault> {
+        #[cfg(feature = "fake")]
+        if self.process.world.is_some() {
+            return Ok(());
+        }
+        let objects = self.store.attachment(backup).await?.ok_or(Refusal::NoWholeBackup)?;
+        let archive = Archive::parse(&objects)?;
         let mut kinds = archive.collections();
         kinds.retain(|kind| MACHINE_GROUPS.contains(&kind.resource.group.as_str()));
-        let mut connections = Self::new(&[&archive.into_client(), destination], location, store);
-        connections.sides[Side::Source.index()].1.machine_kinds = kinds.into();
-        connections
+        let memory = Memory { machine_kinds: kinds.into(), ..Memory::default() };
+        self.sides[Side::Source.index()] = (archive.into_client(), memory);
+        Ok(())
     }
 
-    pub(crate) fn client(&self, side: Side) -> &Client {
-        &self.sides[side.index()].0
+    /// Finds the backup that the caller has named.
+    pub(crate) async fn named(&self, id: Option<&str>) -> Result<Option<Backup>, Fault> {
+        let Some(id) = id else { return Ok(None) };
+        let unknown = || Refusal::UnknownBackup { id: id.to_owned() };
+        #[cfg(feature = "fake")]
+        if let Some(world) = &self.process.world {
+            return Ok(Some(world.backup(id).ok_or_else(unknown)?));
+        }
+        let found = self.store.get(&self.location.target.to_string(), id).await?;
+        Ok(Some(found.ok_or_else(unknown)?))
     }
 
-    /// Returns the client of the side that has the journal of a move or a restore.
-    pub(crate) fn home(&self) -> &Client {
-        &self.sides[0].0
+    /// Returns the client of the side that has the journal.
+    pub(crate) fn home_client(&self) -> &Client {
+        &self.sides[self.home.index()].0
     }
 
     pub(crate) fn to<'a>(&'a self, side: Side, run: &'a str) -> Connection<'a> {
@@ -170,7 +188,7 @@ impl<'a> Connection<'a> {
 
     pub(super) async fn hosted_etcd(self) -> Result<HostedEtcd, Fault> {
         let etcd = HostedEtcd::of_namespace(self.client, self.namespace).await;
-        Ok(etcd.map_err(Fault::etcd)?.with_access(self.all.access))
+        Ok(etcd.map_err(Fault::etcd)?.with_access(self.all.options.access))
     }
 
     pub(crate) async fn etcd(self) -> Result<hcp_etcd::Client, Fault> {

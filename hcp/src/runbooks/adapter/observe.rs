@@ -21,7 +21,7 @@ use crate::runbooks::location::JOURNAL_LEASE;
 use crate::runbooks::permissions::Permissions;
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::{
-    HYPERSHIFT, Namespace, Object, REMOVED, RUN, is_true, items, text,
+    CAPI_CLUSTER, HYPERSHIFT, Meta, Namespace, Object, REMOVED, RUN, is_true, items, text,
 };
 use crate::runbooks::view::roots::Roots;
 use crate::runbooks::view::settings::{SIGNERS, hash};
@@ -64,6 +64,7 @@ pub(crate) async fn read(
             view.nested_clusters = seen!(at.in_plane(HYPERSHIFT, "HostedCluster").views());
         }
         Part::Planes => view.planes = seen!(at.in_plane(HYPERSHIFT, "HostedControlPlane").views()),
+        Part::UnlabelledPlanes => view.unlabelled_planes = seen!(unlabelled_planes(at)),
         Part::PlaneSettings => {
             let kinds = ["Secret", "ConfigMap", "ServiceAccount", "Service"];
             view.plane_settings = seen!(views_of(kinds.map(|kind| at.in_plane("v1", kind)).into()));
@@ -92,6 +93,7 @@ pub(crate) async fn read(
             view.url_is_fresh = Seen::Known(script::url_is_fresh(at).await);
         }
         Part::WantsBundle => view.wants_bundle = Seen::Known(at.all.bundle.is_some()),
+        Part::KeepsSecrets => view.keeps_secrets = Seen::Known(at.all.store.has_recipients()),
         Part::Backups => view.backups = seen!(at.all.store.list(cluster)),
         Part::NewerManifests => {
             view.newer_manifests = seen!(at.all.store.list_newer_formats(cluster));
@@ -130,6 +132,9 @@ async fn probe(at: Connection<'_>, probe: &Probe) -> Result<bool, Fault> {
         }
         Probe::MayExec => {
             permissions::require_all(at, Permissions::to_exec(&at.all.location)).await?;
+        }
+        Probe::MayRecordKey => {
+            permissions::require_all(at, Permissions::to_record_key(&at.all.location)).await?;
         }
         Probe::BackupIsIntact(backup) => {
             at.all.store.copy_to(backup, &mut tokio::io::sink()).await?;
@@ -179,6 +184,13 @@ async fn namespace(at: Connection<'_>) -> Result<Option<Namespace>, Fault> {
         removed_by: found.annotations().get(REMOVED).cloned(),
         is_deleted: found.metadata.deletion_timestamp.is_some(),
     }))
+}
+
+async fn unlabelled_planes(at: Connection<'_>) -> Result<Vec<Meta>, Fault> {
+    let planes = at.in_plane(HYPERSHIFT, "HostedControlPlane");
+    let mut found = planes.list().await?;
+    found.retain(|plane| !plane.labels().contains_key(CAPI_CLUSTER));
+    Ok(found.iter().map(|plane| Meta::read(&planes.collection, plane)).collect())
 }
 
 async fn signers(at: Connection<'_>) -> Result<BTreeMap<String, Sha256Digest>, Fault> {

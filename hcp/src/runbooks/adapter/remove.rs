@@ -4,13 +4,13 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt as _;
 use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
 use serde_json::json;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::connection::Connection;
 use crate::runbooks::effect::Removal;
 use crate::runbooks::error::Fault;
 use crate::runbooks::reason::Wait;
-use crate::runbooks::timing::{POLL_INTERVAL, STALL_TIMEOUT};
+use crate::runbooks::timing::STALL_TIMEOUT;
 use crate::runbooks::view::object::{HYPERSHIFT, REMOVED};
 
 /// The finalizers of the operators in a control plane, which have been stopped.
@@ -66,7 +66,7 @@ pub(super) async fn namespace(at: Connection<'_>, uid: &str) -> Result<(), Fault
     loop {
         match delete_namespace(at, uid).await {
             Ok(None) => return Ok(()),
-            _ if begun.elapsed() <= STALL_TIMEOUT => sleep(POLL_INTERVAL).await,
+            _ if begun.elapsed() <= STALL_TIMEOUT => at.all.process.rest().await,
             Err(error) => {
                 return Err(Fault::api(format!("delete namespace {}", at.namespace))(error));
             }

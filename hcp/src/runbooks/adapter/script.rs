@@ -77,13 +77,17 @@ pub(super) async fn url(
     backup: &Backup,
     lifetime: Duration,
 ) -> Result<Option<hcp_etcd::Secret>, Fault> {
-    if at.all.delivery != Delivery::ApiServer && backup.is_plain() {
+    if at.all.options.delivery != Delivery::ApiServer && backup.is_plain() {
         match at.all.store.presigned_url(backup, lifetime).await {
             Err(BackupError::Config(_)) => {}
             signed => return Ok(Some(signed?)),
         }
     }
-    if at.all.delivery == Delivery::PresignedUrl { Err(Refusal::NoUrl.into()) } else { Ok(None) }
+    if at.all.options.delivery == Delivery::PresignedUrl {
+        Err(Refusal::NoUrl.into())
+    } else {
+        Ok(None)
+    }
 }
 
 /// Writes a Secret with the settings that `curl` needs for the backup. They are empty if it has no URL.
@@ -94,7 +98,7 @@ pub(super) async fn write_url(
     lifetime: Duration,
 ) -> Result<(), Fault> {
     let url = url(at, backup, lifetime).await?;
-    let ca = at.all.ca.as_deref();
+    let ca = at.all.options.store_ca.as_deref();
     if ca.is_some_and(|ca| !ca.contains("-----BEGIN ")) {
         return Err(Refusal::NotPem.into());
     }

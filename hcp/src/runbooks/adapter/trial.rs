@@ -12,7 +12,7 @@ use kube::ResourceExt as _;
 use kube::api::{Api, DynamicObject, Patch, PatchParams};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::connection::Connection;
 use super::exec::Container;
@@ -22,8 +22,8 @@ use super::side_pod::{self, phase};
 use crate::causes::causes;
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::JOURNAL_LEASE;
+use crate::runbooks::options::RunOptions;
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::timing::POLL_INTERVAL;
 use crate::runbooks::view::object::MANAGER;
 use crate::runbooks::view::settings::TRIAL;
 use crate::runbooks::view::workloads::{ETCD, distrusts_store, failure};
@@ -57,8 +57,8 @@ pub(super) async fn run(at: Connection<'_>, backup: &Backup) -> Result<(), Fault
 /// Creates the pod, unless a killed process has left one that tries the same.
 async fn start(at: Connection<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<(), Fault> {
     let failed = || Fault::api(format!("start pod {}/{TRIAL}", at.namespace));
-    let settings =
-        format!("{} {:?} {:?} {:?}", backup.file, at.all.store, at.all.ca, at.all.delivery);
+    let RunOptions { store_ca, delivery, .. } = &at.all.options;
+    let settings = format!("{} {:?} {store_ca:?} {delivery:?}", backup.file, at.all.store);
     let settings = format!("{:x?}", &Sha256::digest(settings)[..8]);
     match pods.get_opt(TRIAL).await.map_err(failed())? {
         Some(pod)
@@ -92,7 +92,7 @@ async fn wait(at: Connection<'_>, pods: &Api<Pod>) -> Result<(), Fault> {
     let client = at.hosted_etcd().await?.client_of(topology).map_err(Fault::etcd)?;
     let mut deadline = Instant::now() + START_TIMEOUT;
     loop {
-        sleep(POLL_INTERVAL).await;
+        at.all.process.rest().await;
         let pod = pods.get(TRIAL).await.map_err(Fault::api(format!("read pod {TRIAL}")))?;
         let problem = match phase(&pod) {
             "Failed" | "Succeeded" => return Err(why_ended(at, &pod).into()),

@@ -10,12 +10,14 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::{Value, from_str, from_value, json};
 
-use super::v8::Stored;
+use super::migrate::migrate;
+use super::record::{Stored, decode, encode};
 use crate::runbooks::model::process::{Direction, Modelled, Run};
 use crate::runbooks::model::world::{Data, SOURCE, World};
 use crate::runbooks::move_cluster::phase::{Phase, Route};
 use crate::runbooks::move_cluster::state::MoveState;
 use crate::runbooks::move_cluster::table::Step;
+use crate::runbooks::recover::state::RecoverState;
 use crate::runbooks::restore::state::{self as restore, RestoreState};
 use crate::runbooks::restore::table::Step as RestoreStep;
 use crate::runbooks::steps::RunState as _;
@@ -31,17 +33,25 @@ fn read(file: &str) -> String {
 }
 
 /// Checks that each record opens whole, stands behind the step that the release has reported, and is
-/// written again as the release wrote it.
+/// written again with all its values.
 fn open_journal<S: Stored>(name: &str) -> Vec<S> {
     let mut states = Vec::new();
     for line in read(&format!("journal/{name}.tsv")).lines() {
         let (reported, text) = line.split_once('\t').unwrap();
         let lease =
             from_value(json!({ "metadata": { "annotations": { "hcp/runbook": text } } })).unwrap();
-        let state: S = super::record(&lease).unwrap().unwrap();
-        let [written, stored] =
-            [&state.encode().unwrap(), text].map(|text| from_str::<Value>(text).unwrap());
-        assert_eq!(written, stored, "{name}: {reported}");
+        let state: S = super::entry(&lease).unwrap().unwrap().state;
+        let written = encode(&state, None).unwrap();
+        assert_eq!(encode(&decode::<S>(&written).unwrap().state, None).unwrap(), written);
+        let [written, stored] = [&written, text].map(|text| from_str::<Value>(text).unwrap());
+        assert_eq!(Some(&written), migrate(stored.clone()).as_ref(), "{name}: {reported}");
+        let nested = stored["work"].as_object().into_iter().flatten();
+        for (field, value) in stored.as_object().unwrap().iter().chain(nested) {
+            if !["format", "work", "done", "turned_at"].contains(&field.as_str()) {
+                let kept = written.get(field).or_else(|| written["work"].get(field));
+                assert_eq!(kept, Some(value), "{name}: {field}");
+            }
+        }
         let finished = state.done().checked_sub(1).map_or("-", |index| state.rows()[index].name);
         assert_eq!(finished, reported, "{name}");
         states.push(state);
@@ -71,6 +81,18 @@ fn every_record_of_format_8_continues_at_its_step() {
         (&*script.directory, script.revision),
         ("e35f9ba6-back-1798442808758", 3_596_885_617_516)
     );
+}
+
+#[test]
+fn every_record_of_format_9_continues_at_its_step() {
+    let text = fs::read_to_string("tests/data/formats/journal-9.tsv").unwrap();
+    assert_eq!(text.lines().count(), 9);
+    for (step, record) in text.lines().map(|line| line.split_once('\t').unwrap()) {
+        let state = decode::<RecoverState>(record).unwrap().state;
+        assert_eq!(state.rows()[state.done() - 1].name, step);
+        let written: Value = from_str(&encode(&state, None).unwrap()).unwrap();
+        assert_eq!(Some(written), migrate(from_str(record).unwrap()));
+    }
 }
 
 /// Leads the model through a journal. From each record, one process resumes and another one undoes.

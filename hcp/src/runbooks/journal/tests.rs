@@ -3,6 +3,7 @@ use hcp_testkit::{Harm, KubeEnv, KubeFault, faulty_client, frozen_clock_client};
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::sync::Notify;
+use tokio::time::sleep;
 
 use super::*;
 use crate::runbooks::engine::run_steps;
@@ -19,15 +20,22 @@ fn state() -> MoveState {
 
 #[test]
 fn a_record_of_another_version_is_refused_with_the_remedy() {
-    let own: Value = serde_json::from_str(&state().encode().unwrap()).unwrap();
-    let [mut older, mut newer, mut beyond] = [(); 3].map(|()| own.clone());
+    let own: Value = serde_json::from_str(&encode(&state(), None).unwrap()).unwrap();
+    let [mut older, mut newer, mut unknown, mut misplaced] = [(); 4].map(|()| own.clone());
     older.as_object_mut().unwrap().remove("format");
-    newer["format"] = 10.into();
-    beyond["done"] = 14.into();
-    MoveState::decode(&own.to_string()).unwrap();
-    assert_eq!(RestoreState::decode(&own.to_string()).unwrap_err(), Refusal::OtherRunbook);
-    for text in [older.to_string(), newer.to_string(), beyond.to_string(), "{".to_owned()] {
-        let refused = MoveState::decode(&text).unwrap_err().describe(&location());
+    newer["format"] = 11.into();
+    unknown["step"] = "a-later-step".into();
+    misplaced["step"] = "stop-destination".into();
+    let released = std::fs::read_to_string("tests/data/released/journal/move.tsv").unwrap();
+    let released = released.lines().next().unwrap().split_once('\t').unwrap().1;
+    let beyond = released.replace("\"done\":0", "\"done\":14");
+    for text in [&own.to_string(), released] {
+        decode::<MoveState>(text).unwrap();
+        assert_eq!(decode::<RestoreState>(text).unwrap_err(), Refusal::OtherRunbook);
+    }
+    let records = [older, newer, unknown, misplaced].map(|record| record.to_string());
+    for text in records.into_iter().chain([beyond, "{".to_owned(), "[]".to_owned()]) {
+        let refused = decode::<MoveState>(&text).unwrap_err().describe(&location());
         assert!(refused.to_string().contains("the program that began it"));
     }
 }
@@ -49,16 +57,24 @@ async fn ends_well_though_the_last_answer_is_lost(client: &Client) {
     let (client, faults) = faulty_client(client, |call| {
         (call.write == Some(3)).then_some(KubeFault::After(Harm::Lost))
     });
-    Journal::take(&client, "lost", state(), false).await.unwrap().close().await.unwrap();
+    Journal::take(Claim::new(&client, "lost", &Process::new()), state(), false)
+        .await
+        .unwrap()
+        .close()
+        .await
+        .unwrap();
     assert_eq!(faults.struck(), 1);
     // A plan that was made during that run must not begin it again.
-    assert!(Journal::take(&client, "lost", state(), true).await.is_err());
+    assert!(
+        Journal::take(Claim::new(&client, "lost", &Process::new()), state(), true).await.is_err()
+    );
 }
 
 async fn a_slow_step_gets_more_time_and_so_do_the_later_ones(client: &Client) {
     let mut state = state();
     state.phase = state.phase.turned(Route::Early);
-    let mut journal = Journal::take(client, "slow", state, false).await.unwrap();
+    let mut journal =
+        Journal::take(Claim::new(client, "slow", &Process::new()), state, false).await.unwrap();
     let mut seen = Vec::new();
     let mut note = |progress: &Progress<'_>| {
         seen.push((progress.number, progress.reason.map(|reason| reason.id)));
@@ -69,7 +85,10 @@ async fn a_slow_step_gets_more_time_and_so_do_the_later_ones(client: &Client) {
 }
 
 async fn a_suspended_process_looks_at_the_lease_before_it_works(client: &Client) {
-    let mut journal = Journal::take(client, "suspended", state(), false).await.unwrap();
+    let mut journal =
+        Journal::take(Claim::new(client, "suspended", &Process::new()), state(), false)
+            .await
+            .unwrap();
     let wakes = Notify::new();
     let mut has_worked = false;
     let work = async {

@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use hcp_core::jiff::SignedDuration;
+use hcp_core::platform::PlatformType;
 use serde_json::json;
 
 use super::samples::{self, CLUSTER_API, DEPLOYMENTS, MACHINES};
@@ -48,7 +49,7 @@ impl World {
         }
     }
 
-    fn serves(&self, side: usize) -> bool {
+    pub(crate) fn serves(&self, side: usize) -> bool {
         let view = &self.views.sites[side];
         view.etcd.health.revision.is_some() && view.workloads.serves_api()
     }
@@ -72,8 +73,20 @@ impl World {
         if view.reconciliation.is_paused {
             return;
         }
+        // For 4.14 to 4.19, the operator first dials an API that has been available.
+        if view.planes.is_empty() && cluster.has_been_available {
+            return;
+        }
+        // Cluster API labels a control plane only if it runs, and its `Cluster` is not paused.
+        if view.planes.is_empty() && view.machines.iter().all(|object| object.paused_by.is_some()) {
+            view.unlabelled_planes.push(PLANE.clone());
+        }
+        let lacks_label =
+            cluster.platform == PlatformType::KubeVirt && !view.unlabelled_planes.is_empty();
+        let is_available = serves && !lacks_label;
+        cluster.has_been_available |= is_available;
         cluster.availability =
-            if serves { Availability::Available } else { Availability::Unreported };
+            if is_available { Availability::Available } else { Availability::Unreported };
         for (list, object) in [(&mut view.planes, &PLANE), (&mut view.load_balancers, &ROUTER)] {
             if list.is_empty() {
                 list.push(Meta::clone(object));

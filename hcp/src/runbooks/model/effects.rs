@@ -25,10 +25,12 @@ impl World {
         let hidden = &mut self.hidden[index];
         match effect {
             _ if hidden.outage > 0 => return Seen::Unreachable(Failure::default()),
-            Effect::BackUp if view.etcd.health.revision.is_none() => {
+            Effect::BackUp | Effect::BackUpWhole(_) if view.etcd.health.revision.is_none() => {
                 return Seen::Unreachable(Failure::default());
             }
-            Effect::BackUp => return Seen::Known(Outcome::BackedUp(self.back_up(index))),
+            Effect::BackUp | Effect::BackUpWhole(_) => {
+                return Seen::Known(Outcome::BackedUp(self.back_up(index)));
+            }
             Effect::Pause(_) => return pause(view, side, Some(run)),
             Effect::Unpause => return pause(view, side, None),
             Effect::SetPausedUntil(id, until) => {
@@ -80,6 +82,8 @@ impl World {
             Effect::CopyRoot(origin, id) => copy_root(view, other, *origin, id, run),
             Effect::CopyPoolStatus(..) => view.roots.pools[0].has_version = true,
             Effect::Mark(_) => mark(&mut view.cluster().root.meta, run),
+            Effect::ForgetAvailability(_) => view.cluster().has_been_available = false,
+            Effect::LabelPlane(..) => view.unlabelled_planes.clear(),
             Effect::SaveRoots(_) => {
                 view.saved_roots.cluster.clone_from(&view.roots.cluster);
                 if !view.roots.pools.is_empty() {
@@ -212,6 +216,7 @@ fn copy_root(view: &mut SiteView, other: &SiteView, origin: Origin, id: &ObjectI
     } else {
         let cluster = view.roots.cluster.insert(originals.cluster.clone().unwrap());
         cluster.availability = Availability::Unreported;
+        cluster.has_been_available = false;
         &mut cluster.root
     };
     mark(&mut root.meta, run);
@@ -223,6 +228,7 @@ fn copy_root(view: &mut SiteView, other: &SiteView, origin: Origin, id: &ObjectI
 fn remove(view: &mut SiteView, ids: &[ObjectId]) {
     view.machines.retain(|object| !ids.contains(object.id()));
     view.planes.retain(|plane| !ids.contains(&plane.id));
+    view.unlabelled_planes.retain(|plane| !ids.contains(&plane.id));
     view.roots.pools.retain(|pool| !ids.contains(pool.id()));
     view.roots.cluster.take_if(|cluster| ids.contains(cluster.id()));
 }

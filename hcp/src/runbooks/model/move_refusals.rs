@@ -1,5 +1,6 @@
 //! One row for each way in which a move must refuse or wait: the place, the change, the reason.
 
+use hcp_core::platform::PlatformType;
 use serde_json::json;
 
 use super::process::Direction::{self, Undo};
@@ -7,6 +8,7 @@ use super::process::{Run, assert_rows};
 use super::samples::{self, RUN, machine, operator, owner, read, secret, workload};
 use super::world::{DESTINATION, SOURCE, World};
 use crate::runbooks::decision::{Failure, Probe, Seen, SiteView};
+use crate::runbooks::effect::Effect;
 use crate::runbooks::move_cluster::plan::plan;
 use crate::runbooks::move_cluster::state::MoveState;
 use crate::runbooks::move_cluster::table::Step::{
@@ -165,7 +167,7 @@ const DURING_MOVE: &[(Step, &str, Change)] = &[
     (Unpublish, "writes-on-both-sides: either", |run| run.world.write(SOURCE)),
     (Unpublish, "", |run| {
         run.world.write(SOURCE);
-        run.options.overrides.gives_up_source = true;
+        run.options.choices.give_up_source = true;
     }),
     (Unpublish, "object-differs: deleted HostedControlPlane prod on the destination",
         |run| run.destination().planes[0].is_deleted = true),
@@ -176,7 +178,7 @@ const DURING_MOVE: &[(Step, &str, Change)] = &[
         |run| run.destination().machines[0].paused_by = Some("a person".into())),
     (StartPools, "", |run| {
         run.destination().machines[0].paused_by = Some("a person".into());
-        run.options.overrides.expected_nodes.insert("workers".into(), 1);
+        run.options.choices.expected_nodes.insert("workers".into(), 1);
     }),
     (StartPools, "paused-by-person",
         |run| run.destination().roots.pools[0].root.paused_until = Some("true".into())),
@@ -222,7 +224,7 @@ const AT_TURN: &[(Step, &str, Change)] = &[
     (StartPools, "destination-lacks-data", |run| run.world.wipe(DESTINATION)),
     (StartPools, "", |run| {
         run.world.wipe(DESTINATION);
-        run.options.overrides.gives_up_destination = true;
+        run.options.choices.give_up_destination = true;
     }),
     (StartPools, "volatile-volumes",
         |run| run.destination().workloads.others[1].deletes_volumes = true),
@@ -238,19 +240,19 @@ const DURING_UNDO: &[(Step, Direction, &str, Change)] = &[
     (BackUpDestination, Undo, "setting-changed: abandoning_undo",
         |run| run.destination().saved_roots.cluster.as_mut().unwrap().encryption = json!({})),
     (StopEtcd, Direction::Run, "move-being-undone", |_| {}),
-    (StopEtcd, Undo, "", |run| run.options.overrides.gives_up_destination = true),
+    (StopEtcd, Undo, "", |run| run.options.choices.give_up_destination = true),
     (AddScript, Undo, "", lose_backup),
     (AddScript, Undo, "backup-unreadable", |run| {
         lose_backup(run);
         run.world.hidden[DESTINATION].outage = 100;
     }),
     (StartEtcd, Undo, "too-late-to-give-up",
-        |run| run.options.overrides.gives_up_destination = true),
+        |run| run.options.choices.give_up_destination = true),
     (StartEtcd, Undo, "", |run| run.source().workload(API_SERVER).scale(1)),
     (StartEtcd, Undo, "object-differs: abandoning_undo",
         |run| run.source().cluster().root.meta.is_deleted = true),
     (StartSource, Undo, "data-lost", |run| run.world.wipe(SOURCE)),
-    (Unpause, Direction::Run, "must-finish-undo", |run| run.options.overrides.abandons_undo = true),
+    (Unpause, Direction::Run, "must-finish-undo", |run| run.options.choices.abandon_undo = true),
     (StartChecks, Undo, "heartbeat-missing", |run| drop(run.source().live_nodes.pop_first())),
     (RemoveDestination, Undo, "writes-on-both-sides: save", |run| run.world.write(DESTINATION)),
 ];
@@ -294,7 +296,7 @@ fn an_undo_that_has_begun_stops_for_these_changes() {
 fn nobody_must_give_up_writes_if_the_source_has_served_on_the_returned_data() {
     let mut run =
         changed(Move::at(StartPools), |run| run.world.write(DESTINATION)).until(Undo, StartSource);
-    run.options.overrides.abandons_undo = true;
+    run.options.choices.abandon_undo = true;
     run.source().workload(API_SERVER).scale(3);
     let mut run = changed(run.until(Direction::Run, StartCluster), |run| run.world.write(SOURCE));
     assert_eq!(run.finish(Direction::Run).unwrap_err().reasons()[0].id, "late-writes");
@@ -318,4 +320,14 @@ fn a_move_has_finished_only_when_the_destination_is_released() {
     assert!(!has_finished(&run.world) && !has_finished(&without_source.world));
     run.finish(Direction::Run).unwrap();
     assert!(has_finished(&run.world));
+}
+
+#[test]
+fn a_control_plane_starts_on_kubevirt_and_after_a_copy_by_an_older_version() {
+    let mut run = Move::at(StartCluster);
+    run.source().cluster().platform = PlatformType::KubeVirt;
+    run.step(&mut |_, _, effect| matches!(effect, Effect::SetPausedUntil(..))).unwrap_err();
+    run.destination().cluster().has_been_available = true;
+    run.finish(Direction::Run).unwrap();
+    assert_eq!(run.world.check_end(DESTINATION), Ok(()));
 }

@@ -2,43 +2,33 @@
 
 use hcp_core::jiff::Timestamp;
 
+pub(crate) use super::attempt::{Exit, attempt};
 use super::samples::{RUN, location};
 use super::world::{Broken, DESTINATION, SOURCE, World};
-use crate::runbooks::decision::{Decision, Next, Seen, SiteView, Views, refuse};
+use crate::runbooks::decision::{Decision, Next, SiteView, Views, refuse};
 use crate::runbooks::effect::Effect;
-use crate::runbooks::journal::v8::Stored;
+use crate::runbooks::journal::record::Stored;
 use crate::runbooks::location::Side;
 use crate::runbooks::move_cluster as moving;
-use crate::runbooks::move_cluster::look::{Look, Overrides};
+use crate::runbooks::move_cluster::look::Look;
 use crate::runbooks::move_cluster::state::MoveState;
 use crate::runbooks::move_cluster::table::Guard;
+use crate::runbooks::options::MoveChoices;
 use crate::runbooks::reason::Reason;
 use crate::runbooks::recover::look::SilentNodes;
 use crate::runbooks::restore::plan::Unfinished;
 use crate::runbooks::restore::state::RestoreState;
 use crate::runbooks::restore::{self, resume};
+pub(crate) use crate::runbooks::steps::Direction;
 use crate::runbooks::steps::RunState as _;
 
 /// The number of attempts after which a step is stuck.
 const MAX_ATTEMPTS: usize = 40;
 
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Direction {
-    Run,
-    Undo,
-}
-
-/// The reason why a process has not reached the end.
-#[derive(Debug)]
-pub(crate) enum Exit {
-    Killed,
-    Stopped(Next),
-}
-
 /// The settings of a process.
 #[derive(Clone, Default)]
 pub(crate) struct Options {
-    pub(crate) overrides: Overrides,
+    pub(crate) choices: MoveChoices,
     pub(crate) silent_nodes: SilentNodes,
     /// A guard that is taken out of the table.
     pub(crate) without: Option<Guard>,
@@ -86,7 +76,7 @@ impl Modelled for MoveState {
         now: Timestamp,
     ) -> Decision<Self> {
         let planned = moving::plan::plan(Some(self), &self.run, views, now)?.unwrap();
-        let look = Look::new(&planned, &options.overrides, views, now);
+        let look = Look::new(&planned, &options.choices, views, now);
         match direction {
             Direction::Run => moving::turn::forward(look),
             Direction::Undo => moving::turn::back(look),
@@ -94,7 +84,7 @@ impl Modelled for MoveState {
     }
 
     fn decide(&self, options: &Options, views: &Views, now: Timestamp) -> Decision<Self::Event> {
-        let look = Look::new(self, &options.overrides, views, now);
+        let look = Look::new(self, &options.choices, views, now);
         let Some(removed) = options.without else { return moving::decide::decide(look) };
         let mut guards = self.row().unwrap().guards.to_vec();
         guards.retain(|guard| *guard != removed);
@@ -258,40 +248,6 @@ impl<S: Modelled> Run<S> {
                 ended => return ended,
             }
             attempts += 1;
-        }
-    }
-}
-
-pub(crate) fn attempt<T>(
-    world: &mut World,
-    run: &str,
-    decide: impl Fn(&Views, Timestamp) -> Decision<T>,
-    hook: &mut dyn FnMut(&mut World, &Effect) -> bool,
-) -> Result<T, Exit> {
-    world.views.applied.iter_mut().for_each(Vec::clear);
-    loop {
-        let (side, effects) = match world.show(&decide) {
-            Ok(done) => return Ok(done),
-            Err(Next::Act(side, effects)) => (side, effects),
-            Err(Next::Read(side, part)) => {
-                world.answer(side, part);
-                continue;
-            }
-            Err(next) => return Err(Exit::Stopped(next)),
-        };
-        for effect in effects {
-            if hook(world, &effect) {
-                if let Some(part) = world.cut_short(&effect) {
-                    world.apply(side, &part, run);
-                }
-                return Err(Exit::Killed);
-            }
-            let outcome = world.apply(side, &effect, run);
-            let has_succeeded = matches!(outcome, Seen::Known(_));
-            world.views.applied[side.index()].push((effect, outcome));
-            if !has_succeeded {
-                break;
-            }
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::{Arc, LazyLock};
 
 use hcp_core::jiff::Timestamp;
+use hcp_core::platform::PlatformType;
 use hcp_etcd::backup::Backup;
 use serde_json::{from_value, json};
 
@@ -11,7 +12,8 @@ use super::process::{Modelled, Options, Run, assert_rows};
 use super::samples::{self, MACHINES};
 use super::world::{Broken, DESTINATION, SOURCE, World};
 use crate::runbooks::decision::{Decision, Views};
-use crate::runbooks::journal::v8::Stored as _;
+use crate::runbooks::effect::Effect;
+use crate::runbooks::journal::record::decode;
 use crate::runbooks::location::Side;
 use crate::runbooks::recover::look::{Look, SilentNodes};
 use crate::runbooks::recover::state::RecoverState;
@@ -21,6 +23,7 @@ use crate::runbooks::recover::table::Step::{
 use crate::runbooks::recover::{adoption, decide, plan};
 use crate::runbooks::rules::contents;
 use crate::runbooks::view::object::{Namespace, Object as _};
+use crate::runbooks::view::roots::Cluster;
 use crate::runbooks::{Nodes, Recovered};
 
 type Recovery = Run<RecoverState>;
@@ -41,20 +44,11 @@ impl Modelled for RecoverState {
     const TOO_LATE: &str = "recovery-serves";
     const STEPS_AFTER_LATE_UNDO: usize = 3;
 
-    /// The source has died after a whole backup. Its views stay as they were, and play the archive.
     fn world() -> World {
         static BACKUP: LazyLock<Arc<Backup>> =
-            LazyLock::new(|| RecoverState::decode(&frozen()[0].1).unwrap().backup);
+            LazyLock::new(|| decode::<RecoverState>(&frozen()[0].1).unwrap().state.backup);
         let mut world = World::new();
-        world.now = BACKUP.time;
-        world.store = vec![(BACKUP.clone(), world.hidden[SOURCE].data)];
-        world.uses_urls = false;
-        let [source, destination] = &mut world.views.sites;
-        *source.namespace = None;
-        source.load_balancers.clear();
-        source.etcd.health.revision = None;
-        source.reconciliation.is_paused = true;
-        destination.backups.push(Backup::clone(&BACKUP));
+        world.lose_source(&BACKUP);
         world
     }
 
@@ -217,7 +211,14 @@ fn nodes_that_have_appeared_or_vanished_are_named_and_left_alone() {
 fn on_agent_and_kubevirt_only_the_control_plane_comes_back() {
     for (platform, nodes) in [("Agent", Nodes::Unmanaged), ("KubeVirt", Nodes::Lost)] {
         let mut world = RecoverState::world();
-        world.views.sites[SOURCE].cluster().platform = platform.into();
+        let read: Cluster = samples::read(
+            "HostedCluster",
+            "prod",
+            json!({ "spec": { "platform": { "type": platform } } }),
+        );
+        let cluster = world.views.sites[SOURCE].cluster();
+        cluster.platform = read.platform;
+        cluster.node_home = read.node_home;
         let mut run = Recovery::plan(world).unwrap();
         run.finish(RUN).unwrap();
         run.world.settle();
@@ -231,12 +232,13 @@ fn on_agent_and_kubevirt_only_the_control_plane_comes_back() {
 }
 
 #[test]
-fn each_record_of_format_9_names_its_step_and_is_written_back_unchanged() {
-    use crate::runbooks::steps::RunState as _;
-    assert_eq!(frozen().len(), 9);
-    for (step, record) in frozen() {
-        let state = RecoverState::decode(&record).unwrap();
-        assert_eq!(state.rows()[state.done() - 1].name, step);
-        assert_eq!(state.encode().unwrap(), record);
-    }
+fn a_control_plane_starts_on_kubevirt_and_after_a_copy_by_an_older_version() {
+    let mut world = RecoverState::world();
+    world.views.sites[SOURCE].cluster().platform = PlatformType::KubeVirt;
+    let mut run = Recovery::plan(world).unwrap().until(RUN, StartCluster);
+    let is_copied = |effect: &Effect| matches!(effect, Effect::SetPausedUntil(..));
+    run.step(&mut |_, _, effect| is_copied(effect)).unwrap_err();
+    run.destination().cluster().has_been_available = true;
+    run.finish(RUN).unwrap();
+    assert_eq!(run.state.check_end(&run.world), Ok(()));
 }

@@ -13,6 +13,7 @@ use crate::runbooks::view::roots::{Cluster, Pool, Roots};
 use crate::runbooks::view::settings::{Setting, hash};
 use crate::runbooks::view::workloads::{API_SERVER, ETCD, EtcdSet, STATEFUL_SET, Workload};
 
+#[cfg(test)]
 pub(crate) const RUN: &str = "0000abcd";
 pub(crate) const CLUSTER_API: &str = "cluster-api";
 pub(crate) const DEPLOYMENTS: [(&str, i32); 4] =

@@ -9,6 +9,7 @@ use super::process::{Direction, Exit, Modelled, Run};
 use super::world::{Broken, DESTINATION, SOURCE, World};
 use crate::runbooks::decision::Next;
 use crate::runbooks::effect::Effect;
+use crate::runbooks::journal::record::{decode, encode};
 use crate::runbooks::move_cluster::phase::{Phase, Route};
 use crate::runbooks::move_cluster::state::MoveState;
 use crate::runbooks::move_cluster::table::{Guard, Step};
@@ -185,7 +186,7 @@ impl<S: Modelled> Schedule<'_, S> {
                 }
             }
             // The next process knows only the stored journal.
-            run.state = S::decode(&run.state.encode().unwrap()).unwrap();
+            run.state = decode(&encode(&run.state, None).unwrap()).unwrap().state;
             for _ in 0..run.world.rng.u8(..3) {
                 run.world.tick();
             }
@@ -202,7 +203,7 @@ fn scenario<S: Modelled>(
     struck: &mut HashSet<(Point, Fault)>,
 ) -> Result<(), (Broken, String)> {
     let mut run = start.clone();
-    run.options.overrides.abandons_undo = true;
+    run.options.choices.abandon_undo = true;
     run.world.rng = Rng::with_seed(seed);
     let countdown = run.world.rng.u32(1..14);
     let faults_left = run.world.rng.u8(1..5);

@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use serde_json::{from_value, json};
 
 use super::process::Exit;
-use super::samples::workload;
+use super::samples::{location, workload};
 use super::world::{SOURCE, World};
+use crate::NextAction;
 use crate::runbooks::decision::{Decision, Site, SiteView};
+use crate::runbooks::error::Fault;
 use crate::runbooks::location::Side;
 use crate::runbooks::reason::{Refusal, Remedy, Wait};
 use crate::runbooks::rules::fitness::Needs;
@@ -89,4 +91,61 @@ fn every_id_is_unique_and_none_is_taken_away() {
     assert_eq!(ids.len(), Refusal::IDS.len() + Wait::IDS.len());
     let listed = std::fs::read_to_string("tests/data/reason-ids.txt").unwrap();
     assert_eq!(ids, listed.lines().collect(), "add new ids to the file, and never remove one");
+}
+
+#[test]
+fn a_refusal_is_retryable_if_waiting_is_the_remedy_for_each_reason() {
+    let text = String::new;
+    let passing = [
+        Refusal::WorkloadRollsOut { side: Side::Only, kind: "", name: text() },
+        Refusal::ReleaseInstalling,
+        Refusal::ReleasePending { wanted: text() },
+        Refusal::KeyRotating,
+        Refusal::UnknownVersion { error: text() },
+        Refusal::PoolRollsOut { pool: text() },
+        Refusal::Unsettled { object: text() },
+        Refusal::Unchecked { cause: text() },
+        Refusal::PlanOutdated,
+        Refusal::AnotherRun,
+        Refusal::AnotherKey { key: text() },
+        Refusal::NotWhole { state: "", may_pass: true },
+        Refusal::ClusterExists { is_deleted: true },
+    ];
+    let lasting = [
+        Refusal::NoBackup,
+        Refusal::ClusterExists { is_deleted: false },
+        // Without a key, a retry would restore a second time.
+        Refusal::RunEnded,
+        Refusal::EtcdChanged,
+    ];
+    let is_retryable = |refusals: &[Refusal]| {
+        let stopped = Fault::Refused(refusals.to_vec()).describe(&location());
+        assert_eq!(stopped.is_retryable(), stopped.error.is_retryable());
+        stopped.is_retryable()
+    };
+    assert!(is_retryable(&passing) && passing.chunks(1).all(is_retryable));
+    for refusal in lasting {
+        assert!(!is_retryable(&[refusal.clone(), Refusal::KeyRotating]), "{refusal:?}");
+        assert!(!is_retryable(&[refusal]));
+    }
+}
+
+#[test]
+fn only_the_text_for_rust_names_a_method() {
+    let untrusted = Refusal::StoreUntrusted { side: Side::Only, output: String::new() };
+    let slow = Fault::Stuck("start etcd", Wait::SlowAnswers).describe(&location());
+    for (stopped, name, action) in [
+        (Fault::from(untrusted).describe(&location()), "`with_ca`", NextAction::GiveStoreCa),
+        (slow.or_if("it is lost", &Remedy::RestoreAnew), "`plan_anew`", NextAction::RestoreAnew),
+    ] {
+        assert!(stopped.to_string().contains(name), "{stopped}");
+        assert!(!format!("{stopped:#}").contains('`'), "{stopped:#}");
+        assert_eq!(stopped.next_actions()[0], action);
+    }
+    for table in [include_str!("../reason/refusal.rs"), include_str!("../reason/wait.rs")] {
+        let texts = table.lines().filter(|line| !line.trim_start().starts_with("//"));
+        let named: Vec<_> =
+            texts.filter(|line| line.contains('`') && !line.contains("`age ")).collect();
+        assert_eq!(named, [""; 0], "give the reason a `next` instead");
+    }
 }

@@ -22,6 +22,7 @@ pub(crate) const DESTINATION: usize = 1;
 
 /// A broken promise.
 #[derive(Clone, Copy, Debug, PartialEq)]
+#[cfg_attr(not(test), expect(dead_code, reason = "only the scenarios check all of them"))]
 pub(crate) enum Broken {
     WriteLost,
     TwoOwners,
@@ -143,6 +144,19 @@ impl World {
         SETTLED.clone()
     }
 
+    /// Lets the source die after this whole backup. Its views stay as they were, and play the archive.
+    pub(crate) fn lose_source(&mut self, backup: &Arc<Backup>) {
+        self.now = backup.time;
+        self.store = vec![(backup.clone(), self.hidden[SOURCE].data)];
+        self.uses_urls = false;
+        let [source, destination] = &mut self.views.sites;
+        *source.namespace = None;
+        source.load_balancers.clear();
+        source.etcd.health.revision = None;
+        source.reconciliation.is_paused = true;
+        destination.backups.push(Backup::clone(backup));
+    }
+
     /// Lets a decision see the world. A side in an outage shows nothing.
     pub(crate) fn show<T>(
         &mut self,
@@ -228,6 +242,7 @@ impl World {
         let data = &mut self.hidden[side].data;
         let backup = frozen.clone().unwrap_or_else(|| {
             let mut backup = MANIFEST.clone();
+            backup.cluster = self.views.location.target.to_string();
             backup.revision = data.revision;
             backup.time = self.now;
             backup.into()
@@ -244,6 +259,7 @@ impl World {
     }
 
     /// Checks that a run has left the cluster working on one side, and nothing on the other.
+    #[cfg(test)]
     pub(crate) fn check_end(&self, side: usize) -> Result<(), Broken> {
         self.broken.map_or(Ok(()), Err)?;
         let view = &self.views.sites[side];

@@ -17,13 +17,13 @@ use crate::runbooks::rules::fitness::has_lost;
 use crate::runbooks::rules::machines::{is_held, set_pause};
 use crate::runbooks::rules::refill::{Refill, can_deliver};
 use crate::runbooks::rules::workloads::{no_claim_is_deleted, resume_stopped};
-use crate::runbooks::rules::{repairs, space};
+use crate::runbooks::rules::{contents, repairs, space, start};
 use crate::runbooks::view::machines::COPY_PAUSE;
 use crate::runbooks::view::object::{Object as _, leaves_first};
 use crate::runbooks::view::roots::Pool;
 
 pub(super) fn try_store(look: Look<'_>) -> Decision<Event> {
-    let backup = back_up_with_bundle(look)?;
+    let backup = back_up_source(look)?;
     can_deliver(look.destination, &backup)?;
     if !backup.is_plain() {
         // Taking a backup needs no private key, but the next steps do.
@@ -64,7 +64,7 @@ pub(super) fn back_up(look: Look<'_>) -> Decision<Event> {
     let generation = source.workloads()?.api_generation();
     let roots = source.roots()?;
     let hands_off = source.repairs()?.hands_off.clone();
-    let backup = back_up_with_bundle(look)?;
+    let backup = back_up_source(look)?;
     if let Some(trial) = state.backups.trial.as_ref().filter(|trial| has_lost(trial, &backup)) {
         return refuse(Refusal::SourceLostData { remedy: Remedy::RestoreTrial(trial.clone()) });
     }
@@ -145,6 +145,7 @@ pub(super) fn start_cluster(look: Look<'_>) -> Decision<Event> {
     if copy.root.is_paused_copy() {
         destination.apply(Effect::SetPausedUntil(copy.id().clone(), None))?;
     }
+    start::assist(destination, copy)?;
     nodes::api_is_available(look, destination)?;
     Ok(Event::Done)
 }
@@ -249,8 +250,13 @@ fn copy_missing_status(destination: Site<'_>, origin: Origin, originals: &[Pool]
         .apply_all(lacking.map(|original| Effect::CopyPoolStatus(origin, original.id().clone())))
 }
 
-fn back_up_with_bundle(look: Look<'_>) -> Decision<Arc<Backup>> {
-    let backup = look.source.back_up()?;
+/// Takes a whole backup if the store can keep one. A recovery needs it if the source dies.
+fn back_up_source(look: Look<'_>) -> Decision<Arc<Backup>> {
+    let backup = if *look.source.keeps_secrets()? {
+        look.source.back_up_whole(contents::objects(look.source)?)?
+    } else {
+        look.source.back_up()?
+    };
     if *look.source.wants_bundle()? {
         let objects =
             [configuration::moving(look.source)?, machines_and_roots(look.source)?].concat();

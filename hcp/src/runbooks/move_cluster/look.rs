@@ -8,35 +8,27 @@ use super::state::MoveState;
 use super::table::Step;
 use crate::runbooks::decision::{Decision, Site, Views};
 use crate::runbooks::location::Side;
+use crate::runbooks::options::MoveChoices;
 use crate::runbooks::reason::Remedy;
 use crate::runbooks::rules::sides::Sides;
 use crate::runbooks::steps::RunState as _;
 
-/// The choices of a person. They hold for one call.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Overrides {
-    pub(crate) gives_up_source: bool,
-    pub(crate) gives_up_destination: bool,
-    pub(crate) abandons_undo: bool,
-    /// The number of ready nodes that is enough for a pool.
-    pub(crate) expected_nodes: BTreeMap<String, i64>,
-}
-
-impl Overrides {
-    /// Returns the number of ready nodes that each pool must get back.
-    pub(crate) fn wanted_nodes<'a>(&self, state: &'a MoveState) -> BTreeMap<&'a str, i64> {
-        let pools = state.before.nodes.iter();
-        pools
-            .map(|(pool, before)| (pool.as_str(), *self.expected_nodes.get(pool).unwrap_or(before)))
-            .collect()
-    }
+/// Returns the number of ready nodes that each pool must get back.
+pub(crate) fn wanted_nodes<'a>(
+    choices: &MoveChoices,
+    state: &'a MoveState,
+) -> BTreeMap<&'a str, i64> {
+    let wanted = |(pool, before): (&'a String, &i64)| {
+        (pool.as_str(), choices.expected_nodes.get(pool).map_or(*before, |ready| (*ready).into()))
+    };
+    state.before.nodes.iter().map(wanted).collect()
 }
 
 /// The state, the views of both sides and the time.
 #[derive(Clone, Copy)]
 pub(crate) struct Look<'a> {
     pub(crate) state: &'a MoveState,
-    pub(crate) overrides: &'a Overrides,
+    pub(crate) choices: &'a MoveChoices,
     pub(crate) source: Site<'a>,
     pub(crate) destination: Site<'a>,
 }
@@ -44,13 +36,13 @@ pub(crate) struct Look<'a> {
 impl<'a> Look<'a> {
     pub(crate) const fn new(
         state: &'a MoveState,
-        overrides: &'a Overrides,
+        choices: &'a MoveChoices,
         views: &'a Views,
         now: Timestamp,
     ) -> Self {
         Self {
             state,
-            overrides,
+            choices,
             source: views.site(Side::Source, now),
             destination: views.site(Side::Destination, now),
         }

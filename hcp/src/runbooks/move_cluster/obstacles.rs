@@ -7,6 +7,7 @@ use crate::runbooks::reason::Refusal;
 use crate::runbooks::rules::machines::rolling_pools;
 use crate::runbooks::rules::{configuration, contents, destination, fitness, workloads};
 use crate::runbooks::view::object::Object;
+use crate::runbooks::view::platform::NodeHome;
 use crate::runbooks::view::roots::Cluster;
 
 /// Refuses with every obstacle to the begin of a move.
@@ -84,10 +85,12 @@ fn no_lost_run(look: Look<'_>) -> Decision {
 }
 
 fn of_cluster(cluster: &Cluster) -> Vec<Refusal> {
-    let platform = match cluster.platform.as_str() {
-        "KubeVirt" if !cluster.has_external_infra => Some(Refusal::NodesOnSource),
-        "Agent" => Some(Refusal::AgentsOnSource),
-        _ => None,
+    let platform = match &cluster.node_home {
+        NodeHome::Elsewhere => None,
+        NodeHome::Agents { namespace } => {
+            Some(Refusal::AgentsOnSource { agents: namespace.clone() })
+        }
+        NodeHome::ManagementCluster => Some(Refusal::NodesOnSource),
     };
     let release = match cluster.history.first().filter(|newest| newest.is_complete) {
         None => Some(Refusal::ReleaseInstalling),

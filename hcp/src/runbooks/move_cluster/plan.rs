@@ -3,12 +3,13 @@
 use hcp_core::jiff::Timestamp;
 
 use super::guards::signers;
-use super::look::{Look, Overrides};
+use super::look::Look;
 use super::obstacles;
 use super::state::{Baseline, MoveState};
 use super::table::Step;
 use crate::runbooks::decision::{Decision, Next, Site, Views, if_answered, refuse};
 use crate::runbooks::location::Side;
+use crate::runbooks::options::MoveChoices;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::rules::configuration;
 use crate::runbooks::steps::RunState as _;
@@ -71,8 +72,8 @@ fn has_finished(source: Site<'_>, destination: Site<'_>) -> Decision<bool> {
 }
 
 fn survey(earlier: &MoveState, views: &Views, now: Timestamp) -> Decision<MoveState> {
-    let overrides = Overrides::default();
-    let look = Look::new(earlier, &overrides, views, now);
+    let choices = MoveChoices::default();
+    let look = Look::new(earlier, &choices, views, now);
     obstacles::none(look)?;
     let uid = obstacles::original(look)?.id().uid.clone();
     Ok(MoveState { uid, before: baseline(look)?, ..earlier.clone() })

@@ -201,6 +201,10 @@ impl RunState for MoveState {
         matches!(self.phase, Phase::Undo { .. })
     }
 
+    fn backup(&self) -> Option<&Backup> {
+        self.backups.moved.as_deref()
+    }
+
     fn rows(&self) -> &'static [Row] {
         self.phase.rows()
     }

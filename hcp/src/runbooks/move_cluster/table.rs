@@ -1,5 +1,7 @@
 //! The steps of a move and of its undo, each with its guards.
 
+use serde::{Deserialize, Serialize};
+
 use self::Guard::{
     AsExpected, DestinationDown, Fit, Movable, NoLateWrites, NoOtherCluster, NoTakeover, PlanHolds,
     RouteHolds, SameDestination, SignersKept, SourceEtcdUp, SourcePaused, SourceStopped,
@@ -9,8 +11,9 @@ use crate::runbooks::steps::{self, row};
 
 pub(crate) type Row = steps::Row<Step, Guard>;
 
-/// A step. Only the tables below give steps an order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// A step. Only the tables below give steps an order. The journal stores these names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum Step {
     Pause,
     TryStore,
@@ -34,6 +37,13 @@ pub(crate) enum Step {
     RemoveDestination,
     /// All steps are done.
     End,
+}
+
+impl Step {
+    /// Returns the number of this step in the plan.
+    pub(crate) fn number(self) -> usize {
+        steps::number(FORWARD, &self)
+    }
 }
 
 /// A condition of a step. Somebody may have undone an earlier step, so each attempt checks again.

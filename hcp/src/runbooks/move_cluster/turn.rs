@@ -27,7 +27,7 @@ pub(crate) fn forward(look: Look<'_>) -> Decision<MoveState> {
     let copy_is_foreign = route != Route::Early && state.copies.machines.is_none();
     if copy_is_foreign || state.phase.has_undone(Step::StartSource) {
         return refuse(Refusal::MustFinishUndo);
-    } else if !look.overrides.abandons_undo {
+    } else if !look.choices.abandon_undo {
         return refuse(Refusal::MoveBeingUndone);
     }
     writes::none_is_late(look, Step::StartCluster)?;
@@ -96,7 +96,7 @@ fn turned(look: Look<'_>) -> Decision<MoveState> {
         return refuse(Refusal::TooLateToUndo);
     }
     let mut state = look.state.clone();
-    state.destination_is_given_up = state.stays_given_up() || look.overrides.gives_up_destination;
+    state.destination_is_given_up = state.stays_given_up() || look.choices.give_up_destination;
     // An undo must not depend on a destination that does not answer. Its last step looks again.
     if if_answered(ownership::is_taken_over(Look { state: &state, ..look }))? == Some(true) {
         return refuse(Refusal::TakenOver);
@@ -125,7 +125,7 @@ fn can_use_saved_backup(look: Look<'_>, was_given_up: bool) -> Decision<bool> {
         intact => intact.map(|_| None)?,
     };
     let is_too_late = !was_given_up && phase.has_undone(Step::StopEtcd);
-    if look.overrides.gives_up_destination && (is_too_late || error.is_some()) {
+    if look.choices.give_up_destination && (is_too_late || error.is_some()) {
         return refuse(Refusal::TooLateToGiveUp);
     }
     let Some(error) = error else { return Ok(true) };

@@ -4,22 +4,33 @@ use hcp_core::jiff::Timestamp;
 
 use super::remedy::{ANEW, BY_HAND, Change, GIVE_UP, Remedy, TOUCH_NOTHING};
 use super::text::reasons;
+use crate::NextAction::{
+    self, AbandonUndo, DeliverThroughApiServer, ExpectNodes, GiveStoreCa, GiveUpDestination,
+    LeaveSilentNodes, NameBackup, RestoreAnew, SkipTrial, Undo, Wait,
+};
 use crate::runbooks::location::Side;
 
+fn wait_if(may_pass: bool) -> Vec<NextAction> {
+    Vec::from_iter(may_pass.then_some(Wait))
+}
+
 reasons! {
-    /// A cause that waiting does not remove.
+    /// A cause for which a run stops. Only those with the action `Wait` can end by themselves.
     Refusal(cluster, namespace):
 
     // Arguments
     NotPem = "not-pem" {
-        place: "the option `with_ca`",
-        problem: "`with_ca` takes the text of a certificate in PEM, not the name of its file",
+        place: "the certificate authority of the store",
+        problem: "the certificate authority must be the text of a certificate in PEM, not the name \
+            of its file",
         remedy: "read the file, and give its text",
+        next: [GiveStoreCa],
     }
     UnknownPool { pool: String, known: String } = "unknown-pool" {
-        place: "the option `expecting_nodes`",
+        place: "the expected nodes",
         problem: "{cluster} has no NodePool {pool}",
-        remedy: "give `expecting_nodes` one of {known}",
+        remedy: "expect nodes only for {known}",
+        next: [ExpectNodes],
     }
     BundleFailed { directory: String, program: String, error: String } = "bundle-failed" {
         place: "{directory}",
@@ -38,6 +49,7 @@ reasons! {
         place: "Lease {namespace}/hcp-runbook",
         problem: "another run has begun in {namespace}",
         remedy: "plan again to see it",
+        next: [Wait],
     }
     RunEnded = "run-ended" {
         place: "Lease {namespace}/hcp-runbook",
@@ -69,12 +81,38 @@ reasons! {
     NothingToUndo { runbook: &'static str } = "nothing-to-undo" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "no {runbook} of {cluster} is unfinished",
-        remedy: "there is nothing to undo",
+        remedy: "there is nothing to undo, and a finished run cannot be undone",
     }
     Unchecked { cause: String } = "unchecked" {
         place: "HostedCluster {cluster}",
         problem: "one check could not be made: {cause}",
         remedy: "plan again when this works",
+        next: [Wait],
+    }
+
+    // Keys
+    BadKey = "bad-key" {
+        place: "the key of the run",
+        problem: "the key of a run must have 1 to 253 bytes",
+        remedy: "give a key that only this run has, such as the UID of its Job",
+    }
+    AnotherKey { key: String } = "another-key" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "a run with the key {key:?} is not finished",
+        remedy: "wait for its end, or continue it with that key",
+        next: [Wait],
+    }
+    ResultUnknown { key: String, lease: String, begun: Timestamp } = "result-unknown" {
+        place: "Lease {lease}",
+        problem: "the run with the key {key:?} began at {begun:.0}, and has ended without a \
+            result: it was closed or replaced, or somebody has deleted its journal",
+        remedy: "look at the cluster, and use another key if you need a new run",
+    }
+    KeyUnreadable { lease: String } = "key-unreadable" {
+        place: "Lease {lease}",
+        problem: "this key was used before, and this version cannot read its record in Lease \
+            {lease}",
+        remedy: "update this program, or use another key if you need a new run",
     }
 
     // Workloads and etcd
@@ -93,6 +131,7 @@ reasons! {
         problem: "{kind} {namespace}/{name} is being rolled out, and might not start again after a \
             stop",
         remedy: "wait for the end, or take the change back",
+        next: [Wait],
     }
     EtcdScaled { side: Side, replicas: i32, members: i32 } = "etcd-scaled" {
         place: "StatefulSet {namespace}/etcd on the {side}",
@@ -123,11 +162,13 @@ reasons! {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "etcd in {namespace} has lost its data during this run",
         remedy: "{remedy}",
+        next: remedy.actions(),
     }
     EtcdUnfit { side: Side, problem: String, remedy: Remedy } = "etcd-unfit" {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "etcd on the {side} cannot carry the API ({problem})",
         remedy: "repair etcd on the {side} first, or {remedy}",
+        next: remedy.actions(),
     }
     ClaimDeleted { side: Side, claim: String } = "claim-deleted" {
         place: "PersistentVolumeClaim {namespace}/{claim} on the {side}",
@@ -140,18 +181,22 @@ reasons! {
         problem: "claim {namespace}/{claim} has {capacity} MB, of which {free} MB are free, and \
             the backup needs {needed} MB",
         remedy: "{remedy}",
+        next: remedy.actions(),
     }
     TrialFailed { side: Side, problem: String } = "trial-failed" {
         place: "Pod {namespace}/hcp-trial on the {side}",
         problem: "the trial pod {namespace}/hcp-trial {problem}; no API was stopped for this",
-        remedy: "repair the cause and try again, or use `skipping_trial` if the members are not \
+        remedy: "repair the cause and try again, or leave out the trial if the members are not \
             affected",
+        next: [SkipTrial],
     }
     StoreUntrusted { side: Side, output: String } = "store-untrusted" {
         place: "Pod {namespace}/hcp-trial on the {side}",
         problem: "the trial pod {namespace}/hcp-trial cannot get the backup: {output}; no API was \
             stopped for this",
-        remedy: "etcd does not trust the store, so continue with `with_ca` or `Delivery::ApiServer`",
+        remedy: "etcd does not trust the store, so give its certificate authority, or send the \
+            backup through the API server",
+        next: [GiveStoreCa, DeliverThroughApiServer],
     }
 
     // Obstacles to a move
@@ -194,26 +239,29 @@ reasons! {
             be deleted with the old control plane",
         remedy: "create a new cluster on the destination instead",
     }
-    AgentsOnSource = "agents-on-source" {
+    AgentsOnSource { agents: String } = "agents-on-source" {
         place: "HostedCluster {cluster} on the source",
-        problem: "{cluster} cannot move: its nodes belong to Agents on the source; the destination \
-            would install other hosts",
+        problem: "{cluster} cannot move: its nodes belong to Agents on the source (namespace \
+            {agents}); the destination would install other hosts",
         remedy: "create a new cluster on the destination instead",
     }
     ReleaseInstalling = "release-installing" {
         place: "HostedCluster {cluster} on the source",
         problem: "{cluster} cannot move: a release is being installed",
         remedy: "wait for the end",
+        next: [Wait],
     }
     ReleasePending { wanted: String } = "release-pending" {
         place: "HostedCluster {cluster} on the source",
         problem: "{cluster} cannot move: its spec asks for {wanted}, which is not installed",
         remedy: "wait for that, or take the change back",
+        next: [Wait],
     }
     KeyRotating = "key-rotating" {
         place: "HostedCluster {cluster} on the source",
         problem: "{cluster} cannot move: its encryption key is being rotated",
         remedy: "wait for the end",
+        next: [Wait],
     }
     NoHostName { service: String } = "no-host-name" {
         place: "HostedCluster {cluster} on the source",
@@ -225,6 +273,7 @@ reasons! {
         place: "HostedCluster {cluster} on the source",
         problem: "{cluster} cannot move: {error}",
         remedy: "wait until its status has a version",
+        next: [Wait],
     }
     UnsupportedVersion { version: String, oldest: String, newest: String }
     = "unsupported-version" {
@@ -267,11 +316,13 @@ reasons! {
         problem: "NodePool {pool} is rolling out a change",
         remedy: "wait for the end; if the rollout is stuck, repair or delete the Machine that is \
             not ready",
+        next: [Wait],
     }
     Unsettled { object: String } = "unsettled" {
         place: "{object} on the source",
         problem: "{object} is being created or deleted",
         remedy: "wait for the end, or repair it",
+        next: [Wait],
     }
     AlreadyPaused { object: String } = "already-paused" {
         place: "{object} on the source",
@@ -328,17 +379,20 @@ reasons! {
         place: "HostedCluster {cluster} on the source",
         problem: "the release or the encryption of {cluster} has changed since the plan",
         remedy: "plan again",
+        next: [Wait],
     }
     NoLongerMovable = "no-longer-movable" {
         place: "HostedCluster {cluster} on the source",
         problem: "{cluster} has changed since the move began",
         remedy: "undo the move first",
+        next: [Undo],
     }
     ObjectDiffers { side: Side, change: Change, object: String, remedy: Remedy }
     = "object-differs" {
         place: "{object} on the {side}",
         problem: "somebody has {change} {object} on the {side}",
         remedy: "{remedy}",
+        next: remedy.actions(),
     }
     TakenOver = "taken-over" {
         place: "HostedCluster {cluster} on the destination",
@@ -365,11 +419,13 @@ reasons! {
         problem: "the destination would drop fields of {object} ({answer})",
         remedy: "undo the run, and give the destination the same CRDs and feature gates as the \
             source",
+        next: [Undo],
     }
     SourceLostData { remedy: Remedy } = "source-lost-data" {
         place: "StatefulSet {namespace}/etcd on the source",
         problem: "etcd on the source has lost data during this move",
         remedy: "{remedy}",
+        next: remedy.actions(),
     }
     NoBackupOnRecord = "no-backup-on-record" {
         place: "Lease {namespace}/hcp-runbook on the source",
@@ -381,6 +437,7 @@ reasons! {
         problem: "{cluster} has new writes on the source ({write}): somebody has started an API \
             server there, or one runs without a pod",
         remedy: "undo the move, which keeps all writes, and begin again",
+        next: [Undo],
     }
     WritesOnBothSides { write: String, remedy: Remedy } = "writes-on-both-sides" {
         place: "StatefulSet {namespace}/etcd on both sides",
@@ -388,6 +445,7 @@ reasons! {
             ({write}), so both sides may have new writes",
         remedy: "two control planes may be running now, so choose at once, which stops one of \
             them: {remedy}",
+        next: remedy.actions(),
     }
     SignerLost { side: Side, name: String } = "signer-lost" {
         place: "Secret {namespace}/{name} on the {side}",
@@ -401,6 +459,7 @@ reasons! {
         problem: "the destination has created, changed or deleted machines or their owners \
             ({machines}); the machines are paused now",
         remedy: "find out why, then undo the move; if that is refused, {BY_HAND}",
+        next: [Undo],
     }
     MachineLeftBehind { side: Side, name: String, provider_id: String } = "machine-left-behind" {
         place: "Machine {namespace}/{name} on the {side}",
@@ -431,12 +490,14 @@ reasons! {
     MustFinishUndo = "must-finish-undo" {
         place: "Lease {namespace}/hcp-runbook on the source",
         problem: "this move is being undone",
-        remedy: "finish that with `undo`",
+        remedy: "finish the undo",
+        next: [Undo],
     }
     MoveBeingUndone = "move-being-undone" {
         place: "Lease {namespace}/hcp-runbook on the source",
         problem: "this move is being undone",
-        remedy: "finish that with `undo`; if you cannot, run it with `abandoning_undo`",
+        remedy: "finish the undo; if you cannot, abandon it, and continue the move",
+        next: [Undo, AbandonUndo],
     }
     TooLateToUndo = "too-late-to-undo" {
         place: "Lease {namespace}/hcp-runbook on the source",
@@ -452,8 +513,9 @@ reasons! {
     TooLateToGiveUp = "too-late-to-give-up" {
         place: "StatefulSet {namespace}/etcd on the source",
         problem: "the source already gets the data of the destination",
-        remedy: "undo without `giving_up_destination`, or run with `abandoning_undo`; if neither \
+        remedy: "undo without giving up the destination, or abandon the undo; if neither \
             can end, {BY_HAND}",
+        next: [AbandonUndo],
     }
     BackupUnreadable { backup: String, error: String } = "backup-unreadable" {
         place: "the store",
@@ -461,6 +523,7 @@ reasons! {
             {error}",
         remedy: "repair the store or etcd on the destination, and undo again; only if both are \
             lost, {GIVE_UP}",
+        next: [GiveUpDestination],
     }
     WritesDuringUndo = "writes-during-undo" {
         place: "StatefulSet {namespace}/etcd on the destination",
@@ -471,16 +534,19 @@ reasons! {
         place: "StatefulSet {namespace}/etcd on the destination",
         problem: "etcd on the destination lacks data that the source has",
         remedy: "to go back to the data of the source, {GIVE_UP}",
+        next: [GiveUpDestination],
     }
     OnlyVolumesLeft = "only-volumes-left" {
         place: "StatefulSet {namespace}/etcd on the destination",
         problem: "etcd on the destination is gone, but its volumes have the newest writes",
         remedy: "unpause the cluster there, so that etcd starts again; or {GIVE_UP}",
+        next: [GiveUpDestination],
     }
     SettingChanged { setting: &'static str, remedy: Remedy } = "setting-changed" {
         place: "HostedCluster {cluster}",
         problem: "{setting} has changed during the move, so the source might not read its data",
         remedy: "{remedy}, and then move the cluster back",
+        next: remedy.actions(),
     }
 
     // Obstacles to a restore
@@ -489,29 +555,40 @@ reasons! {
         problem: "a newer version of this crate has written {manifest}, which may be the newest \
             backup",
         remedy: "update this program, or name a backup",
+        next: [NameBackup],
     }
     NoBackup = "no-backup" {
         place: "the store",
         problem: "the store has no backup under the name {cluster} with the OpenShift id of this \
             cluster",
-        remedy: "check the store; if `BackupStore::list` shows the right one, name it",
+        remedy: "check the store; if its list of backups has the right one, name it",
+        next: [NameBackup],
+    }
+    UnknownBackup { id: String } = "unknown-backup" {
+        place: "the store",
+        problem: "the store has no backup {id:?} of {cluster}",
+        remedy: "check the store, and name one from its list",
+        next: [NameBackup],
     }
     ForeignBackup { name: String, its_id: String, id: String } = "foreign-backup" {
         place: "the store",
         problem: "the backup is of {name} (OpenShift id {its_id}), not of {cluster} ({id})",
         remedy: "choose one of this cluster",
+        next: [NameBackup],
     }
     NewestBackupLacksData { fuller: String, newest: String } = "newest-backup-lacks-data" {
         place: "the store",
         problem: "etcd has lost data, or has gone back to older ones, since {fuller}; the newest \
             backup is {newest}",
         remedy: "name the right one",
+        next: [NameBackup],
     }
     NewestBackupUndone { older: String, newest: String } = "newest-backup-undone" {
         place: "the store",
         problem: "etcd has gone back to the data of {older}, as after an undo; the newest backup, \
             {newest}, has other data",
         remedy: "name the right one",
+        next: [NameBackup],
     }
     BackupKeyMissing { key: String } = "backup-key-missing" {
         place: "Deployment {namespace}/kube-apiserver",
@@ -529,11 +606,13 @@ reasons! {
         place: "Lease {namespace}/hcp-runbook",
         problem: "a restore of {cluster} from {backup} is not finished",
         remedy: "continue it without naming a backup, undo it, or {ANEW}",
+        next: [Undo, RestoreAnew],
     }
     RestoreForgotten { backup: String, since: Timestamp } = "restore-forgotten" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "a restore from {backup} was begun at {since:.0}, and is still in its first step",
         remedy: "name the right backup, or undo that restore",
+        next: [NameBackup, Undo],
     }
     EtcdChanged = "etcd-changed" {
         place: "StatefulSet {namespace}/etcd",
@@ -550,25 +629,29 @@ reasons! {
     RestoreBeingUndone = "restore-being-undone" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "this restore is being undone",
-        remedy: "finish that with `undo`; if you cannot, {ANEW}",
+        remedy: "finish the undo; if you cannot, {ANEW}",
+        next: [Undo, RestoreAnew],
     }
     RestoredDataNotServed { since: Timestamp } = "restored-data-not-served" {
         place: "StatefulSet {namespace}/etcd",
         problem: "the API was started since the restore of {since:.0}, and etcd does not serve its \
             data now",
         remedy: "repair etcd and run again, or {ANEW}",
+        next: [RestoreAnew],
     }
     RestoredDataWritten { since: Timestamp } = "restored-data-written" {
         place: "StatefulSet {namespace}/etcd",
         problem: "the restore of {since:.0} has put its data in place, and they have got writes \
             since",
         remedy: "repair the API servers and run again to close it; to restore once more, {ANEW}",
+        next: [RestoreAnew],
     }
     RestoreOutdated { since: Timestamp, remedy: Remedy } = "restore-outdated" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "this restore was planned at {since:.0}, and the cluster has served or was backed \
             up since",
         remedy: "{remedy}",
+        next: remedy.actions(),
     }
     RestoreClosed { run: &'static str, since: Timestamp } = "restore-closed" {
         place: "Lease {namespace}/hcp-runbook",
@@ -579,6 +662,7 @@ reasons! {
         place: "Lease {namespace}/hcp-runbook",
         problem: "this restore replaces another one, and cannot be undone",
         remedy: "run it to its end, or {ANEW}",
+        next: [RestoreAnew],
     }
     RestoreComplete = "restore-complete" {
         place: "Lease {namespace}/hcp-runbook",
@@ -591,41 +675,47 @@ reasons! {
             might start an empty cluster",
         remedy: "run the restore to its end, or {ANEW}; each volume keeps its old data in \
             data.before-…; if etcd has healed, {BY_HAND}",
+        next: [RestoreAnew],
     }
     WritesCannotBeSaved = "writes-cannot-be-saved" {
         place: "StatefulSet {namespace}/etcd",
         problem: "etcd in {namespace} does not serve, so the writes that it may have got since the \
             restore cannot be backed up",
         remedy: "repair etcd and undo again, or {ANEW}",
+        next: [RestoreAnew],
     }
     LastWritesMissing = "last-writes-missing" {
         place: "StatefulSet {namespace}/etcd",
         problem: "the members of etcd in {namespace} that serve lack the last writes, which the \
             volume of another member may have",
         remedy: "{ANEW}; each volume keeps its data in data.before-…",
+        next: [RestoreAnew],
     }
     OldDataGone = "old-data-gone" {
         place: "StatefulSet {namespace}/etcd",
         problem: "etcd in {namespace} still has the restored data, because the directories \
             data.before-… are gone from its volumes",
         remedy: "{ANEW}",
+        next: [RestoreAnew],
     }
 
     // Backups and their way to the members
     NoUrl = "no-url" {
-        place: "the option `with_delivery`",
+        place: "the way of the data",
         problem: "members can download only a plain backup in S3",
-        remedy: "use `Delivery::ApiServer`",
+        remedy: "send the backup through the API server",
+        next: [DeliverThroughApiServer],
     }
     MemberUnreadable { member: String, cause: String } = "member-unreadable" {
         place: "Pod {namespace}/{member}",
         problem: "{member} cannot be saved: {cause}",
         remedy: "choose another member, or restore a backup",
     }
-    NotWhole { state: &'static str } = "not-whole" {
+    NotWhole { state: &'static str, may_pass: bool } = "not-whole" {
         place: "HostedCluster {cluster}",
         problem: "the objects of {cluster} were not saved, because it {state}",
         remedy: "check the name, and try again when the cluster runs normally",
+        next: wait_if(*may_pass),
     }
 
     // A recovery
@@ -640,34 +730,40 @@ reasons! {
         problem: "the store has backups of several clusters with the name {cluster} (OpenShift \
                   ids {ids})",
         remedy: "name the right backup",
+        next: [NameBackup],
     }
     ArchiveUnreadable = "archive-unreadable" {
         place: "the store",
         problem: "the objects in the backup of {cluster} have a format that this version cannot \
                   read",
         remedy: "update this program, or name another backup",
+        next: [NameBackup],
     }
     KeyNotInBackup { key: String } = "key-not-in-backup" {
         place: "the store",
         problem: "Secrets in the backup need the encryption key {key}, which \
                   spec.secretEncryption of the saved cluster does not name",
         remedy: "name a backup from before or after the rotation of the key",
+        next: [NameBackup],
     }
-    ClusterExists = "cluster-exists" {
+    ClusterExists { is_deleted: bool } = "cluster-exists" {
         place: "HostedCluster {cluster} on the destination",
         problem: "the destination has {cluster} already",
         remedy: "if it is being deleted, wait for the end; to give it older data, restore it in \
                  place",
+        next: wait_if(*is_deleted),
     }
     RecoveryUnfinished { backup: String } = "recovery-unfinished" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "a recovery from {backup} is not finished",
         remedy: "continue it without naming a backup, or undo it",
+        next: [Undo],
     }
     RecoveryBeingUndone = "recovery-being-undone" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "this recovery is being undone",
-        remedy: "finish that with `undo`, and plan again",
+        remedy: "finish the undo, and plan again",
+        next: [Undo],
     }
     RecoveryServes = "recovery-serves" {
         place: "HostedCluster {cluster} on the destination",
@@ -687,6 +783,7 @@ reasons! {
         problem: "the old etcd of {cluster} was backed up at {time:.0}, so the source is not off",
         remedy: "undo the recovery; then move the cluster, or switch the source off and begin \
                  again",
+        next: [Undo],
     }
     SignerDiffers { name: String } = "signer-differs" {
         place: "Secret {namespace}/{name} on the destination",
@@ -697,6 +794,7 @@ reasons! {
     MachinesGone { machines: String } = "machines-gone" {
         place: "Namespace {namespace} on the destination",
         problem: "somebody has deleted {machines}, so the pools would create new machines",
-        remedy: "if you want that, go on with `leaving_silent_nodes`",
+        remedy: "if you want that, go on without their nodes",
+        next: [LeaveSilentNodes],
     }
 }

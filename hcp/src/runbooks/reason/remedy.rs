@@ -5,14 +5,15 @@ use std::sync::Arc;
 
 use hcp_etcd::backup::Backup;
 
+use crate::NextAction;
+
 pub(super) const BY_HAND: &str = "see \"Rescue by hand\" in docs/MOVE.md";
-pub(super) const ANEW: &str = "begin a new restore with `plan_anew`, and name its backup";
-pub(super) const GIVE_UP: &str =
-    "undo with `giving_up_destination`, which loses all writes on the destination";
+pub(super) const ANEW: &str = "replace this restore by a new one, and name its backup";
+pub(super) const GIVE_UP: &str = "undo and give up the destination, which loses all writes there";
 pub(super) const TOUCH_NOTHING: &str = "do not unpause, start or delete anything yet, because \
     another management cluster may serve the same nodes";
 const GIVE_UP_SOURCE: &str =
-    "go on with `giving_up_source`, which loses the writes on the source since step 5";
+    "go on and give up the source, which loses the writes there since its last backup";
 
 /// The way in which an object differs from what a run expects.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -65,12 +66,45 @@ pub(crate) enum Remedy {
     DeleteOldData(String),
 }
 
+impl Remedy {
+    /// Returns the choices that the text offers.
+    pub(crate) fn actions(&self) -> Vec<NextAction> {
+        match self {
+            Self::UndoMove | Self::UndoRestore | Self::RecoverAgain | Self::WriteEncryptionBack => {
+                vec![NextAction::Undo]
+            }
+            Self::AbandonUndo => vec![NextAction::AbandonUndo],
+            Self::OrByHand(other) | Self::RecreatePoolOr(other) | Self::NoWayBack(other) => {
+                other.actions()
+            }
+            Self::GiveUpDestination | Self::SaveAndGiveUpDestination => {
+                vec![NextAction::GiveUpDestination]
+            }
+            Self::GiveUpSource | Self::SaveAndGiveUpSource | Self::FinishUndoOrGiveUpSource => {
+                vec![NextAction::GiveUpSource]
+            }
+            Self::GiveUpEither => vec![NextAction::GiveUpDestination, NextAction::GiveUpSource],
+            Self::RestoreAnew | Self::SaveVolumesAndRestoreAnew | Self::CloseRestore => {
+                vec![NextAction::RestoreAnew]
+            }
+            Self::ContinueMove
+            | Self::WriteReleaseBack(_)
+            | Self::WriteKeyBack
+            | Self::RestoreTrial(_)
+            | Self::RestoreOnDestination
+            | Self::RestoreOnSource
+            | Self::EnlargeClaim(_)
+            | Self::DeleteOldData(_) => Vec::new(),
+        }
+    }
+}
+
 impl fmt::Display for Remedy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UndoMove => f.write_str("undo the move"),
             Self::ContinueMove => f.write_str("continue the move"),
-            Self::AbandonUndo => f.write_str("continue the move with `abandoning_undo`"),
+            Self::AbandonUndo => f.write_str("abandon the undo, and continue the move"),
             Self::OrByHand(first) => write!(f, "{first}; if that is refused, {BY_HAND}"),
             Self::RecreatePoolOr(other) => write!(
                 f,

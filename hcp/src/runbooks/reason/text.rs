@@ -4,7 +4,12 @@ use std::fmt;
 
 use serde::Serialize;
 
+use crate::NextAction;
+
 /// The reason why a runbook refuses or waits.
+///
+/// `{}` ends with the items of this crate that the remedy needs. `{:#}` leaves them out, for a front
+/// end that words [`next`](Self::next) itself.
 #[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Reason {
@@ -18,6 +23,15 @@ pub struct Reason {
     pub remedy: Option<String>,
     /// More lines, such as the table of etcd's members.
     pub details: Option<String>,
+    /// The choices that the remedy offers. [`NextAction::Wait`] means that a retry can succeed.
+    pub next: Vec<NextAction>,
+}
+
+/// Returns the end of a sentence that names the items of this crate for these actions.
+pub(crate) fn rust_names(actions: &[NextAction]) -> String {
+    let offered = actions.iter().filter(|action| **action != NextAction::Wait);
+    let names: Vec<_> = offered.map(NextAction::to_string).collect();
+    if names.is_empty() { String::new() } else { format!(" (see {})", names.join(" and ")) }
 }
 
 impl fmt::Display for Reason {
@@ -25,6 +39,9 @@ impl fmt::Display for Reason {
         f.write_str(&self.problem)?;
         if let Some(remedy) = &self.remedy {
             write!(f, "; {remedy}")?;
+        }
+        if !f.alternate() {
+            f.write_str(&rust_names(&self.next))?;
         }
         self.details.iter().try_for_each(|details| write!(f, "\n{details}"))
     }
@@ -35,6 +52,8 @@ impl fmt::Display for Reason {
 macro_rules! reasons {
     (@text) => { None };
     (@text $text:literal) => { Some(format!($text)) };
+    (@next) => { Vec::new() };
+    (@next $next:expr) => { Vec::from($next) };
     (
         $(#[$meta:meta])*
         $name:ident($cluster:ident, $namespace:ident):
@@ -43,6 +62,7 @@ macro_rules! reasons {
             problem: $problem:literal,
             $(remedy: $remedy:literal,)?
             $(details: $details:literal,)?
+            $(next: $next:expr,)?
         })*
     ) => {
         $(#[$meta])*
@@ -68,6 +88,7 @@ macro_rules! reasons {
                         problem: format!($problem),
                         remedy: reasons!(@text $($remedy)?),
                         details: reasons!(@text $($details)?),
+                        next: reasons!(@next $($next)?),
                     },)*
                 }
             }

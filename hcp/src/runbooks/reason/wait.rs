@@ -2,6 +2,9 @@
 
 use super::remedy::{ANEW, GIVE_UP, Remedy};
 use super::text::reasons;
+use crate::NextAction::{
+    ExpectNodes, GiveStoreCa, GiveUpDestination, LeaveSilentNodes, RestoreAnew,
+};
 use crate::runbooks::location::Side;
 
 reasons! {
@@ -94,7 +97,8 @@ reasons! {
     DownloadUntrusted { side: Side, pod: String } = "download-untrusted" {
         place: "Pod {namespace}/{pod} on the {side}",
         problem: "{pod} cannot download the backup",
-        remedy: "etcd does not trust the store, so continue with `with_ca`",
+        remedy: "etcd does not trust the store, so give its certificate authority, and continue",
+        next: [GiveStoreCa],
     }
     DeploymentDown { side: Side, name: String } = "deployment-down" {
         place: "Deployment {namespace}/{name} on the {side}",
@@ -140,6 +144,7 @@ reasons! {
         problem: "etcd does not serve",
         remedy: "if the old data are gone, {ANEW}",
         details: "{table}",
+        next: [RestoreAnew],
     }
     MembersUnhealthy { side: Side, healthy: i32, members: i32, table: String }
     = "members-unhealthy" {
@@ -152,11 +157,13 @@ reasons! {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "etcd on the {side} does not tell this program if it has new writes",
         remedy: "start etcd there or repair the connection, or {remedy}",
+        next: remedy.actions(),
     }
     DestinationBackupFails { cause: String } = "destination-backup-fails" {
         place: "StatefulSet {namespace}/etcd on the destination",
         problem: "{cause}",
         remedy: "if etcd there is lost, {GIVE_UP}",
+        next: [GiveUpDestination],
     }
 
     // Nodes
@@ -168,8 +175,9 @@ reasons! {
         place: "NodePool {pool} on the {side}",
         problem: "{ready} of {wanted} nodes of {pool} have found the {side}",
         remedy: "if no more come, check DNS, the conditions of the pool, and the Machines in \
-            {namespace}: a paused one does not report its node; if a computer has died, go \
-            on with `expecting_nodes`",
+            {namespace}: a paused one does not report its node; if a computer has died, \
+            expect fewer nodes, and go on",
+        next: [ExpectNodes],
     }
     HeartbeatMissing { side: Side, machine: String } = "heartbeat-missing" {
         place: "Machine {namespace}/{machine} on the {side}",
@@ -191,7 +199,8 @@ reasons! {
         place: "Namespace {namespace} on the destination",
         problem: "the nodes of these machines have not reported: {machines}",
         remedy: "check that DNS leads {hosts} to the destination; if the instances are gone, \
-                 run again with `leaving_silent_nodes`",
+                 go on without their nodes",
+        next: [LeaveSilentNodes],
     }
     MachineUnadopted { machine: String } = "machine-unadopted" {
         place: "Machine {namespace}/{machine} on the destination",

@@ -10,7 +10,7 @@ use crate::runbooks::effect::{Effect, Origin, ScriptArguments};
 use crate::runbooks::reason::{Refusal, Remedy, Wait};
 use crate::runbooks::rules::fitness::{Needs, is_available, keys_are_known};
 use crate::runbooks::rules::refill::{Refill, etcd_set};
-use crate::runbooks::rules::{configuration, repairs};
+use crate::runbooks::rules::{configuration, repairs, start};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::object::{Object as _, ids, leaves_first};
 
@@ -115,6 +115,7 @@ fn start_cluster(look: Look<'_>) -> Decision {
     } else if copy.root.is_paused_copy() {
         destination.apply(Effect::SetPausedUntil(copy.id().clone(), None))?;
     }
+    start::assist(destination, copy)?;
     is_available(destination)
 }
 

@@ -9,6 +9,7 @@ use crate::runbooks::location::Side;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::rules::sides::Sides;
 use crate::runbooks::view::machines::CapiObject;
+use crate::runbooks::view::platform::NodeHome;
 use crate::runbooks::view::roots::Cluster;
 
 /// The caller's wish for machines whose nodes do not report. It holds for one call.
@@ -57,11 +58,10 @@ impl<'a> Look<'a> {
     }
 
     pub(super) fn nodes(self) -> Decision<Nodes> {
-        let cluster = self.original()?;
-        Ok(match cluster.platform.as_str() {
-            "Agent" => Nodes::Unmanaged,
-            "KubeVirt" if !cluster.has_external_infra => Nodes::Lost,
-            _ => Nodes::Adopted,
+        Ok(match self.original()?.node_home {
+            NodeHome::Elsewhere => Nodes::Adopted,
+            NodeHome::Agents { .. } => Nodes::Unmanaged,
+            NodeHome::ManagementCluster => Nodes::Lost,
         })
     }
 

@@ -27,8 +27,8 @@ pub(crate) fn choose(
         )?;
         return Ok(begun.clone());
     }
-    if destination.cluster()?.is_some() {
-        return refuse(Refusal::ClusterExists);
+    if let Some(cluster) = destination.cluster()? {
+        return refuse(Refusal::ClusterExists { is_deleted: cluster.root.meta.is_deleted });
     }
     let backup = named.cloned().map_or_else(|| newest(destination), Ok)?;
     if backup.cluster != destination.location().target.to_string() || !backup.has_attachment() {

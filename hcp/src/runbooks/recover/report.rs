@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use hcp_core::jiff::Timestamp;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
+use super::table::Step;
 use crate::runbooks::effect::joined;
 
 /// The fate of the nodes in a recovery. It depends on the platform.
 #[non_exhaustive]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Nodes {
     /// The instances run elsewhere, as on AWS. The new control plane adopts them.
@@ -23,7 +25,8 @@ pub enum Nodes {
 
 /// The result of a recovery. Prints what is left for a person to do.
 #[non_exhaustive]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Recovered {
     /// The control-plane namespace.
     pub namespace: String,
@@ -41,7 +44,8 @@ pub struct Recovered {
 
 /// A machine of the backup whose node has not reported.
 #[non_exhaustive]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SilentMachine {
     /// The name of the `Machine`.
     pub name: String,
@@ -94,7 +98,8 @@ impl fmt::Display for Notice {
             ),
             Self::PoolRollsOut(pool) => write!(
                 f,
-                "NodePool {pool} was rolling out a change, and goes on replacing machines in step 8."
+                "NodePool {pool} was rolling out a change, and goes on replacing machines in step {}.",
+                Step::AdoptMachines.number()
             ),
             Self::ExternalKey(key) => write!(
                 f,

@@ -61,6 +61,10 @@ impl RunState for RecoverState {
         self.is_undo
     }
 
+    fn backup(&self) -> Option<&Backup> {
+        Some(&self.backup)
+    }
+
     fn rows(&self) -> &'static [Row] {
         if self.is_undo { UNDO } else { RECOVER }
     }

@@ -1,11 +1,15 @@
 //! The steps of a recovery and of its undo, each with its guards.
 
+use serde::{Deserialize, Serialize};
+
 use self::Guard::{HasData, NoCluster, SignersKept, SourceSilent};
 use crate::runbooks::steps::{self, row};
 
 pub(crate) type Row = steps::Row<Step, Guard>;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// A step. The journal stores these names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum Step {
     CopyConfiguration,
     AddScript,
@@ -19,6 +23,13 @@ pub(crate) enum Step {
     RemoveCopies,
     /// All steps are done.
     End,
+}
+
+impl Step {
+    /// Returns the number of this step in the plan.
+    pub(crate) fn number(self) -> usize {
+        steps::number(RECOVER, &self)
+    }
 }
 
 /// A condition of a step. Somebody may have undone an earlier step, so each attempt checks again.

@@ -5,6 +5,7 @@ use std::fmt;
 use hcp_core::OPERATOR_NAMESPACE;
 use serde::Serialize;
 
+use super::table::Step;
 use crate::runbooks::decision::{Decision, Site, if_answered};
 use crate::runbooks::view::object::Object as _;
 
@@ -45,19 +46,21 @@ pub(super) fn all(site: Site<'_>) -> Decision<Vec<Hindrance>> {
 
 impl fmt::Display for Hindrance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let pause = Step::Pause.number();
+        let unpause = Step::Unpause.number();
         match self {
             Self::ClusterBlocked { condition } => write!(
                 f,
-                "the operator does not update the cluster while {condition}\n  Step 1 does not wait for the node pools, and step 10 unpauses the control plane itself."
+                "the operator does not update the cluster while {condition}\n  Step {pause} does not wait for the node pools, and step {unpause} unpauses the control plane itself."
             ),
             Self::PoolBlocked { pool, condition } => write!(
                 f,
-                "the operator does not pause the machines of NodePool {pool} while {condition}\n  Step 1 does not wait for this pool."
+                "the operator does not pause the machines of NodePool {pool} while {condition}\n  Step {pause} does not wait for this pool."
             ),
             Self::OperatorDown { deployment } => {
                 write!(
                     f,
-                    "Deployment {deployment} has no ready pod\n  Step 1 waits for this operator, so repair it first."
+                    "Deployment {deployment} has no ready pod\n  Step {pause} waits for this operator, so repair it first."
                 )
             }
         }

@@ -196,6 +196,10 @@ impl RunState for RestoreState {
         matches!(self.phase, Phase::Undo { .. })
     }
 
+    fn backup(&self) -> Option<&Backup> {
+        Some(&self.backup)
+    }
+
     fn rows(&self) -> &'static [Row] {
         if self.is_undo() { UNDO } else { RESTORE }
     }

@@ -1,12 +1,15 @@
 //! The steps of a restore and of its undo, each with its guards.
 
+use serde::{Deserialize, Serialize};
+
 use self::Guard::{HasData, Paused, RecoveryJobSuspended, ServersStopped};
 use crate::runbooks::steps::{self, row};
 
 pub(crate) type Row = steps::Row<Step, Guard>;
 
-/// A step. An undo takes the same steps, with the old data.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// A step. An undo takes the same steps, with the old data. The journal stores these names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum Step {
     Pause,
     ForbidRepairs,
@@ -20,6 +23,13 @@ pub(crate) enum Step {
     Unpause,
     /// All steps are done.
     End,
+}
+
+impl Step {
+    /// Returns the number of this step in the plan.
+    pub(crate) fn number(self) -> usize {
+        steps::number(RESTORE, &self)
+    }
 }
 
 /// A condition of a step. Somebody may have undone an earlier step, so each attempt checks again.

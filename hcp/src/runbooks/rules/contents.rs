@@ -11,14 +11,20 @@ use crate::runbooks::view::roots::Cluster;
 /// Returns the objects of a whole backup. Refuses if no cluster could be rebuilt from them.
 pub(crate) fn of_cluster(site: Site<'_>) -> Decision<Vec<ObjectId>> {
     let Some(cluster) = site.cluster()? else {
-        return refuse(Refusal::NotWhole { state: "does not exist" });
+        return refuse(Refusal::NotWhole { state: "does not exist", may_pass: false });
     };
     if cluster.meta().is_deleted {
-        return refuse(Refusal::NotWhole { state: "is being deleted" });
+        return refuse(Refusal::NotWhole { state: "is being deleted", may_pass: false });
     } else if site.lease()?.is_some() {
-        return refuse(Refusal::NotWhole { state: "has an unfinished move, restore or recovery" });
+        let state = "has an unfinished move, restore or recovery";
+        return refuse(Refusal::NotWhole { state, may_pass: true });
     }
     all_of([keys_exist(site, cluster), workloads::etcd_has_no_shards(site)])?;
+    objects(site)
+}
+
+/// Returns the objects of a whole backup, without a check.
+pub(crate) fn objects(site: Site<'_>) -> Decision<Vec<ObjectId>> {
     // A recovery starts etcd itself, and waits for those Deployments that the cluster has had.
     let essential = site
         .workloads()?

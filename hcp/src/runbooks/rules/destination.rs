@@ -1,7 +1,6 @@
 //! Checks that a management cluster can take a hosted cluster.
 
 use hcp_core::Operator;
-use hcp_core::platform::PlatformType;
 use hcp_core::version::ReleaseVersion;
 
 use super::refill::etcd_set;
@@ -37,7 +36,7 @@ pub(crate) fn unsupported(
         Ok(version) => version,
         Err(error) => return Some(Refusal::UnknownVersion { error: error.to_string() }),
     };
-    let oldest = destination.oldest(&PlatformType::from(cluster.platform.as_str()));
+    let oldest = destination.oldest(&cluster.platform);
     let newest = destination.newest();
     if !(oldest..=newest).contains(&version.minor()) {
         return Some(Refusal::UnsupportedVersion {

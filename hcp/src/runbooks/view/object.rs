@@ -16,9 +16,17 @@ pub(crate) const RUN: &str = "hcp/run";
 pub(crate) const REMOVED: &str = "hcp/removed-by";
 /// The field manager of the objects that a run creates.
 pub(crate) const MANAGER: &str = "hcp";
+/// The operator's mark of a `HostedCluster` whose API has served. For 4.14 to 4.19, the operator
+/// then dials that API before it creates the control plane, so a copy with the mark never starts.
+pub(crate) const HAS_BEEN_AVAILABLE: &str = "hypershift.openshift.io/HasBeenAvailable";
+/// The label with the name of the `Cluster` to which an object belongs.
+pub(crate) const CAPI_CLUSTER: &str = "cluster.x-k8s.io/cluster-name";
 /// Annotations that say something about the old place of an object.
-const STALE: [&str; 2] =
-    ["kubectl.kubernetes.io/last-applied-configuration", hcp_core::pause::MARKER_ANNOTATION];
+const STALE: [&str; 3] = [
+    "kubectl.kubernetes.io/last-applied-configuration",
+    hcp_core::pause::MARKER_ANNOTATION,
+    HAS_BEEN_AVAILABLE,
+];
 
 /// The objects of one kind in one namespace, on either side.
 #[derive(Debug, PartialEq, Eq)]

@@ -9,12 +9,16 @@ use hcp_core::conditions::names::node_pool_conditions::{
 };
 use hcp_core::jiff::Timestamp;
 use hcp_core::pause::{MARKER_ANNOTATION, Marker, ObservedNodePool};
+use hcp_core::platform::PlatformType;
 use hcp_core::version::ReleaseVersion;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
-use super::object::{Collection, Meta, Object, condition, is_true, items, text};
+use super::object::{
+    Collection, HAS_BEEN_AVAILABLE, Meta, Object, condition, is_true, items, text,
+};
+use super::platform::NodeHome;
 use crate::run_id::run_of;
 
 /// The pause of the copies on the destination. No person sets such a time, so a run can tell the
@@ -67,9 +71,8 @@ pub(crate) struct Cluster {
     /// `spec.infraID`, which only this cluster and its copy have.
     pub(crate) infra_id: Option<String>,
     pub(crate) openshift_id: Option<String>,
-    pub(crate) platform: String,
-    /// `true` if virtual machines of KubeVirt run on a third cluster.
-    pub(crate) has_external_infra: bool,
+    pub(crate) platform: PlatformType,
+    pub(crate) node_home: NodeHome,
     /// The published services whose address depends on the management cluster.
     pub(crate) unnamed_services: Vec<String>,
     /// The names under which nodes and users reach the control plane.
@@ -87,6 +90,8 @@ pub(crate) struct Cluster {
     /// `true` if etcd may hold data under a key that the spec does not name.
     pub(crate) is_rotating: bool,
     pub(crate) availability: Availability,
+    /// `true` if the cluster has the annotation [`HAS_BEEN_AVAILABLE`].
+    pub(crate) has_been_available: bool,
 }
 
 /// An entry in the history of a cluster's versions.
@@ -202,15 +207,15 @@ impl Object for Cluster {
             image: text(&entry["image"]),
             is_complete: entry["state"] == "Completed",
         });
+        let platform = PlatformType::from(spec["platform"]["type"].as_str().unwrap_or_default());
         let encryption = &spec["secretEncryption"];
         let active_key = references(&status["secretEncryption"]["activeKey"], "Secret");
         Self {
             root: Root::read(collection, object),
             infra_id: text(&spec["infraID"]),
             openshift_id: text(&spec["clusterID"]),
-            platform: text(&spec["platform"]["type"]).unwrap_or_default(),
-            has_external_infra:
-                spec["platform"]["kubevirt"]["credentials"]["infraKubeConfigSecret"].is_object(),
+            node_home: NodeHome::of(&platform, &spec["platform"]),
+            platform,
             unnamed_services: unnamed_services(spec),
             host_names: host_names(spec),
             releases: images.into_iter().flatten().collect::<Vec<_>>().join(" and "),
@@ -222,6 +227,7 @@ impl Object for Cluster {
             key_names: references(&encryption["aescbc"], "Secret"),
             is_rotating: status["secretEncryption"]["targetKey"].is_object()
                 || !active_key.is_subset(&references(encryption, "Secret")),
+            has_been_available: object.annotations().contains_key(HAS_BEEN_AVAILABLE),
             availability: match condition(object, AVAILABLE) {
                 None => Availability::Unreported,
                 Some(found) if found["status"] == "True" => Availability::Available,

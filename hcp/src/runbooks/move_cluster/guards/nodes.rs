@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::expected::has_cluster;
 use crate::runbooks::decision::{Decision, Site, wait};
-use crate::runbooks::move_cluster::look::Look;
+use crate::runbooks::move_cluster::look::{Look, wanted_nodes};
 use crate::runbooks::reason::Wait;
 use crate::runbooks::rules::fitness::is_available;
 use crate::runbooks::steps::RunState as _;
@@ -73,9 +73,9 @@ fn has_all_deployments(look: Look<'_>) -> Decision {
 fn have_arrived(look: Look<'_>, site: Site<'_>) -> Decision {
     let pools = &site.roots()?.pools;
     let machines: Vec<_> = site.machines()?.iter().filter(|object| object.is_machine()).collect();
-    let is_chosen = !look.overrides.expected_nodes.is_empty();
+    let is_chosen = !look.choices.expected_nodes.is_empty();
     if let Some((short, wanted)) =
-        lacks_nodes(&look.overrides.wanted_nodes(look.state), is_chosen, pools, machines.len())
+        lacks_nodes(&wanted_nodes(look.choices, look.state), is_chosen, pools, machines.len())
     {
         let pool = short.id().name.clone();
         return wait(match short.blocked_by.clone() {

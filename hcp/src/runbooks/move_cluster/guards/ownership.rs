@@ -92,7 +92,7 @@ pub(crate) fn is_taken_over(look: Look<'_>) -> Decision<bool> {
         return Ok(!may_serve && !state.destination_is_given_up && has_started(look.destination)?);
     }
     // A choice from before the takeover says nothing about the writes since.
-    let is_given_up_again = state.destination_is_given_up && look.overrides.gives_up_destination;
+    let is_given_up_again = state.destination_is_given_up && look.choices.give_up_destination;
     Ok(!(is_given_up_again && has_data))
 }
 

@@ -204,7 +204,7 @@ pub(crate) fn stop_of_source(look: Look<'_>) -> Decision<Option<i64>> {
 /// Returns a sign of writes on the source that the destination lacks.
 fn on_source(look: Look<'_>, question: Question) -> Decision<Option<&str>> {
     let Look { state, source, .. } = look;
-    let is_given_up = look.overrides.gives_up_source && !state.phase.has_undone(Step::StartSource);
+    let is_given_up = look.choices.give_up_source && !state.phase.has_undone(Step::StartSource);
     if state.backups.moved.is_none() || is_given_up {
         return Ok(None);
     }

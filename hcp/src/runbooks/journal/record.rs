@@ -1,8 +1,9 @@
-//! Format 8 of the record in the Lease. No other module knows the stored form.
+//! Format 10 of the record in the Lease. No module outside the journal knows the stored form.
 //!
-//! A record has only the number of its step. So a new step, or another order, needs a new format.
+//! A record has the name of the step that comes next. So a table can get new steps, but a step must
+//! keep its name.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hcp_core::jiff::Timestamp;
@@ -13,36 +14,83 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::migrate::migrate;
 use crate::runbooks::move_cluster::phase::{Phase as MovePhase, Route};
 use crate::runbooks::move_cluster::state::{Backups, Baseline, Copies, MoveState, Stops};
-use crate::runbooks::move_cluster::table::{FORWARD, Step as MoveStep};
+use crate::runbooks::move_cluster::table::Step as MoveStep;
 use crate::runbooks::reason::Refusal;
+use crate::runbooks::recover::state::RecoverState;
+use crate::runbooks::recover::table::Step as RecoverStep;
 use crate::runbooks::restore::state::{OldData, Phase as RestorePhase, Reached, RestoreState};
-use crate::runbooks::restore::table::{RESTORE, Step as RestoreStep};
-use crate::runbooks::steps::{Row, RunState, position};
+use crate::runbooks::restore::table::Step as RestoreStep;
+use crate::runbooks::steps::RunState;
 use crate::runbooks::view::etcd::Health;
 
-const FORMAT: u32 = 8;
+const FORMAT: u32 = 10;
 
 /// A state that the journal can keep.
-pub(crate) trait Stored: RunState {
-    fn encode(&self) -> serde_json::Result<String>;
-    fn decode(text: &str) -> Result<Self, Refusal>;
+pub(crate) trait Stored: RunState<Step: Serialize + DeserializeOwned> {
+    /// The stored form of all values besides the position.
+    type Work: Serialize + DeserializeOwned;
+
+    fn work(&self) -> Self::Work;
+    fn from_record(run: String, undo: bool, step: Self::Step, work: Self::Work) -> Self;
+}
+
+/// The contents of a journal.
+#[derive(Clone, Debug)]
+pub(crate) struct Entry<S> {
+    pub(crate) state: S,
+    /// The key that makes this run happen once.
+    pub(crate) key: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
-struct Record<W> {
+struct Record<Step, Work> {
     format: u32,
+    runbook: String,
     run: String,
-    uid: String,
+    key: Option<String>,
     undo: bool,
-    done: usize,
-    replicas: BTreeMap<String, i32>,
-    work: W,
+    step: Step,
+    work: Work,
+}
+
+pub(crate) fn encode<S: Stored>(state: &S, key: Option<&str>) -> serde_json::Result<String> {
+    serde_json::to_string(&Record {
+        format: FORMAT,
+        runbook: S::RUNBOOK.to_owned(),
+        run: state.run().to_owned(),
+        key: key.map(str::to_owned),
+        undo: state.is_undo(),
+        step: state.step(),
+        work: state.work(),
+    })
+}
+
+/// Opens a record of this or an earlier format.
+pub(crate) fn decode<S: Stored>(text: &str) -> Result<Entry<S>, Refusal> {
+    let found = serde_json::from_str(text).ok().and_then(migrate);
+    let found = found.filter(|found| found["format"] == FORMAT).ok_or(Refusal::OtherFormat)?;
+    if found["runbook"] != S::RUNBOOK {
+        return Err(Refusal::OtherRunbook);
+    }
+    let is_at_end = found["step"] == "end";
+    // A later version may have steps that this one lacks.
+    let Record { run, key, undo, step, work, .. } =
+        serde_json::from_value(found).map_err(|_| Refusal::OtherFormat)?;
+    let state = S::from_record(run, undo, step, work);
+    if is_at_end || state.row().is_some() {
+        Ok(Entry { state, key })
+    } else {
+        Err(Refusal::OtherFormat)
+    }
 }
 
 #[derive(Serialize, Deserialize)]
-struct Move {
+pub(crate) struct Move {
+    uid: String,
+    replicas: BTreeMap<String, i32>,
     destination: String,
     namespace: Option<String>,
     nodes: BTreeMap<String, i64>,
@@ -57,7 +105,7 @@ struct Move {
     hands_off: Option<String>,
     has_machines: bool,
     machines: Vec<String>,
-    turned_at: usize,
+    turned_at: MoveStep,
     way: Way,
     is_replaced: bool,
     is_given_up: bool,
@@ -77,7 +125,9 @@ enum Way {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Restore {
+pub(crate) struct Restore {
+    uid: String,
+    replicas: BTreeMap<String, i32>,
     backup: Backup,
     is_named: bool,
     since: Timestamp,
@@ -101,10 +151,20 @@ struct Etcd {
     healthy: i32,
 }
 
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Recovery {
+    backup: Backup,
+    since: Timestamp,
+    revision: u64,
+    nodes: BTreeSet<String>,
+}
+
 impl Stored for MoveState {
-    fn encode(&self) -> serde_json::Result<String> {
+    type Work = Move;
+
+    fn work(&self) -> Move {
         let Self {
-            run,
+            run: _,
             uid,
             phase,
             before,
@@ -120,7 +180,9 @@ impl Stored for MoveState {
             MovePhase::Undo { route: Route::OwnData, turned_at, .. } => (Way::Own, turned_at),
             MovePhase::Undo { route: Route::Refill, turned_at, .. } => (Way::Refill, turned_at),
         };
-        let work = Move {
+        Move {
+            uid,
+            replicas: before.replicas,
             destination: copies.management_cluster,
             namespace: copies.namespace,
             nodes: before.nodes,
@@ -135,7 +197,7 @@ impl Stored for MoveState {
             hands_off: before.hands_off,
             has_machines: copies.machines.is_some(),
             machines: copies.machines.unwrap_or_default(),
-            turned_at: position(FORWARD, &turned_at),
+            turned_at,
             way,
             is_replaced: backups.source_is_replaced,
             is_given_up: destination_is_given_up,
@@ -144,37 +206,33 @@ impl Stored for MoveState {
             encryption: before.encryption,
             keys: before.keys,
             signers: copies.signers,
-        };
-        serde_json::to_string(&Record {
-            format: FORMAT,
-            run,
-            uid,
-            undo: self.is_undo(),
-            done: self.done(),
-            replicas: before.replicas,
-            work,
-        })
+        }
     }
 
-    fn decode(text: &str) -> Result<Self, Refusal> {
-        let Record { run, uid, undo, done, replicas, work, .. } = parse::<Move>(text)?;
+    fn from_record(run: String, undo: bool, step: MoveStep, work: Move) -> Self {
         let route = match work.way {
             Way::Early => Route::Early,
             Way::Own => Route::OwnData,
             Way::Refill => Route::Refill,
         };
         let phase = if undo {
-            let step = step_at(route.rows(), done, MoveStep::End)?;
-            MovePhase::Undo {
-                route,
-                step,
-                turned_at: step_at(FORWARD, work.turned_at, MoveStep::End)?,
-            }
+            MovePhase::Undo { route, step, turned_at: work.turned_at }
         } else {
-            MovePhase::Forward(step_at(FORWARD, done, MoveStep::End)?)
+            MovePhase::Forward(step)
         };
-        let Move { nodes, working, hands_off, infra_id, releases, encryption, keys, .. } = work;
-        Ok(Self {
+        let Move {
+            uid,
+            replicas,
+            nodes,
+            working,
+            hands_off,
+            infra_id,
+            releases,
+            encryption,
+            keys,
+            ..
+        } = work;
+        Self {
             run,
             uid,
             phase,
@@ -204,14 +262,16 @@ impl Stored for MoveState {
             stops: Stops { source: work.generation, destination: work.generation_back },
             destination_is_given_up: work.is_given_up,
             unpaused: work.unpaused,
-        })
+        }
     }
 }
 
 impl Stored for RestoreState {
-    fn encode(&self) -> serde_json::Result<String> {
+    type Work = Restore;
+
+    fn work(&self) -> Restore {
         let Self {
-            run,
+            run: _,
             uid,
             phase,
             backup,
@@ -230,7 +290,9 @@ impl Stored for RestoreState {
             RestorePhase::Undo { reached: Reached::Etcd, .. } => (true, true),
             RestorePhase::Undo { reached: Reached::Data, .. } => (false, true),
         };
-        let work = Restore {
+        Restore {
+            uid,
+            replicas,
             backup: Arc::unwrap_or_clone(backup),
             is_named,
             since,
@@ -249,27 +311,18 @@ impl Stored for RestoreState {
             generation: api_generation,
             attempts,
             history: old.history,
-        };
-        serde_json::to_string(&Record {
-            format: FORMAT,
-            run,
-            uid,
-            undo: self.is_undo(),
-            done: self.done(),
-            replicas,
-            work,
-        })
+        }
     }
 
-    fn decode(text: &str) -> Result<Self, Refusal> {
-        let Record { run, uid, undo, done, replicas, work, .. } = parse::<Restore>(text)?;
-        let step = step_at(RESTORE, done, RestoreStep::End)?;
+    fn from_record(run: String, undo: bool, step: RestoreStep, work: Restore) -> Self {
         let reached = match (work.is_untouched, work.has_stopped) {
             (true, false) => Reached::Servers,
             (true, true) => Reached::Etcd,
             (false, _) => Reached::Data,
         };
         let Restore {
+            uid,
+            replicas,
             is_named,
             since,
             revision,
@@ -284,7 +337,7 @@ impl Stored for RestoreState {
         } = work;
         let health =
             Health { revision: old.revision, has_alarm: old.has_alarm, healthy: old.healthy };
-        Ok(Self {
+        Self {
             run,
             uid,
             phase: if undo {
@@ -301,29 +354,20 @@ impl Stored for RestoreState {
             old: OldData { health, ready, highest, last_write, history },
             api_generation: work.generation,
             attempts,
-        })
-    }
-}
-
-fn parse<W: DeserializeOwned>(text: &str) -> Result<Record<W>, Refusal> {
-    parse_format(text, FORMAT)
-}
-
-pub(super) fn parse_format<R: DeserializeOwned>(text: &str, format: u32) -> Result<R, Refusal> {
-    let found: Value = serde_json::from_str(text).unwrap_or_default();
-    match found["format"].as_u64() {
-        Some(own) if own == u64::from(format) => {
-            serde_json::from_value(found).map_err(|_| Refusal::OtherRunbook)
         }
-        Some(8 | 9) => Err(Refusal::OtherRunbook),
-        _ => Err(Refusal::OtherFormat),
     }
 }
 
-pub(super) fn step_at<Step: Copy, Guard>(
-    rows: &[Row<Step, Guard>],
-    done: usize,
-    end: Step,
-) -> Result<Step, Refusal> {
-    rows.iter().map(|row| row.step).chain([end]).nth(done).ok_or(Refusal::OtherFormat)
+impl Stored for RecoverState {
+    type Work = Recovery;
+
+    fn work(&self) -> Recovery {
+        let Self { run: _, is_undo: _, step: _, backup, since, revision, nodes } = self.clone();
+        Recovery { backup: Arc::unwrap_or_clone(backup), since, revision, nodes }
+    }
+
+    fn from_record(run: String, is_undo: bool, step: RecoverStep, work: Recovery) -> Self {
+        let Recovery { backup, since, revision, nodes } = work;
+        Self { run, is_undo, step, backup: backup.into(), since, revision, nodes }
+    }
 }

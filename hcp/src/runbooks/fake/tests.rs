@@ -1,0 +1,248 @@
+//! Keys and turns: the real driver and journal on the model.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use k8s_openapi::api::coordination::v1::Lease;
+use kube::ResourceExt as _;
+use kube::api::{Api, DeleteParams, PostParams};
+use serde_json::{Value, from_str};
+
+use super::FakeCluster;
+use crate::NextAction;
+use crate::runbooks::RunPhase::{Finished, Refused, Running, Stuck, Undone, Waiting};
+use crate::runbooks::{
+    Once, Request, RestoreChoices, RunStatus, Runs, SourceIsOff, move_cluster, recover, restore,
+};
+
+const PROD: &str = "clusters/prod";
+const TIME: Duration = Duration::from_secs(10);
+
+fn fake() -> FakeCluster {
+    FakeCluster::new(PROD).unwrap()
+}
+
+fn request(fake: &FakeCluster) -> Request<RestoreChoices> {
+    restore(&fake.client(), PROD, &fake.store())
+}
+
+fn anew(fake: &FakeCluster, key: &str) -> Once {
+    request(fake).choices(RestoreChoices { anew: true, backup: fake.backup() }).once(key)
+}
+
+/// Takes turns until the run no longer runs, or has done this many steps.
+async fn until(steps: i32, runs: &Runs, request: impl Fn() -> Once) -> RunStatus {
+    for _ in 0..1000 {
+        let status = request().turn(runs, TIME).await.unwrap().status(None);
+        if status.phase != Running || status.steps_done >= steps {
+            return status;
+        }
+    }
+    panic!("the run does not end");
+}
+
+async fn end(fake: &FakeCluster, request: impl Fn() -> Once) -> RunStatus {
+    until(i32::MAX, &fake.runs(), request).await
+}
+
+fn ids(status: &RunStatus) -> Vec<&str> {
+    status.reasons.iter().map(|reason| reason.id.as_str()).collect()
+}
+
+fn true_condition(status: &RunStatus) -> Vec<(&str, &str)> {
+    let found = status.conditions.iter().filter(|condition| condition.status == "True");
+    found.map(|condition| (&*condition.type_, &*condition.reason)).collect()
+}
+
+fn journals(fake: &FakeCluster) -> Api<Lease> {
+    Api::namespaced(fake.client(), "clusters-prod")
+}
+
+async fn holder(fake: &FakeCluster) -> Option<String> {
+    journals(fake).get("hcp-runbook").await.unwrap().spec?.holder_identity
+}
+
+/// Returns the request for each runbook, in the world that it needs.
+fn runbooks() -> [(FakeCluster, fn(&FakeCluster, bool) -> Once); 3] {
+    let lost = fake();
+    lost.lose_management_cluster();
+    [
+        (fake(), |fake, undo| request(fake).undo(undo).once("a")),
+        (fake(), |fake, undo| {
+            move_cluster(&fake.client(), &fake.destination(), PROD, &fake.store())
+                .undo(undo)
+                .once("a")
+        }),
+        (lost, |fake, undo| {
+            recover(&fake.destination(), PROD, &fake.store(), SourceIsOff).undo(undo).once("a")
+        }),
+    ]
+}
+
+/// A turn without time ends at the next request, so the kills come between any two of them.
+#[tokio::test]
+async fn each_runbook_happens_once_wherever_its_process_is_killed() {
+    for index in 0..3 {
+        let mut kills = BTreeSet::new();
+        for polls in 1.. {
+            let (fake, request) = runbooks().into_iter().nth(index).unwrap();
+            let runs = fake.runs();
+            let mut last = RunStatus::default();
+            for _ in 0..polls {
+                let polled = futures_util::poll!(Box::pin(request(&fake, false).turn(&runs, TIME)));
+                if let std::task::Poll::Ready(turn) = polled {
+                    last = turn.unwrap().status(None);
+                }
+                tokio::task::yield_now().await;
+            }
+            drop(runs);
+            kills.insert(last.steps_done);
+            for _ in 0..2 {
+                let status = end(&fake, || request(&fake, false)).await;
+                assert_eq!((status.phase, fake.restores()), (Finished, 1), "{polls}: {status:?}");
+                assert_eq!(status.recovered.is_some(), index == 2);
+                assert!(fake.serves() && status.backup.is_some());
+            }
+            assert!(journals(&fake).get_opt("hcp-runbook").await.unwrap().is_none());
+            if last.phase == Finished {
+                break;
+            }
+        }
+        assert!(kills.len() > 3, "{kills:?}");
+    }
+}
+
+#[tokio::test]
+async fn an_undo_is_the_result_of_its_key_and_a_finished_run_has_none() {
+    for (fake, request) in runbooks() {
+        let nothing = end(&fake, || request(&fake, true)).await;
+        assert_eq!((nothing.phase, ids(&nothing)), (Refused, vec!["nothing-to-undo"]));
+        // The same process gets another wish.
+        let runs = fake.runs();
+        assert_eq!(until(2, &runs, || request(&fake, false)).await.phase, Running);
+        let undone = until(i32::MAX, &runs, || request(&fake, true)).await;
+        assert_eq!((undone.phase, true_condition(&undone)), (Undone, vec![("Complete", "Undone")]));
+        let again = end(&fake, || request(&fake, false)).await;
+        assert_eq!((true_condition(&again), fake.restores()), (vec![("Failed", "Undone")], 0));
+    }
+    for (fake, request) in runbooks() {
+        assert_eq!(end(&fake, || request(&fake, false)).await.phase, Finished);
+        assert_eq!(ids(&end(&fake, || request(&fake, true)).await), ["nothing-to-undo"]);
+    }
+}
+
+#[tokio::test]
+async fn another_key_waits_for_the_end_and_then_restores_again() {
+    let fake = fake();
+    until(3, &fake.runs(), || request(&fake).once("a")).await;
+    let waiting = end(&fake, || request(&fake).once("b")).await;
+    assert_eq!((waiting.phase, ids(&waiting)), (Waiting, vec!["another-key"]));
+    for (key, restores) in [("a", 1), ("b", 2), ("a", 2), ("b", 2)] {
+        assert_eq!(end(&fake, || request(&fake).once(key)).await.phase, Finished);
+        assert_eq!(fake.restores(), restores);
+    }
+}
+
+#[tokio::test]
+async fn a_stuck_run_is_replaced_once_and_its_key_stays_used() {
+    let fake = fake();
+    until(8, &fake.runs(), || request(&fake).once("a")).await;
+    fake.destroy_data();
+    // The key of a run never replaces it.
+    let stuck = end(&fake, || anew(&fake, "a")).await;
+    assert_eq!((stuck.phase, true_condition(&stuck)), (Stuck, vec![("Failed", "DataLost")]));
+    assert_eq!(stuck.reasons[0].next, [NextAction::RestoreAnew]);
+    assert!(!stuck.message.contains("plan_anew"), "{}", stuck.message);
+
+    until(6, &fake.runs(), || anew(&fake, "b")).await;
+    for _ in 0..2 {
+        assert_eq!((end(&fake, || anew(&fake, "b")).await.phase, fake.restores()), (Finished, 1));
+    }
+    assert_eq!(ids(&end(&fake, || request(&fake).once("a")).await), ["result-unknown"]);
+}
+
+#[tokio::test]
+async fn a_key_whose_journal_was_deleted_does_not_begin_again() {
+    let fake = fake();
+    until(2, &fake.runs(), || request(&fake).once("a")).await;
+    journals(&fake).delete("hcp-runbook", &DeleteParams::default()).await.unwrap();
+    let status = end(&fake, || request(&fake).once("a")).await;
+    assert_eq!((status.phase, ids(&status), fake.restores()), (Refused, vec!["result-unknown"], 0));
+}
+
+#[tokio::test]
+async fn a_plan_that_another_process_has_overtaken_does_not_restore_again() {
+    let fake = fake();
+    let late = fake.runs();
+    let poll = async || {
+        tokio::task::yield_now().await;
+        let _ = futures_util::poll!(Box::pin(request(&fake).once("a").turn(&late, TIME)));
+    };
+    // The first process has found the key unused, and has not taken the Lease yet.
+    poll().await;
+    poll().await;
+    assert_eq!(end(&fake, || request(&fake).once("a")).await.phase, Finished);
+    assert_eq!(until(i32::MAX, &late, || request(&fake).once("a")).await.phase, Finished);
+    assert_eq!(fake.restores(), 1);
+    assert!(journals(&fake).get_opt("hcp-runbook").await.unwrap().is_none());
+}
+
+#[tokio::test]
+async fn only_what_can_pass_by_itself_gets_another_turn() {
+    let fake = fake();
+    let turn = async |request: Once| request.turn(&fake.runs(), TIME).await;
+    fake.set_reachable(false);
+    assert!(turn(request(&fake).once("a")).await.unwrap_err().is_retryable());
+    fake.set_reachable(true);
+
+    fake.set_rolling_out(true);
+    let waiting = turn(request(&fake).once("a")).await.unwrap();
+    assert!(waiting.again_after().is_some());
+    assert_eq!(true_condition(&waiting.status(None)), [("Progressing", "WorkloadRollsOut")]);
+    fake.set_rolling_out(false);
+
+    let unknown = RestoreChoices { backup: Some("x".to_owned()), ..RestoreChoices::default() };
+    fake.delete_backup();
+    for (request, id) in [
+        (request(&fake).once("a"), "no-backup"),
+        (request(&fake).choices(unknown).once("a"), "unknown-backup"),
+        (request(&fake).once(""), "bad-key"),
+        (restore(&fake.client(), "prod", &fake.store()).once("a"), "bad-cluster-name"),
+    ] {
+        let refused = turn(request).await.unwrap();
+        let status = refused.status(None);
+        assert_eq!((status.phase, ids(&status), refused.again_after()), (Refused, vec![id], None));
+    }
+}
+
+#[tokio::test]
+async fn a_clean_stop_gives_the_lease_back_and_leaves_that_of_another_process() {
+    let fake = fake();
+    let first = fake.runs();
+    until(3, &first, || request(&fake).once("a")).await;
+    let second = fake.runs();
+    until(5, &second, || request(&fake).once("a")).await;
+    first.stop().await.unwrap();
+    assert!(holder(&fake).await.is_some());
+    second.stop().await.unwrap();
+    assert_eq!(holder(&fake).await, None);
+}
+
+/// The name and the record were written by the first version with keys. Never change them.
+#[tokio::test]
+async fn a_key_of_format_1_stays_used() {
+    let fake = fake();
+    let text = std::fs::read_to_string("tests/data/formats/key-1.json").unwrap();
+    let mut lease: Lease = from_str(&text).unwrap();
+    let keys = Api::<Lease>::namespaced(fake.client(), "clusters");
+    keys.create(&PostParams::default(), &lease).await.unwrap();
+    let status = end(&fake, || request(&fake).once("job-1")).await;
+    assert_eq!((status.phase, status.backup.as_deref(), fake.restores()), (Finished, Some("a"), 0));
+
+    let record = lease.annotations_mut().get_mut("hcp/once").unwrap();
+    let mut newer: Value = from_str(record).unwrap();
+    newer["format"] = 2.into();
+    *record = newer.to_string();
+    keys.replace(&lease.name_any(), &PostParams::default(), &lease).await.unwrap();
+    assert_eq!(ids(&end(&fake, || request(&fake).once("job-1")).await), ["key-unreadable"]);
+}

@@ -1,0 +1,65 @@
+//! The options of runbooks. Each type fits into the spec of a custom resource.
+
+use std::collections::BTreeMap;
+
+use hcp_etcd::kube::Access;
+use serde::{Deserialize, Serialize};
+
+use super::delivery::Delivery;
+
+/// The options that all runbooks have. The journal does not keep them, so give them to each process.
+#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[serde(default, rename_all = "camelCase")]
+pub struct RunOptions {
+    /// The way of the backup to the members of etcd.
+    pub delivery: Delivery,
+    /// The certificate authority of the store, in PEM, for members that download the backup.
+    pub store_ca: Option<String>,
+    /// The way of this program to the members of etcd.
+    pub access: Access,
+    /// Leaves out the trial pod. A fault on the way of the data then shows only when the API is down.
+    pub skip_trial: bool,
+}
+
+/// The choices of a restore.
+#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[serde(default, rename_all = "camelCase")]
+pub struct RestoreChoices {
+    /// The id of the backup. The default is that of an unfinished restore, or else the newest one.
+    pub backup: Option<String>,
+    /// Replaces an unfinished restore that can neither end nor be undone. This has no undo. A
+    /// restore with the same key is continued instead.
+    pub anew: bool,
+}
+
+/// The choices of a recovery.
+#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[serde(default, rename_all = "camelCase")]
+pub struct RecoverChoices {
+    /// The id of the backup. The default is that of an unfinished recovery, or else the newest whole one.
+    pub backup: Option<String>,
+    /// Goes on without the nodes that do not report. Their machines stay paused.
+    pub leave_silent_nodes: bool,
+}
+
+/// The choices of a move. Make one only when a refusal asks for it.
+#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[serde(default, rename_all = "camelCase")]
+pub struct MoveChoices {
+    /// Goes on although the source has got writes since its last backup. They are lost.
+    pub give_up_source: bool,
+    /// Lets an undo go back to the data of the source. All writes on the destination are lost.
+    pub give_up_destination: bool,
+    /// Goes on with a move whose undo cannot end.
+    pub abandon_undo: bool,
+    /// The number of ready nodes that is enough for a pool, if some have died during the move.
+    pub expected_nodes: BTreeMap<String, u32>,
+}

@@ -1,0 +1,173 @@
+//! [`Order`]: finds the runbook for a request, and plans it.
+
+use std::fmt;
+
+use hcp_core::NameError;
+use hcp_etcd::backup::BackupStore;
+use kube::Client;
+
+use super::adapter::connection::Connections;
+use super::bundle::Bundle;
+use super::decision::Probe;
+use super::driver::{Runbook, claim};
+use super::engine;
+use super::error::{Fault, Stopped};
+use super::journal::record::Stored;
+use super::key::{Key, Use};
+use super::location::Location;
+use super::move_cluster::state::MoveState;
+use super::move_cluster::{MoveCluster, MovePlan};
+use super::options::{MoveChoices, RecoverChoices, RestoreChoices, RunOptions};
+use super::planned::{Plan, Planned};
+use super::process::Process;
+use super::reason::Refusal;
+use super::recover::RecoverCluster;
+use super::recover::state::RecoverState;
+use super::restore::RestoreInPlace;
+use super::restore::plan::Unfinished;
+use super::restore::state::RestoreState;
+use super::result::RunResult;
+use super::steps::{Direction, RunState as _};
+
+pub(super) struct Order {
+    /// The client of the management cluster, or those of the source and the destination.
+    pub(super) clients: Vec<Client>,
+    pub(super) cluster: String,
+    pub(super) store: BackupStore,
+    pub(super) key: Option<String>,
+    pub(super) bundle: Option<Bundle>,
+    pub(super) wish: Wish,
+}
+
+/// The part of an order that a caller can change during a run.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Wish {
+    pub(super) task: Task,
+    pub(super) direction: Direction,
+    pub(super) options: RunOptions,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Task {
+    Restore(RestoreChoices),
+    Move(MoveChoices),
+    Recover(RecoverChoices),
+}
+
+impl Task {
+    pub(super) const fn runbook(&self) -> &'static str {
+        match self {
+            Self::Restore(_) => RestoreState::RUNBOOK,
+            Self::Move(_) => MoveState::RUNBOOK,
+            Self::Recover(_) => RecoverState::RUNBOOK,
+        }
+    }
+}
+
+impl Order {
+    pub(super) fn connect(&self, process: &Process) -> Result<Connections, NameError> {
+        let location = Location::parse(&self.cluster)?;
+        let clients: Vec<_> = self.clients.iter().collect();
+        let mut connections = match self.wish.task {
+            Task::Restore(_) | Task::Move(_) => Connections::new(&clients, location, &self.store),
+            Task::Recover(_) => Connections::to_recover(clients[0], location, &self.store),
+        };
+        connections.options = self.wish.options.clone();
+        connections.process = process.clone();
+        connections.bundle.clone_from(&self.bundle);
+        Ok(connections)
+    }
+
+    /// Finds out what has become of the key.
+    pub(super) async fn key_use(&self, connections: &Connections) -> Result<Use, Fault> {
+        match self.wish.task {
+            Task::Restore(_) => self.key_use_of::<RestoreState>(connections).await,
+            Task::Move(_) => self.key_use_of::<MoveState>(connections).await,
+            Task::Recover(_) => self.key_use_of::<RecoverState>(connections).await,
+        }
+    }
+
+    /// Also refuses an undo without a run, before a plan can find other obstacles.
+    async fn key_use_of<S: Stored>(&self, connections: &Connections) -> Result<Use, Fault> {
+        let journal = claim(connections);
+        let found = match &self.key {
+            Some(key) => Key::new::<S>(connections, key)?.find::<S>(&journal).await?,
+            None => Use::Unused { unfinished: None },
+        };
+        let has_nothing_to_undo = self.wish.direction == Direction::Undo
+            && match &found {
+                Use::Unused { .. } => journal.unfinished::<S>().await?.is_none(),
+                Use::Running => false,
+                Use::Ended(result) => !result.is_undone,
+            };
+        if has_nothing_to_undo {
+            return Err(Refusal::NothingToUndo { runbook: S::RUNBOOK }.into());
+        }
+        Ok(found)
+    }
+
+    pub(super) async fn plan(&self, process: &Process) -> Result<Planned, Stopped> {
+        let connections = self.connect(process).map_err(Stopped::bad_name)?;
+        let location = connections.location.clone();
+        let describe = |fault: Fault| fault.describe(&location);
+        let is_anew = matches!(&self.wish.task, Task::Restore(choices) if choices.anew)
+            && self.wish.direction == Direction::Run;
+        let unfinished = match self.key_use(&connections).await.map_err(describe)? {
+            Use::Ended(result) => return Ok(Planned::Ended(Box::new(result))),
+            Use::Unused { .. } if is_anew => Unfinished::Replace,
+            Use::Unused { unfinished: Some(key) } => {
+                return Err(describe(Refusal::AnotherKey { key }.into()));
+            }
+            // A Job that starts again must not replace its own restore.
+            Use::Running | Use::Unused { unfinished: None } => Unfinished::Continue,
+        };
+        match &self.wish.task {
+            Task::Restore(choices) => {
+                let named = connections.named(choices.backup.as_deref()).await.map_err(describe)?;
+                self.ready(RestoreInPlace::find(connections, named.as_ref(), unfinished).await?)
+                    .await
+            }
+            Task::Move(choices) => {
+                match MoveCluster::find(connections, choices.clone()).await.map_err(describe)? {
+                    MovePlan::Ready(plan) => self.ready(*plan).await,
+                    MovePlan::Finished => Ok(Planned::Ended(Box::<RunResult>::default())),
+                }
+            }
+            Task::Recover(choices) => {
+                let named = connections.named(choices.backup.as_deref()).await.map_err(describe)?;
+                let plan =
+                    RecoverCluster::find(connections, named.as_ref()).await.map_err(describe)?;
+                self.ready(if choices.leave_silent_nodes {
+                    plan.leaving_silent_nodes()
+                } else {
+                    plan
+                })
+                .await
+            }
+        }
+    }
+
+    async fn ready<R: Runbook>(&self, mut runbook: R) -> Result<Planned, Stopped> {
+        runbook.shell_mut().key.clone_from(&self.key);
+        let shell = runbook.shell();
+        if self.key.is_some() {
+            let home = shell.connections.home;
+            let may_record =
+                engine::attempt(&shell.connections, shell.state.run(), |views, now| {
+                    views.site(home, now).probe(Probe::MayRecordKey)
+                });
+            may_record.await.map_err(|fault| shell.describe(fault))?;
+        }
+        Ok(Planned::Ready(Box::new(Plan::new(runbook, self.wish.direction).await?)))
+    }
+}
+
+impl fmt::Debug for Order {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Order")
+            .field("cluster", &self.cluster)
+            .field("key", &self.key)
+            .field("wish", &self.wish)
+            .finish_non_exhaustive()
+    }
+}

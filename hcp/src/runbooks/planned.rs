@@ -1,0 +1,173 @@
+//! [`Plan`]: a runbook of any kind that is ready to run.
+
+use std::fmt;
+use std::pin::Pin;
+use std::task::{Context, Poll};
+
+use futures_util::future::BoxFuture;
+use serde::{Serialize, Serializer};
+use serde_json::{Value, json};
+
+use super::driver::{self, Runbook, claim, drive};
+use super::error::Stopped;
+use super::journal::Claim;
+use super::location::Location;
+use super::result::RunResult;
+use super::steps::{Direction, Progress, RunState as _, Steps};
+use crate::NextAction;
+
+/// The result of planning a [`Request`](super::Request).
+#[derive(Debug)]
+#[expect(clippy::exhaustive_enums, reason = "a run has ended, or it has not")]
+pub enum Planned {
+    /// The run or its undo can begin or continue.
+    Ready(Box<Plan>),
+    /// Nothing is left to do. The run of this key has ended, or the cluster has moved already.
+    /// **Check [`RunResult::is_undone`]:** somebody may have taken the run back.
+    Ended(Box<RunResult>),
+}
+
+/// A restore, a move, a recovery or an undo that is ready to run.
+///
+/// It prints every step, and what is lost. As for a [`Reason`](super::Reason), `{:#}` leaves out the
+/// names of Rust items.
+pub struct Plan {
+    text: String,
+    plain_text: String,
+    json: Value,
+    next: Vec<NextAction>,
+    is_continued: bool,
+    pub(super) steps: Steps,
+    pub(super) backup: Option<String>,
+    lease: HeldLease,
+    start: Box<dyn FnOnce(Listener) -> Work + Send + Sync>,
+}
+
+/// A run that is under way. Await it, or [`stop`](Self::stop) it.
+///
+/// Dropping it is as safe as a kill, but the next process then waits 30 seconds for the Lease.
+#[must_use = "a run does nothing unless you await it"]
+pub struct Running {
+    work: Work,
+    lease: HeldLease,
+}
+
+/// The Lease that a process may hold.
+#[derive(Clone)]
+pub(super) struct HeldLease {
+    pub(super) claim: Claim,
+    pub(super) location: Location,
+}
+
+type Listener = Box<dyn FnMut(&Progress<'_>) + Send>;
+type Work = BoxFuture<'static, Result<RunResult, Stopped>>;
+
+impl Plan {
+    pub(super) async fn new<R: Runbook>(runbook: R, direction: Direction) -> Result<Self, Stopped> {
+        let shell = runbook.shell();
+        let location = shell.connections.location.clone();
+        let (text, plain_text, json, steps, next) = match direction {
+            Direction::Run => {
+                let plain = format!("{runbook:#}");
+                (
+                    runbook.to_string(),
+                    plain,
+                    json!(runbook),
+                    shell.state.listing(),
+                    runbook.advice(),
+                )
+            }
+            Direction::Undo => {
+                let steps = driver::undo_steps(&runbook).await?;
+                let name = R::State::RUNBOOK;
+                let cluster = location.target.to_string();
+                let text = format!(
+                    "Undo the {name} of {cluster}. Steps that are not needed count as done.\n{steps}"
+                );
+                let json = json!({
+                    "runbook": name, "cluster": cluster, "is_continued": true, "is_undo": true,
+                    "steps": steps.steps, "undo": cluster,
+                });
+                (text.clone(), text, json, steps, Vec::new())
+            }
+        };
+        Ok(Self {
+            text,
+            plain_text,
+            json,
+            next,
+            is_continued: shell.is_continued,
+            steps,
+            backup: shell.state.backup().map(|backup| backup.id().to_owned()),
+            lease: HeldLease { claim: claim(&shell.connections), location },
+            start: Box::new(move |progress| drive(runbook, direction, progress)),
+        })
+    }
+
+    /// Returns `true` if another process has begun the run.
+    #[must_use]
+    pub const fn is_continued(&self) -> bool {
+        self.is_continued
+    }
+
+    /// Returns the choices that the text of the plan offers.
+    #[must_use]
+    pub fn next_actions(&self) -> &[NextAction] {
+        &self.next
+    }
+
+    /// Runs the steps. After a stop or a kill, plan and run again to continue.
+    pub fn run(self, progress: impl FnMut(&Progress<'_>) + Send + 'static) -> Running {
+        Running { work: (self.start)(Box::new(progress)), lease: self.lease }
+    }
+}
+
+impl Running {
+    /// Stops at once, and gives the Lease back, so that the next process need not wait. The cluster
+    /// stays as it is: **it may be paused or down.**
+    ///
+    /// # Errors
+    /// [`Stopped`] if the Lease cannot be written. It then ends by itself after 30 seconds.
+    pub async fn stop(self) -> Result<(), Stopped> {
+        drop(self.work);
+        self.lease.give_back().await
+    }
+}
+
+impl HeldLease {
+    pub(super) async fn give_back(&self) -> Result<(), Stopped> {
+        self.claim.give_back().await.map_err(|fault| fault.describe(&self.location))
+    }
+}
+
+impl Future for Running {
+    type Output = Result<RunResult, Stopped>;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        self.work.as_mut().poll(context)
+    }
+}
+
+impl Serialize for Plan {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        self.json.serialize(to)
+    }
+}
+
+impl fmt::Display for Plan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if f.alternate() { &self.plain_text } else { &self.text })
+    }
+}
+
+impl fmt::Debug for Plan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Plan").field("steps", &self.steps).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for Running {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Running").field("location", &self.lease.location).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,179 @@
+//! [`Request`]: the caller's wish for a restore, a move or a recovery. All three begin here.
+
+use std::fmt::{self, Display};
+use std::marker::PhantomData;
+
+use futures_util::FutureExt as _;
+use hcp_etcd::backup::BackupStore;
+use kube::Client;
+
+use super::error::Stopped;
+use super::options::{MoveChoices, RecoverChoices, RestoreChoices, RunOptions};
+use super::order::{Order, Task, Wish};
+use super::planned::Planned;
+use super::process::Process;
+use super::recover::SourceIsOff;
+use super::runs::{Runs, Turn};
+use super::steps::Direction;
+
+/// A restore, a move or a recovery that has not been planned yet. `C` is the type of its choices.
+#[must_use = "a request does nothing by itself"]
+pub struct Request<C> {
+    order: Order,
+    choices: PhantomData<C>,
+}
+
+/// A [`Request`] with a key. However often you plan it or give it a turn, it happens once.
+#[must_use = "a request does nothing by itself"]
+pub struct Once(Order);
+
+/// Gives the etcd of `cluster`, such as `clusters/prod`, the data of a backup. All later writes are lost.
+///
+/// [`RestoreInPlace`](super::RestoreInPlace) says what happens to the cluster and its nodes.
+pub fn restore(
+    client: &Client,
+    cluster: impl Display,
+    store: &BackupStore,
+) -> Request<RestoreChoices> {
+    Request::new(&[client], &cluster, store, Task::Restore(RestoreChoices::default()))
+}
+
+/// Moves the control plane of `cluster` to another management cluster. No acknowledged write is lost.
+///
+/// [`MoveCluster`](super::MoveCluster) says what happens to the cluster and its nodes.
+pub fn move_cluster(
+    source: &Client,
+    destination: &Client,
+    cluster: impl Display,
+    store: &BackupStore,
+) -> Request<MoveChoices> {
+    Request::new(&[source, destination], &cluster, store, Task::Move(MoveChoices::default()))
+}
+
+/// Rebuilds `cluster` from a whole backup, without its old management cluster.
+///
+/// [`RecoverCluster`](super::RecoverCluster) says what happens to the cluster and its nodes.
+pub fn recover(
+    destination: &Client,
+    cluster: impl Display,
+    store: &BackupStore,
+    _: SourceIsOff,
+) -> Request<RecoverChoices> {
+    Request::new(&[destination], &cluster, store, Task::Recover(RecoverChoices::default()))
+}
+
+impl<C> Request<C> {
+    fn new(clients: &[&Client], cluster: &dyn Display, store: &BackupStore, task: Task) -> Self {
+        let order = Order {
+            clients: clients.iter().copied().cloned().collect(),
+            cluster: cluster.to_string(),
+            store: store.clone(),
+            key: None,
+            bundle: None,
+            wish: Wish { task, direction: Direction::Run, options: RunOptions::default() },
+        };
+        Self { order, choices: PhantomData }
+    }
+
+    /// Sets the options that all runbooks have.
+    pub fn options(mut self, options: RunOptions) -> Self {
+        self.order.wish.options = options;
+        self
+    }
+
+    /// With `true`, takes the unfinished run back. A finished run cannot be undone.
+    pub const fn undo(mut self, undo: bool) -> Self {
+        self.order.wish.direction = if undo { Direction::Undo } else { Direction::Run };
+        self
+    }
+
+    /// Makes the run happen once for this key, such as the UID of a Job or of a custom resource.
+    ///
+    /// A Lease `hcp-once-…` in the namespace of the `HostedCluster` keeps the result, until you
+    /// delete it. So the client must be allowed to get, create and update Leases there. An unfinished
+    /// run without a key gets this one. One with another key must end first.
+    pub fn once(mut self, key: impl Into<String>) -> Once {
+        self.order.key = Some(key.into());
+        Once(self.order)
+    }
+
+    /// Plans the run, or its continuation. Changes nothing.
+    ///
+    /// After a finished restore, this plans a new one. A program that can start again by itself
+    /// needs [`once`](Self::once).
+    ///
+    /// # Errors
+    /// [`Stopped`] with each obstacle.
+    pub async fn plan(self) -> Result<Planned, Stopped> {
+        Once(self.order).plan().await
+    }
+
+    fn with_task(mut self, task: Task) -> Self {
+        self.order.wish.task = task;
+        self
+    }
+}
+
+impl Request<RestoreChoices> {
+    /// Sets the backup and the other choices of this restore.
+    pub fn choices(self, choices: RestoreChoices) -> Self {
+        self.with_task(Task::Restore(choices))
+    }
+}
+
+impl Request<MoveChoices> {
+    /// Sets the choices of this move.
+    pub fn choices(self, choices: MoveChoices) -> Self {
+        self.with_task(Task::Move(choices))
+    }
+
+    /// Also writes bundles; see [`MoveCluster::with_bundle`](super::MoveCluster::with_bundle).
+    #[deprecated(since = "0.1.1", note = "give the store recipients, for whole backups")]
+    pub fn bundle(mut self, bundle: super::Bundle) -> Self {
+        self.order.bundle = Some(bundle);
+        self
+    }
+}
+
+impl Request<RecoverChoices> {
+    /// Sets the backup and the other choices of this recovery.
+    pub fn choices(self, choices: RecoverChoices) -> Self {
+        self.with_task(Task::Recover(choices))
+    }
+}
+
+impl Once {
+    /// Plans the run or its continuation, or finds its result. Changes nothing.
+    ///
+    /// # Errors
+    /// [`Stopped`] with each obstacle.
+    pub async fn plan(self) -> Result<Planned, Stopped> {
+        self.0.plan(&Process::new()).boxed().await
+    }
+
+    /// Does what is due, and returns when the run waits, or after `time`. Call it in `reconcile`.
+    ///
+    /// `runs` keeps work that is under way, such as a transfer, and the next turn continues it. Nothing
+    /// happens between two turns, so keep to [`Turn::again_after`]. If the choices or options differ from
+    /// those of the last turn, the run goes on with the new ones. A new client or store counts only
+    /// after the run has stopped.
+    ///
+    /// # Errors
+    /// [`Stopped`] if the state of the run is unknown, because a request has failed. A refusal is no
+    /// error, but a part of the status.
+    pub async fn turn(self, runs: &Runs, time: std::time::Duration) -> Result<Turn, Stopped> {
+        runs.turn(self.0, time).await
+    }
+}
+
+impl<C> fmt::Debug for Request<C> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Request").field(&self.order).finish()
+    }
+}
+
+impl fmt::Debug for Once {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Once").field(&self.0).finish()
+    }
+}

@@ -1,0 +1,19 @@
+//! [`RunResult`]: the end of a run.
+
+use serde::{Deserialize, Serialize};
+
+use super::recover::report::Recovered;
+
+/// The end of a restore, a move or a recovery.
+#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct RunResult {
+    /// `true` if the run was taken back.
+    pub is_undone: bool,
+    /// The id of the backup that the run has used, if it is known.
+    pub backup: Option<String>,
+    /// The report of a recovery. It says what is left for a person to do.
+    pub recovered: Option<Recovered>,
+}
