@@ -7,7 +7,6 @@ use anyhow::Result;
 use serde::Serialize;
 
 use crate::exit::Exit;
-use crate::hints::with_flags;
 use crate::output::{Output, note};
 
 #[derive(clap::Args)]
@@ -29,7 +28,7 @@ impl Consent {
         json: &impl Serialize,
         output: Output,
     ) -> Result<bool> {
-        let text = format!("{}\n\nmanagement cluster: {management}", with_flags(plan));
+        let text = format!("{}\n\nmanagement cluster: {management}", plan.to_string().trim_end());
         if self.dry_run {
             output.either(text, json)?;
             return Ok(false);

@@ -10,7 +10,7 @@ use hcp::core::pause::PauseError;
 use hcp::runbooks::{RunbookError, Stopped};
 
 use crate::colour::coloured;
-use crate::hints::with_flags;
+use crate::hints::{with_flags, with_hints};
 
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
                                3 failed or could not check, 130 interrupted";
@@ -59,7 +59,9 @@ pub(crate) fn causes(error: &(dyn std::error::Error + 'static)) -> Vec<String> {
         // Such an error would print all fields of the server's answer. Its source prints the message.
         let boxed = cause.downcast_ref::<Box<kube::Error>>().map(|error| &**error);
         let is_dump = matches!(boxed.or_else(|| cause.downcast_ref()), Some(kube::Error::Api(_)));
-        let text = cause.to_string();
+        // The flags of this program take the place of the library's names.
+        let plain = cause.downcast_ref::<Stopped>().map(|stopped| format!("{stopped:#}"));
+        let text = plain.unwrap_or_else(|| cause.to_string());
         if !is_dump && !texts.iter().any(|earlier| earlier.contains(&text)) {
             texts.push(text);
         }
@@ -70,11 +72,18 @@ pub(crate) fn causes(error: &(dyn std::error::Error + 'static)) -> Vec<String> {
 /// Prints an error with its causes, and returns its code.
 pub(crate) fn report(error: &Error) -> Exit {
     let text = format!("error: {}", causes(&**error).join("\n  because "));
-    let _ = writeln!(io::stderr(), "{}", coloured(&with_flags(text), &io::stderr()));
+    let stopped = error.downcast_ref::<Stopped>();
+    let text =
+        with_hints(with_flags(text), &stopped.map(Stopped::next_actions).unwrap_or_default());
+    let _ = writeln!(io::stderr(), "{}", coloured(&text, &io::stderr()));
     if let Some(Ended(exit, _)) = error.downcast_ref() {
         return *exit;
     }
-    let runbook = error.downcast_ref::<Stopped>().map(|stopped| &stopped.error);
+    // As for the commands that read a backup.
+    if stopped.is_some_and(|stopped| stopped.has("unknown-backup")) {
+        return Exit::Failed;
+    }
+    let runbook = stopped.map(|stopped| &stopped.error);
     match (runbook, error.downcast_ref()) {
         (Some(RunbookError::Refused(_) | RunbookError::Taken { .. }), _)
         | (_, Some(PauseError::Refused(_))) => Exit::Refused,

@@ -1,32 +1,36 @@
 //! `hcpctl restore`, `hcpctl recover` and `hcpctl move`
 
 use std::path::PathBuf;
+use std::pin::pin;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use hcp::etcd::backup::{Backup, BackupStore};
 use hcp::runbooks::{
-    Bundle, Delivery, MoveCluster, MovePlan, Progress, RecoverCluster, RestoreInPlace, SourceIsOff,
-    Steps,
+    Bundle, Delivery, MoveChoices, Plan, Planned, Progress, RecoverChoices, Request,
+    RestoreChoices, RunOptions, RunResult, SourceIsOff,
 };
-use serde_json::{Value, json, to_value};
+use serde_json::json;
 
 use crate::cluster::{ClusterArg, Connection, Kube, Route};
 use crate::consent::Consent;
 use crate::exit::Exit;
-use crate::hints::with_flags;
+use crate::hints::with_hints;
 use crate::output::{Output, note};
 use crate::progress::Bar;
-use crate::store::{Store, find};
+use crate::signal;
+use crate::store::Store;
 
-pub(crate) const CONTINUE: &str = "if a step has begun, the cluster may be paused or down. \
-    To continue, run the same command again (if it had --anew, leave that out). To go back, add --undo";
+/// The time for giving the Lease back after a signal.
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+const CONTINUE: &str = "if a step has begun, the cluster may be paused or down. \
+    To continue, run the same command again (leave out --anew, unless it has --once). To go back, add --undo";
 
 #[derive(clap::Args)]
 pub(crate) struct Restore {
     /// The backup [default: that of an unfinished run, or the newest]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// Replace a restore that can neither end nor be undone; this has no undo (`plan_anew`)
+    /// Replace a restore that can neither end nor be undone; this has no undo
     #[arg(long, conflicts_with = "undo")]
     anew: bool,
     #[command(flatten)]
@@ -35,10 +39,10 @@ pub(crate) struct Restore {
 
 #[derive(clap::Args)]
 pub(crate) struct Recover {
-    /// State that the old control plane cannot start again; nothing can check this (`SourceIsOff`)
+    /// State that the old control plane cannot start again; nothing can check this
     #[arg(long, required = true)]
     source_is_off: bool,
-    /// Go on without nodes that do not report; their machines stay paused (`leaving_silent_nodes`)
+    /// Go on without nodes that do not report; their machines stay paused
     #[arg(long)]
     leave_silent_nodes: bool,
     /// The backup [default: that of an unfinished run, or the newest whole one]
@@ -56,22 +60,22 @@ pub(crate) struct Move {
     /// The kubeconfig of the destination [default: that of the source]
     #[arg(long, value_name = "FILE")]
     to_kubeconfig: Option<PathBuf>,
-    /// Also save the objects and keys here; needs the program age (`with_bundle`)
+    /// Deprecated: with --recipients-file, a move takes whole backups. Save the objects and keys here, with the program age
     #[arg(long, value_name = "DIRECTORY", requires = "bundle_recipient")]
     bundle: Option<PathBuf>,
     /// The public age key for --bundle
     #[arg(long, value_name = "KEY", requires = "bundle")]
     bundle_recipient: Option<String>,
-    /// Undo without the destination's data; its writes are lost (`giving_up_destination`)
+    /// Undo without the destination's data; its writes are lost
     #[arg(long, requires = "undo")]
     give_up_destination: bool,
-    /// Go on although the source has new writes; they are lost (`giving_up_source`)
+    /// Go on although the source has new writes; they are lost
     #[arg(long)]
     give_up_source: bool,
-    /// Go on with a move whose undo cannot end (`abandoning_undo`)
+    /// Go on with a move whose undo cannot end
     #[arg(long, conflicts_with = "undo")]
     abandon_undo: bool,
-    /// Go on when a pool has this many ready nodes; can be repeated (`expecting_nodes`)
+    /// Go on when a pool has this many ready nodes; can be repeated
     #[arg(long, value_name = "POOL=NUMBER", value_parser = pool_size)]
     expect_nodes: Vec<(String, u32)>,
     #[command(flatten)]
@@ -82,16 +86,19 @@ pub(crate) struct Move {
 struct Shared {
     #[command(flatten)]
     cluster: ClusterArg,
-    /// Take back an unfinished run (`undo`)
+    /// Take back an unfinished run
     #[arg(long)]
     undo: bool,
-    /// The way of the data to the members (`with_delivery`)
+    /// Do this only once for this key, however often the command runs; for example, the UID of a Job
+    #[arg(long, value_name = "KEY")]
+    once: Option<String>,
+    /// The way of the data to the members
     #[arg(long, default_value = "auto")]
     delivery: Way,
-    /// The CA of the store in PEM, for members that download from it (`with_ca`)
+    /// The CA of the store in PEM, for members that download from it
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// Leave out the trial pod (`skipping_trial`)
+    /// Leave out the trial pod
     #[arg(long)]
     skip_trial: bool,
     #[command(flatten)]
@@ -109,185 +116,190 @@ enum Way {
     PresignedUrl,
 }
 
-/// Applies the shared flags. The runbooks have the same methods, but no trait.
-macro_rules! configured {
-    ($plan:expr, $shared:expr) => {{
-        let mut plan = $plan.with_access($shared.route.access()).with_delivery($shared.delivery());
-        $shared.check_undo(plan.is_continued())?;
-        if let Some(pem) = $shared.ca()? {
-            plan = plan.with_ca(pem);
-        }
-        if $shared.skip_trial { plan.skipping_trial() } else { plan }
-    }};
+/// A planned runbook, and the words for it.
+struct Prepared {
+    planned: Planned,
+    runbook: &'static str,
+    cluster: String,
+    /// The management clusters on which it acts.
+    place: String,
 }
 
 impl Restore {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        let shared = &self.shared;
-        let (cluster, store) = (shared.cluster.id(kube)?.to_string(), shared.store.open()?);
-        let backup = named(&store, &cluster, self.backup.as_deref()).await?;
+        self.shared.run(self.prepare(kube), output).await
+    }
+
+    async fn prepare(&self, kube: &Kube) -> Result<Prepared> {
+        let cluster = self.shared.cluster.id(kube)?.to_string();
+        let store = self.shared.store.open()?;
         let management = kube.connect().await?;
-        let plan = if self.anew {
-            RestoreInPlace::try_plan_anew(&management.client, &cluster, &store, backup.as_ref())
-                .await?
-        } else {
-            RestoreInPlace::try_plan(&management.client, &cluster, &store, backup.as_ref()).await?
-        };
-        let plan = configured!(plan, shared);
-        let (text, json) = if shared.undo {
-            undoing("restore", &cluster, &plan.undo_steps().await?)
-        } else {
-            (plan.to_string(), to_value(&plan)?)
-        };
-        if !shared.consent.ask(&management, text, &json, output).await? {
-            return Ok(Exit::Done);
-        }
-        let report = reporter(&cluster, plan.is_continued());
-        if shared.undo { plan.try_undo(report) } else { plan.try_run(report) }.await?;
-        shared.ended("restore", &cluster, output)
+        let mut choices = RestoreChoices::default();
+        choices.backup.clone_from(&self.backup);
+        choices.anew = self.anew;
+        let request = hcp::restore(&management.client, &cluster, &store).choices(choices);
+        let planned = self.shared.plan(request).await?;
+        Ok(Prepared { planned, runbook: "restore", cluster, place: management.to_string() })
     }
 }
 
 impl Recover {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        let shared = &self.shared;
-        let (cluster, store) = (shared.cluster.id(kube)?.to_string(), shared.store.open()?);
-        let backup = named(&store, &cluster, self.backup.as_deref()).await?;
+        self.shared.run(self.prepare(kube), output).await
+    }
+
+    async fn prepare(&self, kube: &Kube) -> Result<Prepared> {
+        let cluster = self.shared.cluster.id(kube)?.to_string();
+        let store = self.shared.store.open()?;
         let management = kube.connect().await?;
-        let plan = RecoverCluster::plan(
-            &management.client,
-            &cluster,
-            &store,
-            backup.as_ref(),
-            SourceIsOff,
-        )
-        .await?;
-        let plan = configured!(plan, shared);
-        let plan = if self.leave_silent_nodes { plan.leaving_silent_nodes() } else { plan };
-        let (text, json) = if shared.undo {
-            undoing("recovery", &cluster, &plan.undo_steps().await?)
-        } else {
-            (plan.to_string(), to_value(&plan)?)
-        };
-        if !shared.consent.ask(&management, text, &json, output).await? {
-            return Ok(Exit::Done);
-        }
-        let report = reporter(&cluster, plan.is_continued());
-        if shared.undo {
-            plan.undo(report).await?;
-            return shared.ended("recovery", &cluster, output);
-        }
-        let recovered = plan.run(report).await?;
-        output.show(&recovered)?;
-        Ok(Exit::Done)
+        let mut choices = RecoverChoices::default();
+        choices.backup.clone_from(&self.backup);
+        choices.leave_silent_nodes = self.leave_silent_nodes;
+        let request = hcp::recover(&management.client, &cluster, &store, SourceIsOff);
+        let planned = self.shared.plan(request.choices(choices)).await?;
+        Ok(Prepared { planned, runbook: "recovery", cluster, place: management.to_string() })
     }
 }
 
 impl Move {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        let shared = &self.shared;
-        let (cluster, store) = (shared.cluster.id(kube)?.to_string(), shared.store.open()?);
+        self.shared.run(self.prepare(kube), output).await
+    }
+
+    async fn prepare(&self, kube: &Kube) -> Result<Prepared> {
+        let cluster = self.shared.cluster.id(kube)?.to_string();
+        let store = self.shared.store.open()?;
         let source = kube.connect().await?;
         let file = self.to_kubeconfig.as_deref().or(kube.kubeconfig.as_deref());
         let destination = Connection::open(file, self.to_context.as_deref()).await?;
-        let plan =
-            MoveCluster::try_plan(&source.client, &destination.client, &cluster, &store).await?;
-        let MovePlan::Ready(plan) = plan else {
-            shared.check_undo(false)?;
-            return shared.ended("move", &cluster, output);
-        };
-        let plan = self.with_choices(configured!(plan, shared))?;
-        let (text, json) = if shared.undo {
-            undoing("move", &cluster, &plan.undo_steps().await?)
-        } else {
-            (plan.to_string(), to_value(&plan)?)
-        };
-        let sides = format!("source {source}, destination {destination}");
-        if !shared.consent.ask(sides, text, &json, output).await? {
-            return Ok(Exit::Done);
-        }
-        let report = reporter(&cluster, plan.is_continued());
-        if shared.undo { plan.try_undo(report) } else { plan.try_run(report) }.await?;
-        shared.ended("move", &cluster, output)
+        let mut choices = MoveChoices::default();
+        choices.give_up_source = self.give_up_source;
+        choices.give_up_destination = self.give_up_destination;
+        choices.abandon_undo = self.abandon_undo;
+        choices.expected_nodes = self.expect_nodes.iter().cloned().collect();
+        let request = hcp::move_cluster(&source.client, &destination.client, &cluster, &store);
+        let planned = self.shared.plan(self.with_bundle(request.choices(choices))?).await?;
+        let place = format!("source {source}, destination {destination}");
+        Ok(Prepared { planned, runbook: "move", cluster, place })
     }
 
-    fn with_choices(&self, mut plan: MoveCluster) -> Result<MoveCluster> {
-        if let (Some(directory), Some(recipient)) = (&self.bundle, &self.bundle_recipient) {
-            plan = plan.with_bundle(Bundle::new(directory, recipient)?);
-        }
-        if self.give_up_destination {
-            plan = plan.giving_up_destination();
-        }
-        if self.give_up_source {
-            plan = plan.giving_up_source();
-        }
-        if self.abandon_undo {
-            plan = plan.abandoning_undo();
-        }
-        Ok(self
-            .expect_nodes
-            .iter()
-            .fold(plan, |plan, (pool, ready)| plan.expecting_nodes(pool, *ready)))
+    #[expect(deprecated, reason = "--bundle is a released flag")]
+    fn with_bundle(&self, request: Request<MoveChoices>) -> Result<Request<MoveChoices>> {
+        Ok(match (&self.bundle, &self.bundle_recipient) {
+            (Some(directory), Some(recipient)) => {
+                request.bundle(Bundle::new(directory, recipient)?)
+            }
+            _ => request,
+        })
     }
 }
 
 impl Shared {
-    const fn delivery(&self) -> Delivery {
-        match self.delivery {
+    async fn plan<C>(&self, request: Request<C>) -> Result<Planned> {
+        let pem = self.ca_file.as_ref().map(std::fs::read_to_string).transpose();
+        let mut options = RunOptions::default();
+        options.store_ca = pem.context("cannot read --ca-file; check its path")?;
+        options.access = self.route.access();
+        options.skip_trial = self.skip_trial;
+        options.delivery = match self.delivery {
             Way::Auto => Delivery::Auto,
             Way::ApiServer => Delivery::ApiServer,
             Way::PresignedUrl => Delivery::PresignedUrl,
+        };
+        let request = request.options(options).undo(self.undo);
+        Ok(match &self.once {
+            Some(key) => request.once(key).plan().await?,
+            None => request.plan().await?,
+        })
+    }
+
+    /// Plans, asks and runs. At a signal, this gives the Lease back before it ends.
+    async fn run(
+        &self,
+        preparing: impl Future<Output = Result<Prepared>>,
+        output: Output,
+    ) -> Result<Exit> {
+        let mut signal = pin!(signal::received());
+        let asking = async {
+            let prepared = preparing.await?;
+            let may_run = match &prepared.planned {
+                Planned::Ready(plan) => self.ask(plan, &prepared.place, output).await?,
+                Planned::Ended(_) => true,
+            };
+            anyhow::Ok(may_run.then_some(prepared))
+        };
+        let interrupted = || Exit::Interrupted.because(format!("interrupted; {CONTINUE}"));
+        let agreed = tokio::select! {
+            biased;
+            Ok(()) = &mut signal => return Err(interrupted()),
+            agreed = Box::pin(asking) => agreed?,
+        };
+        let Some(Prepared { planned, runbook, cluster, .. }) = agreed else {
+            return Ok(Exit::Done);
+        };
+        let result = match planned {
+            Planned::Ended(result) => {
+                note(format!("this {runbook} has ended earlier, so nothing is done now"));
+                *result
+            }
+            Planned::Ready(plan) => {
+                let report = reporter(&cluster, plan.is_continued());
+                let mut running = plan.run(report);
+                tokio::select! {
+                    biased;
+                    Ok(()) = signal => {
+                        // The API server may be the reason for the signal.
+                        let stopped = tokio::time::timeout(STOP_TIMEOUT, running.stop()).await;
+                        if !matches!(stopped, Ok(Ok(()))) {
+                            note("the Lease was not given back, so the next run waits 30 seconds");
+                        }
+                        return Err(interrupted());
+                    }
+                    result = &mut running => result?,
+                }
+            }
+        };
+        self.show(&result, runbook, &cluster, output)
+    }
+
+    async fn ask(&self, plan: &Plan, place: &str, output: Output) -> Result<bool> {
+        let text = with_hints(format!("{plan:#}"), plan.next_actions());
+        self.consent.ask(place, text, plan, output).await
+    }
+
+    fn show(
+        &self,
+        result: &RunResult,
+        runbook: &str,
+        cluster: &str,
+        output: Output,
+    ) -> Result<Exit> {
+        if result.is_undone && !self.undo {
+            let message = format!(
+                "the {runbook} with this key was undone; for a new one, give --once another key"
+            );
+            return Err(Exit::Refused.because(message));
         }
-    }
-
-    fn ca(&self) -> Result<Option<String>> {
-        let pem = self.ca_file.as_ref().map(std::fs::read_to_string).transpose();
-        pem.context("cannot read --ca-file; check its path")
-    }
-
-    fn check_undo(&self, is_unfinished: bool) -> Result<()> {
-        if self.undo && !is_unfinished {
-            return Err(Exit::Refused
-                .because("there is no unfinished run, and a finished one cannot be undone"));
+        if let Some(recovered) = &result.recovered {
+            output.show(recovered)?;
+        } else {
+            let end = if result.is_undone { "undone" } else { "finished" };
+            let json = json!({ "cluster": cluster, "result": end, "backup": result.backup });
+            output.either(format!("the {runbook} of {cluster} is {end}"), &json)?;
         }
-        Ok(())
-    }
-
-    fn ended(&self, runbook: &str, cluster: &str, output: Output) -> Result<Exit> {
-        let result = if self.undo { "undone" } else { "finished" };
-        let json = json!({ "cluster": cluster, "result": result });
-        output.either(format!("the {runbook} of {cluster} is {result}"), &json)?;
         Ok(Exit::Done)
     }
 }
 
-/// Finds the backup that the user has named. Without a name, the runbook chooses.
-async fn named(store: &BackupStore, cluster: &str, id: Option<&str>) -> Result<Option<Backup>> {
-    Ok(if id.is_some() { Some(find(store, cluster, id).await?) } else { None })
-}
-
-/// Returns the plan of an undo, as text and as JSON.
-fn undoing(runbook: &str, cluster: &str, steps: &Steps) -> (String, Value) {
-    let json = json!({
-        "runbook": runbook, "cluster": cluster, "is_continued": true, "is_undo": true, "steps": steps.steps,
-        "undo": cluster,
-    });
-    (
-        format!(
-            "Undo the {runbook} of {cluster}. Steps that are not needed count as done.\n{steps}"
-        ),
-        json,
-    )
-}
-
 fn reporter(cluster: &str, is_continued: bool) -> impl FnMut(&Progress<'_>) + Send + use<> {
     if is_continued {
-        note("taking over the unfinished run; its Lease can delay this by 30 seconds");
+        note("taking over the unfinished run; after a kill, its Lease delays this by 30 seconds");
     }
     let mut bar = Bar::new(cluster);
     move |progress| {
         bar.set(progress.number - usize::from(progress.missing.is_some()), progress.of);
-        bar.note(with_flags(progress));
+        let next = progress.reason.map_or(&[][..], |reason| &reason.next);
+        bar.note(with_hints(format!("{progress:#}"), next));
     }
 }
 

@@ -96,7 +96,11 @@ pub(crate) async fn restore(bed: &Bed, ctl: &Ctl) {
     );
     assert!(ctl.ends("unpause clusters/prod --dry-run", 1).await.err.contains("has not finished"));
     assert_eq!(ctl.json("restore clusters/prod --dry-run").await["is_continued"], true);
-    assert_eq!(ctl.json(restore).await["result"], "finished");
+    // A Job starts again after its end. A second restore would lose the writes between the two.
+    for _ in 0..2 {
+        assert_eq!(ctl.json(&format!("{restore} --once job-1")).await["result"], "finished");
+        writer.wait_for_more().await;
+    }
     let lost = writer.lost_by(&hosted).await;
     assert!(!lost.is_empty() && lost.is_subset(&(&before_restore - &before_backup)), "{lost:?}");
     until("the end of HyperShift's Job", async || !has_recovery_job(bed).await).await;

@@ -1,4 +1,7 @@
 //! Runs `hcpctl`: the program in `HCPCTL`, or else the one that cargo has built beside this test.
+//!
+//! With `HCPCTL_RELEASED`, that program runs the commands that are interrupted. So the journeys
+//! continue and undo the runs of a release.
 
 use std::io::{BufRead as _, BufReader, read_to_string};
 use std::path::{Path, PathBuf};
@@ -54,7 +57,7 @@ impl Ctl {
 
     async fn run(&self, line: &str, mut last_words: Option<&'static str>, code: i32) -> Printed {
         eprintln!("$ hcpctl {line}");
-        let mut running = self.start(line);
+        let mut running = self.start(line, last_words.is_some());
         let Running(child) = &mut running;
         let (id, out, err) = (child.id(), child.stdout.take(), child.stderr.take());
         let reading = spawn_blocking(move || {
@@ -75,9 +78,11 @@ impl Ctl {
         printed
     }
 
-    fn start(&self, line: &str) -> Running {
+    fn start(&self, line: &str, is_interrupted: bool) -> Running {
         let built = env::current_exe().unwrap().ancestors().nth(2).unwrap().join("hcpctl");
-        let mut command = Command::new(env::var_os("HCPCTL").unwrap_or_else(|| built.into()));
+        let released = env::var_os("HCPCTL_RELEASED").filter(|_| is_interrupted);
+        let program = released.or_else(|| env::var_os("HCPCTL"));
+        let mut command = Command::new(program.unwrap_or_else(|| built.into()));
         command.args(line.split_whitespace()).current_dir(self.directory()).env_clear();
         command.env("KUBECONFIG", &self.kubeconfig).env("HCP_STORE", "store");
         command.env("TMPDIR", env::temp_dir());
