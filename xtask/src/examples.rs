@@ -34,6 +34,7 @@ const SHORT: &[Example] = &[
 
 /// The examples that repeat a journey of the tests on real servers. Only `--all` runs them; clippy always checks them.
 const LONG: &[Example] = &[
+    ("restore_operator", &["crd"]),
     ("move_cluster", &[]),
     ("control_plane_runtime", &[]),
     ("etcd_guard", &[]),
