@@ -6,6 +6,7 @@ use std::io::{self, Read, Write};
 use serde::{Deserialize, Serialize};
 
 use super::BackupError;
+use super::error::NO_RECIPIENTS;
 #[cfg(feature = "age")]
 use super::keys::{Identities, Recipients};
 use super::pipe::{Tally, copy, copy_with_crc};
@@ -39,11 +40,15 @@ impl Codec {
     /// Fails if attachments cannot be encrypted.
     pub(super) fn for_attachments(&self) -> Result<Encoding, BackupError> {
         let encoding = Encoding { zstd: false, age_recipients: self.public_keys() };
-        let problem = "attachments are stored only encrypted; enable the feature `age`, and call `BackupStore::with_recipients`";
+        let remedy = if cfg!(feature = "age") {
+            "give the store the public age keys of the recipients"
+        } else {
+            "build this program with the feature `age`, and give the store recipients"
+        };
         if encoding.is_encrypted() {
             Ok(encoding)
         } else {
-            Err(BackupError::Config(problem.to_owned()))
+            Err(BackupError::Config(format!("{NO_RECIPIENTS}; {remedy}")))
         }
     }
 

@@ -18,6 +18,7 @@ use tonic::transport::Endpoint;
 use crate::health::{Alarm, AlarmKind};
 use crate::snapshot::{RestoreError, RestoreMember, alarms, inspect};
 
+use super::error::NO_ETCD;
 use super::{Backup, BackupError, BackupStore};
 
 /// The member's peer URL. No process listens there, not even a real etcd of this machine.
@@ -89,7 +90,7 @@ impl BackupStore {
         let program = self.programs.join("etcd");
         let mut server = Server::start(&program, scratch.path(), backup.size).map_err(|error| {
             let program = program.display();
-            failed(format!("{program}: {error}; install etcd, or use `BackupStore::with_programs`"))
+            failed(format!("{program}: {error}; {NO_ETCD}"))
         })?;
         let Trial { keys, revision, has_written } =
             server.try_out(scratch.path(), &alarms).await.map_err(failed)?;

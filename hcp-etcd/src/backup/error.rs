@@ -12,12 +12,17 @@ use super::imported::ImportProblem;
 // `BackupError::Store` cannot get another field, so the end of its reason has the kind of failure.
 pub(super) const DENIED: &str = " (access denied)";
 pub(super) const LASTING: &str = " (a retry cannot help)";
+/// The beginning of the problem of a store that cannot encrypt an attachment.
+pub(super) const NO_RECIPIENTS: &str = "attachments are stored only encrypted";
+/// The end of the problem of a drill that cannot start etcd.
+pub(super) const NO_ETCD: &str = "install etcd, or name the directory of its programs";
 
 /// An error of a backup, a restore or a drill.
 #[non_exhaustive]
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// The configuration of a store cannot be used.
+    /// The configuration of a store cannot be used. See also
+    /// [`needs_recipients`](Self::needs_recipients).
     #[error("the store of backups cannot be used: {0}")]
     Config(String),
     /// The store refused a request, or did not answer.
@@ -68,7 +73,7 @@ pub enum BackupError {
     /// The backup cannot be restored.
     #[error(transparent)]
     Restore(#[from] RestoreError),
-    /// A restore drill failed.
+    /// A restore drill failed. See also [`needs_programs`](Self::needs_programs).
     #[error("the drill with {backup} failed: {problem}")]
     Drill {
         /// The manifest of the backup.
@@ -92,9 +97,10 @@ pub enum BackupError {
         /// Its format.
         format: u32,
     },
-    /// A file is encrypted, and the store has no identity that opens it.
+    /// A file is encrypted, and the store has no identity that opens it. Give it one with
+    /// `BackupStore::with_identities`.
     #[error(
-        "{object} is encrypted to {}, but {}; give the matching private key to `BackupStore::with_identities`",
+        "{object} is encrypted to {}, but {}; give the store the matching private key",
         keys(recipients),
         if offered.is_empty() { "no identity was given".to_owned() } else { format!("the given identity is that of {}", keys(offered)) }
     )]
@@ -145,6 +151,24 @@ impl BackupError {
         match self {
             Self::Store { reason, .. } => !reason.ends_with(DENIED) && !reason.ends_with(LASTING),
             Self::Snapshot(error) => error.kind != ApiErrorKind::Fatal,
+            _ => false,
+        }
+    }
+
+    /// Returns `true` if an attachment cannot be stored, because the store has no public keys. Give
+    /// it some with `BackupStore::with_recipients`.
+    #[must_use]
+    pub fn needs_recipients(&self) -> bool {
+        matches!(self, Self::Config(problem) if problem.starts_with(NO_RECIPIENTS))
+    }
+
+    /// Returns `true` if `etcd` or `etcdutl` cannot be started. Name their directory with
+    /// [`BackupStore::with_programs`](super::BackupStore::with_programs).
+    #[must_use]
+    pub fn needs_programs(&self) -> bool {
+        match self {
+            Self::Drill { problem, .. } => problem.ends_with(NO_ETCD),
+            Self::Restore(error) => error.needs_programs(),
             _ => false,
         }
     }

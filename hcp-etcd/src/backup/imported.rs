@@ -88,9 +88,9 @@ pub enum ImportProblem {
         "it has {0} files, and not exactly one is named db or *.db; unpack the right one, and import that"
     )]
     NoSingleDatabase(usize),
-    /// The content has more than this number of bytes.
+    /// The content has more than this number of bytes, which is [`ImportOptions::size_limit`].
     #[error(
-        "its content is larger than the limit of {0} bytes; if that is right, raise `ImportOptions::size_limit`"
+        "its content is larger than the limit of {0} bytes; if that is right, raise the size limit"
     )]
     TooLarge(u64),
     /// The content does not begin as a database does.
@@ -103,8 +103,8 @@ pub enum ImportProblem {
         "it is cut or damaged ({0}); fetch it again, and copy a database only while its member is stopped"
     )]
     Damaged(Box<SnapshotError>),
-    /// The stated time has not come yet.
-    #[error("its time {0} is in the future; correct `ImportOptions::time`")]
+    /// The stated time has not come yet. Correct [`ImportOptions::time`].
+    #[error("its time {0} is in the future; correct the time of the import")]
     FromFuture(Timestamp),
 }
 

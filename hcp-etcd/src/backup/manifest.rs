@@ -60,6 +60,7 @@ pub struct Backup {
     /// The Kubernetes encryption keys without which some values cannot be read.
     pub encryption_keys: Vec<EncryptionKey>,
     /// The encryption keys that are not known to be saved. Without them, the backup is incomplete.
+    /// Name saved keys with [`BackupStore::with_saved_keys`](super::BackupStore::with_saved_keys).
     pub unsaved_keys: Vec<EncryptionKey>,
     /// The name of the snapshot file, beside the manifest.
     pub file: String,
@@ -266,6 +267,6 @@ impl fmt::Display for Backup {
         self.unsaved_keys
             .iter()
             .try_for_each(|key| write!(f, " {} ({})", key.name, key.provider))?;
-        f.write_str("; save it, and name it with `BackupStore::with_saved_keys`")
+        f.write_str("; save it, and name it as a saved key")
     }
 }

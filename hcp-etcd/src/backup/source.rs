@@ -52,7 +52,7 @@ pub(super) fn source<'a>(
     }
     if diagnosis.stores == Stores::NotCompared && diagnosis.is_quorum_proved() {
         return Err(denied.unwrap_or_else(|| format!(
-            "its members could not be compared; try again, or save a snapshot with `Client::save_snapshot`\n{diagnosis}"
+            "its members could not be compared; try again, or save the snapshot of one member without a comparison\n{diagnosis}"
         )));
     }
     // A healthy voter has just answered a linearizable read, so it has everything that was acknowledged before. Members
@@ -65,7 +65,7 @@ pub(super) fn source<'a>(
         diagnosis.snapshot_source_among(is_compared).filter(|member| member.is_healthy_voter());
     source.map(|member| &member.name).zip(diagnosis.cluster_id).ok_or_else(|| {
         denied.unwrap_or_else(|| {
-            format!("no member is healthy; repair one, or save a snapshot with `Client::save_snapshot`\n{diagnosis}")
+            format!("no member is healthy; repair one, or save the snapshot of one member without a comparison\n{diagnosis}")
         })
     })
 }

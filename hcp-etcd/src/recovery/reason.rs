@@ -86,6 +86,7 @@ pub enum Reason {
         since: Timestamp,
     },
     /// Members hold different data, and no majority can be trusted: either none agrees, or another member has more.
+    /// A person decides, and calls `Executor::accept_cluster`.
     StoresDiffer,
     /// The members of one declared cluster form several clusters.
     SeveralClusters,
@@ -96,17 +97,20 @@ pub enum Reason {
         /// The second member.
         other: MemberName,
     },
-    /// The cluster that answers lacks data that it had before.
+    /// The cluster that answers lacks data that it had before. `Executor::accept_cluster`
+    /// gives them up.
     HistoryLost {
         /// The evidence.
         how: LostHistory,
     },
-    /// The data of a member contain something that the cluster lacks.
+    /// The data of a member contain something that the cluster lacks. `Executor::accept_cluster`
+    /// gives it up.
     HoldsMore {
         /// The member.
         member: MemberName,
     },
     /// Nobody has seen this member serve in this cluster, and its data cannot be compared.
+    /// `Executor::accept_cluster` gives them up.
     NeverSeen {
         /// The member.
         member: MemberName,
@@ -189,7 +193,7 @@ pub enum Reason {
         /// The voter.
         member: MemberName,
     },
-    /// The NOSPACE alarm is raised.
+    /// The NOSPACE alarm is raised. `Executor::run_maintenance` ends it.
     SpaceExhausted {
         /// The member that the alarm accuses.
         member: Option<MemberName>,
@@ -352,7 +356,7 @@ impl fmt::Display for Reason {
             Self::StoresDiffer => f.write_str(
                 "members hold different data, and no majority can be believed: stop all writers, keep every \
                  data directory, find out which store is the good one; then stop the other members, and \
-                 call `accept_cluster` if the good ones are a quorum, or else restore",
+                 accept the cluster as it is if the good ones are a quorum, or else restore",
             ),
             Self::SeveralClusters => f.write_str(
                 "the members form several clusters that all accept writes: stop all writers, keep \
@@ -364,22 +368,22 @@ impl fmt::Display for Reason {
                  runs on a copy of the other's data, stop that one at once"
             ),
             Self::HistoryLost { how: how @ LostHistory::Overwritten } => {
-                write!(f, "{how}: restore a backup, or check the data and call `accept_cluster`")
+                write!(f, "{how}: restore a backup, or check the data and accept the cluster as it is")
             }
             Self::HistoryLost { how } => write!(
                 f,
-                "{how}: keep every data directory; if this is an intended restore, call `accept_cluster`"
+                "{how}: keep every data directory; if this is an intended restore, accept the cluster as it is"
             ),
             Self::HoldsMore { member } => write!(
                 f,
                 "the data of {member} may hold something that the cluster lacks: find out what. If the \
-                 cluster can do without, call `accept_cluster`, or delete data that are set aside by hand"
+                 cluster can do without, accept the cluster as it is, or delete data that are set aside by hand"
             ),
             Self::NeverSeen { member } => write!(
                 f,
                 "{member} was never seen to serve in this cluster, and its data were not read: \
                  start it by hand if you know that the data are of this cluster. If not, and if the serving members are the \
-                 right ones, call `accept_cluster`"
+                 right ones, accept the cluster as it is"
             ),
             Self::ForeignMember { member } => write!(
                 f,
@@ -480,7 +484,7 @@ impl fmt::Display for Reason {
                 write!(f, "the observation of {} is too old: observe again", whole_seconds(*at))
             }
             Self::StoresNotCompared => {
-                f.write_str("the members' stores were not compared: observe with `Depth::Everyone`")
+                f.write_str("the members' stores were not compared: compare all members")
             }
             Self::NoFreshSnapshot => {
                 f.write_str("there is no verified snapshot of the last ten minutes: take one")

@@ -121,13 +121,13 @@ impl SnapshotError {
             Self::Io { .. } => "fix the file system or its permissions and try again",
             Self::NotAFile { .. } => "give the path of a file saved from a member",
             Self::NoTrailer { .. } => {
-                "if this is a copy of member/snap/db, or a gzip, zip or zstd file, make a backup of it \
-                 with `BackupStore::import`; otherwise it is cut or extended: fetch it again from \
+                "if this is a copy of member/snap/db, or a gzip, zip or zstd file, import it \
+                 as a backup; otherwise it is cut or extended: fetch it again from \
                  where it is stored or take a new snapshot from a healthy member"
             }
             _ if self.is_no_database() => {
-                "if this is a gzip, zip or zstd file, unpack it, or make a backup of it with \
-                 `BackupStore::import`; otherwise fetch it again or take a new snapshot from a \
+                "if this is a gzip, zip or zstd file, unpack it, or import it \
+                 as a backup; otherwise fetch it again or take a new snapshot from a \
                  healthy member"
             }
             Self::DigestMismatch { .. } => {

@@ -7,7 +7,7 @@ use std::process::{Command, Output, Stdio};
 use crate::version::parse;
 
 use super::VerifiedSnapshot;
-use super::restore_error::RestoreError;
+use super::restore_error::{NO_ETCDUTL, RestoreError};
 use super::restore_member::RestoreMember;
 
 /// The oldest version that can raise the revision.
@@ -83,11 +83,7 @@ impl Etcdutl {
         args: impl IntoIterator<Item = impl AsRef<OsStr>>,
     ) -> Result<Output, RestoreError> {
         let output = Command::new(&self.path).args(args).stdin(Stdio::null()).output();
-        let output = output.map_err(|error| {
-            self.error(format!(
-                "{error}; install the etcdutl of your etcd's version, or give its path"
-            ))
-        })?;
+        let output = output.map_err(|error| self.error(format!("{error}; {NO_ETCDUTL}")))?;
         if output.status.success() {
             return Ok(output);
         }

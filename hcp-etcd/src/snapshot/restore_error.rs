@@ -6,6 +6,9 @@ use std::path::PathBuf;
 use super::error::SnapshotError;
 use crate::topology::{MemberName, TopologyError};
 
+/// The end of the problem of an `etcdutl` that cannot be started.
+pub(super) const NO_ETCDUTL: &str = "install the etcdutl of your etcd's version, or give its path";
+
 /// An error of a restore. The message contains the remedy.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -99,4 +102,12 @@ pub enum RestoreError {
         #[source]
         source: io::Error,
     },
+}
+
+impl RestoreError {
+    /// Returns `true` if the program `etcdutl` cannot be started.
+    #[must_use]
+    pub fn needs_programs(&self) -> bool {
+        matches!(self, Self::Etcdutl { problem, .. } if problem.ends_with(NO_ETCDUTL))
+    }
 }

@@ -49,7 +49,7 @@ async fn a_backup_is_taken_without_the_private_key_and_opens_without_this_crate(
     let (text, key) = new_key();
     let plain = BackupStore::s3(server.config()).unwrap();
     let refused = plain.take_with(PROD, &client, attachment()).await.unwrap_err();
-    assert!(refused.to_string().contains("with_recipients"), "{refused}");
+    assert!(refused.needs_recipients(), "{refused}");
     assert_eq!(files(&server.bucket()).len(), 0);
 
     let store = plain.clone().with_compression().with_recipients(key.recipients());
