@@ -73,6 +73,7 @@ mod report;
 pub mod snapshot;
 mod time;
 mod topology;
+mod transient;
 mod version;
 
 pub use jiff;

@@ -6,8 +6,10 @@ use std::path::{Path, PathBuf};
 use crate::health::names_missing_permission;
 use crate::recovery::{ApiError, ApiErrorKind};
 use crate::snapshot::RestoreError;
+use crate::transient;
 
 use super::imported::ImportProblem;
+use super::source::can_pass;
 
 // `BackupError::Store` cannot get another field, so the end of its reason has the kind of failure.
 pub(super) const DENIED: &str = " (access denied)";
@@ -150,8 +152,23 @@ impl BackupError {
     pub fn is_retryable(&self) -> bool {
         match self {
             Self::Store { reason, .. } => !reason.ends_with(DENIED) && !reason.ends_with(LASTING),
-            Self::Snapshot(error) => error.kind != ApiErrorKind::Fatal,
-            _ => false,
+            Self::Snapshot(error) => error.kind != ApiErrorKind::Fatal && !error.is_forbidden(),
+            Self::Untrusted { reason, .. } => can_pass(reason),
+            Self::Restore(error) => error.is_retryable(),
+            Self::File { source, .. }
+            | Self::Output { source, .. }
+            | Self::Import { problem: ImportProblem::Unreadable(source), .. } => {
+                transient::is_transient_io(source)
+            }
+            Self::Attachment { source, .. } => has_transient_cause(&**source),
+            Self::Config(_)
+            | Self::Damaged { .. }
+            | Self::Manifest { .. }
+            | Self::AlreadyTaken { .. }
+            | Self::Drill { .. }
+            | Self::NewerFormat { .. }
+            | Self::Key { .. }
+            | Self::Import { .. } => false,
         }
     }
 
@@ -186,6 +203,21 @@ impl BackupError {
             _ => false,
         }
     }
+}
+
+/// Searches the error of a host's function for a cause that can pass.
+fn has_transient_cause(error: &(dyn std::error::Error + 'static)) -> bool {
+    std::iter::successors(Some(error), |&error| error.source()).any(|cause| {
+        #[cfg(feature = "kube")]
+        {
+            let boxed = cause.downcast_ref::<Box<kube::Error>>().map(|error| &**error);
+            if boxed.or_else(|| cause.downcast_ref()).is_some_and(transient::is_transient_request) {
+                return true;
+            }
+        }
+        cause.downcast_ref().is_some_and(transient::is_transient_io)
+            || cause.downcast_ref().is_some_and(ApiError::is_retryable)
+    })
 }
 
 /// Lists public keys. Post-quantum keys have 2,000 characters, so they are cut.

@@ -11,6 +11,16 @@ use crate::topology::{ClusterId, MemberName};
 pub(super) const CLUSTER_VERSION: &str =
     "/kubernetes.io/config.openshift.io/clusterversions/version";
 
+const NOT_REACHED: &str = "this program cannot reach its members";
+const NOT_COMPARED: &str = "its members could not be compared";
+const NONE_HEALTHY: &str = "no member is healthy";
+
+/// Returns `true` if this reason of [`source`] can pass by itself. `BackupError::Untrusted` cannot
+/// get another field, so the beginning of the text decides.
+pub(super) fn can_pass(reason: &str) -> bool {
+    [NOT_REACHED, NOT_COMPARED, NONE_HEALTHY].iter().any(|start| reason.starts_with(start))
+}
+
 /// Observes a cluster. Tries again if its members could not be compared, for example during a compaction.
 pub(super) async fn compared(client: &Client) -> (Observation, Diagnosis) {
     let look = async || {
@@ -36,12 +46,15 @@ pub(super) fn source<'a>(
     let denied = observation
         .denied_access()
         .map(|(member, error)| format!("{member} cannot be asked: {error}"));
-    if diagnosis.cluster == ClusterState::Unknown
+    let errors = observation.members.iter().filter_map(|member| member.status.as_ref().err());
+    let is_hidden = diagnosis.cluster == ClusterState::Unknown && !diagnosis.is_quorum_proved();
+    if (is_hidden || errors.clone().count() == observation.members.len())
         && denied.is_none()
-        && let Some(error) =
-            observation.members.iter().find_map(|member| member.status.as_ref().err())
+        && let Some(error) = errors.min_by_key(|error| !error.is_retryable())
     {
-        return Err(format!("this program cannot reach its members: {error}"));
+        let problem =
+            if error.is_retryable() { NOT_REACHED } else { "its members cannot be asked" };
+        return Err(format!("{problem}: {error}"));
     }
     let disagree = matches!(diagnosis.cluster, ClusterState::Split | ClusterState::HistoryLost)
         || matches!(diagnosis.stores, Stores::NoMajority | Stores::PartlyCompared);
@@ -52,7 +65,7 @@ pub(super) fn source<'a>(
     }
     if diagnosis.stores == Stores::NotCompared && diagnosis.is_quorum_proved() {
         return Err(denied.unwrap_or_else(|| format!(
-            "its members could not be compared; try again, or save the snapshot of one member without a comparison\n{diagnosis}"
+            "{NOT_COMPARED}; try again, or save the snapshot of one member without a comparison\n{diagnosis}"
         )));
     }
     // A healthy voter has just answered a linearizable read, so it has everything that was acknowledged before. Members
@@ -65,7 +78,7 @@ pub(super) fn source<'a>(
         diagnosis.snapshot_source_among(is_compared).filter(|member| member.is_healthy_voter());
     source.map(|member| &member.name).zip(diagnosis.cluster_id).ok_or_else(|| {
         denied.unwrap_or_else(|| {
-            format!("no member is healthy; repair one, or save the snapshot of one member without a comparison\n{diagnosis}")
+            format!("{NONE_HEALTHY}; repair one, or save the snapshot of one member without a comparison\n{diagnosis}")
         })
     })
 }
@@ -84,8 +97,52 @@ pub(super) fn openshift_id_in(version: &[u8]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::health::HashKv;
+    use crate::backup::BackupError;
+    use crate::health::{HashKv, MemberObservation, ProbeError, ProbeErrorKind as Kind};
     use crate::recovery::look;
+
+    fn is_retryable(seen: &Observation) -> bool {
+        let diagnosis = diagnose(seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
+        let reason = source(seen, &diagnosis, None).unwrap_err();
+        BackupError::Untrusted { cluster: "prod".to_owned(), reason }.is_retryable()
+    }
+
+    #[test]
+    fn a_backup_is_tried_again_if_the_cause_can_pass() {
+        for (kind, message, expected) in [
+            (Kind::ConnectionRefused, "", true),
+            (Kind::ConnectionLost, "connection reset by peer", true),
+            (Kind::Timeout, "", true),
+            (Kind::UnknownHost, "", true),
+            (Kind::Unreachable, "", true),
+            (Kind::Overloaded, "", true),
+            (Kind::NotProbed, "", true),
+            (Kind::Tunnel, "no answer", true),
+            (Kind::Tunnel, "pods \"etcd-0\" is forbidden: User \"a\"", false),
+            (Kind::BadAnswer, "", false),
+            (Kind::UntrustedServer, "", false),
+            (Kind::ServerNameMismatch, "", false),
+            (Kind::Unauthorized, "", false),
+        ] {
+            let mut seen = look(&[(9, 9); 3], None);
+            let error = ProbeError::new(kind, message);
+            for member in &mut seen.members {
+                *member = MemberObservation::unanswered(member.name.clone(), &error);
+            }
+            assert_eq!(is_retryable(&seen), expected, "{error}");
+        }
+
+        let mut seen = look(&[(9, 9); 3], None);
+        assert!(is_retryable(&seen), "the stores were not compared");
+        for member in &mut seen.members {
+            member.read = Err(ProbeError::new(Kind::NoLeader, ""));
+        }
+        assert!(is_retryable(&seen), "there is no leader");
+        for (hash, member) in (0..).zip(&mut seen.members) {
+            member.hash = Some(Ok(HashKv::new(hash, 80, -1)));
+        }
+        assert!(!is_retryable(&seen), "the stores differ");
+    }
 
     #[test]
     fn a_member_that_was_not_compared_is_no_source() {

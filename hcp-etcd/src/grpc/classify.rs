@@ -175,6 +175,8 @@ pub(super) fn from_status(code: Code, message: &str) -> ProbeError {
         (None, Code::Unimplemented) => Kind::BadAnswer,
         // Without a text of etcd, the error comes from the HTTP layer, or from another program.
         (None, Code::Internal | Code::Unknown) if !is_etcd(message) => Kind::BadAnswer,
+        // A member that shuts down, or a proxy that answers 429, 502, 503 or 504.
+        (None, Code::Unavailable | Code::Cancelled) if !is_etcd(message) => Kind::ConnectionLost,
         (None, _) => Kind::Refused,
     };
     ProbeError::new(kind, message)
@@ -189,19 +191,12 @@ fn is_etcd(message: &str) -> bool {
 /// Returns the kind of error for a failed change of the cluster.
 pub(super) fn api_kind(error: &ProbeError) -> ApiErrorKind {
     let says = |texts: &[&str]| texts.iter().any(|text| error.message.contains(text));
-    match error.kind {
-        Kind::Timeout
-        | Kind::ConnectionRefused
-        | Kind::ConnectionLost
-        | Kind::Unreachable
-        | Kind::UnknownHost
-        | Kind::NotProbed
-        | Kind::Tunnel
-        | Kind::NoLeader
-        | Kind::Overloaded => ApiErrorKind::Retry,
-        _ if says(RETRY) => ApiErrorKind::Retry,
-        _ if says(REPLAN) => ApiErrorKind::Replan,
-        _ => ApiErrorKind::Fatal,
+    if error.kind.is_transient() || says(RETRY) {
+        ApiErrorKind::Retry
+    } else if says(REPLAN) {
+        ApiErrorKind::Replan
+    } else {
+        ApiErrorKind::Fatal
     }
 }
 
@@ -242,6 +237,8 @@ mod tests {
         3 | etcdserver: authentication failed, invalid user ID or password | unauthorized | Fatal
         12 | unknown service etcdserverpb.KV | bad-answer | Fatal
         2 | grpc-status header missing, mapped from HTTP status code 200 | bad-answer | Fatal
+        14 | grpc-status header missing, mapped from HTTP status code 503 | connection-lost | Retry
+        1 | context canceled | connection-lost | Retry
         2 | context deadline exceeded | timeout | Retry
     ";
 

@@ -87,6 +87,12 @@ impl ProbeError {
         names_missing_permission(&self.message)
     }
 
+    /// Returns `true` if the same call can succeed later, without the help of a person.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        self.kind.is_transient() && !self.is_forbidden()
+    }
+
     /// Returns the failure and its remedy, more exactly than the kind if the message allows it.
     fn explanation(&self) -> (&'static str, &'static str) {
         let says = |text| self.message.contains(text);
@@ -124,6 +130,22 @@ impl ProbeErrorKind {
                 | Self::Tls
                 | Self::Unauthorized
                 | Self::Tunnel
+        )
+    }
+
+    /// Returns `true` if a restart, an election or the network may be the cause.
+    pub(crate) const fn is_transient(self) -> bool {
+        matches!(
+            self,
+            Self::Timeout
+                | Self::ConnectionRefused
+                | Self::ConnectionLost
+                | Self::Unreachable
+                | Self::UnknownHost
+                | Self::NotProbed
+                | Self::Tunnel
+                | Self::NoLeader
+                | Self::Overloaded
         )
     }
 

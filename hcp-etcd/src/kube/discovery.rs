@@ -18,6 +18,7 @@ use super::pod::ETCD;
 use crate::grpc::{Client, ClientError, ClientOptions, Renewal, Tls, TlsError};
 use crate::recovery::{Executor, RecoveryPolicy};
 use crate::topology::{Topology, TopologyError, TopologyMember};
+use crate::transient::is_transient_request;
 
 use super::access::{Access, PodRoute};
 use super::spec::pod_of_set;
@@ -88,11 +89,7 @@ impl KubeError {
     /// Returns `true` if the same call can succeed later.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
-        let Self::Api { source, .. } = self else { return false };
-        match &**source {
-            kube::Error::Api(status) => matches!(status.code, 429 | 500..),
-            other => matches!(other, kube::Error::Service(_) | kube::Error::HyperError(_)),
-        }
+        matches!(self, Self::Api { source, .. } if is_transient_request(source))
     }
 
     /// Returns `true` if a permission is missing.

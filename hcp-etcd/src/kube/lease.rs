@@ -11,6 +11,7 @@ use kube::{Client, ResourceExt};
 
 use crate::recovery::stored::{decode, encode};
 use crate::recovery::{Holder, Logbook, LogbookError, LogbookStore};
+use crate::transient::is_transient_request;
 
 const NAME: &str = "hcp-etcd";
 const HISTORY: &str = "etcd.hcp/history";
@@ -105,6 +106,12 @@ fn failed(error: &kube::Error) -> LogbookError {
     match error {
         // Another replica has changed or created the Lease.
         kube::Error::Api(status) if status.code == 409 => LogbookError::Conflict,
+        kube::Error::Api(status) if is_transient_request(error) => {
+            LogbookError::unavailable(format_args!("Lease {NAME}: {}", status.message))
+        }
+        _ if is_transient_request(error) => {
+            LogbookError::unavailable(format_args!("Lease {NAME}: {error}"))
+        }
         kube::Error::Api(status) => {
             let remedy = if status.code == 403 {
                 LogbookError::FORBIDDEN
@@ -122,5 +129,20 @@ fn failed(error: &kube::Error) -> LogbookError {
 impl fmt::Debug for LeaseLogbook {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("LeaseLogbook").field("leases", &self.leases.resource_url()).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_is_tried_again_if_the_api_server_may_recover() {
+        for (code, expected) in [(409, true), (429, true), (500, true), (403, false), (404, false)]
+        {
+            let status = serde_json::from_value(serde_json::json!({ "code": code })).unwrap();
+            assert_eq!(failed(&kube::Error::Api(status)).is_retryable(), expected, "{code}");
+        }
+        assert!(failed(&kube::Error::Service("connection refused".into())).is_retryable());
     }
 }

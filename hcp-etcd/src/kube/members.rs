@@ -18,6 +18,7 @@ use crate::health::{DataState, ExitCause, LastExit, ProcessObservation, ProcessS
 use crate::recovery::{ControlAction, ControlError, MemberControl, Replaceable, SetAside};
 use crate::time::after;
 use crate::topology::MemberName;
+use crate::transient::is_transient_request;
 
 use super::pod::{ETCD, etcd_status, is_ready};
 use super::spec::pod_of_set;
@@ -335,6 +336,9 @@ fn failure(action: ControlAction, member: &MemberName, error: &kube::Error) -> C
     if super::discovery::is_forbidden(error) {
         return ControlError::forbidden(action, member.clone(), problem);
     }
+    if is_transient_request(error) {
+        return ControlError::unavailable(action, member.clone(), problem);
+    }
     ControlError::new(action, member.clone(), problem)
 }
 
@@ -396,6 +400,16 @@ mod tests {
             deleted("2026-12-17T09:59:30Z"),
         ] {
             assert_eq!(obstacle_of(&pod), None);
+        }
+    }
+
+    #[test]
+    fn a_call_is_tried_again_if_the_api_server_may_recover() {
+        let member = MemberName::new("etcd-0").unwrap();
+        for (code, expected) in [(429, true), (503, true), (403, false), (422, false)] {
+            let status = serde_json::from_value(json!({ "code": code })).unwrap();
+            let error = failure(ControlAction::Inspect, &member, &kube::Error::Api(status));
+            assert_eq!(crate::recovery::RecoveryError::from(error).is_retryable(), expected);
         }
     }
 

@@ -175,6 +175,7 @@ enum Cause {
     Stale,
     Busy,
     Forbidden,
+    Unavailable,
     Other,
 }
 
@@ -249,6 +250,22 @@ impl ControlError {
         problem: impl Into<String>,
     ) -> Self {
         Self { cause: Cause::Forbidden, ..Self::new(action, member, problem) }
+    }
+
+    /// Creates an error for a supervisor that is down, overloaded or too slow.
+    #[must_use]
+    pub fn unavailable(
+        action: ControlAction,
+        member: MemberName,
+        problem: impl Into<String>,
+    ) -> Self {
+        Self { cause: Cause::Unavailable, ..Self::new(action, member, problem) }
+    }
+
+    /// Returns `true` if the call can succeed later, after another observation.
+    #[must_use]
+    pub const fn is_retryable(&self) -> bool {
+        matches!(self.cause, Cause::Stale | Cause::Busy | Cause::Unavailable)
     }
 
     /// Returns `true` if the caller has used outdated information. Observe again, and make a new plan.

@@ -230,7 +230,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
                 Err(problem) => {
                     warn!(error = &problem as &dyn std::error::Error, "a step did not work");
                     // Other clusters must not wait for a replacement that cannot begin.
-                    if !problem.is_retryable()
+                    if !problem.is_waited_for()
                         && self
                             .session
                             .logbook

@@ -77,16 +77,36 @@ impl LogbookError {
     /// The end of the text for a missing permission. `Failed` has no other place for it.
     pub(crate) const FORBIDDEN: &str = "; check the permissions";
 
-    /// Returns `true` if the change can succeed after the logbook is read again.
+    /// The end of the text for a store that may work again soon.
+    const UNAVAILABLE: &str = "; check the store, and try again";
+
+    /// Creates the error of a store that is down or overloaded.
+    pub(crate) fn unavailable(problem: impl fmt::Display) -> Self {
+        Self::Failed(format!("{problem}{}", Self::UNAVAILABLE))
+    }
+
+    /// Returns `true` if the change can succeed later, after the logbook is read again.
     #[must_use]
     pub const fn is_retryable(&self) -> bool {
-        matches!(self, Self::Conflict)
+        match self {
+            Self::Conflict => true,
+            Self::Failed(text) => ends_with(text.as_bytes(), Self::UNAVAILABLE.as_bytes()),
+        }
     }
 
     /// Returns `true` if a permission is missing.
     #[must_use]
     pub fn is_forbidden(&self) -> bool {
         matches!(self, Self::Failed(text) if text.ends_with(Self::FORBIDDEN))
+    }
+}
+
+/// Does the same as `<[u8]>::ends_with`, which is not `const`.
+const fn ends_with(text: &[u8], end: &[u8]) -> bool {
+    match (text, end) {
+        (_, []) => true,
+        ([text @ .., last], [end @ .., expected]) => *last == *expected && ends_with(text, end),
+        ([], _) => false,
     }
 }
 
@@ -139,8 +159,8 @@ pub(super) async fn in_time<T>(
 ) -> Result<T, LogbookError> {
     let answer = tokio::time::timeout(PATIENCE, answer).await;
     answer.unwrap_or_else(|_| {
-        let problem = format!("its store did not answer within {PATIENCE:?}; check the store");
-        Err(LogbookError::Failed(problem))
+        let problem = format!("its store did not answer within {PATIENCE:?}");
+        Err(LogbookError::unavailable(problem))
     })
 }
 

@@ -175,10 +175,20 @@ impl RecoveryError {
     pub const fn is_retryable(&self) -> bool {
         match self {
             Self::Api { source, .. } => !matches!(source.kind, ApiErrorKind::Fatal),
-            Self::Control(error) => error.is_stale() || error.is_busy(),
+            Self::Control(error) => error.is_retryable(),
             Self::Logbook(error) => error.is_retryable(),
             Self::Unproved { .. } | Self::TooManyReplacements | Self::AnotherActs { .. } => true,
             Self::SnapshotDirectory { .. } | Self::HandsOff { .. } => false,
+        }
+    }
+
+    /// Returns `true` if a run goes on until its deadline. It soon reports a supervisor or a
+    /// logbook that is down, although a later run may succeed.
+    pub(super) const fn is_waited_for(&self) -> bool {
+        match self {
+            Self::Control(error) => error.is_stale() || error.is_busy(),
+            Self::Logbook(error) => matches!(error, LogbookError::Conflict),
+            _ => self.is_retryable(),
         }
     }
 

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use super::error::SnapshotError;
 use crate::topology::{MemberName, TopologyError};
+use crate::transient::is_transient_io;
 
 /// The end of the problem of an `etcdutl` that cannot be started.
 pub(super) const NO_ETCDUTL: &str = "install the etcdutl of your etcd's version, or give its path";
@@ -105,6 +106,18 @@ pub enum RestoreError {
 }
 
 impl RestoreError {
+    /// Returns `true` if the same call can succeed later, without the help of a person.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        match self {
+            Self::Busy { .. } => true,
+            Self::Io { source, .. } | Self::Snapshot(SnapshotError::Io { source, .. }) => {
+                is_transient_io(source)
+            }
+            _ => false,
+        }
+    }
+
     /// Returns `true` if the program `etcdutl` cannot be started.
     #[must_use]
     pub fn needs_programs(&self) -> bool {

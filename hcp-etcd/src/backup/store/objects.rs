@@ -202,6 +202,8 @@ fn verdict(error: &Error) -> &'static str {
     match (error, status) {
         (Error::PermissionDenied { .. }, _) | (_, Some(403)) => DENIED,
         _ if kind == Some(io::ErrorKind::PermissionDenied) => DENIED,
+        // Another attempt would get the same certificate.
+        _ if text.contains("invalid peer certificate") => LASTING,
         // S3 reports a slow upload with 400.
         _ if text.contains("<Code>RequestTimeout<") => "",
         (_, Some(408 | 409 | 429 | 500..)) | (Error::Generic { .. }, None) => "",
@@ -229,6 +231,27 @@ fn reason(answer: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_request_is_tried_again_if_the_cause_can_pass() {
+        for (answer, expected) in [
+            ("tcp connect error: Connection refused (os error 111)", true),
+            ("Connection reset by peer (os error 104)", true),
+            ("dns error: failed to lookup address information", true),
+            ("deadline has elapsed", true),
+            ("non-2xx status code: 429 Too Many Requests", true),
+            ("non-2xx status code: 500 Internal Server Error", true),
+            ("non-2xx status code: 503 Service Unavailable: <Code>SlowDown</Code>", true),
+            ("non-2xx status code: 400 Bad Request: <Code>RequestTimeout</Code>", true),
+            ("non-2xx status code: 400 Bad Request", false),
+            ("non-2xx status code: 403 Forbidden", false),
+            ("invalid peer certificate: UnknownIssuer", false),
+        ] {
+            let error = Error::Generic { store: "S3", source: answer.into() };
+            let error = failed("list", &Path::from("prod"), &error);
+            assert_eq!(error.is_retryable(), expected, "{answer}");
+        }
+    }
 
     #[test]
     fn an_answer_is_shown_without_what_it_repeats_of_the_request() {

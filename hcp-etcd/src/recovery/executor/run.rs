@@ -55,7 +55,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
                 return Ok(Outcome::Healthy(Box::new(self.tracker.proof(turn.diagnosis, begun))));
             }
             if let Some(error) = turn.problem {
-                let gives_up = !error.is_retryable() && failures >= CONFIRMATIONS;
+                let gives_up = !error.is_waited_for() && failures >= CONFIRMATIONS;
                 if gives_up || (is_late && failures > 0) {
                     return Err(error);
                 }

@@ -90,6 +90,6 @@ async fn in_time<T>(
 ) -> Result<T, ControlError> {
     timeout(limit, answer).await.unwrap_or_else(|_| {
         let problem = format!("no answer within {limit:?}; check the supervisor");
-        Err(ControlError::new(action, member.clone(), problem))
+        Err(ControlError::unavailable(action, member.clone(), problem))
     })
 }
