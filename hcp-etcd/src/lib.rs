@@ -89,7 +89,8 @@ pub use diagnosis::{
 };
 #[cfg(feature = "grpc")]
 pub use grpc::{
-    Client, ClientError, ClientOptions, HealthCheck, SavedSnapshot, Secret, Tls, TlsError, Write,
+    Client, ClientError, ClientOptions, DiscoveryError, FailedEndpoint, HealthCheck, SavedSnapshot,
+    Secret, Tls, TlsError, Write,
 };
 pub use health::Observation;
 #[cfg(feature = "metrics")]

@@ -69,7 +69,8 @@ pub fn diagnose(
 
     let in_list = count_unchanged_members(observation, history, &matches);
     let position = lineage::position(observation, &identity, membership.as_ref(), in_list);
-    let lost_history = position.and_then(|now| lineage::lost_history(history, &now, observation));
+    let lost_history =
+        position.and_then(|now| lineage::lost_history(history, &now, observation, listed));
     let agree = proved && matches!(comparison.stores, Stores::Agree { .. });
     let overwritten = lineage::overwritten(observation, history).filter(|_| agree);
     let lost_history = lost_history.or(overwritten);
@@ -206,6 +207,10 @@ fn cluster_state(
 ) -> ClusterState {
     let well = |m: &MemberDiagnosis| m.state == MemberState::Healthy && m.is_healthy_voter();
     let hidden = members.iter().filter_map(MemberDiagnosis::hidden_by).count();
+    let unchecked = || members.iter().filter(|member| !member.is_checked());
+    let unchecked_voters = unchecked().filter(|member| !member.is_learner()).count();
+    // A member that was not checked is not known to be down.
+    let at_best = Quorum { healthy: quorum.healthy + unchecked_voters, ..quorum };
     if !proved && hidden >= quorum.size() {
         ClusterState::Unknown
     } else if !proved {
@@ -214,7 +219,9 @@ fn cluster_state(
         // Followers that cannot reach each other may fail to elect the next leader.
         let is_apart = |m: &MemberDiagnosis| m.evidence.contains(&Evidence::PeersCannotConnect);
         if members.iter().any(is_apart) { ClusterState::AtRisk } else { ClusterState::Healthy }
-    } else if quorum.fault_tolerance() <= 0 {
+    } else if members.iter().all(|m| well(m) || !m.is_checked()) && alarms.is_empty() {
+        ClusterState::Unknown
+    } else if at_best.fault_tolerance() <= 0 {
         ClusterState::AtRisk
     } else {
         ClusterState::Degraded

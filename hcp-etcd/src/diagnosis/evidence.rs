@@ -132,6 +132,16 @@ pub enum Evidence {
         /// The number of members in this member's own list.
         listed: usize,
     },
+    /// The member cannot be reached from here, and no other member says that it is down.
+    NotChecked {
+        /// The address that the member advertises, and its problem.
+        why: String,
+    },
+    /// The member was recognised by its id or URL, but its name is not the declared one.
+    NameDiffers {
+        /// The name in the member list.
+        listed: String,
+    },
 }
 
 impl fmt::Display for Evidence {
@@ -139,6 +149,8 @@ impl fmt::Display for Evidence {
         match self {
             Self::NoAnswer { kind } => write!(f, "{kind}"),
             Self::ReadFailed { kind } => write!(f, "linearizable read fails: {kind}"),
+            Self::NotChecked { why } => f.write_str(why),
+            Self::NameDiffers { listed } => write!(f, "its name in the member list is {listed:?}"),
             Self::FollowsNoLeader => f.write_str("follows no leader"),
             Self::Behind { applied, committed } => {
                 write!(f, "applied index {applied} while {committed} is committed")

@@ -108,11 +108,14 @@ pub(super) fn lost_history(
     history: &History,
     now: &HighWater,
     observation: &Observation,
+    list: &[ListedMember],
 ) -> Option<LostHistory> {
     let (mark, is) = (history.high_water.as_ref(), now.position);
     let declared = observation.topology.members().len();
     let listed = mark.map_or(declared, |mark| mark.listed);
-    if now.listed * 2 <= listed && now.listed < listed {
+    // At the first look, a list of the right length only shows that the topology is wrong.
+    let is_misdeclared = mark.is_none() && list.len() >= declared;
+    if now.listed * 2 <= listed && now.listed < listed && !is_misdeclared {
         return Some(LostHistory::MembersGone { was: listed, is: now.listed });
     }
     if let Some(mark) = mark {

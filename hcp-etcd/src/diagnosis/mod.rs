@@ -142,7 +142,7 @@ pub enum MemberState {
         /// The number of entries that are committed elsewhere, but not applied here.
         behind: u64,
     },
-    /// The member does not answer at all.
+    /// The member does not answer at all. See also [`MemberDiagnosis::is_checked`].
     Unreachable {
         /// The start of the problem.
         since: Timestamp,
@@ -195,6 +195,7 @@ pub enum ClusterState {
     /// Members hold different data, and no majority can be trusted. Or they form several clusters.
     Split,
     /// Most members cannot be asked, for example because of a tunnel, a certificate or a login. The cluster may be healthy.
+    /// Or some were [not checked](MemberDiagnosis::is_checked), and the others are healthy.
     Unknown,
 }
 
@@ -341,6 +342,18 @@ impl Diagnosis {
 }
 
 impl MemberDiagnosis {
+    /// Returns `false` if nothing is known about the member, because the address that it advertises
+    /// does not work from here. It is then neither known to be healthy, nor to be down.
+    #[must_use]
+    pub fn is_checked(&self) -> bool {
+        !self.evidence.iter().any(|evidence| matches!(evidence, Evidence::NotChecked { .. }))
+    }
+
+    /// Returns `true` if the member list knows the member by another name than the topology does.
+    pub(crate) fn has_other_name(&self) -> bool {
+        self.evidence.iter().any(|evidence| matches!(evidence, Evidence::NameDiffers { .. }))
+    }
+
     /// Returns the fault on our side that hides whether the member serves.
     pub(crate) fn hidden_by(&self) -> Option<ProbeErrorKind> {
         let has_no_leader = self.evidence.contains(&Evidence::FollowsNoLeader);
@@ -351,6 +364,7 @@ impl MemberDiagnosis {
             {
                 Some(kind)
             }
+            Evidence::NotChecked { .. } => Some(ProbeErrorKind::OutOfReach),
             Evidence::ReadFailed { kind } if kind.denies_access() && !has_no_leader => Some(kind),
             _ => None,
         })
@@ -485,6 +499,7 @@ impl fmt::Display for MemberState {
 impl fmt::Display for Diagnosis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.cluster == ClusterState::Unknown
+            && !self.is_quorum_proved()
             && let Some(kind) = self.members.iter().find_map(MemberDiagnosis::hidden_by)
         {
             let context = match kind {
@@ -501,7 +516,11 @@ impl fmt::Display for Diagnosis {
         let Quorum { voters, healthy, .. } = self.quorum;
         let (size, tolerance) = (self.quorum.size(), self.quorum.fault_tolerance());
         write!(f, "cluster {}: {healthy} of {voters} voters healthy, quorum {size}", self.cluster)?;
+        let unchecked = self.members.iter().filter(|member| !member.is_checked()).count();
         match tolerance {
+            _ if unchecked > 0 && self.is_quorum_proved() => {
+                writeln!(f, " is there, {unchecked} not checked")?;
+            }
             0.. => writeln!(f, ", {tolerance} more may fail")?,
             _ => writeln!(f, ", {} too few", -tolerance)?,
         }
@@ -511,7 +530,11 @@ impl fmt::Display for Diagnosis {
             }
         }
         for member in &self.members {
-            write!(f, "  {}: {}", member.name, member.state)?;
+            if member.is_checked() {
+                write!(f, "  {}: {}", member.name, member.state)?;
+            } else {
+                write!(f, "  {}: not checked", member.name)?;
+            }
             for (index, evidence) in member.evidence.iter().enumerate() {
                 write!(f, "{} {evidence}", if index == 0 { " –" } else { ";" })?;
             }

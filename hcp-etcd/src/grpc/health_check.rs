@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use super::http1::Idle;
+use super::link::Link;
 use super::{Client, http1, stall};
 
 /// Idle connections to `/health` of all members. They need a fraction of the memory and processor time of probes.
@@ -24,6 +25,9 @@ impl Client {
         let (inner, route) = (&self.inner, self.inner.options.route.as_deref());
         // Nobody would answer the pings of an idle tunnel.
         if route.is_some_and(|route| !route.is_direct()) {
+            return None;
+        }
+        if !inner.links.iter().all(Link::has_address) {
             return None;
         }
         let deadline = Instant::now() + inner.options.call_timeout();

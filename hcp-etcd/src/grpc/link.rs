@@ -16,6 +16,7 @@ use crate::topology::{EtcdUrl, TopologyMember};
 use super::classify;
 use super::connect::Connector;
 use super::http1::Idle;
+use super::reach::Reach;
 use super::route::Witness;
 use super::scheme;
 use super::tls::Tls;
@@ -29,6 +30,7 @@ const KEEP_ALIVE: Duration = Duration::from_secs(10);
 /// A declared member, and the connection to it.
 pub(super) struct Link {
     pub(super) member: TopologyMember,
+    pub(super) reach: Reach,
     name: ServerName<'static>,
     session: Mutex<Option<Arc<Session>>>,
     /// The connection of a health check, while that exists. Probes use it too, which saves a TLS handshake.
@@ -91,7 +93,23 @@ impl Link {
             member: member.name.clone(),
             url: member.client_url.clone(),
         })?;
-        Ok(Self { member, name, session: Mutex::new(None), idle: Mutex::default() })
+        let reach = Reach::Known;
+        Ok(Self { member, reach, name, session: Mutex::new(None), idle: Mutex::default() })
+    }
+
+    pub(super) fn with_reach(self, reach: Reach) -> Self {
+        Self { reach, ..self }
+    }
+
+    /// Takes over the connection of another link to the same URL.
+    pub(super) async fn with_session_of(self, other: &Self) -> Self {
+        let session = other.session.lock().await.take();
+        Self { session: Mutex::new(session), ..self }
+    }
+
+    /// Returns `false` if the member's URL is a placeholder.
+    pub(super) const fn has_address(&self) -> bool {
+        !matches!(self.reach, Reach::Missing(_))
     }
 
     /// Returns the host name for which the member's certificate must be valid.
@@ -105,6 +123,9 @@ impl Link {
         tls: Option<&Tls>,
         options: &ClientOptions,
     ) -> Result<Arc<Session>, ProbeError> {
+        if let Reach::Missing(why) = &self.reach {
+            return Err(ProbeError::new(Kind::OutOfReach, why));
+        }
         let mut held = self.session.lock().await;
         if let Some(session) = &*held {
             return Ok(Arc::clone(session));

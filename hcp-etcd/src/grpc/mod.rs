@@ -4,11 +4,14 @@ mod alarms;
 mod change;
 mod classify;
 mod connect;
+mod discovery;
+mod discovery_error;
 mod health_check;
 mod http1;
 mod link;
 mod peers;
 mod probe;
+mod reach;
 mod route;
 mod scheme;
 mod secret;
@@ -29,6 +32,7 @@ use rustls::pki_types::ServerName;
 use tokio::time::timeout;
 
 use crate::clock::{Clock, SystemClock};
+use crate::diagnosis::{Diagnosis, DiagnosisPolicy, History, diagnose};
 use crate::health::{Observation, ProbeError};
 use crate::recovery::{ApiError, Depth};
 use crate::topology::{EtcdUrl, MemberName, Topology};
@@ -36,6 +40,7 @@ use crate::topology::{EtcdUrl, MemberName, Topology};
 use link::{Link, Session};
 
 pub(crate) use connect::Renewal;
+pub use discovery_error::{DiscoveryError, FailedEndpoint};
 pub use health_check::HealthCheck;
 pub(crate) use route::Route;
 pub use secret::Secret;
@@ -91,6 +96,7 @@ struct Inner {
     clock: Arc<dyn Clock>,
     /// `true` if a member was not connected to all others when it was last asked.
     is_apart: AtomicBool,
+    failed_endpoints: Vec<FailedEndpoint>,
 }
 
 /// The options of a [`Client`]: credentials and time limits.
@@ -242,28 +248,41 @@ impl Client {
         }
         let members = topology.members().iter();
         let links = members.map(|member| Link::new(member.clone())).collect::<Result<_, _>>()?;
-        Ok(Self {
+        Ok(Self::of_links(topology, links, options, Vec::new()))
+    }
+
+    /// `links` must have the order of the topology.
+    fn of_links(
+        topology: Topology,
+        links: Vec<Link>,
+        options: ClientOptions,
+        failed_endpoints: Vec<FailedEndpoint>,
+    ) -> Self {
+        Self {
             inner: Arc::new(Inner {
                 topology,
                 links,
                 is_apart: AtomicBool::default(),
+                failed_endpoints,
                 tls: Mutex::new(options.tls.clone()),
                 options,
                 clock: Arc::new(SystemClock),
             }),
-        })
+        }
     }
 
     /// Uses `clock` for the times of observations.
     #[must_use]
     pub fn with_clock(self, clock: Arc<dyn Clock>) -> Self {
-        let links = self.inner.topology.members().iter();
-        let links = links.filter_map(|member| Link::new(member.clone()).ok()).collect();
+        let anew =
+            |link: &Link| Some(Link::new(link.member.clone()).ok()?.with_reach(link.reach.clone()));
+        let links = self.inner.links.iter().filter_map(anew).collect();
         Self {
             inner: Arc::new(Inner {
                 topology: self.inner.topology.clone(),
                 links,
                 is_apart: AtomicBool::default(),
+                failed_endpoints: self.inner.failed_endpoints.clone(),
                 tls: Mutex::new(self.inner.options.tls.clone()),
                 options: self.inner.options.clone(),
                 clock,
@@ -285,6 +304,17 @@ impl Client {
         probe::observe(&self.inner, depth).await
     }
 
+    /// Probes all members, compares their contents, and diagnoses the cluster.
+    ///
+    /// One look cannot show that a cluster has lost data that it had before. A
+    /// [`Monitor`](crate::Monitor) remembers that.
+    pub async fn diagnose(&self) -> Diagnosis {
+        // Boxed, because the future is large.
+        let observation = Box::pin(self.observe(Depth::Everyone)).await;
+        let policy = DiagnosisPolicy::default();
+        diagnose(&observation, &History::default(), &policy, self.inner.clock.now())
+    }
+
     /// Runs `work`, and then closes the connections that were not open before.
     #[cfg(feature = "backup")]
     pub(crate) async fn briefly<T>(&self, work: impl Future<Output = T>) -> T {
@@ -304,7 +334,7 @@ impl Client {
     ) -> Result<Option<T>, ApiError> {
         self.inner.renew_tls().await;
         let mut answer = Ok(None);
-        for link in &self.inner.links {
+        for link in self.inner.links.iter().filter(|link| link.has_address()) {
             answer = match async { ask(self.inner.session(link).await?).await }.await {
                 Ok(found) => return Ok(found),
                 Err(error) => {

@@ -24,7 +24,7 @@ use crate::topology::{ClusterId, MemberId};
 use super::link::{Deadline, Link, Session};
 use super::peers::peers;
 use super::route::Suspect;
-use super::{Inner, alarms, classify, stall};
+use super::{Inner, alarms, classify, reach, stall};
 
 /// The key that a probe reads. Kubernetes' API server keeps its last compaction here. Any key would prove a quorum, but
 /// this one also tells one history from another.
@@ -47,6 +47,7 @@ pub(super) async fn observe(inner: &Inner, depth: Depth) -> Observation {
         member.hash = hash;
     }
     add_peers(inner, &mut members, depth).await;
+    reach::settle(&inner.links, &mut members);
     Observation::new(at, inner.topology.clone(), members)
 }
 
@@ -148,9 +149,14 @@ async fn add_peers(inner: &Inner, members: &mut [MemberObservation], depth: Dept
     }
     let deadline = Instant::now() + inner.options.call_timeout();
     let route = inner.options.route.as_deref();
-    let asked = inner.links.iter().zip(&*members).map(async |(link, seen)| match seen.read {
-        Ok(_) => peers(link, route, inner.tls_for(link), deadline).await,
-        Err(_) => None,
+    // Even without a quorum, a member can tell if those that we never reached are down.
+    let needs_witness = inner.links.iter().any(|link| link.reach != reach::Reach::Known);
+    let asked = inner.links.iter().zip(&*members).map(async |(link, seen)| {
+        if seen.read.is_ok() || (needs_witness && seen.status.is_ok()) {
+            peers(link, route, inner.tls_for(link), deadline).await
+        } else {
+            None
+        }
     });
     let told = join_all(asked).await;
     let mut connected = told.iter().flatten().filter_map(|(peers, _)| peers.connected.as_ref());
@@ -167,7 +173,7 @@ async fn add_peers(inner: &Inner, members: &mut [MemberObservation], depth: Dept
 }
 
 /// Probes a member. Tries once more after a fault on our side.
-async fn member(inner: &Inner, link: &Link) -> MemberObservation {
+pub(super) async fn member(inner: &Inner, link: &Link) -> MemberObservation {
     let first = attempt(inner, link).await;
     if has_error(&first, Kind::NotProbed) { attempt(inner, link).await } else { first }
 }

@@ -61,6 +61,8 @@ pub enum ProbeErrorKind {
     Refused,
     /// The port-forward of the Kubernetes API cannot be opened, has broken, or is silent.
     Tunnel,
+    /// A discovered member has no address that works from here, and is not known to be down.
+    OutOfReach,
 }
 
 /// Returns `true` if a message has the words with which etcd or Kubernetes names a missing permission.
@@ -130,6 +132,7 @@ impl ProbeErrorKind {
                 | Self::Tls
                 | Self::Unauthorized
                 | Self::Tunnel
+                | Self::OutOfReach
         )
     }
 
@@ -151,7 +154,11 @@ impl ProbeErrorKind {
 
     /// Returns `true` if a server answers, but credentials or TLS keep us out. Another attempt does not help.
     pub(crate) const fn denies_access(self) -> bool {
-        self.is_ours() && !matches!(self, Self::NotProbed | Self::UnknownHost | Self::Tunnel)
+        self.is_ours()
+            && !matches!(
+                self,
+                Self::NotProbed | Self::UnknownHost | Self::Tunnel | Self::OutOfReach
+            )
     }
 
     /// Returns the failure in a few words.
@@ -179,6 +186,7 @@ impl ProbeErrorKind {
             Self::BadAnswer => "unintelligible answer",
             Self::Refused => "refused by the server",
             Self::Tunnel => "the port-forward does not work",
+            Self::OutOfReach => "its address does not work from here",
         }
     }
 
@@ -224,6 +232,7 @@ impl ProbeErrorKind {
                 "check that the URL is an etcd client endpoint, of a version this crate knows"
             }
             Self::Refused => "read the server's message",
+            Self::OutOfReach => "add an endpoint that leads to this member, or run nearer to it",
             Self::Tunnel => {
                 "check the permission for pods/portforward, the API server, and the kubelet of the pod's node"
             }

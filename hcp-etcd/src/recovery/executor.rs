@@ -10,6 +10,7 @@ mod observer;
 mod permit;
 mod run;
 mod session;
+mod space;
 mod supervisor;
 #[cfg(test)]
 mod tests;
@@ -44,6 +45,7 @@ use super::shelf::Shelf;
 use super::steps::healthy_others;
 use crate::clock::{Clock, SystemClock};
 use crate::diagnosis::DiagnosisPolicy;
+use crate::monitor::NoControl;
 use crate::snapshot::Comparison;
 use crate::topology::{ClusterId, Topology};
 
@@ -90,6 +92,14 @@ pub struct Executor<A, C> {
     defragmentation: DefragmentationBackoff,
     permit: ReplacementPermit,
     tracker: StepTracker,
+}
+
+impl<A: ClusterApi> Executor<A, NoControl> {
+    /// Creates an executor without a supervisor and a logbook, for
+    /// [`run_maintenance`](Self::run_maintenance). It cannot repair members.
+    pub fn unsupervised(api: A) -> Self {
+        Self::watching(api, NoControl)
+    }
 }
 
 impl<A: ClusterApi, C: MemberControl> Executor<A, C> {

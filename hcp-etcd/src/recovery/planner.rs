@@ -86,6 +86,40 @@ pub fn plan(
     if diagnosis.is_quorum_proved() { planner.with_quorum() } else { planner.without_quorum() }
 }
 
+/// Returns the next call that frees space, or the reasons against one. It never repairs a member.
+#[cfg(feature = "grpc")]
+pub(super) fn plan_only_maintenance(
+    diagnosis: &Diagnosis,
+    policy: &maintenance::MaintenancePolicy,
+    now: Timestamp,
+) -> Plan {
+    let mut reasons = blockers(diagnosis);
+    if !reasons.is_empty() {
+        return Plan::new(Action::NeedsHuman, reasons);
+    }
+    if let Some(plan) = maintenance::next(diagnosis, policy, now) {
+        return plan;
+    }
+    if diagnosis.cluster == ClusterState::Healthy {
+        let tolerance = diagnosis.quorum.fault_tolerance();
+        return Plan::new(Action::Nothing, vec![Reason::AllHealthy { tolerance }]);
+    }
+    for member in diagnosis.members.iter().filter(|member| !member.is_healthy_voter()) {
+        let name = member.name.clone();
+        reasons.push(match member.hidden_by() {
+            None => Reason::MemberFailed { member: name, state: member.state },
+            kind => Reason::FaultIsOurs { member: name, kind },
+        });
+    }
+    let is_full = diagnosis.alarms.iter().map(|alarm| alarm.kind == AlarmKind::NoSpace).min();
+    if reasons.is_empty() && is_full == Some(true) {
+        reasons.push(Reason::QuotaTooSmall);
+    } else if diagnosis.members.iter().all(MemberDiagnosis::is_checked) {
+        reasons.push(Reason::ClusterNotHealthy { state: diagnosis.cluster });
+    }
+    Plan::new(Action::NeedsHuman, reasons)
+}
+
 /// Returns the problems that forbid any action until a person has looked at them.
 fn blockers(diagnosis: &Diagnosis) -> Vec<Reason> {
     let split = (diagnosis.cluster == ClusterState::Split).then(|| Reason::split(diagnosis));
@@ -114,6 +148,9 @@ fn misplaced(diagnosis: &Diagnosis) -> Vec<Reason> {
                 let undeclared = member.answers_as.is_none();
                 let id = member.id.filter(|_| undeclared);
                 reasons.push(Reason::UndeclaredMember { member: name(), id });
+            }
+            _ if member.has_other_name() => {
+                reasons.push(Reason::UndeclaredMember { member: name(), id: None });
             }
             _ => {}
         }
@@ -173,8 +210,9 @@ impl<'a> Planner<'a> {
     /// Finds a process to start again with its data. This is safe for the data even without a quorum.
     fn restart(&mut self) -> Option<Plan> {
         // If a member answers at the URL of another one, a silent URL does not show whose process is silent.
-        let is_another =
-            |m: &MemberDiagnosis| m.state == MemberState::UnknownMember && m.answers_as.is_some();
+        let is_another = |m: &MemberDiagnosis| {
+            (m.state == MemberState::UnknownMember || m.has_other_name()) && m.answers_as.is_some()
+        };
         let is_mistaken = |reason: &Reason| matches!(reason, Reason::SupervisorMistaken { .. });
         if self.diagnosis.members.iter().any(is_another) || self.calls.iter().any(is_mistaken) {
             return None;

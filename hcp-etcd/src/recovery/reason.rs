@@ -243,6 +243,8 @@ pub enum Reason {
         /// The member.
         member: MemberName,
     },
+    /// Maintenance has not freed enough space to end the NOSPACE alarm.
+    QuotaTooSmall,
 }
 
 impl Reason {
@@ -305,6 +307,7 @@ impl Reason {
             Self::ClusterNotHealthy { .. } => "cluster-not-healthy",
             Self::NoSuchMember { .. } => "no-such-member",
             Self::IsLeader { .. } => "is-leader",
+            Self::QuotaTooSmall => "quota-too-small",
         }
     }
 }
@@ -494,6 +497,10 @@ impl fmt::Display for Reason {
             }
             Self::NoSuchMember { member } => write!(f, "there is no member {member}"),
             Self::IsLeader { member } => write!(f, "{member} leads: move leadership away first"),
+            Self::QuotaTooSmall => f.write_str(
+                "alarm NOSPACE stays, because the current values fill more than 90 % of the quota, \
+                 or the quota is unknown: delete keys, or raise --quota-backend-bytes, and try again",
+            ),
         }
     }
 }

@@ -4,11 +4,12 @@ use jiff::Timestamp;
 
 use super::facts::Facts;
 use super::liveness::Liveness;
+use super::membership::has_undeclared_name;
 use crate::diagnosis::history::MemberHistory;
 use crate::diagnosis::stores::Difference;
 use crate::diagnosis::{Evidence, MemberState};
 use crate::health::{
-    AlarmKind, DataState, ExitCause, ListedMember, MemberObservation, ProbeErrorKind,
+    AlarmKind, DataState, ExitCause, ListedMember, MemberObservation, ProbeError, ProbeErrorKind,
 };
 use crate::topology::{MemberId, TopologyMember};
 
@@ -34,11 +35,21 @@ pub(super) fn classify(
     let mut classifier = Classifier { facts, index, seen, record, liveness, evidence: Vec::new() };
     let state = classifier.state(listed);
     classifier.add_context(state);
+    if let Some(listed) = listed.filter(|listed| has_undeclared_name(listed, facts.observation)) {
+        classifier.evidence.push(Evidence::NameDiffers { listed: listed.name.clone() });
+    }
     classifier.add_connection(listed);
     if liveness.serves_unseen {
         classifier.evidence.push(Evidence::ConnectedToPeers);
     }
     (state, classifier.evidence)
+}
+
+fn silence(error: &ProbeError) -> Evidence {
+    match error.kind {
+        ProbeErrorKind::OutOfReach => Evidence::NotChecked { why: error.message.clone() },
+        kind => Evidence::NoAnswer { kind },
+    }
 }
 
 impl Classifier<'_> {
@@ -68,7 +79,7 @@ impl Classifier<'_> {
         if let (Err(error), Err(_)) = (&self.seen.status, &self.seen.read)
             && !(listed.is_learner && error.kind == ProbeErrorKind::IsLearner)
         {
-            self.evidence.push(Evidence::NoAnswer { kind: error.kind });
+            self.evidence.push(silence(error));
             return MemberState::Unreachable { since: self.record.silent_since.unwrap_or(since) };
         }
         if listed.is_learner {
@@ -91,7 +102,7 @@ impl Classifier<'_> {
             return state;
         }
         if let Err(error) = &self.seen.status {
-            self.evidence.push(Evidence::NoAnswer { kind: error.kind });
+            self.evidence.push(silence(error));
             return MemberState::Unreachable { since: self.record.silent_since.unwrap_or(since) };
         }
         self.evidence.push(match (&self.seen.status, &self.seen.read) {
@@ -128,7 +139,9 @@ impl Classifier<'_> {
     fn answered_by_another(&self, listed: &ListedMember) -> Option<String> {
         let id = self.seen.status.as_ref().ok()?.member_id;
         let entry = self.facts.listed.iter().find(|m| m.id == id)?;
-        if !entry.name.is_empty() && entry.name != self.seen.name.as_str() {
+        let is_misnamed =
+            entry.id == listed.id && has_undeclared_name(entry, self.facts.observation);
+        if !entry.name.is_empty() && entry.name != self.seen.name.as_str() && !is_misnamed {
             return Some(entry.name.clone());
         }
         // A member with the data directory of another one has the other's entry in the member list, with its peer URL.

@@ -30,6 +30,8 @@ type Rule<'r> = &'r dyn Fn(&ListedMember, &MemberObservation, &TopologyMember) -
 
 /// Returns the entry of each declared member in the member list. Searches first by the id and name with which the
 /// member answers, then by peer URL, then by name. Each entry belongs to the member with the most certain match.
+///
+/// If the names were guessed, the id or the client URL is enough.
 pub(super) fn match_listed<'a>(
     list: &'a [ListedMember],
     observation: &Observation,
@@ -45,7 +47,15 @@ pub(super) fn match_listed<'a>(
     let by_name = |entry: &ListedMember, _: &MemberObservation, declared: &TopologyMember| {
         entry.name == declared.name.as_str()
     };
-    let rules: [Rule<'_>; 3] = [&by_id, &by_url, &by_name];
+    let by_endpoint =
+        |entry: &ListedMember, seen: &MemberObservation, declared: &TopologyMember| {
+            let is_there = match &seen.status {
+                Ok(status) => status.member_id == entry.id,
+                Err(_) => entry.client_urls.iter().any(|url| declared.client_url.is_same_as(url)),
+            };
+            is_there && has_undeclared_name(entry, observation)
+        };
+    let rules: [Rule<'_>; 4] = [&by_id, &by_url, &by_name, &by_endpoint];
 
     let declared = observation.topology.members();
     let mut matches: Vec<Option<&ListedMember>> = vec![None; declared.len()];
@@ -59,6 +69,12 @@ pub(super) fn match_listed<'a>(
         }
     }
     matches
+}
+
+/// Returns `true` if the entry has a name, and no declared member has the same.
+pub(super) fn has_undeclared_name(entry: &ListedMember, observation: &Observation) -> bool {
+    let mut declared = observation.topology.members().iter();
+    !entry.name.is_empty() && declared.all(|member| member.name.as_str() != entry.name)
 }
 
 /// Returns the number of declared members that are listed with their known id. One that was removed and added again has another.

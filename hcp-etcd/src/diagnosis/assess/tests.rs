@@ -231,3 +231,36 @@ fn members_that_were_not_asked_prove_no_loss_of_the_quorum() {
         assert_eq!(diagnosis.cluster, expected);
     }
 }
+
+#[test]
+fn guessed_names_are_no_lost_history() {
+    for silent in 0..3 {
+        let real = look(&[(9, 9); 3], None);
+        let guess = |(index, member): (usize, &crate::TopologyMember)| {
+            let peer_url = format!("http://guess-{index}:2380");
+            let client_url = member.client_url.to_string();
+            crate::TopologyMember::parse(&format!("guess-{index}"), &client_url, &peer_url).unwrap()
+        };
+        let guessed = real.topology.members().iter().enumerate().map(guess);
+        let mut seen = real.clone();
+        seen.topology = crate::Topology::new(guessed).unwrap();
+        for (index, declared) in seen.topology.members().iter().enumerate() {
+            seen.members[index].name = declared.name.clone();
+            if index >= 3 - silent {
+                let error = ProbeError::new(ProbeErrorKind::Timeout, "");
+                seen.members[index] = MemberObservation::unanswered(declared.name.clone(), &error);
+            }
+        }
+        let found = diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
+        assert_eq!(found.lost_history, None, "{found}");
+        assert_eq!(found.cluster == ClusterState::Healthy, silent == 0, "{found}");
+        let listed = "etcd-0".to_owned();
+        assert!(found.members[0].evidence.contains(&Evidence::NameDiffers { listed }), "{found}");
+
+        // A supervisor finds processes by their names, so a wrong one forbids repairs.
+        let policy = crate::recovery::RecoveryPolicy::default();
+        let plan = crate::recovery::plan(&found, None, &policy, seen.at);
+        let forbids = plan.reasons.iter().any(|reason| reason.rule() == "undeclared-member");
+        assert_eq!(forbids, silent > 0, "{plan}");
+    }
+}

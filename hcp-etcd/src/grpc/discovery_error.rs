@@ -1,0 +1,70 @@
+//! [`DiscoveryError`]: the reason why endpoints do not lead to the members of one cluster.
+
+use std::fmt;
+
+use crate::health::ProbeError;
+use crate::topology::{EtcdUrl, TopologyError};
+
+use super::ClientError;
+
+/// An endpoint that did not answer as etcd does.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FailedEndpoint {
+    /// The endpoint, with its scheme.
+    pub url: EtcdUrl,
+    /// The failure.
+    pub error: ProbeError,
+}
+
+/// An error of [`Client::discover`](super::Client::discover). Each message ends with the remedy.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum DiscoveryError {
+    /// The list of endpoints is empty.
+    #[error("there is no endpoint; name the client URL of at least one member")]
+    NoEndpoint,
+    /// An endpoint is no URL.
+    #[error(transparent)]
+    Endpoint(TopologyError),
+    /// The endpoints and the TLS material do not fit.
+    #[error(transparent)]
+    Client(#[from] ClientError),
+    /// No endpoint has returned a member list.
+    #[error("no endpoint tells the members of etcd:{}", lines(.0))]
+    NoAnswer(Vec<FailedEndpoint>),
+    /// Two endpoints belong to different clusters. Their cluster ids may be equal, for example
+    /// after `--force-new-cluster`.
+    #[error(
+        "{first} and {second} are not members of one cluster; name the endpoints of one cluster. \
+         If they should be one, it has split: stop all writers, and keep every data directory"
+    )]
+    #[non_exhaustive]
+    SeveralClusters {
+        /// The endpoint with the most recent member list.
+        first: EtcdUrl,
+        /// An endpoint that does not fit this list.
+        second: EtcdUrl,
+    },
+    /// The member list has peer URLs that this crate cannot use, such as those of Unix sockets.
+    #[error("the member list cannot be used; see `etcdctl member list`")]
+    Members(#[source] TopologyError),
+}
+
+impl DiscoveryError {
+    /// Returns `true` if the same call can succeed later.
+    #[must_use]
+    pub fn is_retryable(&self) -> bool {
+        matches!(self, Self::NoAnswer(failed) if failed.iter().any(|one| one.error.is_retryable()))
+    }
+}
+
+fn lines(failed: &[FailedEndpoint]) -> String {
+    failed.iter().flat_map(|endpoint| ["\n  ".to_owned(), endpoint.to_string()]).collect()
+}
+
+impl fmt::Display for FailedEndpoint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.url, self.error)
+    }
+}
