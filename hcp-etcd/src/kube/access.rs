@@ -62,14 +62,15 @@ impl schemars::JsonSchema for Access {
 /// The route to the pods of one namespace.
 pub(super) struct PodRoute {
     pods: Api<Pod>,
+    container: String,
     access: Access,
     /// `true` if the last connection that succeeded needed no tunnel.
     is_direct: AtomicBool,
 }
 
 impl PodRoute {
-    pub(super) fn new(pods: Api<Pod>, access: Access) -> Self {
-        Self { pods, access, is_direct: (access == Access::Direct).into() }
+    pub(super) fn new(pods: Api<Pod>, container: String, access: Access) -> Self {
+        Self { pods, container, access, is_direct: (access == Access::Direct).into() }
     }
 
     /// Returns the pod behind a host name such as `etcd-0.etcd-discovery.clusters-prod.svc`, and its address.
@@ -161,7 +162,7 @@ impl Route for PodRoute {
                 Access::PortForward => self.forwarded(&pod, dial).await,
             };
             // Only the kubelet writes this field. The conditions of a pod also change when its node is merely cut off.
-            let is_failing = etcd_status(&pod).is_some_and(|status| !status.ready);
+            let is_failing = etcd_status(&pod, &self.container).is_some_and(|status| !status.ready);
             opened.map_err(|error| match error.kind {
                 Kind::Tunnel if is_failing => {
                     dial.witness.note(Some(Suspect::Member));

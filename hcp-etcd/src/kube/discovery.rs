@@ -1,5 +1,7 @@
 //! [`HostedEtcd`]: the members of one hosted cluster's etcd, found from the objects in its control-plane namespace.
 
+mod stateful_set;
+
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +16,7 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 use tracing::warn;
 
-use super::pod::ETCD;
+use super::pod::{ETCD, Names};
 use crate::grpc::{Client, ClientError, ClientOptions, Renewal, Tls, TlsError};
 use crate::recovery::{Executor, RecoveryPolicy};
 use crate::topology::{Topology, TopologyError, TopologyMember};
@@ -22,7 +24,9 @@ use crate::transient::is_transient_request;
 
 use super::access::{Access, PodRoute};
 use super::spec::pod_of_set;
-use super::{LeaseLogbook, PodMembers, Repairer};
+use super::{Certificates, LeaseLogbook, PodMembers, Repairer};
+
+pub use stateful_set::StatefulSetConfig;
 
 /// The time between two checks for new certificates.
 const RENEW_EVERY: Duration = Duration::from_secs(5 * 60);
@@ -30,13 +34,16 @@ const RENEW_EVERY: Duration = Duration::from_secs(5 * 60);
 /// The time limit for a call of the Kubernetes API.
 const API_PATIENCE: Duration = Duration::from_secs(30);
 
-/// The etcd of one hosted cluster.
+/// The etcd of one hosted cluster, or of [another `StatefulSet`](Self::of_stateful_set).
 #[derive(Clone)]
 pub struct HostedEtcd {
     kube: KubeClient,
     namespace: String,
     topology: Topology,
     access: Access,
+    names: Names,
+    /// `None` for the objects of `HyperShift`.
+    certificates: Option<Certificates>,
     tls: Tls,
     /// The resource versions of the objects that `tls` was read from.
     version: String,
@@ -83,6 +90,15 @@ pub enum KubeError {
     /// A client cannot be created for these members.
     #[error(transparent)]
     Client(#[from] ClientError),
+    /// The members or the certificates cannot be read from an object of your own.
+    #[error("{object} {problem}")]
+    #[non_exhaustive]
+    Unsuitable {
+        /// The object.
+        object: String,
+        /// The problem, and the remedy.
+        problem: String,
+    },
 }
 
 impl KubeError {
@@ -133,7 +149,16 @@ impl HostedEtcd {
         let namespace = set.namespace().unwrap_or_default();
         let topology = topology(set, &namespace)?;
         let (version, tls) = read_tls(client, &namespace).await?;
-        Ok(Self { kube: client.clone(), namespace, topology, access: Access::Auto, tls, version })
+        Ok(Self {
+            kube: client.clone(),
+            namespace,
+            topology,
+            access: Access::Auto,
+            names: Names::hosted(),
+            certificates: None,
+            tls,
+            version,
+        })
     }
 
     /// Returns the control-plane namespace.
@@ -170,7 +195,7 @@ impl HostedEtcd {
     /// [`ClientError`] if URLs and certificates do not fit.
     pub fn client_of(&self, topology: Topology) -> Result<Client, ClientError> {
         let pods: Api<Pod> = Api::namespaced(self.kube.clone(), &self.namespace);
-        let route = Arc::new(PodRoute::new(pods, self.access));
+        let route = Arc::new(PodRoute::new(pods, self.names.container.clone(), self.access));
         let options = ClientOptions::default().with_tls(self.tls.clone()).with_route(route);
         Client::new(topology, options.with_renewal(self.renewal()))
     }
@@ -180,6 +205,9 @@ impl HostedEtcd {
     /// # Errors
     /// [`KubeError::Api`] if the Deployments of the management cluster cannot be listed.
     pub async fn repairer(&self) -> Result<Repairer, KubeError> {
+        if !self.names.is_hosted {
+            return Ok(Repairer::Hcp);
+        }
         let deployments: Api<Deployment> = Api::all(self.kube.clone());
         let named = ListParams::default().fields("metadata.name=operator");
         let found = answer("list Deployments", deployments.list(&named)).await?;
@@ -189,7 +217,9 @@ impl HostedEtcd {
     fn renewal(&self) -> Renewal {
         let (kube, namespace) = (self.kube.clone(), self.namespace.clone());
         let known = Arc::new(Mutex::new((Instant::now(), self.version.clone())));
+        let certificates = self.certificates.clone();
         Renewal(Arc::new(move || {
+            let certificates = certificates.clone();
             let (kube, namespace, known) = (kube.clone(), namespace.clone(), Arc::clone(&known));
             let renew = async move {
                 let mut known = known.lock().await;
@@ -197,7 +227,10 @@ impl HostedEtcd {
                     return None;
                 }
                 known.0 = Instant::now();
-                let read = read_tls(&kube, &namespace).await;
+                let read = match certificates {
+                    Some(certificates) => certificates.read(&kube, &namespace).await,
+                    None => read_tls(&kube, &namespace).await,
+                };
                 let read = read.inspect_err(|error| warn!(%error, "certificates cannot be read"));
                 let (version, tls) = read.ok().filter(|(version, _)| *version != known.1)?;
                 known.1 = version;
@@ -210,7 +243,7 @@ impl HostedEtcd {
     /// Returns the supervisor of the members.
     #[must_use]
     pub fn members(&self) -> PodMembers {
-        PodMembers::new(self.kube.clone(), &self.namespace)
+        PodMembers::named(self.kube.clone(), &self.namespace, self.names.clone())
     }
 
     /// Returns an executor that repairs this etcd.
@@ -228,8 +261,8 @@ impl HostedEtcd {
         &self,
         directory: impl Into<PathBuf>,
     ) -> Result<Executor<Client, PodMembers>, ClientError> {
-        let directory = directory.into().join(&self.namespace);
-        let logbook = LeaseLogbook::new(self.kube.clone(), &self.namespace);
+        let directory = directory.into().join(self.topology.name());
+        let logbook = LeaseLogbook::of_set(self.kube.clone(), &self.namespace, &self.names.set);
         let executor = Executor::new(self.client()?, self.members(), directory);
         let replace_after = Duration::from_secs(30 * 60);
         let policy = RecoveryPolicy { replace_after, ..RecoveryPolicy::default() };

@@ -13,6 +13,8 @@ use crate::recovery::stored::{decode, encode};
 use crate::recovery::{Holder, Logbook, LogbookError, LogbookStore};
 use crate::transient::is_transient_request;
 
+use super::pod::ETCD;
+
 const NAME: &str = "hcp-etcd";
 const HISTORY: &str = "etcd.hcp/history";
 /// The annotation that forbids every replica to act. Its value is the reason.
@@ -25,24 +27,33 @@ const HANDS_OFF: &str = "etcd.hcp/hands-off";
 #[derive(Clone)]
 pub struct LeaseLogbook {
     leases: Api<Lease>,
+    name: String,
 }
 
 impl LeaseLogbook {
     /// Creates the logbook in this namespace.
     #[must_use]
     pub fn new(client: Client, namespace: &str) -> Self {
-        Self { leases: Api::namespaced(client, namespace) }
+        Self::of_set(client, namespace, ETCD)
+    }
+
+    /// A namespace can have several clusters, each with its own logbook.
+    pub(super) fn of_set(client: Client, namespace: &str, set: &str) -> Self {
+        let name = if set == ETCD { NAME.to_owned() } else { format!("{NAME}-{set}") };
+        Self { leases: Api::namespaced(client, namespace), name }
     }
 
     async fn read(&self) -> Result<Logbook, LogbookError> {
-        let Some(lease) = self.leases.get_opt(NAME).await.map_err(|error| failed(&error))? else {
+        let name = &self.name;
+        let Some(lease) = self.leases.get_opt(name).await.map_err(|error| failed(name, &error))?
+        else {
             return Ok(Logbook::default());
         };
         let annotations = lease.annotations();
         let mut logbook = Logbook::default();
         if let Some(history) = annotations.get(HISTORY) {
             logbook.history =
-                decode(history.as_bytes(), &format!("annotation {HISTORY} of Lease {NAME}"))
+                decode(history.as_bytes(), &format!("annotation {HISTORY} of Lease {name}"))
                     .map_err(LogbookError::Failed)?;
         }
         logbook.hands_off = annotations.get(HANDS_OFF).cloned();
@@ -55,8 +66,9 @@ impl LeaseLogbook {
     }
 
     async fn write(&self, logbook: &Logbook) -> Result<String, LogbookError> {
+        let name = &self.name;
         // The Lease may have annotations and fields of a newer version.
-        let stored = self.leases.get_opt(NAME).await.map_err(|error| failed(&error))?;
+        let stored = self.leases.get_opt(name).await.map_err(|error| failed(name, &error))?;
         let mut stored = stored.unwrap_or_default();
         if stored.resource_version().unwrap_or_default() != logbook.version {
             return Err(LogbookError::Conflict);
@@ -69,7 +81,7 @@ impl LeaseLogbook {
         annotations.remove(HANDS_OFF);
         annotations.extend(logbook.hands_off.clone().map(|why| (HANDS_OFF.to_owned(), why)));
         let lease = Lease {
-            metadata: ObjectMeta { name: Some(NAME.to_owned()), ..stored.metadata },
+            metadata: ObjectMeta { name: Some(name.clone()), ..stored.metadata },
             spec: Some(LeaseSpec {
                 holder_identity: logbook.holder.as_ref().map(|holder| holder.replica.clone()),
                 renew_time: logbook.holder.as_ref().map(|holder| MicroTime(holder.until)),
@@ -80,7 +92,7 @@ impl LeaseLogbook {
         let written = if logbook.version.is_empty() {
             self.leases.create(&parameters, &lease).await
         } else {
-            match self.leases.replace(NAME, &parameters, &lease).await {
+            match self.leases.replace(name, &parameters, &lease).await {
                 // Somebody has deleted the Lease. After this error, the caller reads again, and creates a new one.
                 Err(kube::Error::Api(status)) if status.code == 404 => {
                     return Err(LogbookError::Conflict);
@@ -88,7 +100,11 @@ impl LeaseLogbook {
                 replaced => replaced,
             }
         };
-        Ok(written.map_err(|error| failed(&error))?.metadata.resource_version.unwrap_or_default())
+        Ok(written
+            .map_err(|error| failed(name, &error))?
+            .metadata
+            .resource_version
+            .unwrap_or_default())
     }
 }
 
@@ -102,15 +118,15 @@ impl LogbookStore for LeaseLogbook {
     }
 }
 
-fn failed(error: &kube::Error) -> LogbookError {
+fn failed(name: &str, error: &kube::Error) -> LogbookError {
     match error {
         // Another replica has changed or created the Lease.
         kube::Error::Api(status) if status.code == 409 => LogbookError::Conflict,
         kube::Error::Api(status) if is_transient_request(error) => {
-            LogbookError::unavailable(format_args!("Lease {NAME}: {}", status.message))
+            LogbookError::unavailable(format_args!("Lease {name}: {}", status.message))
         }
         _ if is_transient_request(error) => {
-            LogbookError::unavailable(format_args!("Lease {NAME}: {error}"))
+            LogbookError::unavailable(format_args!("Lease {name}: {error}"))
         }
         kube::Error::Api(status) => {
             let remedy = if status.code == 403 {
@@ -118,17 +134,20 @@ fn failed(error: &kube::Error) -> LogbookError {
             } else {
                 "; check the API server and your login"
             };
-            LogbookError::Failed(format!("Lease {NAME}: {}{remedy}", status.message))
+            LogbookError::Failed(format!("Lease {name}: {}{remedy}", status.message))
         }
         _ => LogbookError::Failed(format!(
-            "Lease {NAME}: {error}; check the connection and the permissions"
+            "Lease {name}: {error}; check the connection and the permissions"
         )),
     }
 }
 
 impl fmt::Debug for LeaseLogbook {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("LeaseLogbook").field("leases", &self.leases.resource_url()).finish()
+        f.debug_struct("LeaseLogbook")
+            .field("leases", &self.leases.resource_url())
+            .field("name", &self.name)
+            .finish()
     }
 }
 
@@ -141,8 +160,8 @@ mod tests {
         for (code, expected) in [(409, true), (429, true), (500, true), (403, false), (404, false)]
         {
             let status = serde_json::from_value(serde_json::json!({ "code": code })).unwrap();
-            assert_eq!(failed(&kube::Error::Api(status)).is_retryable(), expected, "{code}");
+            assert_eq!(failed(NAME, &kube::Error::Api(status)).is_retryable(), expected, "{code}");
         }
-        assert!(failed(&kube::Error::Service("connection refused".into())).is_retryable());
+        assert!(failed(NAME, &kube::Error::Service("connection refused".into())).is_retryable());
     }
 }

@@ -5,7 +5,9 @@ use std::time::Duration;
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::batch::v1::Job;
-use k8s_openapi::api::core::v1::{ContainerStatus, PersistentVolume, PersistentVolumeClaim, Pod};
+use k8s_openapi::api::core::v1::{
+    ContainerStatus, PersistentVolume, PersistentVolumeClaim, Pod, Service,
+};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::api::{Api, DeleteParams, ListParams, LogParams, Patch, PatchParams, Preconditions};
 use kube::{Client, Resource, ResourceExt};
@@ -20,7 +22,10 @@ use crate::time::after;
 use crate::topology::MemberName;
 use crate::transient::is_transient_request;
 
-use super::pod::{ETCD, etcd_status, is_ready};
+use super::discovery::{KubeError, answer};
+use super::layout::Layout;
+use super::obstacle::RepairObstacle;
+use super::pod::{ETCD, Names, etcd_status, is_ready};
 use super::spec::pod_of_set;
 
 /// The init container that changes the member list when a member starts without data.
@@ -45,13 +50,62 @@ pub(super) const MEMBER: &str = "etcd.hcp/member";
 pub struct PodMembers {
     client: Client,
     namespace: String,
+    names: Names,
 }
 
 impl PodMembers {
     /// Creates the supervisor of the members in this control-plane namespace.
     #[must_use]
     pub fn new(client: Client, namespace: &str) -> Self {
-        Self { client, namespace: namespace.to_owned() }
+        Self::named(client, namespace, Names::hosted())
+    }
+
+    pub(super) fn named(client: Client, namespace: &str, names: Names) -> Self {
+        Self { client, namespace: namespace.to_owned(), names }
+    }
+
+    /// Returns the reasons why a new pod might not join the cluster.
+    pub(super) async fn obstacles(&self) -> Result<Vec<RepairObstacle>, KubeError> {
+        if self.names.is_hosted {
+            return Ok(Vec::new());
+        }
+        let object = format!("StatefulSet {}/{}", self.namespace, self.names.set);
+        let set =
+            answer(format!("get {object}"), self.api::<StatefulSet>().get(&self.names.set)).await?;
+        let layout = Layout::of(&set, Some(&self.names.container))
+            .map_err(|problem| KubeError::Unsuitable { object, problem })?;
+        let service = match layout.service() {
+            Some(name) => {
+                let what = format!("get Service {}/{name}", self.namespace);
+                answer(what, self.api::<Service>().get_opt(name)).await?
+            }
+            None => None,
+        };
+        let mut obstacles = layout.obstacles(service.as_ref());
+        // Somebody has moved the data to another claim since this supervisor was made.
+        if layout.claim().is_some_and(|claim| claim.name_any() != self.names.claim) {
+            obstacles.push(RepairObstacle::NoClaim);
+        }
+        Ok(obstacles)
+    }
+
+    /// Fails if there is an obstacle. Without a report about a member, no plan touches it.
+    async fn check_repairable(&self, member: &MemberName) -> Result<(), ControlError> {
+        let refused = |problem| ControlError::new(ControlAction::Inspect, member.clone(), problem);
+        match self.obstacles().await.as_deref() {
+            Ok([]) => Ok(()),
+            Ok([first, ..]) => {
+                Err(refused(format!("StatefulSet {} is not repaired: {first}", self.names.set)))
+            }
+            Err(KubeError::Api { source, .. }) => {
+                Err(failure(ControlAction::Inspect, member, source))
+            }
+            Err(error) => Err(refused(error.to_string())),
+        }
+    }
+
+    fn claim_name(&self, member: &MemberName) -> String {
+        format!("{}-{member}", self.names.claim)
     }
 
     fn api<K>(&self) -> Api<K>
@@ -64,6 +118,9 @@ impl PodMembers {
     /// Returns `true` if a member without data joins the cluster by itself. Fails while `HyperShift` repairs or
     /// restores the members.
     async fn joins_by_itself(&self, member: &MemberName) -> Result<bool, ControlError> {
+        if !self.names.is_hosted {
+            return self.check_repairable(member).await.map(|()| false);
+        }
         let failed = |error| failure(ControlAction::Inspect, member, &error);
         let job = self.api::<Job>().get_opt(RECOVERY_JOB).await.map_err(failed)?;
         let has_ended = |job: &Job| {
@@ -153,10 +210,12 @@ impl MemberControl for PodMembers {
         let failed = |error| failure(ControlAction::Inspect, member, &error);
         let pods = self.api::<Pod>();
         let pod = pods.get_opt(member.as_str()).await.map_err(failed)?;
-        if let Some(problem) = pod.as_ref().and_then(|pod| obstacle(pod, SystemClock.now())) {
+        if let Some(problem) =
+            pod.as_ref().and_then(|pod| obstacle(pod, &self.names.container, SystemClock.now()))
+        {
             return Err(ControlError::new(ControlAction::Inspect, member.clone(), problem));
         }
-        let claim = self.api::<PersistentVolumeClaim>().get_opt(&claim_name(member)).await;
+        let claim = self.api::<PersistentVolumeClaim>().get_opt(&self.claim_name(member)).await;
         let claim = claim.map_err(failed)?;
         if pod.is_none()
             && claim.as_ref().is_some_and(|it| it.metadata.deletion_timestamp.is_none())
@@ -165,7 +224,7 @@ impl MemberControl for PodMembers {
             return Err(ControlError::stale(ControlAction::Inspect, member.clone(), problem));
         }
         let claim = claim.and_then(|claim| claim.uid());
-        let status = pod.as_ref().and_then(etcd_status);
+        let status = pod.as_ref().and_then(|pod| etcd_status(pod, &self.names.container));
         let run = status.and_then(|status| status.state.as_ref()?.running.as_ref());
         // The StatefulSet creates a missing pod again, and the kubelet starts an ended container again.
         let state = match run.and_then(|run| run.started_at.as_ref()) {
@@ -194,7 +253,7 @@ impl MemberControl for PodMembers {
         member: &MemberName,
         seen: &ProcessObservation,
     ) -> Result<(), ControlError> {
-        let claim = self.api::<PersistentVolumeClaim>().get_opt(&claim_name(member)).await;
+        let claim = self.api::<PersistentVolumeClaim>().get_opt(&self.claim_name(member)).await;
         let claim = claim.map_err(|error| failure(ControlAction::Restart, member, &error))?;
         if claim.is_some_and(|it| it.metadata.deletion_timestamp.is_some()) {
             let problem = "somebody has deleted its volume claim, so the data would end with the pod; \
@@ -212,7 +271,7 @@ impl MemberControl for PodMembers {
     ) -> Result<(), ControlError> {
         let (member, action) = (proof.member(), ControlAction::StartFresh);
         let failed = |error| failure(action, member, &error);
-        let (claims, name) = (self.api::<PersistentVolumeClaim>(), claim_name(member));
+        let (claims, name) = (self.api::<PersistentVolumeClaim>(), self.claim_name(member));
         let pod = self.api::<Pod>().get_opt(member.as_str()).await.map_err(failed)?;
         if let Some(claim) = claims.get_opt(&name).await.map_err(failed)? {
             let uid = claim.uid().unwrap_or_default();
@@ -251,13 +310,9 @@ impl MemberControl for PodMembers {
     }
 }
 
-fn claim_name(member: &MemberName) -> String {
-    format!("data-{member}")
-}
-
 /// Returns the reason why a pod does not run, if it has nothing to do with the data. Replacing them would not help
 /// then.
-fn obstacle(pod: &Pod, now: Timestamp) -> Option<String> {
+fn obstacle(pod: &Pod, container: &str, now: Timestamp) -> Option<String> {
     if let Some(Time(end)) = &pod.metadata.deletion_timestamp
         && now > after(*end, END_TAKES)
     {
@@ -268,7 +323,7 @@ fn obstacle(pod: &Pod, now: Timestamp) -> Option<String> {
         ));
     }
     let status = pod.status.as_ref()?;
-    let etcd = etcd_status(pod).into_iter();
+    let etcd = etcd_status(pod, container).into_iter();
     let mut containers = status.init_container_statuses.iter().flatten().chain(etcd);
     let stuck = containers.find_map(|container| {
         let waiting = container.state.as_ref()?.waiting.as_ref()?;
@@ -311,7 +366,7 @@ async fn last_exit(
     if cause == ExitCause::Unknown && !killed {
         // The message is cut to 2 KiB, and a panic prints a long stack after its cause.
         let previous = LogParams {
-            container: Some(ETCD.to_owned()),
+            container: Some(status.name.clone()),
             // If the container waits, or runs again, the exit is in the previous log.
             previous: status.state.as_ref().is_none_or(|state| state.terminated.is_none()),
             tail_lines: Some(1000),
@@ -356,7 +411,7 @@ mod tests {
 
     fn obstacle_of(pod: &Value) -> Option<String> {
         let now = "2026-12-17T10:00:00Z".parse().unwrap();
-        obstacle(&serde_json::from_value(pod.clone()).unwrap(), now)
+        obstacle(&serde_json::from_value(pod.clone()).unwrap(), ETCD, now)
     }
 
     #[test]

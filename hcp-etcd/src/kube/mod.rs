@@ -12,6 +12,8 @@
 //! # }
 //! ```
 //!
+//! For a `StatefulSet` of your own, call [`HostedEtcd::of_stateful_set`].
+//!
 //! # Permissions
 //!
 //! In the control-plane namespaces: `get`, `list` for `statefulsets`, `pods`, `persistentvolumeclaims`, `secrets`,
@@ -28,18 +30,26 @@
 //! give the namespace of your program the label `network.openshift.io/policy-group=monitoring`.
 
 mod access;
+mod certificates;
 mod discovery;
+mod layout;
 mod lease;
 mod members;
+mod obstacle;
 mod pod;
 mod repairer;
+mod settings;
 mod spec;
 mod tunnel;
 mod volumes;
 
+pub use ::kube;
+
 pub use access::Access;
-pub use discovery::{HostedEtcd, KubeError};
+pub use certificates::Certificates;
+pub use discovery::{HostedEtcd, KubeError, StatefulSetConfig};
 pub use lease::LeaseLogbook;
 pub use members::PodMembers;
+pub use obstacle::RepairObstacle;
 pub use repairer::Repairer;
 pub use volumes::{VolumeAction, VolumeChange, VolumeKeeper};

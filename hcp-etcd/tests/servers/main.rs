@@ -1,5 +1,7 @@
 //! The tests that start servers or other programs.
 
+#[cfg(feature = "backup")]
+mod any_etcd;
 #[cfg(all(feature = "backup", feature = "metrics"))]
 mod backup;
 #[cfg(feature = "grpc")]

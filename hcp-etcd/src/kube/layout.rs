@@ -1,0 +1,304 @@
+//! [`Layout`]: the members of any `StatefulSet` of etcd, and the obstacles to their repair. Pure.
+
+use std::path::Path;
+
+use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec};
+use k8s_openapi::api::core::v1::{Container, PersistentVolumeClaim, PodSpec, Service};
+use kube::ResourceExt as _;
+
+use crate::topology::{EtcdUrl, Topology, TopologyMember};
+
+use super::obstacle::RepairObstacle;
+use super::pod::ETCD;
+use super::settings::Settings;
+use super::spec::{pod_of_set, set_spec};
+
+/// Flags that give a new member other data, or other peers, than those of the member list.
+const UNSUPPORTED_FLAGS: [&str; 5] =
+    ["config-file", "discovery", "discovery-srv", "force-new-cluster", "wal-dir"];
+
+/// A `StatefulSet`, and its container with etcd.
+pub(super) struct Layout<'a> {
+    set: &'a StatefulSet,
+    spec: &'a StatefulSetSpec,
+    pod: &'a PodSpec,
+    pub(super) container: &'a Container,
+}
+
+impl<'a> Layout<'a> {
+    /// Without a name, the container is the only one, or else `etcd`. An error is the problem.
+    pub(super) fn of(set: &'a StatefulSet, container: Option<&str>) -> Result<Self, String> {
+        let (spec, pod) = set_spec(set).zip(pod_of_set(set)).ok_or("has no pod template")?;
+        let name = container.unwrap_or(match pod.containers.as_slice() {
+            [only] => &only.name,
+            _ => ETCD,
+        });
+        let found = pod.containers.iter().find(|container| container.name == name);
+        let container =
+            found.ok_or_else(|| format!("has no container {name}; name the one with etcd"))?;
+        Ok(Self { set, spec, pod, container })
+    }
+
+    /// Returns one member for each entry of `--initial-cluster`. An error is the problem.
+    pub(super) fn topology(&self) -> Result<Topology, String> {
+        let settings = self.any_settings();
+        let members = settings.get("initial-cluster").filter(|list| !list.contains('$'));
+        let members =
+            members.ok_or("has no readable --initial-cluster; write it into the template")?;
+        let members = members.split(',').map(|entry| self.member(entry));
+        Topology::new(members.collect::<Result<Vec<_>, _>>()?)
+            .map_err(|error| format!("has unusable members: {error}"))
+    }
+
+    fn member(&self, entry: &str) -> Result<TopologyMember, String> {
+        let (name, peer_url) = entry.split_once('=').unwrap_or((entry, ""));
+        if !self.pods().contains(&name.to_owned()) {
+            return Err(format!(
+                "has no pod {name}, which --initial-cluster names; each member must have the name of its pod"
+            ));
+        }
+        let settings = self.settings(name);
+        let urls = settings.get("advertise-client-urls").unwrap_or_default().split(',');
+        // The route to a pod needs its name, and TLS proves that the right pod has answered.
+        let is_usable = |url: &EtcdUrl| url.is_tls() && url.host().split('.').next() == Some(name);
+        let url = urls.filter_map(|url| url.parse().ok()).find(is_usable).ok_or_else(|| {
+            format!(
+                "has no client URL of the form https://{name}.SERVICE…:PORT in --advertise-client-urls; \
+                 add one, or reach the members by their endpoints"
+            )
+        })?;
+        TopologyMember::parse(name, &url.to_string(), peer_url)
+            .map_err(|error| format!("has unusable members: {error}"))
+    }
+
+    /// Returns the template of the claim on which the data directory lies.
+    pub(super) fn claim(&self) -> Option<&'a PersistentVolumeClaim> {
+        let settings = self.any_settings();
+        let directory = Path::new(settings.get("data-dir")?);
+        let mounts = self.container.volume_mounts.iter().flatten();
+        let around = mounts.filter(|mount| directory.starts_with(&mount.mount_path));
+        let mount = around.max_by_key(|mount| mount.mount_path.len())?;
+        self.spec
+            .volume_claim_templates
+            .iter()
+            .flatten()
+            .find(|claim| claim.name_any() == mount.name)
+    }
+
+    /// Returns the name of the Service that gives the pods their host names.
+    pub(super) fn service(&self) -> Option<&'a str> {
+        self.spec.service_name.as_deref().filter(|name| !name.is_empty())
+    }
+
+    /// Returns the reasons why a pod with an empty claim might not join the running cluster.
+    pub(super) fn obstacles(&self, service: Option<&Service>) -> Vec<RepairObstacle> {
+        let mut found = self.obstacles_to_joining();
+        let owners = self.set.owner_references();
+        if let Some(owner) = owners.iter().find(|owner| owner.controller == Some(true)) {
+            found.push(RepairObstacle::Operator { kind: owner.kind.clone() });
+        }
+        if self.spec.pod_management_policy.as_deref() != Some("Parallel") {
+            found.push(RepairObstacle::OrderedPods);
+        }
+        let strategy = self.spec.update_strategy.as_ref();
+        if strategy.and_then(|strategy| strategy.rolling_update.as_ref()?.partition) > Some(0) {
+            found.push(RepairObstacle::Partition);
+        }
+        let service = service.and_then(|service| service.spec.as_ref());
+        if service.is_none_or(|spec| spec.publish_not_ready_addresses != Some(true)) {
+            found.push(RepairObstacle::HiddenUntilReady);
+        }
+        if !self.topology().is_ok_and(|topology| topology.members().len() == self.pods().len()) {
+            found.push(RepairObstacle::OtherMembers);
+        }
+        found
+    }
+
+    fn obstacles_to_joining(&self) -> Vec<RepairObstacle> {
+        let settings = self.any_settings();
+        let mut found = Vec::new();
+        if !settings.starts_only_etcd() {
+            found.push(RepairObstacle::Script);
+        } else if settings.get("initial-cluster-state") != Some("existing") {
+            found.push(RepairObstacle::StartsNewCluster);
+        }
+        for flag in UNSUPPORTED_FLAGS {
+            if settings.get(flag).is_some_and(|value| value != "false") {
+                found.push(RepairObstacle::Setting { name: format!("--{flag}") });
+            }
+        }
+        if self.container.env_from.as_ref().is_some_and(|sources| !sources.is_empty()) {
+            found.push(RepairObstacle::Setting { name: "envFrom".to_owned() });
+        }
+        let Some(claim) = self.claim() else {
+            found.push(RepairObstacle::NoClaim);
+            return found;
+        };
+        let is_filled = claim.spec.as_ref().is_some_and(|spec| {
+            spec.data_source.is_some()
+                || spec.data_source_ref.is_some()
+                || spec.volume_name.is_some()
+        });
+        if is_filled {
+            found.push(RepairObstacle::FilledClaim);
+        }
+        for init in self.pod.init_containers.iter().flatten() {
+            if init.volume_mounts.iter().flatten().any(|mount| mount.name == claim.name_any()) {
+                found.push(RepairObstacle::InitContainer { name: init.name.clone() });
+            }
+        }
+        found
+    }
+
+    fn pods(&self) -> Vec<String> {
+        let first = self.spec.ordinals.as_ref().and_then(|ordinals| ordinals.start).unwrap_or(0);
+        let ordinals = first..first.saturating_add(self.spec.replicas.unwrap_or(1));
+        ordinals.map(|ordinal| format!("{}-{ordinal}", self.set.name_any())).collect()
+    }
+
+    fn settings(&self, pod: &str) -> Settings {
+        Settings::of(self.container, &self.set.namespace().unwrap_or_default(), pod)
+    }
+
+    /// Returns the settings for questions that all pods answer alike.
+    fn any_settings(&self) -> Settings {
+        self.settings(self.pods().first().map_or("", String::as_str))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+
+    const CONTAINER: &str = "/spec/template/spec/containers/0";
+    const FLAGS: &str = "--data-dir /var/run/kv/data --initial-cluster-state=existing \\\n \
+        --advertise-client-urls=http://$(POD_IP):2379,https://${HOSTNAME}.peers.$(NS).svc:2379";
+
+    /// Returns a set that can be repaired, with one field changed. `C` stands for the container.
+    fn set_with(pointer: &str, value: Value) -> StatefulSet {
+        let members = [0, 1, 2].map(|i| format!("kv-{i}=https://kv-{i}.peers.$(NS).svc:2380"));
+        let field = |path| json!({ "fieldRef": { "fieldPath": path } });
+        let container = json!({
+            "name": "server", "command": ["/bin/sh", "-c", format!("exec /bin/etcd {FLAGS}\n")],
+            "args": [], "envFrom": [],
+            "env": [
+                { "name": "NS", "valueFrom": field("metadata.namespace") },
+                { "name": "POD_IP", "valueFrom": field("status.podIP") },
+                { "name": "ETCD_INITIAL_CLUSTER", "value": members.join(",") },
+                { "name": "SPARE" },
+            ],
+            "volumeMounts": [{ "name": "store", "mountPath": "/var/run/kv" }],
+        });
+        let mut set = json!({
+            "metadata": { "namespace": "db", "name": "kv", "ownerReferences": [] },
+            "spec": {
+                "replicas": 3, "serviceName": "peers", "podManagementPolicy": "Parallel",
+                "selector": {}, "updateStrategy": {},
+                "template": { "spec": { "containers": [container], "initContainers": [] } },
+                "volumeClaimTemplates": [{ "metadata": { "name": "store" }, "spec": {} }],
+            },
+        });
+        let pointer = pointer
+            .strip_prefix('C')
+            .map_or_else(|| pointer.to_owned(), |rest| format!("{CONTAINER}{rest}"));
+        *set.pointer_mut(&pointer).unwrap() = value;
+        from_value(set).unwrap()
+    }
+
+    #[test]
+    fn the_names_come_from_the_template() {
+        let set = set_with("/spec/replicas", json!(3));
+        let layout = Layout::of(&set, None).unwrap();
+        let topology = layout.topology().unwrap();
+        let last = TopologyMember::parse(
+            "kv-2",
+            "https://kv-2.peers.db.svc:2379",
+            "https://kv-2.peers.db.svc:2380",
+        );
+        assert_eq!(topology.members()[2], last.unwrap());
+        assert_eq!(layout.claim().unwrap().name_any(), "store");
+        assert_eq!(layout.service(), Some("peers"));
+        assert_eq!(layout.obstacles(None), [RepairObstacle::HiddenUntilReady]);
+        assert!(Layout::of(&set, Some("other")).is_err());
+    }
+
+    #[test]
+    fn members_that_cannot_be_found_are_named() {
+        let from_map = json!({ "configMapKeyRef": { "name": "kv", "key": "members" } });
+        for (pointer, value, expected) in [
+            ("/metadata/name", json!("other"), "has no pod kv-0"),
+            (
+                "C/env/2",
+                json!({ "name": "ETCD_INITIAL_CLUSTER", "valueFrom": from_map }),
+                "no readable",
+            ),
+            (
+                "C/command/2",
+                json!("etcd --advertise-client-urls=http://${HOSTNAME}.peers:2379"),
+                "https://kv-0.",
+            ),
+        ] {
+            let problem =
+                Layout::of(&set_with(pointer, value), None).unwrap().topology().unwrap_err();
+            assert!(problem.contains(expected), "{problem}");
+        }
+    }
+
+    #[test]
+    fn a_set_whose_new_pod_might_not_join_is_refused() {
+        use RepairObstacle as Is;
+        let service: Service =
+            from_value(json!({ "spec": { "publishNotReadyAddresses": true } })).unwrap();
+        let owner = json!({ "apiVersion": "v1", "kind": "Etcd", "name": "a", "uid": "a", "controller": true });
+        let init =
+            json!({ "name": "restore", "volumeMounts": [{ "name": "store", "mountPath": "/d" }] });
+        let setting = |name: &str| Some(Is::Setting { name: name.to_owned() });
+        let script = |text: &str| json!(text.replace("FLAGS", FLAGS));
+        for (pointer, value, expected) in [
+            ("C/command/2", script("etcd FLAGS"), None),
+            ("C/args", json!(["--force-new-cluster=false"]), None),
+            (
+                "C/command/2",
+                script("etcd FLAGS --initial-cluster-state new"),
+                Some(Is::StartsNewCluster),
+            ),
+            ("C/command/2", script("etcdctl member add a\netcd FLAGS"), Some(Is::Script)),
+            ("C/command/2", script("etcd FLAGS || rm -r /var/run/kv"), Some(Is::Script)),
+            ("C/command/2", script("/scripts/run.sh FLAGS"), Some(Is::Script)),
+            ("C/args", json!(["--force-new-cluster"]), setting("--force-new-cluster")),
+            ("C/env/3", json!({ "name": "ETCD_WAL_DIR", "value": "/wal" }), setting("--wal-dir")),
+            ("C/envFrom", json!([{ "prefix": "ETCD_" }]), setting("envFrom")),
+            ("C/volumeMounts/0/mountPath", json!("/var/run/k"), Some(Is::NoClaim)),
+            ("C/volumeMounts/0/name", json!("an-empty-dir"), Some(Is::NoClaim)),
+            (
+                "/spec/volumeClaimTemplates/0/spec",
+                json!({ "volumeName": "a" }),
+                Some(Is::FilledClaim),
+            ),
+            (
+                "/spec/template/spec/initContainers",
+                json!([init]),
+                Some(Is::InitContainer { name: "restore".to_owned() }),
+            ),
+            (
+                "/metadata/ownerReferences",
+                json!([owner]),
+                Some(Is::Operator { kind: "Etcd".to_owned() }),
+            ),
+            ("/spec/podManagementPolicy", json!("OrderedReady"), Some(Is::OrderedPods)),
+            (
+                "/spec/updateStrategy",
+                json!({ "rollingUpdate": { "partition": 1 } }),
+                Some(Is::Partition),
+            ),
+            ("/spec/replicas", json!(5), Some(Is::OtherMembers)),
+        ] {
+            let row = format!("{pointer} {value}");
+            let found =
+                Layout::of(&set_with(pointer, value), None).unwrap().obstacles(Some(&service));
+            assert_eq!(found, Vec::from_iter(expected), "{row}");
+        }
+    }
+}
