@@ -23,15 +23,17 @@
 //! # Three ways to use this crate
 //!
 //! 1. Call pure functions on your own data: [`diagnose`], [`recovery::plan`], [`Quorum`], [`snapshot::verify`].
-//! 2. Talk to real members: [`Client`] probes and changes a cluster. [`recovery::Executor`] repairs it through your
-//!    [`recovery::MemberControl`].
+//! 2. Talk to real members: [`Client::discover`] finds them, and [`Client::diagnose`] judges them.
+//!    [`recovery::Executor`] repairs a cluster through your [`recovery::MemberControl`].
 //! 3. Embed a [`Monitor`], which watches a cluster, or repairs it, for as long as your program runs.
 //!
 //! # Add the crate
 //!
 //! ```toml
 //! [dependencies]
-//! hcp-etcd = { path = "../hcp/hcp-etcd", features = ["kube"] }
+//! # Use the URL from which you cloned this repository. The build needs `protoc`.
+//! hcp-etcd = { git = "https://example.com/hcp.git", features = ["backup", "kube"] }
+//! # Only for the feature `kube`:
 //! k8s-openapi = { version = "0.29", features = ["latest"] } # required: chooses the Kubernetes version
 //! kube = "5" # chooses the TLS library and its crypto provider
 //! ```
@@ -43,13 +45,23 @@
 //! | `grpc` | yes | [`Client`], [`recovery::Executor`], [`Monitor`], with tokio, tonic and rustls |
 //! | `metrics` | yes | [`EtcdMetrics`] for a `prometheus-client` registry |
 //! | `backup` | no | `backup`: take, keep and test backups, in S3 or in a directory |
-//! | `kube` | no | `kube`: find and repair the etcd of every hosted cluster of a management cluster |
+//! | `age` | no | encryption of backups |
+//! | `compression` | no | zstd for backups, and imports of gzip, zip and zstd files |
+//! | `azure`, `gcs` | no | backups in Azure Blob Storage and Google Cloud Storage |
+//! | `kube` | no | `kube`: find and repair the etcd of hosted clusters, or of your own `StatefulSet` |
+//! | `schemars` | no | `JsonSchema` for `StoreConfig`, `BackupSummary` and `Access`, as a CRD needs it |
 //!
-//! Without features, this crate does not depend on tokio. To build it with `grpc`, you need `protoc`. Use
-//! `hcp_etcd::jiff` and `hcp_etcd::prometheus_client`, so that their versions match.
+//! Without features, this crate does not depend on tokio. All features but `schemars` build on `grpc`,
+//! which needs `protoc` (Debian: `protobuf-compiler`).
+//!
+//! The crates in public signatures are re-exported, so that their versions match: `jiff`, `tokio`,
+//! `tokio_util`, `futures_util`, `rustls`, `prometheus_client`, `schemars` and `k8s_openapi`. The
+//! crate `kube` is `hcp_etcd::kube::kube`.
 //!
 //! Your program owns the process. This crate installs no crypto provider, subscriber or signal handler, spawns no detached
 //! task, and reads the clock only through a [`Clock`].
+
+#![cfg_attr(docsrs, feature(doc_cfg))]
 
 #[cfg(feature = "backup")]
 pub mod backup;
@@ -76,11 +88,21 @@ mod topology;
 mod transient;
 mod version;
 
+#[cfg(feature = "grpc")]
+pub use futures_util;
 pub use jiff;
+#[cfg(feature = "kube")]
+pub use k8s_openapi;
 #[cfg(feature = "metrics")]
 pub use prometheus_client;
+#[cfg(feature = "grpc")]
+pub use rustls;
 #[cfg(feature = "schemars")]
 pub use schemars;
+#[cfg(feature = "grpc")]
+pub use tokio;
+#[cfg(feature = "grpc")]
+pub use tokio_util;
 
 pub use clock::{Clock, SystemClock};
 pub use diagnosis::{
@@ -103,3 +125,7 @@ pub use report::Report;
 pub use topology::{
     ClusterId, EtcdUrl, MemberId, MemberName, Topology, TopologyError, TopologyMember,
 };
+
+#[cfg(all(doctest, feature = "backup"))]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -16,6 +16,7 @@ const RULES: &str = "benches/peers/testdata/seed-kube-apiserver.yaml";
 const SHORT: &[Example] = &[
     ("demo", &[]),
     ("decide", &["hcp-etcd/tests/data/one-member-lost.json"]),
+    ("repair_processes", &[]),
     ("snapshot_inspect", &[]),
     ("filter_etcd", &[]),
     (
@@ -47,6 +48,9 @@ const LONG: &[Example] = &[
     ("dump", &[]),
 ];
 
+/// The examples that need a server of the reader. Clippy checks them, and tests make their calls.
+const WITHOUT_SAMPLE: &[&str] = &["any_etcd"];
+
 /// Returns the examples of a run.
 pub(crate) fn of(extent: Extent) -> Vec<Example> {
     match extent {
@@ -58,13 +62,13 @@ pub(crate) fn of(extent: Extent) -> Vec<Example> {
 
 /// Runs the examples, which must be built. Fails if the tables lack one.
 pub(crate) fn run(extent: Extent, assets: &Folders, notes: &Notes) -> Result<()> {
-    let known = of(Extent::All);
-    if let Some(name) =
-        metadata::read()?.examples().find(|name| known.iter().all(|(known, _)| known != name))
-    {
+    let mut known = WITHOUT_SAMPLE.to_vec();
+    known.extend(of(Extent::All).iter().map(|(name, _)| *name));
+    if let Some(name) = metadata::read()?.examples().find(|name| !known.contains(name)) {
         let remedy = format!("add a row for it to {}", file!());
         return Err(Error::new(format!("example `{name}`"), "nothing runs it", remedy));
     }
+    notes.leave_out(format!("examples that need your server: {}", WITHOUT_SAMPLE.join(", ")));
     if extent < Extent::All {
         let names: Vec<_> = LONG.iter().map(|(name, _)| *name).collect();
         notes.leave_out(format!("examples (--all): {}", names.join(", ")));

@@ -58,3 +58,40 @@ impl Backup {
         }
     }
 }
+
+#[cfg(all(test, feature = "kube", feature = "schemars"))]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::backup::StoreConfig;
+    use crate::kube::Access;
+
+    #[derive(schemars::JsonSchema, Debug, PartialEq, Serialize, Deserialize)]
+    struct Resource {
+        store: StoreConfig,
+        access: Access,
+        backup: BackupSummary,
+    }
+
+    #[test]
+    fn options_and_results_fit_into_a_custom_resource() {
+        let settings = schemars::generate::SchemaSettings::openapi3();
+        let settings = settings.with(|settings| settings.inline_subschemas = true);
+        let schema = settings.into_generator().into_root_schema_for::<Resource>().to_value();
+        for refused in ["$ref", "oneOf", "anyOf", "allOf", "additionalProperties", "uint"] {
+            assert!(!schema.to_string().contains(refused), "{refused}: {schema}");
+        }
+        let ways = json!(["auto", "direct", "port-forward"]);
+        assert_eq!(schema["properties"]["access"]["enum"], ways);
+
+        let manifest = "tests/data/released/store/clusters/prod/20261228T072120.149Z.json";
+        let manifest = format!("{}/{manifest}", env!("CARGO_MANIFEST_DIR"));
+        let backup: Backup = serde_json::from_slice(&std::fs::read(manifest).unwrap()).unwrap();
+        let store = StoreConfig::new("s3://backups");
+        let resource = Resource { store, access: Access::PortForward, backup: backup.summary() };
+        let stored = json!(resource);
+        assert_eq!(stored["backup"]["id"], "20261228T072120.149Z-131692ae2884a295");
+        assert_eq!(serde_json::from_value::<Resource>(stored).unwrap(), resource);
+    }
+}
