@@ -5,11 +5,15 @@ use std::path::PathBuf;
 use anyhow::Result;
 use hcp::core::Printable;
 use hcp::core::jiff::Timestamp;
-use hcp::etcd::backup::{Backup, ImportOptions};
+use hcp::etcd::Client;
+use hcp::etcd::backup::{Backup, BackupStore, ImportOptions};
+use hcp::etcd::health::ProbeErrorKind;
+use hcp::etcd::recovery::Depth;
 use hcp::runbooks::{Salvage, back_up_cluster};
 
 use crate::cluster::{ClusterArg, Id, Kube, Route};
 use crate::consent::Consent;
+use crate::endpoints::{Endpoints, TlsFiles};
 use crate::exit::Exit;
 use crate::hints::with_flags;
 use crate::objects::{Diff, Get};
@@ -21,6 +25,11 @@ use crate::store::{Store, find};
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
     /// Take a backup, and verify it
+    ///
+    /// With --endpoints, CLUSTER is any name for the store [default: etcd/ID, with etcd's cluster id].
+    #[command(mut_group("Selection", |group| group.required(false)))]
+    #[command(mut_arg("cluster", |name| name.required_unless_present_any(["selector", "endpoints"])))]
+    #[command(mut_arg("endpoints", |flag| flag.conflicts_with_all(["selector", "whole"])))]
     Take {
         #[command(flatten)]
         clusters: Selection,
@@ -29,6 +38,10 @@ pub(crate) enum Command {
         whole: bool,
         #[command(flatten)]
         route: Route,
+        #[command(flatten)]
+        endpoints: Endpoints,
+        #[command(flatten)]
+        files: TlsFiles,
         #[command(flatten)]
         store: Store,
     },
@@ -91,7 +104,13 @@ pub(crate) struct Save {
 impl Command {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         match self {
-            Self::Take { clusters, whole, route, store } => {
+            Self::Take { clusters, whole, route, endpoints, files, store } => {
+                if let Some(client) = endpoints.connect(&files).await? {
+                    let name = any_name(&clusters, kube)?;
+                    let name = name.as_deref().unwrap_or_else(|| client.topology().name());
+                    return take_any(&client, name, &store.create()?).await?.show(output);
+                }
+                files.check_unused()?;
                 let (clusters, store) = (clusters.find(kube).await?, store.create()?);
                 let management = kube.connect().await?;
                 note(format!("management cluster: {management}"));
@@ -110,28 +129,28 @@ impl Command {
                 clusters.each(output, take).await
             }
             Self::List { clusters, store } => {
-                let (clusters, store) = (clusters.find(kube).await?, store.open()?);
-                let list = async |cluster: &Id| {
-                    let backups = store.list(&cluster.to_string()).await?;
+                let store = store.open()?;
+                let list = async |cluster: &str| {
+                    let backups = store.list(cluster).await?;
                     if backups.is_empty() {
                         note(format!("the store has no backup of {cluster}"));
                     }
                     Answer::new(with_flags(lines(backups.iter().map(row))), &backups, Exit::Done)
                 };
-                clusters.each(output, list).await
+                each_stored(&clusters, &store, kube, output, list).await
             }
             Self::Drill { clusters, backup, programs, store } => {
-                let (clusters, mut store) = (clusters.find(kube).await?, store.open()?);
+                let mut store = store.open()?;
                 if let Some(programs) = programs {
                     store = store.with_programs(programs);
                 }
-                let drill = async |cluster: &Id| {
+                let drill = async |cluster: &str| {
                     let _bar = Bar::new(format!("trying the backup of {cluster}"));
-                    let backup = find(&store, &cluster.to_string(), backup.as_deref()).await?;
+                    let backup = find(&store, cluster, backup.as_deref()).await?;
                     let drill = store.drill(&backup).await?;
                     Answer::new(&drill, &drill, Exit::Done)
                 };
-                clusters.each(output, drill).await
+                each_stored(&clusters, &store, kube, output, drill).await
             }
             Self::Import { cluster, file, time, size_limit, store } => {
                 let (cluster, mut options) =
@@ -180,6 +199,45 @@ impl Save {
         ));
         Ok(())
     }
+}
+
+/// Returns the name in the store for an etcd of `--endpoints`. It needs no namespace.
+fn any_name(clusters: &Selection, kube: &Kube) -> Result<Option<String>> {
+    let Some(name) = clusters.name() else { return Ok(None) };
+    Ok(Some(if is_bare(name, kube) { name.to_owned() } else { kube.id(name)?.to_string() }))
+}
+
+fn is_bare(name: &str, kube: &Kube) -> bool {
+    !name.is_empty() && !name.contains('/') && kube.namespace.is_none()
+}
+
+async fn take_any(client: &Client, name: &str, store: &BackupStore) -> Result<Answer> {
+    let seen = Box::pin(client.observe(Depth::Status)).await;
+    for member in &seen.members {
+        let Err(error) = &member.status else { continue };
+        let is_unchecked = error.kind == ProbeErrorKind::OutOfReach;
+        let why = if is_unchecked { &error.message } else { error.kind.words() };
+        note(format!("warning: the data of {} are not compared: {why}", member.name));
+    }
+    let backup = during("backing up", store.take(name, client)).await?;
+    Answer::new(with_flags(row(&backup)), &backup, Exit::Done)
+}
+
+/// Works on the backups of each cluster. A name without a namespace counts if the store knows it.
+async fn each_stored(
+    clusters: &Selection,
+    store: &BackupStore,
+    kube: &Kube,
+    output: Output,
+    work: impl AsyncFn(&str) -> Result<Answer>,
+) -> Result<Exit> {
+    if let Some(name) = clusters.name().filter(|name| is_bare(name, kube))
+        && !store.list(name).await?.is_empty()
+    {
+        return Box::pin(work(name)).await?.show(output);
+    }
+    let by_name = async |cluster: &Id| work(&cluster.to_string()).await;
+    clusters.find(kube).await?.each(output, by_name).await
 }
 
 fn row(backup: &Backup) -> String {

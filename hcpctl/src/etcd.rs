@@ -1,21 +1,29 @@
 //! `hcpctl etcd`
 
+mod accept;
+mod maintain;
+mod next;
+mod status;
+mod target;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Result;
 use hcp::core::jiff::SignedDuration;
 use hcp::etcd::ClusterState;
-use hcp::etcd::recovery::{Depth, Outcome, Progress, RecoveryPolicy, Turn};
+use hcp::etcd::recovery::{Depth, Outcome, Progress, RecoveryError, RecoveryPolicy, Turn};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::{ClusterArg, Id, Kube, Route};
+use crate::cluster::Kube;
 use crate::consent::Consent;
 use crate::exit::{Exit, causes};
-use crate::output::Output;
+use crate::output::{Output, lines};
 use crate::progress::Bar;
-use crate::selection::{Answer, Selection};
+
+use self::next::Subject;
+use self::target::Target;
 
 const SNAPSHOTS: &str = "hcp-snapshots";
 /// The time that a repair gets after it has waited for the member.
@@ -24,28 +32,25 @@ const PATIENCE: Duration = Duration::from_secs(30 * 60);
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
     /// Show each member, and what a repair would do
-    Status {
-        #[command(flatten)]
-        clusters: Selection,
-        #[command(flatten)]
-        route: Route,
-    },
+    Status(status::Status),
     /// Restart or replace failed members, until etcd is proved to be healthy
     Repair(Repair),
+    /// Declare that the serving members have the right data, for example after a restore by hand
+    Accept(accept::Accept),
+    /// End a NOSPACE alarm, or defragment members that have much free space
+    Maintain(maintain::Maintain),
 }
 
 #[derive(clap::Args)]
 pub(crate) struct Repair {
     #[command(flatten)]
-    cluster: ClusterArg,
+    target: Target,
     /// The time that a failed member gets before it is replaced (`replace_after`)
     #[arg(long, default_value = "30m", value_name = "DURATION", value_parser = duration)]
     replace_after: Duration,
     /// The place for the snapshot that is taken before a replacement
     #[arg(long, default_value = SNAPSHOTS)]
     directory: PathBuf,
-    #[command(flatten)]
-    route: Route,
     #[command(flatten)]
     consent: Consent,
 }
@@ -60,38 +65,32 @@ struct Narrator {
 impl Command {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         match self {
+            Self::Status(status) => Box::pin(status.run(kube, output)).await,
             Self::Repair(repair) => Box::pin(repair.run(kube, output)).await,
-            Self::Status { clusters, route } => {
-                let (clusters, management) = (clusters.find(kube).await?, kube.connect().await?);
-                let status = async |cluster: &Id| {
-                    let etcd = route.etcd(&management, cluster).await?;
-                    let turn = Box::pin(etcd.executor(SNAPSHOTS)?.look(Depth::Everyone)).await;
-                    let (text, json) = describe(&turn);
-                    let exit = match turn.diagnosis.cluster {
-                        ClusterState::Healthy => Exit::Done,
-                        ClusterState::Unknown => Exit::Failed,
-                        _ => Exit::Refused,
-                    };
-                    Answer::new(text, &json, exit)
-                };
-                clusters.each(output, status).await
-            }
+            Self::Accept(accept) => Box::pin(accept.run(kube, output)).await,
+            Self::Maintain(maintain) => Box::pin(maintain.run(kube, output)).await,
         }
     }
 }
 
 impl Repair {
     async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        let cluster = self.cluster.id(kube)?;
-        let management = kube.connect().await?;
+        let (management, etcd, subject) = self.target.find(kube).await?;
+        let obstacles = etcd.repair_obstacles().await?;
+        if !obstacles.is_empty() {
+            let reasons = lines(obstacles.iter().map(|obstacle| format!("  because {obstacle}")));
+            let text = format!("refused: {subject} cannot be repaired safely\n{reasons}");
+            output.either(text, &json!({ "outcome": "refused", "obstacles": obstacles }))?;
+            return Ok(Exit::Refused);
+        }
         let mut policy = RecoveryPolicy::default();
         policy.replace_after = self.replace_after;
-        let executor = self.route.etcd(&management, &cluster).await?.executor(&self.directory)?;
+        let executor = etcd.executor(&self.directory)?;
         let mut executor =
             executor.with_policy(policy).with_deadline(self.replace_after + PATIENCE);
-        let (text, json) = describe(&Box::pin(executor.look(Depth::Everyone)).await);
+        let (text, json) = describe(&Box::pin(executor.look(Depth::Everyone)).await, &subject);
         let plan = format!(
-            "Repair the etcd of {cluster}.\n{text}\n\nThe plan follows the state of the members. One that has failed for {:#} \
+            "Repair the etcd of {subject}.\n{text}\n\nThe plan follows the state of the members. One that has failed for {:#} \
              (--replace-after) is replaced\nif the others have a quorum, after a snapshot into {}.",
             SignedDuration::try_from(self.replace_after)?,
             self.directory.display()
@@ -99,24 +98,45 @@ impl Repair {
         if !self.consent.ask(&management, plan, &json, output).await? {
             return Ok(Exit::Done);
         }
-        let mut bar = Bar::new(format!("repairing the etcd of {cluster}"));
-        let mut narrator = Narrator::default();
-        let report = move |progress: &Progress<'_>| {
-            if let Progress::Begins { number, total, .. } = progress {
-                bar.set(number - 1, *total);
-            }
-            if let Some(line) = narrator.news(progress) {
-                bar.note(line);
-            }
-        };
-        let outcome = Box::pin(executor.run(&CancellationToken::new(), report)).await?;
-        output.show(&outcome)?;
-        Ok(match outcome {
-            Outcome::Healthy(_) => Exit::Done,
-            Outcome::Refused(_) => Exit::Refused,
-            _ => Exit::Failed,
-        })
+        let report = reporter(format!("repairing the etcd of {subject}"));
+        conclude(Box::pin(executor.run(&CancellationToken::new(), report)).await, &subject, output)
     }
+}
+
+/// Returns a function that shows the progress of a run.
+fn reporter(work: String) -> impl FnMut(&Progress<'_>) + Send {
+    let mut bar = Bar::new(work);
+    let mut narrator = Narrator::default();
+    move |progress| {
+        if let Progress::Begins { number, total, .. } = progress {
+            bar.set(number - 1, *total);
+        }
+        if let Some(line) = narrator.news(progress) {
+            bar.note(line);
+        }
+    }
+}
+
+/// Prints the end of a run, and the next command.
+fn conclude(
+    ended: Result<Outcome, RecoveryError>,
+    subject: &Subject,
+    output: Output,
+) -> Result<Exit> {
+    let outcome = ended.map_err(|error| match &error {
+        RecoveryError::Unproved { refusal, .. } => {
+            Exit::Failed.because(format!("{error}{}", subject.next(&refusal.reasons)))
+        }
+        _ => error.into(),
+    })?;
+    let (exit, next) = match &outcome {
+        Outcome::Healthy(_) => (Exit::Done, String::new()),
+        Outcome::Refused(plan) => (Exit::Refused, subject.next(&plan.reasons)),
+        Outcome::TimedOut(plan) => (Exit::Failed, subject.next(&plan.reasons)),
+        _ => (Exit::Failed, String::new()),
+    };
+    output.either(format!("{outcome}{next}"), &outcome)?;
+    Ok(exit)
 }
 
 impl Narrator {
@@ -134,16 +154,18 @@ impl Narrator {
     }
 }
 
-fn describe(Turn { diagnosis, plan, problem, .. }: &Turn) -> (String, Value) {
+fn describe(Turn { diagnosis, plan, problem, .. }: &Turn, subject: &Subject) -> (String, Value) {
     let problem = problem.as_ref().map(|error| causes(error).join(": "));
     let remark = problem.as_ref().map(|text| format!("\nproblem: {text}")).unwrap_or_default();
-    let way_out = if diagnosis.cluster == ClusterState::QuorumLost {
+    let way_out = if diagnosis.cluster == ClusterState::QuorumLost
+        && matches!(subject, Subject::Hosted(_))
+    {
         "\nNo member is replaced without a quorum. If the others stay down, run `hcpctl backup salvage`."
     } else {
         ""
     };
     (
-        format!("{diagnosis}\n{plan}{remark}{way_out}"),
+        format!("{diagnosis}\n{plan}{remark}{way_out}{}", subject.next(&plan.reasons)),
         json!({ "diagnosis": diagnosis, "plan": plan, "problem": problem }),
     )
 }

@@ -7,6 +7,7 @@ mod colour;
 mod consent;
 mod doctor;
 mod dump;
+mod endpoints;
 mod etcd;
 mod exit;
 mod hints;
@@ -60,7 +61,7 @@ enum Command {
     Status(status::Status),
     /// Check the connection, your permissions, the way to etcd, and the store
     Doctor(doctor::Doctor),
-    /// Diagnose or repair the etcd of a cluster
+    /// Diagnose, repair or maintain the etcd of a hosted cluster, or any other
     #[command(subcommand)]
     Etcd(etcd::Command),
     /// Take, try, import and read backups

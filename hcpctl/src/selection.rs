@@ -38,6 +38,11 @@ pub(crate) struct Answer {
 }
 
 impl Selection {
+    /// Returns the name as it was given.
+    pub(crate) fn name(&self) -> Option<&str> {
+        self.cluster.as_deref()
+    }
+
     /// Finds the clusters. A name needs no management cluster.
     pub(crate) async fn find(&self, kube: &Kube) -> Result<Selected> {
         let Some(selector) = &self.selector else {
@@ -62,9 +67,7 @@ impl Selected {
         work: impl AsyncFn(&Id) -> Result<Answer>,
     ) -> Result<Exit> {
         if let Self::Named(id) = self {
-            let Answer { text, json, exit } = Box::pin(work(id)).await?;
-            output.either(text, &json)?;
-            return Ok(exit);
+            return Box::pin(work(id)).await?.show(output);
         }
         let (mut worst, mut rows) = (Exit::Done, Vec::new());
         for id in self.ids() {
@@ -97,6 +100,12 @@ impl Selected {
 impl Answer {
     pub(crate) fn new(text: impl Display, json: &impl Serialize, exit: Exit) -> Result<Self> {
         Ok(Self { text: text.to_string(), json: serde_json::to_value(json)?, exit })
+    }
+
+    /// Prints the result, and returns its exit code.
+    pub(crate) fn show(self, output: Output) -> Result<Exit> {
+        output.either(self.text, &self.json)?;
+        Ok(self.exit)
     }
 }
 

@@ -3,8 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
-use hcp::etcd::backup::{Backup, BackupStore};
-use hcp::runtime::StoreConfig;
+use hcp::etcd::backup::{Backup, BackupStore, StoreConfig};
 
 use crate::exit::Exit;
 
@@ -17,7 +16,7 @@ pub(crate) struct Store {
     /// The region of an S3 bucket (or `HCP_STORE_REGION`)
     #[arg(long)]
     region: Option<String>,
-    /// Another server than the cloud's own (or `HCP_STORE_ENDPOINT`)
+    /// Another server of the store than the cloud's own (or `HCP_STORE_ENDPOINT`)
     #[arg(long, value_name = "URL")]
     endpoint: Option<String>,
     /// The KMS key with which S3 encrypts

@@ -1,6 +1,9 @@
 //! Runs the program on files. No test has a kubeconfig, so none can reach a cluster.
 #![cfg(test)]
 
+#[cfg(target_os = "linux")]
+mod etcd;
+
 use std::process::{Command, Output};
 
 use serde_json::Value;

@@ -1,0 +1,89 @@
+//! `hcpctl etcd accept`
+
+use anyhow::Result;
+use hcp::etcd::recovery::Depth;
+use hcp::etcd::{ClusterState, Diagnosis, MemberName};
+use serde_json::json;
+
+use crate::cluster::Kube;
+use crate::consent::Consent;
+use crate::exit::Exit;
+use crate::output::{Output, note};
+
+use super::SNAPSHOTS;
+use super::target::Target;
+
+#[derive(clap::Args)]
+pub(crate) struct Accept {
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+impl Accept {
+    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let (management, etcd, subject) = self.target.find(kube).await?;
+        let mut executor = etcd.executor(SNAPSHOTS)?;
+        let turn = Box::pin(executor.look(Depth::Everyone)).await;
+        // Without the logbook or the supervisor, the plan would not show what is given up.
+        if let Some(problem) = turn.problem {
+            return Err(problem.into());
+        }
+        let diagnosis = turn.diagnosis;
+        if diagnosis.cluster == ClusterState::Healthy {
+            let text = format!("{diagnosis}\nThere is nothing to accept.");
+            output.either(text, &json!({ "diagnosis": diagnosis, "accepted": null }))?;
+            return Ok(Exit::Done);
+        }
+        let Some(id) = diagnosis.cluster_id.filter(|_| diagnosis.is_quorum_proved()) else {
+            let problem = "only a cluster with a quorum can be accepted; start its members first";
+            return Err(Exit::Refused.because(format!("{problem}\n{diagnosis}")));
+        };
+        let kept = members(&diagnosis, true);
+        let given_up = members(&diagnosis, false);
+        let plan = format!(
+            "Accept cluster {id} as the etcd of {subject}, whatever it has held before.\n{diagnosis}\n\
+             {}\nTheir data count as right: {}\nThe next repair replaces these at once, and sets their data aside: {}",
+            turn.plan,
+            list(&kept),
+            list(&given_up),
+        );
+        let json = json!({ "diagnosis": diagnosis, "kept": kept, "given_up": given_up });
+        if !self.consent.ask(&management, plan, &json, output).await? {
+            return Ok(Exit::Done);
+        }
+        // A person may have thought for a long time.
+        let now = Box::pin(executor.look(Depth::Status)).await.diagnosis;
+        let still_serves =
+            |name| now.member(name).is_some_and(|member| member.answers_as.is_some());
+        if now.cluster_id != Some(id) || members(&now, true) != kept {
+            let hint = if given_up.iter().copied().any(still_serves) {
+                "stop the members that are given up, and run this command again"
+            } else {
+                "run this command again"
+            };
+            return Err(
+                Exit::Refused.because(format!("other members serve than in the plan; {hint}"))
+            );
+        }
+        let accepted = Box::pin(executor.accept_cluster()).await?;
+        output
+            .either(format!("cluster {accepted} is accepted"), &json!({ "accepted": accepted }))?;
+        note(format!("next: {}", subject.command("repair")));
+        Ok(Exit::Done)
+    }
+}
+
+/// Returns the members that serve, or the others.
+fn members(diagnosis: &Diagnosis, serves: bool) -> Vec<&MemberName> {
+    let members = diagnosis.members.iter().filter(|member| member.is_healthy_voter() == serves);
+    members.map(|member| &member.name).collect()
+}
+
+fn list(names: &[&MemberName]) -> String {
+    if names.is_empty() {
+        return "none".to_owned();
+    }
+    names.iter().map(|name| name.as_str()).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,75 @@
+//! `hcpctl etcd maintain`
+
+use std::fmt::Display;
+
+use anyhow::Result;
+use hcp::etcd::Client;
+use hcp::etcd::recovery::{Action, Executor, MemberControl};
+
+use crate::cluster::Kube;
+use crate::consent::Consent;
+use crate::endpoints::Endpoints;
+use crate::exit::Exit;
+use crate::output::Output;
+
+use super::next::Subject;
+use super::target::Target;
+use super::{PATIENCE, SNAPSHOTS, conclude, describe, reporter};
+
+#[derive(clap::Args)]
+#[command(mut_arg("cluster", |cluster| cluster.required_unless_present("endpoints")))]
+#[command(mut_arg("endpoints", |flag| flag.conflicts_with_all(["cluster", "statefulset"])))]
+pub(crate) struct Maintain {
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    endpoints: Endpoints,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+impl Maintain {
+    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let place = &self.target.place;
+        place.check_unused()?;
+        if let Some(client) = self.endpoints.connect(&place.files).await? {
+            let subject = Subject::Endpoints(self.endpoints.words(&place.files));
+            let management = format!("none; the endpoints lead to {}", client.topology().name());
+            return self
+                .free_space(Executor::unsupervised(client), management, &subject, output)
+                .await;
+        }
+        let (management, etcd, subject) = self.target.find(kube).await?;
+        self.free_space(etcd.executor(SNAPSHOTS)?, management, &subject, output).await
+    }
+
+    async fn free_space(
+        &self,
+        executor: Executor<Client, impl MemberControl>,
+        management: impl Display,
+        subject: &Subject,
+        output: Output,
+    ) -> Result<Exit> {
+        let mut executor = executor.with_deadline(PATIENCE);
+        let turn = Box::pin(executor.plan_maintenance()).await;
+        let (text, json) = describe(&turn, subject);
+        if turn.plan.is_refusal() || turn.plan.action == Action::Nothing || turn.problem.is_some() {
+            output.either(text, &json)?;
+            return Ok(Exit::refused_unless(!turn.plan.is_refusal() && turn.problem.is_none()));
+        }
+        let steps = if turn.diagnosis.alarms.is_empty() {
+            "Members with much free space are defragmented, one after the other."
+        } else {
+            "The history of all keys is removed for good; their current values stay. Then the \
+             members are\ndefragmented, one after the other, and the alarm is disarmed."
+        };
+        let plan = format!(
+            "Free space in the etcd of {subject}.\n{text}\n{steps}\nA member does not answer while it is defragmented."
+        );
+        if !self.consent.ask(management, plan, &json, output).await? {
+            return Ok(Exit::Done);
+        }
+        let report = reporter(format!("freeing space in the etcd of {subject}"));
+        conclude(Box::pin(executor.run_maintenance(report)).await, subject, output)
+    }
+}

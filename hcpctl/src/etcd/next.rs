@@ -1,0 +1,66 @@
+//! The command that follows from the reasons of a plan.
+
+use std::fmt;
+
+use hcp::etcd::recovery::Reason;
+
+/// The etcd on which a command works.
+pub(super) enum Subject {
+    Hosted(String),
+    StatefulSet {
+        name: String,
+        flags: String,
+    },
+    /// The flags that name the endpoints.
+    Endpoints(String),
+}
+
+impl Subject {
+    /// Returns the `etcd` command with this verb for the same etcd.
+    pub(super) fn command(&self, verb: &str) -> String {
+        match self {
+            Self::Hosted(words) | Self::Endpoints(words) => format!("hcpctl etcd {verb} {words}"),
+            Self::StatefulSet { name, flags } => {
+                format!("hcpctl etcd {verb} --statefulset {name}{flags}")
+            }
+        }
+    }
+
+    /// Returns one line for each command that these reasons ask for, each after a line break.
+    pub(super) fn next(&self, reasons: &[Reason]) -> String {
+        let mut lines = Vec::new();
+        for line in reasons.iter().filter_map(|reason| self.line(reason)) {
+            if !lines.contains(&line) {
+                lines.push(line);
+            }
+        }
+        lines.iter().flat_map(|line| ["\nnext", line.as_str()]).collect()
+    }
+
+    fn line(&self, reason: &Reason) -> Option<String> {
+        let (condition, verb) = match reason {
+            Reason::SpaceExhausted { .. } => ("", "maintain"),
+            // Endpoints have neither a logbook nor a supervisor.
+            _ if matches!(self, Self::Endpoints(_)) => return None,
+            Reason::StoresDiffer
+            | Reason::HistoryLost { .. }
+            | Reason::HoldsMore { .. }
+            | Reason::NeverSeen { .. } => {
+                (", only if the serving members have the right data", "accept")
+            }
+            Reason::ClusterNotHealthy { .. } => ("", "repair"),
+            _ => return None,
+        };
+        Some(format!("{condition}: {}", self.command(verb)))
+    }
+}
+
+impl fmt::Display for Subject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Hosted(name) => f.write_str(name),
+            Self::StatefulSet { name, .. } => write!(f, "StatefulSet {name}"),
+            Self::Endpoints(_) => f.write_str("these endpoints"),
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! `hcpctl etcd status`
+
+use anyhow::Result;
+use hcp::etcd::kube::HostedEtcd;
+use hcp::etcd::recovery::{Depth, Reason, RecoveryPolicy, plan};
+use hcp::etcd::{Client, ClusterState};
+use serde_json::json;
+
+use crate::cluster::{Id, Kube};
+use crate::endpoints::Endpoints;
+use crate::exit::Exit;
+use crate::output::Output;
+use crate::selection::{Answer, Selection};
+
+use super::next::Subject;
+use super::target::Place;
+use super::{SNAPSHOTS, describe};
+
+#[derive(clap::Args)]
+#[command(mut_group("Selection", |group| group.args(["statefulset", "endpoints"])))]
+pub(crate) struct Status {
+    #[command(flatten)]
+    clusters: Selection,
+    #[command(flatten)]
+    endpoints: Endpoints,
+    #[command(flatten)]
+    place: Place,
+}
+
+impl Status {
+    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let Self { clusters, endpoints, place } = self;
+        if let Some((_, etcd, subject)) = place.stateful_set(kube).await? {
+            return supervised(&etcd, &subject).await?.show(output);
+        }
+        if let Some(client) = endpoints.connect(&place.files).await? {
+            let subject = Subject::Endpoints(endpoints.words(&place.files));
+            return unsupervised(&client, &subject).await?.show(output);
+        }
+        place.files.check_unused()?;
+        let clusters = clusters.find(kube).await?;
+        let management = kube.connect().await?;
+        let status = async |cluster: &Id| {
+            let (etcd, subject) = place.hosted(&management, cluster).await?;
+            supervised(&etcd, &subject).await
+        };
+        clusters.each(output, status).await
+    }
+}
+
+async fn supervised(etcd: &HostedEtcd, subject: &Subject) -> Result<Answer> {
+    let turn = Box::pin(etcd.executor(SNAPSHOTS)?.look(Depth::Everyone)).await;
+    let (text, json) = describe(&turn, subject);
+    Answer::new(text, &json, exit(turn.diagnosis.cluster))
+}
+
+async fn unsupervised(client: &Client, subject: &Subject) -> Result<Answer> {
+    let diagnosis = client.diagnose().await;
+    let mut reasons = plan(&diagnosis, None, &RecoveryPolicy::default(), diagnosis.made_at).reasons;
+    // Nothing is repaired here, so only the reasons with advice for a person remain.
+    reasons.retain(|reason| {
+        !matches!(
+            reason,
+            Reason::AllHealthy { .. }
+                | Reason::MemberFailed { .. }
+                | Reason::Grace { .. }
+                | Reason::NoSupervisor { .. }
+                | Reason::QuorumWithout { .. }
+                | Reason::QuorumLost { .. }
+        )
+    });
+    let advice: String =
+        reasons.iter().flat_map(|reason| ["\n".to_owned(), reason.to_string()]).collect();
+    let failed = client.failed_endpoints().iter();
+    let failed: Vec<_> =
+        failed.map(|failed| json!({ "url": failed.url, "error": failed.error })).collect();
+    Answer::new(
+        format!("{diagnosis}{advice}{}", subject.next(&reasons)),
+        &json!({ "diagnosis": diagnosis, "reasons": reasons, "failed_endpoints": failed }),
+        exit(diagnosis.cluster),
+    )
+}
+
+const fn exit(state: ClusterState) -> Exit {
+    match state {
+        ClusterState::Healthy => Exit::Done,
+        ClusterState::Unknown => Exit::Failed,
+        _ => Exit::Refused,
+    }
+}

@@ -1,0 +1,113 @@
+//! The flags that choose an etcd on Kubernetes: that of a hosted cluster, or any `StatefulSet`.
+
+use anyhow::{Context as _, Result};
+use hcp::etcd::kube::{Certificates, HostedEtcd, StatefulSetConfig};
+
+use crate::cluster::{Connection, Id, Kube, Route};
+use crate::endpoints::TlsFiles;
+use crate::exit::Exit;
+
+use super::next::Subject;
+
+const HEADING: &str = "Any etcd";
+
+/// The flags beside the name of a hosted cluster.
+#[derive(clap::Args)]
+pub(super) struct Place {
+    #[command(flatten)]
+    route: Route,
+    /// A StatefulSet of etcd instead of a hosted cluster: NAMESPACE/NAME, or NAME with -n
+    #[arg(long, value_name = "NAME", help_heading = HEADING)]
+    statefulset: Option<String>,
+    /// Its container with etcd [default: the only one, or etcd]
+    #[arg(long, value_name = "NAME", help_heading = HEADING)]
+    container: Option<String>,
+    /// Its Secret with a client certificate and key, instead of --cert and --key
+    #[arg(long, value_name = "NAME", conflicts_with = "cacert", help_heading = HEADING)]
+    tls_secret: Option<String>,
+    /// Its Secret or ConfigMap with ca.crt [default: that of --tls-secret]
+    #[arg(long, value_name = "NAME", requires = "tls_secret", help_heading = HEADING)]
+    tls_ca: Option<String>,
+    #[command(flatten)]
+    pub(super) files: TlsFiles,
+}
+
+/// One etcd on Kubernetes.
+#[derive(clap::Args)]
+pub(super) struct Target {
+    /// The hosted cluster: NAMESPACE/NAME, or NAME with -n
+    #[arg(required_unless_present = "statefulset", conflicts_with = "statefulset")]
+    cluster: Option<String>,
+    #[command(flatten)]
+    pub(super) place: Place,
+}
+
+impl Target {
+    pub(super) async fn find(&self, kube: &Kube) -> Result<(Connection, HostedEtcd, Subject)> {
+        if let Some(found) = self.place.stateful_set(kube).await? {
+            return Ok(found);
+        }
+        self.place.files.check_unused()?;
+        let cluster = kube.id(self.cluster.as_deref().unwrap_or_default())?;
+        let management = kube.connect().await?;
+        let (etcd, subject) = self.place.hosted(&management, &cluster).await?;
+        Ok((management, etcd, subject))
+    }
+}
+
+impl Place {
+    pub(super) async fn hosted(
+        &self,
+        management: &Connection,
+        cluster: &Id,
+    ) -> Result<(HostedEtcd, Subject)> {
+        Ok((self.route.etcd(management, cluster).await?, Subject::Hosted(cluster.to_string())))
+    }
+
+    /// Returns `None` without `--statefulset`.
+    pub(super) async fn stateful_set(
+        &self,
+        kube: &Kube,
+    ) -> Result<Option<(Connection, HostedEtcd, Subject)>> {
+        let Some(name) = &self.statefulset else { return self.check_unused().map(|()| None) };
+        let set = kube.id(name)?;
+        let certificates = match (&self.tls_secret, self.files.read()?) {
+            (Some(client), _) => {
+                Certificates::Secret { client: client.clone(), ca: self.tls_ca.clone() }
+            }
+            (None, Some(tls)) => Certificates::Given(tls),
+            (None, None) => {
+                let remedy = "--statefulset needs --tls-secret, or --cacert with --cert and --key";
+                return Err(Exit::Usage.because(remedy));
+            }
+        };
+        let mut config = StatefulSetConfig::new(&set.namespace, &set.name, certificates);
+        config.container.clone_from(&self.container);
+        let management = kube.connect().await?;
+        let etcd = HostedEtcd::of_stateful_set(&management.client, &config).await;
+        let etcd = etcd.with_context(|| format!("cannot use the etcd of {set} on {management}"))?;
+        let subject = Subject::StatefulSet { name: set.to_string(), flags: self.words() };
+        Ok(Some((management, etcd.with_access(self.route.access()), subject)))
+    }
+
+    /// Refuses the flags of a `StatefulSet` if there is none.
+    pub(super) fn check_unused(&self) -> Result<()> {
+        if self.statefulset.is_none() && (self.container.is_some() || self.tls_secret.is_some()) {
+            return Err(Exit::Usage.because("--container and --tls-secret need --statefulset"));
+        }
+        Ok(())
+    }
+
+    /// Returns the flags beside `--statefulset`, each after a space.
+    fn words(&self) -> String {
+        let flags = [
+            ("container", &self.container),
+            ("tls-secret", &self.tls_secret),
+            ("tls-ca", &self.tls_ca),
+        ];
+        let given = flags
+            .into_iter()
+            .filter_map(|(flag, name)| Some(format!(" --{flag} {}", name.as_ref()?)));
+        given.chain([self.files.words()]).collect()
+    }
+}
