@@ -51,8 +51,8 @@
 //! | `kube` | no | `kube`: find and repair the etcd of hosted clusters, or of your own `StatefulSet` |
 //! | `schemars` | no | `JsonSchema` for `StoreConfig`, `BackupSummary` and `Access`, as a CRD needs it |
 //!
-//! Without features, this crate does not depend on tokio. All features but `schemars` build on `grpc`,
-//! which needs `protoc` (Debian: `protobuf-compiler`).
+//! Without features, this crate does not depend on tokio. All features but `schemars` build on
+//! `grpc`, which needs `protoc` (Debian: `protobuf-compiler`).
 //!
 //! The crates in public signatures are re-exported, so that their versions match: `jiff`, `tokio`,
 //! `tokio_util`, `futures_util`, `rustls`, `prometheus_client`, `schemars` and `k8s_openapi`. The

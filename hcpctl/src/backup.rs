@@ -26,7 +26,7 @@ use crate::store::{Store, find};
 pub(crate) enum Command {
     /// Take a backup, and verify it
     ///
-    /// With --endpoints, CLUSTER is any name for the store [default: etcd/ID, with etcd's cluster id].
+    /// With --endpoints, CLUSTER is any name for the store [default: etcd/CLUSTER-ID].
     #[command(mut_group("Selection", |group| group.required(false)))]
     #[command(mut_arg("cluster", |name| name.required_unless_present_any(["selector", "endpoints"])))]
     #[command(mut_arg("endpoints", |flag| flag.conflicts_with_all(["selector", "whole"])))]

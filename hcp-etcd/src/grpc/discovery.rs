@@ -49,7 +49,8 @@ impl Client {
     ///
     /// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
     /// let tls = Tls::from_files("ca.crt", "client.crt", "client.key")?;
-    /// let client = Client::discover(["10.0.0.10:2379"], ClientOptions::default().with_tls(tls)).await?;
+    /// let options = ClientOptions::default().with_tls(tls);
+    /// let client = Client::discover(["10.0.0.10:2379"], options).await?;
     /// println!("{}", client.diagnose().await);
     /// # Ok(())
     /// # }

@@ -24,7 +24,7 @@ pub enum DiscoveryError {
     /// The list of endpoints is empty.
     #[error("there is no endpoint; name the client URL of at least one member")]
     NoEndpoint,
-    /// An endpoint is no URL.
+    /// An endpoint is not a valid URL.
     #[error(transparent)]
     Endpoint(TopologyError),
     /// The endpoints and the TLS material do not fit.

@@ -5,7 +5,7 @@ use crate::topology::EtcdUrl;
 
 use super::link::Link;
 
-/// What the silence of a member's client URL proves.
+/// The origin of a member's client URL, which decides if silence counts against the member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Reach {
     /// The URL is declared, or the member has answered there. Silence counts against the member.

@@ -258,7 +258,9 @@ mod tests {
         let script = |text: &str| json!(text.replace("FLAGS", FLAGS));
         for (pointer, value, expected) in [
             ("C/command/2", script("etcd FLAGS"), None),
-            ("C/args", json!(["--force-new-cluster=false"]), None),
+            ("C/command/2", script("etcd FLAGS --force-new-cluster=false"), None),
+            ("C/args", json!(["--initial-cluster-state=new"]), None),
+            ("C/command/2", script("etcd FLAGS $MORE"), Some(Is::Script)),
             (
                 "C/command/2",
                 script("etcd FLAGS --initial-cluster-state new"),
@@ -267,7 +269,11 @@ mod tests {
             ("C/command/2", script("etcdctl member add a\netcd FLAGS"), Some(Is::Script)),
             ("C/command/2", script("etcd FLAGS || rm -r /var/run/kv"), Some(Is::Script)),
             ("C/command/2", script("/scripts/run.sh FLAGS"), Some(Is::Script)),
-            ("C/args", json!(["--force-new-cluster"]), setting("--force-new-cluster")),
+            (
+                "C/command/2",
+                script("etcd FLAGS --force-new-cluster"),
+                setting("--force-new-cluster"),
+            ),
             ("C/env/3", json!({ "name": "ETCD_WAL_DIR", "value": "/wal" }), setting("--wal-dir")),
             ("C/envFrom", json!([{ "prefix": "ETCD_" }]), setting("envFrom")),
             ("C/volumeMounts/0/mountPath", json!("/var/run/k"), Some(Is::NoClaim)),

@@ -4,6 +4,8 @@ use k8s_openapi::api::core::v1::Container;
 
 /// Stands for a value that is not in the template, such as one of a ConfigMap.
 const UNKNOWN: &str = "$(?)";
+/// The flags with which a shell runs its next argument.
+const SCRIPT_FLAGS: [&str; 3] = ["-c", "-ec", "-ce"];
 
 /// The command line and the environment of etcd in one pod.
 pub(super) struct Settings {
@@ -29,6 +31,9 @@ impl Settings {
             variables.push((variable.name.clone(), value));
         }
         let line = container.command.iter().chain(&container.args).flatten();
+        // A shell does not pass the arguments after its script to etcd.
+        let script = line.clone().position(|word| SCRIPT_FLAGS.contains(&word.as_str()));
+        let line = line.take(script.map_or(usize::MAX, |flag| flag + 2));
         let line = line.map(|word| expand(word, &variables)).collect::<Vec<_>>().join(" ");
         // In a script, a line break ends a command, as a semicolon does.
         let line = line.replace("\\\n", " ").trim().replace('\n', " ; ").replace(['"', '\''], "");
@@ -54,10 +59,13 @@ impl Settings {
 
     /// Returns `true` if the container starts etcd and nothing else, perhaps through a shell.
     pub(super) fn starts_only_etcd(&self) -> bool {
-        let is_wrapper = |word: &&str| ["sh", "bash", "-c", "-ec", "-ce", "exec"].contains(word);
+        let is_wrapper =
+            |word: &&str| ["sh", "bash", "exec"].contains(word) || SCRIPT_FLAGS.contains(word);
         let mut programs = self.words.iter().filter_map(|word| word.rsplit('/').next());
-        let is_compound = self.words.iter().any(|word| word.contains([';', '&', '|', '`']));
-        programs.find(|word| !is_wrapper(word)) == Some("etcd") && !is_compound
+        // A variable may hide flags, and a comment may show flags that do not count.
+        let is_script =
+            |word: &String| word.contains([';', '&', '|', '`']) || word.starts_with(['$', '#']);
+        programs.find(|word| !is_wrapper(word)) == Some("etcd") && !self.words.iter().any(is_script)
     }
 }
 

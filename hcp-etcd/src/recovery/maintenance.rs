@@ -302,4 +302,29 @@ pub(super) mod tests {
         seen.members[2].status.as_mut().unwrap().is_learner = true;
         assert_eq!(planned(&seen, Some(10)), "replace");
     }
+
+    #[test]
+    #[cfg(feature = "grpc")]
+    fn maintenance_on_request_says_why_it_cannot_help() {
+        let alarm = Some(AlarmKind::NoSpace);
+        for (silence, expected) in [
+            (None, vec!["quota-too-small"]),
+            (Some(ProbeErrorKind::Timeout), vec!["member-failed", "cluster-not-healthy"]),
+            (Some(ProbeErrorKind::OutOfReach), vec!["fault-is-ours"]),
+        ] {
+            let mut seen = look(&[(990, 990); 3], alarm);
+            if let Some(kind) = silence {
+                let name = seen.members[2].name.clone();
+                seen.members[2] = MemberObservation::unanswered(name, &ProbeError::new(kind, ""));
+            }
+            let mut found = diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), NOW);
+            found.compacted_at = Some(NOW);
+            found.members.iter_mut().for_each(|member| member.history.defragmented_at = Some(NOW));
+            let later = after(NOW, COMPACTION_TAKES);
+            let policy = MaintenancePolicy::default();
+            let plan = crate::recovery::planner::plan_only_maintenance(&found, &policy, later);
+            assert_eq!(plan.action, Action::NeedsHuman);
+            assert_eq!(plan.reasons.iter().map(Reason::rule).collect::<Vec<_>>(), expected);
+        }
+    }
 }

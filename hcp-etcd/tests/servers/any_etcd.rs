@@ -29,7 +29,7 @@ fn closed_address() -> (TcpSocket, String) {
     (socket, address)
 }
 
-/// Discovers and diagnoses until the cluster has this state. Members need a moment to notice a fault.
+/// Discovers and diagnoses until the cluster has this state. Peers notice a fault late.
 async fn wait_for(
     endpoints: &[String],
     options: &ClientOptions,
@@ -38,8 +38,8 @@ async fn wait_for(
     let found = eventually(state.name(), TIME_LIMIT, async || {
         let client = Client::discover(endpoints, options.clone()).await.unwrap();
         let diagnosis = client.diagnose().await;
-        println!("{diagnosis}");
-        assert!(![ClusterState::HistoryLost, ClusterState::Split].contains(&diagnosis.cluster));
+        let disasters = [ClusterState::HistoryLost, ClusterState::Split];
+        assert!(!disasters.contains(&diagnosis.cluster), "{diagnosis}");
         (diagnosis.cluster == state).then_some((client, diagnosis))
     });
     found.await.unwrap()

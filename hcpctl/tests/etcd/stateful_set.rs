@@ -31,10 +31,11 @@ fn stateful_set(state: &str) -> StatefulSet {
         ),
     ];
     for (flag, files) in [("", "server"), ("peer-", "peer")] {
-        command[2] += &format!(
+        let flags = format!(
             " --{flag}cert-file=/etc/{files}/{files}.crt --{flag}key-file=/etc/{files}/{files}.key \
              --{flag}trusted-ca-file=/etc/ca/ca.crt --{flag}client-cert-auth"
         );
+        command[2].push_str(&flags);
     }
     let field =
         |name, path| json!({ "name": name, "valueFrom": { "fieldRef": { "fieldPath": path } } });
@@ -125,7 +126,7 @@ async fn a_stateful_set_with_other_names_is_refused_repaired_and_accepted() {
     };
     until("three members", async || serving().await == 3).await;
 
-    // A replaced member would begin a cluster of its own. So neither the command nor the library acts.
+    // A replaced member would begin its own cluster. So neither the command nor the library acts.
     assert!(run(&format!("status {TARGET}"), 0).contains("kv-2: healthy"));
     assert!(run(&format!("repair {TARGET} --yes"), 1).contains("--initial-cluster-state=existing"));
     etcd.members().inspect(&etcd.topology().members()[2].name).await.unwrap_err();
