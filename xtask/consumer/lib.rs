@@ -162,6 +162,25 @@ pub async fn look(client: Client) -> Result {
     Ok(())
 }
 
+pub async fn any_etcd(tls: hcp::etcd::Tls) -> Result {
+    use hcp::etcd::{Client, ClientOptions};
+
+    let client =
+        Client::discover(["10.0.0.10:2379"], ClientOptions::default().with_tls(tls)).await?;
+    println!("{}", client.diagnose().await);
+    println!("{}", BackupStore::directory("backups")?.take("main", &client).await?);
+    Ok(())
+}
+
+pub async fn open_store(client: hcp::etcd::Client) -> Result<hcp::etcd::backup::Backup> {
+    use hcp::etcd::backup::StoreConfig;
+
+    let mut config = StoreConfig::new("s3://backups");
+    config.region = Some("eu-central-1".into());
+    let backup = config.open()?.take("clusters/prod", &client).await?;
+    Ok(backup)
+}
+
 pub async fn back_up(client: Client) -> Result {
     let store = BackupStore::s3(&S3Config::new("my-bucket", "eu-central-1"))?;
     let etcd = HostedEtcd::of_namespace(&client, "clusters-prod").await?;
