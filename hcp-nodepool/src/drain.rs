@@ -271,6 +271,11 @@ fn is_virtual_machine(pod: &Pod) -> bool {
     pod.metadata.labels.as_ref().and_then(|labels| labels.get(label)).is_some_and(|it| it == value)
 }
 
+/// Reads a number in the status of a budget. It is optional from Kubernetes 1.36 on.
+pub(crate) fn count(field: impl Into<Option<i32>>) -> i32 {
+    field.into().unwrap_or_default()
+}
+
 /// The disruptions that each budget still allows in this step.
 pub(crate) struct Budgets<'a>(Vec<(&'a PodDisruptionBudget, i32)>);
 
@@ -281,7 +286,8 @@ impl<'a> Budgets<'a> {
             // The API server refuses evictions until the controller has seen the latest change.
             let current = status.and_then(|it| it.observed_generation).unwrap_or_default()
                 >= budget.metadata.generation.unwrap_or_default();
-            let allowed = status.filter(|_| current).map_or(0, |it| it.disruptions_allowed);
+            let allowed =
+                status.filter(|_| current).map_or(0, |status| count(status.disruptions_allowed));
             (budget, allowed)
         };
         Self(budgets.iter().map(row).collect())
@@ -337,7 +343,8 @@ fn is_ready(pod: &Pod) -> bool {
 fn allows_unready(budget: &PodDisruptionBudget) -> bool {
     let policy = budget.spec.as_ref().and_then(|it| it.unhealthy_pod_eviction_policy.as_deref());
     let healthy = budget.status.as_ref().is_some_and(|status| {
-        status.current_healthy >= status.desired_healthy && status.desired_healthy > 0
+        let desired = count(status.desired_healthy);
+        count(status.current_healthy) >= desired && desired > 0
     });
     policy == Some("AlwaysAllow") || healthy
 }

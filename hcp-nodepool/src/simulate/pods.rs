@@ -9,6 +9,7 @@ use k8s_openapi::api::policy::v1::{
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta, Time};
 
+use crate::drain::count;
 use crate::rollout::Node;
 
 /// The number of pods of each application.
@@ -48,12 +49,13 @@ impl Pods {
         let Some(status) = budget.and_then(|budget| budget.status.as_mut()) else { return };
         let ready = is_ready(pod);
         let allowed = if ready {
-            status.disruptions_allowed > 0
+            count(status.disruptions_allowed) > 0
         } else {
-            status.current_healthy >= status.desired_healthy
+            count(status.current_healthy) >= count(status.desired_healthy)
         };
         if allowed {
-            status.disruptions_allowed -= i32::from(ready);
+            status.disruptions_allowed =
+                field(count(status.disruptions_allowed) - i32::from(ready));
             pod.metadata.deletion_timestamp = Some(Time(now));
         }
     }
@@ -113,7 +115,7 @@ impl Pods {
             let pods = &self.all[app * REPLICAS..(app + 1) * REPLICAS];
             let healthy = pods.iter().filter(|pod| is_ready(pod)).count();
             let desired = if self.blocked { REPLICAS } else { REPLICAS - 1 };
-            let number = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
+            let number = |pods: usize| field(i32::try_from(pods).unwrap_or(i32::MAX));
             budget.status = Some(PodDisruptionBudgetStatus {
                 current_healthy: number(healthy),
                 desired_healthy: number(desired),
@@ -123,6 +125,11 @@ impl Pods {
             });
         }
     }
+}
+
+/// Makes a number for the status of a budget. It is optional from Kubernetes 1.36 on.
+fn field<T: From<i32>>(number: i32) -> T {
+    number.into()
 }
 
 fn node_of(pod: &Pod) -> Option<&str> {
