@@ -27,7 +27,7 @@
 //! | [`release`] | compare, mirror and read release images |
 //! | [`input`], [`yaml`] | read files and directories; write YAML |
 //! | [`api`] | the custom resources and their definitions |
-//! | [`version`], [`conditions`] | versions and conditions |
+//! | [`version`], [`conditions`] | the skew of two versions; conditions |
 //!
 //! Every check returns a [`Report`] of [`Finding`]s. A finding names the place, the broken [`Rule`] and the remedy.
 //!
@@ -35,12 +35,15 @@
 //!
 //! ```toml
 //! [dependencies]
-//! hcp-core = { path = "../hcp/hcp-core", features = ["kube"] }
+//! # Use the URL from which you cloned this repository. `protoc` is not needed.
+//! hcp-core = { git = "https://example.com/hcp.git", features = ["kube"] }
 //! k8s-openapi = { version = "0.29", features = ["latest"] } # required: chooses the Kubernetes version
 //! kube = "5" # chooses the TLS library and its crypto provider
 //! ```
 //!
-//! Use [`jiff`] and `kube` through this crate, as `hcp_core::jiff` and `hcp_core::kube`. Their versions then always match.
+//! The crates whose types are in signatures are re-exported, such as [`jiff`] and `kube`. Use them
+//! through this crate, and their versions always match. [`version::check_skew`] needs no feature,
+//! and no other dependency.
 //!
 //! # Features
 //!
@@ -52,6 +55,8 @@
 //! | `registry` | no | access to image registries |
 //!
 //! The crate reads no clock: functions that depend on the time take a [`jiff::Timestamp`].
+
+#![cfg_attr(docsrs, feature(doc_cfg))]
 
 #[macro_use]
 mod string_enum;
@@ -94,8 +99,12 @@ pub use cluster_name::ClusterName;
 pub use finding::{Finding, FindingRow, Report, Rule, Severity};
 pub use go_duration::{GoDuration, GoDurationError};
 pub use jiff;
+#[cfg(feature = "api")]
+pub use k8s_openapi;
 #[cfg(feature = "kube")]
 pub use kube;
+#[cfg(feature = "api")]
+pub use kube_core;
 pub use names::{
     CAPI_PAUSED, NODE_POOL, NameError, OWN_REPLICAS, control_plane_namespace,
     unchecked_control_plane_namespace,
@@ -103,7 +112,16 @@ pub use names::{
 pub use operator::{OPERATOR_NAMESPACE, Operator, OperatorError, SUPPORTED_VERSIONS};
 pub use path::{JsonPath, Step};
 pub use printable::Printable;
+#[cfg(feature = "api")]
+pub use schemars;
+pub use semver;
+pub use serde;
+pub use serde_json;
 pub use time::{Time, TimeError};
 
 /// Fields of an object that this crate does not model. They are kept, so that an object can be written back unchanged.
 pub type Other = std::collections::BTreeMap<String, serde_json::Value>;
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -230,6 +230,11 @@ pub fn is_upgrading(arguments: &UpgradingArguments<'_>) -> Result<Option<&'stati
 /// # Errors
 ///
 /// Returns the operator's message.
+#[deprecated(
+    since = "0.1.1",
+    note = "accepts every pair with `SkewPolicy::Kubernetes`; use `version::check_skew`, or \
+            `SkewPolicy::allows` for the limit of an operator"
+)]
 pub fn validate_version_skew(
     policy: SkewPolicy,
     hosted_cluster: &Version,

@@ -7,6 +7,8 @@ use super::error::VersionError;
 
 /// The number that 5.0 has among the minor versions of 4.
 const FIRST_OF_5: u16 = 23;
+/// `OpenShift` 4.N has Kubernetes 1.(N + 13). Source: `HyperShift`, `supportedversion`.
+const KUBERNETES_OFFSET: u32 = 13;
 
 /// A minor version of OpenShift, such as `4.15`.
 ///
@@ -37,6 +39,16 @@ impl Minor {
             5 => minor.checked_add(FIRST_OF_5).map(Self),
             _ => None,
         }
+    }
+
+    /// Returns the version that has Kubernetes 1.`minor`, or 4.0 if all are newer.
+    pub(super) fn of_kubernetes(minor: u32) -> Self {
+        Self(u16::try_from(minor.saturating_sub(KUBERNETES_OFFSET)).unwrap_or(u16::MAX))
+    }
+
+    /// Returns the minor version of Kubernetes in this version: 28 for 4.15.
+    pub(super) fn kubernetes(self) -> u32 {
+        u32::from(self.0) + KUBERNETES_OFFSET
     }
 
     /// Returns the number of this version, counted from 4.0. For 4.15 this is 15, for 5.0 it is 23.

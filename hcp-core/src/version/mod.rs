@@ -1,10 +1,13 @@
-//! Versions of OpenShift, and how far a node pool may be behind its control plane.
+//! Versions of OpenShift and Kubernetes, and how far nodes may be behind their control plane.
 
+mod check;
+mod component;
 mod error;
 mod minor;
 mod release_version;
 mod skew;
 
+pub use check::{SkewRule, check_skew};
 pub use error::VersionError;
 pub use minor::Minor;
 pub use release_version::ReleaseVersion;

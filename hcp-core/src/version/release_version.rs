@@ -53,6 +53,11 @@ impl ReleaseVersion {
     pub fn of_image(image: &str) -> Option<Self> {
         let (name, _) = image.split_once('@').unwrap_or((image, ""));
         let (_, tag) = name.rsplit_once(':').filter(|_| name.contains('/'))?;
+        Self::of_tag(tag)
+    }
+
+    /// Reads a tag such as `4.16.20-x86_64`.
+    pub(super) fn of_tag(tag: &str) -> Option<Self> {
         let tag = ARCHITECTURES.iter().find_map(|name| tag.strip_suffix(name)).unwrap_or(tag);
         // One architecture of an image for all has a tag such as `4.16.20-multi-x86_64`.
         let version: Self = tag.strip_suffix("-multi").unwrap_or(tag).parse().ok()?;
@@ -65,7 +70,6 @@ impl ReleaseVersion {
     }
 }
 
-#[cfg(feature = "api")]
 const ARCHITECTURES: [&str; 6] = ["-x86_64", "-aarch64", "-ppc64le", "-s390x", "-amd64", "-arm64"];
 
 impl PartialEq for ReleaseVersion {

@@ -38,10 +38,15 @@ impl SkewPolicy {
     /// Returns the oldest version that a node pool may have while its control plane is at `cluster`.
     pub(crate) fn oldest(self, cluster: Minor) -> Minor {
         match self {
-            // Kubelets before 1.25, which is part of 4.12, may be 2 minor versions behind.
-            Self::Kubernetes => cluster.minus(3).max(cluster.minus(2).min(Minor::of_4(12))),
+            Self::Kubernetes => Minor::of_kubernetes(oldest_kubelet(cluster.kubernetes())),
             Self::NMinus3 => cluster.minus(3),
             Self::OddEven => cluster.minus(2 - cluster.number() % 2),
         }
     }
+}
+
+/// Returns the oldest minor version of a kubelet under an API server of this minor version.
+pub(super) fn oldest_kubelet(api_server: u32) -> u32 {
+    // Kubelets before 1.25 may be only 2 minor versions behind.
+    api_server.saturating_sub(3).max(api_server.saturating_sub(2).min(25))
 }

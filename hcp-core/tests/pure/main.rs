@@ -11,6 +11,7 @@ mod input;
 mod oauth;
 mod pause_patches;
 mod rollout;
+mod skew;
 mod sriov;
 mod update_graph;
 mod upgrade;

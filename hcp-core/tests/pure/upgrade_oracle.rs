@@ -11,7 +11,7 @@ use hcp_core::conditions::{Condition, ConditionStatus};
 use hcp_core::platform::{NetworkType, PlatformType};
 use hcp_core::upgrade::compat::{
     ReleaseArguments, UpgradingArguments, is_upgrading, is_valid_release_version,
-    is_valid_release_version_4_15, validate_version_skew,
+    is_valid_release_version_4_15,
 };
 use hcp_core::upgrade::{Fleet, Release, UpgradePolicy};
 use hcp_core::version::{Minor, ReleaseVersion, SkewPolicy};
@@ -139,7 +139,12 @@ fn node_pools_get_the_answers_of_hypershift() {
     assert!(cases.len() > 30);
     for case in cases {
         let policy = POLICIES.into_iter().find(|policy| format!("{policy:?}") == case.policy);
-        let answer = validate_version_skew(policy.unwrap(), &case.cluster, &case.pool);
+        #[expect(deprecated, reason = "the released function keeps the answers of the operator")]
+        let answer = hcp_core::upgrade::compat::validate_version_skew(
+            policy.unwrap(),
+            &case.cluster,
+            &case.pool,
+        );
         assert_eq!(answer.err(), case.upstream, "{case:?}");
     }
 }
@@ -239,7 +244,8 @@ proptest! {
     #[test]
     fn node_pools_agree_with_hypershift(cluster in version(), pool in version(), policy in 1_usize..3) {
         let policy = POLICIES[policy];
-        let answer = validate_version_skew(policy, cluster.as_semver(), pool.as_semver());
+        #[expect(deprecated, reason = "the released function keeps the answers of the operator")]
+        let answer = hcp_core::upgrade::compat::validate_version_skew(policy, cluster.as_semver(), pool.as_semver());
         // The operators 4.19 and 4.20 do not know 5.x.
         prop_assume!(policy != SkewPolicy::OddEven || cluster.as_semver().major == pool.as_semver().major);
         prop_assume!(policy != SkewPolicy::OddEven || cluster.as_semver().major == 4);

@@ -1,0 +1,149 @@
+//! [`check_skew`]: may these nodes run under this control plane?
+
+use super::component::Component;
+use super::minor::Minor;
+use super::skew::oldest_kubelet;
+use crate::{Finding, JsonPath, Report};
+
+crate::rules! {
+    /// A problem with the versions of a control plane and its nodes.
+    pub enum SkewRule {
+        /// The nodes have a newer minor version than the control plane.
+        NodesAhead {
+            /// The version of the nodes.
+            nodes: String,
+            /// The version of the control plane.
+            control_plane: String,
+            /// The newest minor version that the nodes may have.
+            newest: String,
+        } = "skew-nodes-ahead",
+            "the nodes ({nodes}) are newer than the control plane ({control_plane})",
+            "upgrade the control plane first, or use nodes of {newest}";
+        /// The nodes have a newer patch of `OpenShift` than the control plane.
+        PatchAhead {
+            /// The version of the nodes.
+            nodes: String,
+            /// The version of the control plane.
+            control_plane: String,
+        } = "skew-patch-ahead",
+            "the nodes ({nodes}) have a newer patch than the control plane ({control_plane})",
+            "upgrade the control plane to {nodes} first";
+        /// The nodes are further behind than Kubernetes allows.
+        NodesTooOld {
+            /// The version of the nodes.
+            nodes: String,
+            /// The version of the control plane.
+            control_plane: String,
+            /// The oldest minor version that the nodes may have.
+            oldest: String,
+        } = "skew-nodes-too-old",
+            "the nodes ({nodes}) are too old for a control plane of {control_plane}",
+            "bring the nodes to {oldest} or newer";
+        /// The nodes are allowed now, but not under the next minor version of the control plane.
+        AtLimit {
+            /// The version of the nodes.
+            nodes: String,
+            /// The version of the control plane.
+            control_plane: String,
+        } = "skew-at-limit",
+            "the nodes ({nodes}) are the oldest that a control plane of {control_plane} allows",
+            "upgrade the nodes before the control plane gets its next minor version";
+        /// An argument names no version, so nothing was compared.
+        VersionUnknown {
+            /// The reason. It does not repeat the argument, which may hold a password.
+            cause: &'static str,
+        } = "skew-version-unknown",
+            "the skew was not checked, because {cause}",
+            "give a version such as 4.17.3 or v1.30.2; `oc adm release info IMAGE` prints that of \
+             a release image";
+        /// A version of `OpenShift` cannot be compared with one of Kubernetes.
+        KubernetesUnknown {
+            /// The minor version of `OpenShift`.
+            release: Minor,
+        } = "skew-kubernetes-unknown",
+            "the skew was not checked, because the Kubernetes version of OpenShift {release} is \
+             unknown",
+            "give two versions of OpenShift, or two of Kubernetes";
+        /// An image has a tag and a digest. The digest decides what runs, but only the tag was read.
+        TagUnverified {
+            /// The version in the tag.
+            version: String,
+        } = "skew-tag-unverified",
+            "the version {version} is that of the tag, but the digest decides what runs",
+            "check that the digest belongs to this tag";
+    }
+}
+
+/// Checks whether nodes may run under a control plane, by the version skew policy of Kubernetes.
+///
+/// Each argument is a version of `OpenShift` (`4.17.3`, `4.17`), a version of Kubernetes
+/// (`v1.30.2-eks-1234`, `v1.29.5+k3s1`, `1.30`), or an image whose tag is such a version. The two
+/// kinds can be mixed. If the versions cannot be compared, as for an image with only a digest, the
+/// report has a refusal that says why.
+///
+/// Some `HyperShift` operators support less than Kubernetes does: see
+/// [`SkewPolicy`](super::SkewPolicy).
+///
+/// ```
+/// use hcp_core::version::check_skew;
+///
+/// assert!(check_skew("4.17.3", "v1.29.5+k3s1").is_allowed());
+/// assert_eq!(
+///     check_skew("4.17.3", "quay.io/openshift-release-dev/ocp-release:4.13.9-x86_64").to_string(),
+///     "refusal skew-nodes-too-old: the nodes (4.13.9) are too old for a control plane of 4.17.3; \
+///      bring the nodes to 4.14 or newer\n",
+/// );
+/// ```
+pub fn check_skew(control_plane: &str, nodes: &str) -> Report<SkewRule> {
+    let mut findings = Vec::new();
+    let control_plane = read("control plane", control_plane, &mut findings);
+    let nodes = read("nodes", nodes, &mut findings);
+    if let (Some(control_plane), Some(nodes)) = (control_plane, nodes) {
+        findings.extend(compare(&control_plane, &nodes));
+    }
+    findings.into()
+}
+
+fn read(object: &str, text: &str, findings: &mut Vec<Finding<SkewRule>>) -> Option<Component> {
+    match Component::read(text) {
+        Ok(component) => {
+            if text.contains('@') {
+                let rule = SkewRule::TagUnverified { version: component.text.clone() };
+                findings.push(Finding::warning(JsonPath::root(), rule).of(object));
+            }
+            Some(component)
+        }
+        Err(cause) => {
+            let rule = SkewRule::VersionUnknown { cause };
+            findings.push(Finding::refusal(JsonPath::root(), rule).of(object));
+            None
+        }
+    }
+}
+
+fn compare(server: &Component, kubelet: &Component) -> Option<Finding<SkewRule>> {
+    let path = JsonPath::root();
+    let is_mixed = server.is_openshift() != kubelet.is_openshift();
+    let unmapped = server.unmapped_release().or_else(|| kubelet.unmapped_release());
+    if let Some(release) = unmapped.filter(|_| is_mixed) {
+        return Some(Finding::refusal(path, SkewRule::KubernetesUnknown { release }));
+    }
+    let control_plane = server.describe(is_mixed);
+    let nodes = kubelet.describe(is_mixed);
+    let newest = server.kubernetes_minor();
+    let oldest = oldest_kubelet(newest);
+    let minor = kubelet.kubernetes_minor();
+    if minor > newest {
+        let newest = kubelet.name_of(newest);
+        Some(Finding::refusal(path, SkewRule::NodesAhead { nodes, control_plane, newest }))
+    } else if minor < oldest {
+        let oldest = kubelet.name_of(oldest);
+        Some(Finding::refusal(path, SkewRule::NodesTooOld { nodes, control_plane, oldest }))
+    } else if minor < oldest_kubelet(newest + 1) {
+        Some(Finding::notice(path, SkewRule::AtLimit { nodes, control_plane }))
+    } else if server.release.is_some() && kubelet.release > server.release {
+        Some(Finding::warning(path, SkewRule::PatchAhead { nodes, control_plane }))
+    } else {
+        None
+    }
+}
