@@ -30,13 +30,15 @@
 //! | find the alerts that rules break, or derive rules from alerts and dashboards | `usage::Usage` |
 //! | get HyperShift's rules for a component | [`sets`] |
 //! | create monitors and dashboards for a control plane | [`monitors`], [`dashboards`] |
+//! | filter the `/metrics` of your own server | `layer::FilterLayer` |
 //! | filter between Prometheus and its targets | `proxy::ProxyService` in your own server, or `proxy::serve` |
 //!
 //! # Add the crate
 //!
 //! ```toml
 //! [dependencies]
-//! hcp-metrics = { path = "../hcp/hcp-metrics", features = ["proxy"] }
+//! # Use the URL from which you cloned this repository. `protoc` is not needed.
+//! hcp-metrics = { git = "https://example.com/hcp.git", features = ["proxy"] }
 //! rustls = "0.23" # chooses the crypto provider of the proxy
 //! ```
 //!
@@ -46,11 +48,16 @@
 //! | --- | --- | --- |
 //! | `yaml` | yes | reading rules and metric sets from YAML, and writing monitors as YAML; JSON needs no feature |
 //! | `files` | no | the module `files`: rules in monitors, ConfigMaps and `prometheus.yml`; saved payloads |
+//! | `layer` | no | the module `layer`, without TLS and without a runtime |
 //! | `proxy` | no | the module `proxy`, with tokio, hyper and rustls |
 //! | `usage` | no | the module `usage`, with a parser for PromQL |
 //!
 //! Without `files` and `proxy`, the crate does no I/O and reads no clock. The proxy installs no crypto provider, subscriber or signal handler, and leaves no task
 //! running.
+//!
+//! The crates whose types are in signatures are re-exported.
+
+#![cfg_attr(docsrs, feature(doc_cfg))]
 
 mod cluster;
 pub mod dashboards;
@@ -58,6 +65,8 @@ pub mod exposition;
 #[cfg(feature = "files")]
 pub mod files;
 mod label;
+#[cfg(feature = "layer")]
+pub mod layer;
 pub mod lint;
 pub mod monitors;
 #[cfg(feature = "proxy")]
@@ -66,10 +75,24 @@ pub mod relabel;
 pub mod sets;
 #[cfg(test)]
 mod test_size;
+#[cfg(any(feature = "layer", feature = "proxy"))]
+mod transfer;
 #[cfg(feature = "usage")]
 pub mod usage;
 
 pub use cluster::{ClusterError, HostedClusterRef};
+pub use hcp_core;
 pub use label::{LabelCompat, Labels, LabelsView, NameScheme};
 #[cfg(feature = "proxy")]
 pub use prometheus_client;
+pub use serde_json;
+#[cfg(feature = "layer")]
+pub use tower_layer;
+#[cfg(any(feature = "layer", feature = "proxy"))]
+pub use {bytes, http, http_body, http_body_util, tower_service};
+#[cfg(feature = "proxy")]
+pub use {hyper, rustls, tokio, tokio_util};
+
+#[cfg(all(doctest, feature = "layer"))]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -11,11 +11,12 @@ use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt, Full, StreamBody};
 use tracing::Instrument;
 
+use crate::transfer::encoder::Encoder;
+use crate::transfer::gunzip::PIECE;
+
 use super::deadline::Deadline;
-use super::encoder::Encoder;
 use super::error::ScrapeError;
 use super::going::Going;
-use super::gunzip::PIECE;
 use super::pump::Pump;
 
 /// The body of a response.

@@ -6,8 +6,8 @@ use futures_util::future::join_all;
 use tracing::Instrument;
 
 use crate::exposition::{Counts, Format};
+use crate::transfer::accept::ContentType;
 
-use super::accept::ContentType;
 use super::config::{FailureSeries, Target};
 use super::error::{ScrapeError, ScrapeErrorKind};
 use super::limits::Limit;

@@ -47,16 +47,12 @@
 //! Protobuf is filtered into memory, even for one target. If it cannot express the result of the rules, the proxy scrapes again in a text format,
 //! logs the family, and counts `protobuf_fallbacks_total`. That response has no native histograms.
 
-mod accept;
-mod any_filter;
 mod body;
 mod config;
 mod deadline;
 mod dial;
-mod encoder;
 mod error;
 mod going;
-mod gunzip;
 mod limits;
 mod many;
 mod merge;

@@ -2,20 +2,21 @@
 
 use bytes::Bytes;
 use http::HeaderMap;
-use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
+use http::header::CONTENT_TYPE;
 
 use crate::exposition::{
     Counts, ErrorKind, ExpositionError, FilterOptions, ProtobufError, ProtobufErrorKind,
     TargetLabels,
 };
+use crate::transfer::accept::{Accept, ContentType, Protocol};
+use crate::transfer::any_filter::{AnyFilter, FilterError};
+use crate::transfer::gunzip::{Gunzip, PIECE, Piece};
+use crate::transfer::headers::{is_gzip, shown};
 
-use super::accept::{Accept, ContentType, Protocol};
-use super::any_filter::AnyFilter;
 use super::config::{Endpoint, Target};
 use super::deadline::Deadline;
 use super::dial::Dialer;
 use super::error::ScrapeError;
-use super::gunzip::{Gunzip, PIECE, Piece};
 use super::limits::{Limit, Limits};
 use super::upstream::{self, Upstream};
 use super::yielding::fairly;
@@ -75,7 +76,7 @@ impl Pump {
             return Err(ScrapeError::Status(head.status.as_u16()));
         }
         let content = content_type(&head.headers, ask)?;
-        let gunzip = is_gzip(&head.headers)?.then(Gunzip::new);
+        let gunzip = is_gzip(&head.headers).map_err(ScrapeError::Encoding)?.then(Gunzip::new);
         let guard = Guard {
             allowed: ask.limits.decompressed_bytes,
             samples: ask.limits.samples,
@@ -183,19 +184,20 @@ impl Guard {
     }
 
     /// Names the limit of the proxy that has caused an error of the filter.
-    fn refuse(&self, error: ScrapeError) -> ScrapeError {
+    fn refuse(&self, error: FilterError) -> ScrapeError {
         match error {
-            ScrapeError::Malformed(ExpositionError {
+            FilterError::Text(ExpositionError {
                 kind: ErrorKind::LineTooLong | ErrorKind::HeldTooLong,
                 ..
             })
-            | ScrapeError::Protobuf(ProtobufError {
+            | FilterError::Protobuf(ProtobufError {
                 kind: ProtobufErrorKind::MetricTooLong, ..
             }) => ScrapeError::Limit { limit: Limit::LineBytes, allowed: self.line_bytes },
-            ScrapeError::Protobuf(ProtobufError {
+            FilterError::Protobuf(ProtobufError {
                 kind: ProtobufErrorKind::FamilyTooLong, ..
             }) => ScrapeError::Limit { limit: Limit::KeptBytes, allowed: self.kept_bytes },
-            error => error,
+            FilterError::Text(error) => ScrapeError::Malformed(error),
+            FilterError::Protobuf(error) => ScrapeError::Protobuf(error),
         }
     }
 }
@@ -221,18 +223,4 @@ fn content_type(headers: &HeaderMap, ask: Ask<'_>) -> Result<ContentType, Scrape
         .filter(|content| content.protocol != Protocol::Protobuf || ask.accept.has_protobuf())
         .or_else(|| ask.endpoint.fallback.map(ContentType::of))
         .ok_or_else(|| ScrapeError::ContentType(shown(text)))
-}
-
-fn is_gzip(headers: &HeaderMap) -> Result<bool, ScrapeError> {
-    let text = headers.get(CONTENT_ENCODING).map_or("", |value| value.to_str().unwrap_or("?"));
-    match text.trim().to_ascii_lowercase().as_str() {
-        "" | "identity" => Ok(false),
-        "gzip" | "x-gzip" => Ok(true),
-        _ => Err(ScrapeError::Encoding(shown(text))),
-    }
-}
-
-/// Shortens and escapes the value of a header for an error.
-fn shown(text: &str) -> String {
-    text.chars().take(100).flat_map(char::escape_default).collect()
 }

@@ -18,9 +18,10 @@ use tower_service::Service;
 use tracing::Instrument;
 
 use crate::relabel::Rules;
+use crate::transfer::accept::{Accept, ContentType, allows_gzip};
+use crate::transfer::headers::joined;
 
 use super::TIMEOUT_HEADER;
-use super::accept::{Accept, ContentType, allows_gzip};
 use super::body::{ProxyBody, Source};
 use super::config::{ConfigError, Endpoint, ProxyConfig, Target};
 use super::deadline::Deadline;
@@ -331,13 +332,6 @@ fn plain(status: StatusCode, text: &str) -> Response<ProxyBody> {
     let kind = HeaderValue::from_static("text/plain; charset=utf-8");
     answer.headers_mut().insert(CONTENT_TYPE, kind);
     answer
-}
-
-/// Joins all values of a header that contains a list.
-fn joined(headers: &HeaderMap, name: &HeaderName) -> String {
-    let values: Vec<_> =
-        headers.get_all(name).iter().filter_map(|value| value.to_str().ok()).collect();
-    values.join(",")
 }
 
 /// Parses the timeout of the scraper.

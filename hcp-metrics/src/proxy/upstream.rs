@@ -17,7 +17,8 @@ use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use tokio_rustls::TlsConnector;
 
-use super::accept::Accept;
+use crate::transfer::accept::Accept;
+
 use super::config::Target;
 use super::dial::{Dialer, Stream};
 use super::error::ScrapeError;

@@ -3,6 +3,8 @@
 #[cfg(all(feature = "proxy", feature = "yaml"))]
 #[path = "../pure/protobuf/encode.rs"]
 mod encode;
+#[cfg(all(feature = "layer", feature = "proxy", feature = "yaml"))]
+mod layer;
 #[cfg(all(feature = "proxy", feature = "yaml"))]
 mod proxy;
 #[cfg(all(feature = "proxy", feature = "yaml"))]

@@ -2,7 +2,7 @@
 
 mod damage;
 mod formats;
-mod harness;
+pub(crate) mod harness;
 mod hostile;
 mod limits;
 mod many;

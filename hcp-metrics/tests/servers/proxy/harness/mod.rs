@@ -16,6 +16,8 @@ use hcp_metrics::relabel::{Rule, Rules};
 pub(crate) use memory::{Endless, in_memory};
 pub(crate) use pki::Pki;
 pub(crate) use proxy::{Proxy, endpoint};
+#[cfg(feature = "layer")]
+pub(crate) use scraper::Answer;
 pub(crate) use scraper::{Scraper, as_http10, ask, scrape};
 pub(crate) use target::{Fake, Reply, Step};
 

@@ -7,10 +7,10 @@ use bytes::{Buf, Bytes};
 use flate2::bufread::MultiGzDecoder;
 
 /// The largest size of a decompressed piece.
-pub(super) const PIECE: usize = 32 << 10;
+pub(crate) const PIECE: usize = 32 << 10;
 
 /// A decompressor. Add data with [`feed`](Self::feed), and read them with [`piece`](Self::piece).
-pub(super) struct Gunzip {
+pub(crate) struct Gunzip {
     decoder: MultiGzDecoder<Feed>,
     piece: Box<[u8]>,
 }
@@ -24,7 +24,7 @@ struct Feed {
 
 /// The result of [`Gunzip::piece`].
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Piece<'a> {
+pub(crate) enum Piece<'a> {
     /// Decompressed data.
     Data(&'a [u8]),
     /// More compressed data are needed.
@@ -34,23 +34,23 @@ pub(super) enum Piece<'a> {
 }
 
 impl Gunzip {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let decoder = MultiGzDecoder::new(Feed::default());
         Self { decoder, piece: vec![0; PIECE].into_boxed_slice() }
     }
 
     /// Adds data. Call this only after [`Piece::Starved`], because it replaces the previous data.
-    pub(super) fn feed(&mut self, arrived: Bytes) {
+    pub(crate) fn feed(&mut self, arrived: Bytes) {
         self.decoder.get_mut().arrived = arrived;
     }
 
     /// Marks the end of the data.
-    pub(super) fn end(&mut self) {
+    pub(crate) fn end(&mut self) {
         self.decoder.get_mut().ended = true;
     }
 
     /// Decompresses the next piece.
-    pub(super) fn piece(&mut self) -> io::Result<Piece<'_>> {
+    pub(crate) fn piece(&mut self) -> io::Result<Piece<'_>> {
         match self.decoder.read(&mut self.piece) {
             Ok(0) => Ok(Piece::End),
             Ok(length) => Ok(Piece::Data(&self.piece[..length])),

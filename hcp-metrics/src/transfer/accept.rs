@@ -9,7 +9,7 @@ const MESSAGE: &str = "io.prometheus.client.MetricFamily";
 
 /// A format with its version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Protocol {
+pub(crate) enum Protocol {
     Text0,
     Text1,
     OpenMetrics0,
@@ -21,7 +21,7 @@ pub(super) enum Protocol {
 ///
 /// Source: Prometheus, `common/model` (`EscapingScheme`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Escaping {
+pub(crate) enum Escaping {
     AllowUtf8,
     Underscores,
     Dots,
@@ -30,18 +30,18 @@ pub(super) enum Escaping {
 
 /// The format of an exposition and the form of its names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct ContentType {
-    pub(super) protocol: Protocol,
-    pub(super) escaping: Option<Escaping>,
+pub(crate) struct ContentType {
+    pub(crate) protocol: Protocol,
+    pub(crate) escaping: Option<Escaping>,
 }
 
 /// The formats that a scraper accepts and this crate supports, with their weights in thousandths. The best format comes first.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Accept(Vec<(ContentType, u16)>);
+pub(crate) struct Accept(Vec<(ContentType, u16)>);
 
 impl Protocol {
     /// Returns the text format, or `None` for protobuf.
-    pub(super) fn format(self) -> Option<Format> {
+    pub(crate) fn format(self) -> Option<Format> {
         match self {
             Self::Text0 | Self::Text1 => Some(Format::Text),
             Self::OpenMetrics0 | Self::OpenMetrics1 => Some(Format::OpenMetrics),
@@ -99,10 +99,10 @@ impl Escaping {
 }
 
 impl ContentType {
-    pub(super) const TEXT: Self = Self { protocol: Protocol::Text0, escaping: None };
+    pub(crate) const TEXT: Self = Self { protocol: Protocol::Text0, escaping: None };
 
     /// Returns the content type for a response without a known one.
-    pub(super) fn of(format: Format) -> Self {
+    pub(crate) fn of(format: Format) -> Self {
         match format {
             Format::OpenMetrics => Self { protocol: Protocol::OpenMetrics1, escaping: None },
             Format::Text => Self::TEXT,
@@ -110,7 +110,7 @@ impl ContentType {
     }
 
     /// Parses the header `Content-Type`. Returns `None` for unsupported formats.
-    pub(super) fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let element = Element::parse(text);
         let protocol = match (Format::from_content_type(text), element.parameter("version")) {
             (Some(Format::Text), Some("1.0.0")) => Protocol::Text1,
@@ -123,7 +123,7 @@ impl ContentType {
     }
 
     /// Returns the content type of two merged expositions of the same format: the older version, and UTF-8 names if one of them can have them.
-    pub(super) fn join(self, other: Self) -> Self {
+    pub(crate) fn join(self, other: Self) -> Self {
         let escaping = match (self.escaping, other.escaping) {
             (one, two) if one == two => one,
             (Some(Escaping::AllowUtf8), _) | (_, Some(Escaping::AllowUtf8)) => {
@@ -150,7 +150,7 @@ impl fmt::Display for ContentType {
 
 impl Accept {
     /// Parses the header `Accept`, without unsupported formats. If no format is left, returns text 0.0.4, which every target supports.
-    pub(super) fn parse(header: &str) -> Self {
+    pub(crate) fn parse(header: &str) -> Self {
         let mut wanted: Vec<(ContentType, u16)> = Vec::new();
         for element in elements(header) {
             let found = match element.media {
@@ -174,15 +174,15 @@ impl Accept {
     }
 
     /// Returns the accepted versions of the text format.
-    pub(super) fn text_only(&self) -> Self {
+    pub(crate) fn text_only(&self) -> Self {
         self.only(|protocol| protocol.format() == Some(Format::Text))
     }
 
-    pub(super) fn without_protobuf(&self) -> Self {
+    pub(crate) fn without_protobuf(&self) -> Self {
         self.only(|protocol| protocol != Protocol::Protobuf)
     }
 
-    pub(super) fn has_protobuf(&self) -> bool {
+    pub(crate) fn has_protobuf(&self) -> bool {
         self.0.iter().any(|(content, _)| content.protocol == Protocol::Protobuf)
     }
 
@@ -212,7 +212,7 @@ impl fmt::Display for Accept {
 }
 
 /// Returns `true` if the header `Accept-Encoding` allows gzip.
-pub(super) fn allows_gzip(header: &str) -> bool {
+pub(crate) fn allows_gzip(header: &str) -> bool {
     let mut any = false;
     for element in elements(header) {
         let allowed = element.weight() > 0;

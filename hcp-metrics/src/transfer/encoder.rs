@@ -8,14 +8,14 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 
 /// Compresses a response if the scraper accepts this.
-pub(super) enum Encoder {
+pub(crate) enum Encoder {
     Identity,
     /// The vector has the compressed bytes that are not sent yet.
     Gzip(Box<GzEncoder<Vec<u8>>>),
 }
 
 impl Encoder {
-    pub(super) fn new(gzip: bool) -> Self {
+    pub(crate) fn new(gzip: bool) -> Self {
         if gzip {
             // Samples compress well even at the fastest level.
             let level = Compression::fast();
@@ -26,7 +26,7 @@ impl Encoder {
     }
 
     /// Compresses a piece, and returns all its bytes at once, so that the scraper does not have to wait for the next piece.
-    pub(super) fn encode(&mut self, piece: Bytes) -> io::Result<Bytes> {
+    pub(crate) fn encode(&mut self, piece: Bytes) -> io::Result<Bytes> {
         match self {
             Self::Identity => Ok(piece),
             Self::Gzip(encoder) => {
@@ -38,7 +38,7 @@ impl Encoder {
     }
 
     /// Returns the bytes to send after the last piece.
-    pub(super) fn finish(self) -> io::Result<Bytes> {
+    pub(crate) fn finish(self) -> io::Result<Bytes> {
         match self {
             Self::Identity => Ok(Bytes::new()),
             Self::Gzip(encoder) => encoder.finish().map(Bytes::from),

@@ -1,0 +1,27 @@
+//! The reasons why a response cannot be filtered.
+
+use std::io;
+
+use super::BoxError;
+use crate::transfer::any_filter::FilterError;
+
+/// The scraper reads these messages. They contain no samples, and no errors of the server.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum LayerError {
+    #[error(
+        "the content type `{0}` is not a metrics format; set the header Content-Type, for example to text/plain"
+    )]
+    ContentType(String),
+    #[error(
+        "the content encoding `{0}` is neither gzip nor none; compress outside of the filter layer"
+    )]
+    Encoding(String),
+    #[error("the body has failed before its end; see the log of the server")]
+    Body(#[source] BoxError),
+    #[error("the body is not valid gzip: {0}; check the header Content-Encoding")]
+    Gzip(#[from] io::Error),
+    #[error(transparent)]
+    Filter(#[from] FilterError),
+    #[error("the kept samples exceed {0} bytes; drop more with rules, or raise max_kept_bytes")]
+    TooLarge(usize),
+}

@@ -1,0 +1,145 @@
+//! The headers of one request for the metrics, and of its response.
+
+use std::error::Error;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, Request, Response, StatusCode};
+use http_body::Body;
+use http_body_util::Full;
+
+use super::error::LayerError;
+use super::read::{Kept, read};
+use super::{ActiveRules, BoxError, Settings};
+use crate::exposition::{ProtobufError, ProtobufErrorKind};
+use crate::transfer::accept::{Accept, ContentType, allows_gzip};
+use crate::transfer::any_filter::{AnyFilter, FilterError};
+use crate::transfer::headers::{is_gzip, joined, shown};
+
+/// The headers of a request that ask for a part of the unfiltered body, or for none.
+const CONDITIONS: [&str; 4] = ["range", "if-range", "if-none-match", "if-modified-since"];
+/// The headers of a response that describe the unfiltered body.
+const OUTDATED: [&str; 9] = [
+    "accept-ranges",
+    "content-digest",
+    "content-md5",
+    "digest",
+    "etag",
+    "last-modified",
+    "repr-digest",
+    "trailer",
+    "transfer-encoding",
+];
+
+/// A request for the metrics that waits for its response.
+pub(super) struct Exchange {
+    rules: Arc<ActiveRules>,
+    settings: Arc<Settings>,
+    is_head: bool,
+    /// The query of the request, if the server was asked for protobuf and could be asked for text.
+    retry: Option<String>,
+}
+
+impl Exchange {
+    /// Makes the request ask for a whole body that the filter can read.
+    pub(super) fn begin<B>(
+        request: &mut Request<B>,
+        rules: Arc<ActiveRules>,
+        settings: Arc<Settings>,
+    ) -> Self {
+        // Only the body tells the length of the kept samples.
+        let is_head = request.method() == Method::HEAD;
+        if is_head {
+            *request.method_mut() = Method::GET;
+        }
+        let mut accept = Accept::parse(&joined(request.headers(), &ACCEPT));
+        if rules.needs_text.load(Ordering::Relaxed) {
+            accept = accept.without_protobuf();
+        }
+        let query = request.uri().query().unwrap_or_default();
+        let retry = accept.has_protobuf().then(|| query.to_owned());
+
+        let headers = request.headers_mut();
+        let gzip = allows_gzip(&joined(headers, &ACCEPT_ENCODING));
+        replace(headers, ACCEPT, accept.to_string());
+        replace(headers, ACCEPT_ENCODING, if gzip { "gzip" } else { "identity" }.to_owned());
+        for name in CONDITIONS {
+            headers.remove(name);
+        }
+        Self { rules, settings, is_head, retry }
+    }
+
+    /// Returns the response with the kept samples, or one that says why there are none.
+    pub(super) async fn finish<B>(self, response: Response<B>) -> Response<Full<Bytes>>
+    where
+        B: Body<Data = Bytes>,
+        B::Error: Into<BoxError>,
+    {
+        let (mut head, body) = response.into_parts();
+        let kept = match self.filter_for(&head.headers) {
+            Ok((filter, kept)) => read(body, filter, kept).await,
+            Err(error) => Err(error),
+        };
+        let mut response = match kept {
+            Ok(kept) => {
+                for name in OUTDATED {
+                    head.headers.remove(name);
+                }
+                Response::from_parts(head, kept)
+            }
+            Err(error) => self.refuse(&error),
+        };
+        let length = response.body().len();
+        response.headers_mut().insert(CONTENT_LENGTH, length.into());
+        response.map(|body| if self.is_head { Full::default() } else { Full::new(body) })
+    }
+
+    fn filter_for(&self, headers: &HeaderMap) -> Result<(AnyFilter, Kept), LayerError> {
+        let content = match joined(headers, &CONTENT_TYPE).as_str() {
+            "" => ContentType::TEXT,
+            text => ContentType::parse(text).ok_or_else(|| LayerError::ContentType(shown(text)))?,
+        };
+        let gzip = is_gzip(headers).map_err(LayerError::Encoding)?;
+        let limit = self.settings.max_kept_bytes;
+        let mut options = self.settings.options.clone();
+        options.max_family_bytes = options.max_family_bytes.min(limit);
+        let filter = AnyFilter::new(content.protocol, self.rules.rules.clone(), options);
+        Ok((filter, Kept::new(gzip, limit)))
+    }
+
+    fn refuse(&self, error: &LayerError) -> Response<Bytes> {
+        let mut response = Response::new(format!("cannot filter the metrics: {error}\n").into());
+        let text = HeaderValue::from_static("text/plain; charset=utf-8");
+        response.headers_mut().insert(CONTENT_TYPE, text);
+        let needs_text = matches!(
+            error,
+            LayerError::Filter(FilterError::Protobuf(ProtobufError {
+                kind: ProtobufErrorKind::NeedsText { .. },
+                ..
+            }))
+        );
+        let error: &dyn Error = error;
+        // The layer cannot copy a request, so the scraper has to repeat it. An address without a
+        // path is right behind any prefix.
+        let again = self.retry.as_ref().filter(|_| needs_text);
+        if let Some(Ok(location)) = again.map(|query| HeaderValue::try_from(format!("?{query}"))) {
+            tracing::warn!(error, "the metrics are served as text, without native histograms");
+            self.rules.needs_text.store(true, Ordering::Relaxed);
+            *response.status_mut() = StatusCode::TEMPORARY_REDIRECT;
+            response.headers_mut().insert(LOCATION, location);
+        } else {
+            tracing::error!(error, "cannot filter the metrics");
+            *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
+        }
+        response
+    }
+}
+
+/// Changes a header, if the request has it.
+fn replace(headers: &mut HeaderMap, name: HeaderName, value: String) {
+    if let (true, Ok(value)) = (headers.contains_key(&name), HeaderValue::try_from(value)) {
+        headers.insert(name, value);
+    }
+}

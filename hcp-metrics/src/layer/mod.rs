@@ -1,0 +1,168 @@
+//! A `tower` layer that filters the `/metrics` of your own server.
+//!
+//! ```
+//! use axum::{Router, routing::get};
+//! use hcp_metrics::layer::FilterLayer;
+//! use hcp_metrics::relabel::{Rule, Rules};
+//!
+//! let filter = FilterLayer::new(Rules::compile(&[Rule::drop_names("go_.*")])?);
+//! let app: Router = Router::new().route("/metrics", get(async || "up 1\n")).layer(filter.clone());
+//! filter.set_rules(Rules::compile(&[Rule::keep_names("up")])?); // at any time
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! With hyper, serve `TowerToHyperService::new(filter.layer(service))` of `hyper-util`.
+//!
+//! | your server responds with | the scraper gets |
+//! | --- | --- |
+//! | text, OpenMetrics or protobuf, plain or with gzip | the kept samples in the same format and encoding, with their `Content-Length` |
+//! | no `Content-Type` | the same; the body is read as text |
+//! | another path, a status other than 2xx, or no body | the response, unchanged |
+//! | another type or encoding, a malformed body, or too many kept bytes | the status 500 with the cause, which is also logged |
+//! | protobuf that cannot express the result of the rules | a redirect to the same address; your server is then asked for text, until the rules are replaced |
+//!
+//! The layer holds the kept samples of a response in memory, but never the whole response. It needs
+//! no particular runtime.
+
+mod error;
+mod exchange;
+mod read;
+
+use std::pin::Pin;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Context, Poll};
+
+use bytes::Bytes;
+use http::{Request, Response};
+use http_body::Body;
+use http_body_util::{Either, Full};
+use tower_layer::Layer;
+use tower_service::Service;
+
+use self::exchange::Exchange;
+use crate::exposition::FilterOptions;
+use crate::relabel::Rules;
+
+type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+/// Filters the responses for `/metrics`. All clones share the rules.
+#[derive(Clone, Debug)]
+pub struct FilterLayer {
+    rules: Arc<Mutex<Arc<ActiveRules>>>,
+    settings: Arc<Settings>,
+}
+
+/// A service whose `/metrics` a [`FilterLayer`] filters.
+#[derive(Clone, Debug)]
+pub struct FilterService<S> {
+    inner: S,
+    layer: FilterLayer,
+}
+
+#[derive(Debug)]
+struct ActiveRules {
+    rules: Rules,
+    /// `true` once protobuf could not express the result of these rules.
+    needs_text: AtomicBool,
+}
+
+#[derive(Clone, Debug)]
+struct Settings {
+    path: String,
+    options: FilterOptions,
+    max_kept_bytes: usize,
+}
+
+impl FilterLayer {
+    /// Creates a layer that applies these rules.
+    #[must_use]
+    pub fn new(rules: Rules) -> Self {
+        let settings = Settings {
+            path: "/metrics".to_owned(),
+            options: FilterOptions::default(),
+            max_kept_bytes: 64 << 20,
+        };
+        Self { rules: Arc::new(Mutex::new(ActiveRules::new(rules))), settings: Arc::new(settings) }
+    }
+
+    /// Filters this path instead of `/metrics`. Slashes at its ends do not count.
+    ///
+    /// Give the path that the layer sees: a nested router of axum has removed its prefix.
+    #[must_use]
+    pub fn with_path(mut self, path: impl Into<String>) -> Self {
+        Arc::make_mut(&mut self.settings).path = path.into();
+        self
+    }
+
+    /// Sets the options of the filter. The format is always that of the response.
+    #[must_use]
+    pub fn with_options(mut self, options: FilterOptions) -> Self {
+        Arc::make_mut(&mut self.settings).options = options;
+        self
+    }
+
+    /// Limits the kept samples of one response, before compression. The default is 64 MiB.
+    #[must_use]
+    pub fn with_max_kept_bytes(mut self, bytes: usize) -> Self {
+        Arc::make_mut(&mut self.settings).max_kept_bytes = bytes;
+        self
+    }
+
+    /// Replaces the rules of all services of this layer. Running scrapes keep the old rules.
+    pub fn set_rules(&self, rules: Rules) {
+        *self.rules.lock().unwrap_or_else(PoisonError::into_inner) = ActiveRules::new(rules);
+    }
+
+    /// Prepares a request for the metrics. Returns `None` for other paths.
+    fn begin<B>(&self, request: &mut Request<B>) -> Option<Exchange> {
+        if request.uri().path().trim_matches('/') != self.settings.path.trim_matches('/') {
+            return None;
+        }
+        let rules = Arc::clone(&self.rules.lock().unwrap_or_else(PoisonError::into_inner));
+        Some(Exchange::begin(request, rules, Arc::clone(&self.settings)))
+    }
+}
+
+impl ActiveRules {
+    fn new(rules: Rules) -> Arc<Self> {
+        Arc::new(Self { rules, needs_text: AtomicBool::new(false) })
+    }
+}
+
+impl<S> Layer<S> for FilterLayer {
+    type Service = FilterService<S>;
+
+    fn layer(&self, inner: S) -> FilterService<S> {
+        FilterService { inner, layer: self.clone() }
+    }
+}
+
+impl<S, In, Out> Service<Request<In>> for FilterService<S>
+where
+    S: Service<Request<In>, Response = Response<Out>>,
+    S::Future: Send + 'static,
+    Out: Body<Data = Bytes> + Send + 'static,
+    Out::Error: Into<BoxError>,
+{
+    type Response = Response<Either<Out, Full<Bytes>>>;
+    type Error = S::Error;
+    type Future = Pin<Box<dyn Future<Output = Result<Self::Response, S::Error>> + Send>>;
+
+    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
+        self.inner.poll_ready(cx)
+    }
+
+    fn call(&mut self, mut request: Request<In>) -> Self::Future {
+        let exchange = self.layer.begin(&mut request);
+        let response = self.inner.call(request);
+        Box::pin(async move {
+            let response = response.await?;
+            let has_samples = response.status().is_success() && !response.body().is_end_stream();
+            Ok(match exchange.filter(|_| has_samples) {
+                Some(exchange) => exchange.finish(response).await.map(Either::Right),
+                None => response.map(Either::Left),
+            })
+        })
+    }
+}
