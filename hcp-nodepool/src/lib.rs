@@ -42,7 +42,8 @@
 //!
 //! ```toml
 //! [dependencies]
-//! hcp-nodepool = { path = "../hcp/hcp-nodepool", features = ["kube"] }
+//! # Use the URL from which you cloned this repository. `protoc` is not needed.
+//! hcp-nodepool = { git = "https://example.com/hcp.git", features = ["kube"] }
 //! k8s-openapi = { version = "0.29", features = ["latest"] } # required: chooses the Kubernetes version
 //! kube = "5" # chooses the TLS library and its crypto provider
 //! ```
@@ -58,6 +59,17 @@
 //! | compare strategies | [`simulate`] |
 //! | scale a pool to zero and back | [`scale`] |
 //! | roll out real pools | `kube::Controller`, with the feature `kube` |
+//! | drain plain nodes in turn, and update them yourself | `kube::NodeRollout`, or the pure [`rollout::Observed::from_nodes`] |
+//!
+//! # Features
+//!
+//! | feature | default | adds |
+//! | --- | --- | --- |
+//! | `kube` | no | the module `kube`: rollouts and diagnoses through your `kube::Client` |
+//!
+//! The crates whose types are in signatures are re-exported. The crate `kube` is `hcp_core::kube`.
+
+#![cfg_attr(docsrs, feature(doc_cfg))]
 
 mod capi;
 mod config;
@@ -76,7 +88,18 @@ pub mod simulate;
 mod tuning;
 
 pub use config::{ConfigError, Manifests, hypershift_hash};
+#[cfg(feature = "kube")]
+pub use futures_util;
 pub use handover::Handover;
 pub use hash::config_hash;
+pub use hcp_core;
+pub use jiff;
+pub use k8s_openapi;
+pub use kube_core;
 pub use preview::{Change, Effect, PoolError, Preview, Previews, preview, preview_all};
+pub use serde_json;
 pub use tuning::{PoolTuning, TuningRule, check_tuning};
+
+#[cfg(all(doctest, feature = "kube"))]
+#[doc = include_str!("../README.md")]
+struct Readme;

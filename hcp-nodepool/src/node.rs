@@ -1,8 +1,15 @@
 //! Reads the fields of a `Node`.
 
+use jiff::SignedDuration;
 use k8s_openapi::api::core::v1::{Node, NodeCondition};
 use kube_core::ResourceExt as _;
 
+use crate::rollout;
+
+/// The label with the zone of a node.
+pub(crate) const ZONE: &str = "topology.kubernetes.io/zone";
+/// A node that is not ready so soon after it has joined has never been ready.
+const JOINING: SignedDuration = SignedDuration::from_mins(1);
 /// The prefix of the annotations of the machine config daemon.
 pub(crate) const DAEMON: &str = "machineconfiguration.openshift.io";
 
@@ -22,4 +29,44 @@ pub(crate) fn is_ready(node: &Node) -> bool {
 
 pub(crate) fn is_cordoned(node: &Node) -> bool {
     node.spec.as_ref().is_some_and(|spec| spec.unschedulable == Some(true))
+}
+
+/// Completes the state of a machine with that of its node, except for its drain.
+pub(crate) fn complete(mut state: rollout::Node, node: &Node) -> rollout::Node {
+    let ready = ready(node);
+    state.ready = is_ready(node);
+    let joined = node.creation_timestamp().map_or(state.created, |time| time.0);
+    let since = ready.and_then(|it| it.last_transition_time.as_ref()).map_or(joined, |time| time.0);
+    // A kubelet registers again if somebody has deleted its node.
+    let is_back = joined.duration_since(state.created) > SignedDuration::from_hours(1);
+    if state.ready || is_back || since.duration_since(joined) > JOINING {
+        // A node can be older than its machine, for example after a restore from a backup.
+        state.since = since.max(state.since);
+    }
+    let zone = node.labels().get(ZONE);
+    state.zone = zone.cloned().unwrap_or(state.zone);
+    state.cordoned = is_cordoned(node);
+    if let Some(why) = refusal(node).filter(|_| state.ready) {
+        (state.refuses_pods, state.problem) = (true, Some(why.clone()));
+    }
+    state.deleting =
+        state.deleting.or_else(|| node.metadata.deletion_timestamp.as_ref().map(|it| it.0));
+    state
+}
+
+/// Returns the condition or the taint with which a node keeps new pods away because of a problem.
+pub(crate) fn refusal(node: &Node) -> Option<&String> {
+    const BAD: [&str; 4] = ["DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"];
+    const TAINTS: [&str; 5] = [
+        "/uninitialized",
+        "/agent-not-ready",
+        "istio.io/not-ready",
+        "/out-of-service",
+        "ToBeDeletedByClusterAutoscaler",
+    ];
+    let mut conditions = node.status.iter().flat_map(|it| &it.conditions).flatten();
+    let bad = conditions.find(|it| it.status == "True" && BAD.contains(&&*it.type_));
+    let mut taints = node.spec.iter().flat_map(|it| &it.taints).flatten().map(|it| &it.key);
+    let repels = |key: &&String| TAINTS.iter().any(|end| key.ends_with(end));
+    bad.map(|it| &it.type_).or_else(|| taints.find(repels))
 }

@@ -22,7 +22,7 @@ use super::in_place::{self, read_update};
 use super::revision::Revision;
 use super::status::is_reported;
 use super::versions::{self, V1BETA1, V1BETA2};
-use super::{ControllerError, Machine, MachineProvider, Machines};
+use super::{ControllerError, Machine, MachineProvider, Machines, PendingWrite};
 use crate::capi::{self, PRE_DRAIN, key_of, pause};
 use crate::diagnosis::{self, Cause};
 use crate::drain::DrainState;
@@ -221,9 +221,8 @@ impl MachineProvider for ClusterApi {
         let free = nodes.iter().filter(|it| !taken.contains(&it.name_any()));
         paused = paused.or_else(|| ours.iter().find_map(|it| pause("Machine", it)));
         ours.iter().try_for_each(|it| refuse_hook(it))?;
-        if kept.is_none() && paused.is_none() {
-            self.copy_timeouts(&object, &ours).await?;
-        }
+        let mut writes =
+            if kept.is_none() { self.new_timeouts(&object, &ours) } else { Vec::new() };
         let (mut all, mut without_daemon) = (Vec::new(), Vec::new());
         for object in ours {
             let set =
@@ -233,13 +232,11 @@ impl MachineProvider for ClusterApi {
             let node = node_of(object, &nodes);
             if let Some(node) = node {
                 machine.node = Some(node.name_any());
-                let withdrawal = in_place::withdrawal(node, &machine.state.revision, &revision);
-                match withdrawal.filter(|_| paused.is_none()) {
-                    Some(patch) => {
-                        read_update(&mut machine.state, &self.withdraw(node, patch).await?);
-                    }
-                    None => read_update(&mut machine.state, node),
+                if let Some(patch) = in_place::withdrawal(node, &machine.state.revision, &revision)
+                {
+                    writes.push(PendingWrite::WithdrawUpdate { node: node.name_any(), patch });
                 }
+                read_update(&mut machine.state, node);
                 machine.state.since = machine.state.since.max(returned(object, node));
             } else {
                 machine.state.since = vanished(object).unwrap_or(machine.state.since);
@@ -270,7 +267,7 @@ impl MachineProvider for ClusterApi {
             all.push(machine);
         }
         let revision = if in_place { Revision(&revision).node_part().to_owned() } else { revision };
-        Ok(Machines { revision, all, paused, kept, leaving, without_daemon })
+        Ok(Machines { revision, all, paused, kept, leaving, without_daemon, writes })
     }
 
     async fn create(
@@ -342,30 +339,24 @@ impl ClusterApi {
         Ok(list.map_err(failed)?.items)
     }
 
-    async fn withdraw(&self, node: &KubeNode, patch: Value) -> Result<KubeNode, ControllerError> {
-        let name = node.name_any();
-        let patched = self.nodes.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await;
-        patched.map_err(ControllerError::api(format!("take back the update of node {name}")))
-    }
-
-    /// Gives machines the present timeouts of their template. Cluster API does this only for the machines of a `MachineSet`.
-    async fn copy_timeouts(
+    /// Returns the writes that give machines the present timeouts of their template. Cluster API
+    /// does this only for the machines of a `MachineSet`.
+    fn new_timeouts(
         &self,
         deployment: &DynamicObject,
         machines: &[&DynamicObject],
-    ) -> Result<(), ControllerError> {
-        let wanted = timeouts(&deployment.data["spec"]["template"]["spec"], self.version());
-        let patch = Patch::Merge(json!({ "spec": wanted }));
-        for machine in machines {
-            if timeouts(&machine.data["spec"], self.version()) != wanted {
-                let name = machine.name_any();
-                let patched =
-                    self.api("Machine").patch(&name, &PatchParams::default(), &patch).await;
-                unless_gone(patched)
-                    .map_err(ControllerError::api(format!("set the timeouts of machine {name}")))?;
-            }
-        }
-        Ok(())
+    ) -> Vec<PendingWrite> {
+        let version = self.version();
+        let wanted = timeouts(&deployment.data["spec"]["template"]["spec"], version);
+        let outdated =
+            machines.iter().filter(|machine| timeouts(&machine.data["spec"], version) != wanted);
+        let write = |machine: &&DynamicObject| PendingWrite::MachineTimeouts {
+            api_version: version.to_owned(),
+            namespace: self.namespace.clone(),
+            name: machine.name_any(),
+            patch: json!({ "spec": wanted }),
+        };
+        outdated.map(write).collect()
     }
 
     /// Returns an error if a `MachineSet` of the deployment reports that it cannot create machines.

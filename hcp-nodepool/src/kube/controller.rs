@@ -41,7 +41,7 @@ use crate::rollout::{self, Action, Observed, Plan, RolloutRule, STRATEGY, Strate
 use crate::scale::{self, REPLICAS};
 
 /// The longest time that a pass may take.
-const LONGEST: Duration = Duration::from_secs(120);
+pub(super) const LONGEST: Duration = Duration::from_secs(120);
 
 /// Rolls out the node pools of one hosted cluster.
 ///
@@ -308,7 +308,7 @@ impl Controller {
                 self.cluster
             )));
         }
-        let mut planned = self.plan(&pool, now).await;
+        let mut planned = self.write_and_plan(&pool, now).await;
         if let Err(ControllerError::NotOurs) = planned {
             // Somebody may have given the pool back to HyperShift in the middle of a rollout.
             Nodes::release(&self.hosted, &pool.name_any()).await?;
@@ -360,6 +360,23 @@ impl Controller {
         patched.map(drop).map_err(ControllerError::api(format!("report on NodePool {name}")))
     }
 
+    /// Sends the writes that the provider asks for, unless the pool is paused. Returns the plan for
+    /// the state after them.
+    async fn write_and_plan(
+        &self,
+        pool: &NodePool,
+        now: Timestamp,
+    ) -> Result<Pass, ControllerError> {
+        let pass = self.plan(pool, now).await?;
+        if pass.is_paused || pass.machines.writes.is_empty() {
+            return Ok(pass);
+        }
+        for write in &pass.machines.writes {
+            write.send(&self.management, &self.hosted).await?;
+        }
+        self.plan(pool, now).await
+    }
+
     async fn plan(&self, pool: &NodePool, now: Timestamp) -> Result<Pass, ControllerError> {
         let refused = |error: &dyn fmt::Display| ControllerError::Refused(error.to_string());
         let machines = self.machines.list(pool).await?;
@@ -369,11 +386,12 @@ impl Controller {
                 &"Cluster API keeps the machines of this pool, so a rollout can only delete them; use a rolling update with maxSurge 0",
             ));
         }
-        let is_ours = |name: &str| machines.all.iter().any(|it| it.node.as_deref() == Some(name));
+        let is_ours =
+            |node: &KubeNode| machines.all.iter().any(|machine| machine.node == node.metadata.name);
         let timeout = pool.spec.node_drain_timeout.as_ref();
         let timeout = timeout.map(|timeout| SignedDuration::from_nanos(timeout.nanoseconds()));
         let has_limit = strategy.max_drains.or(strategy.max_drains_per_zone).is_some();
-        let nodes = Nodes::read(&self.hosted, timeout, is_ours, has_limit, now).await?;
+        let nodes = Nodes::read(&self.hosted, None, timeout, is_ours, has_limit, now).await?;
         // This read comes last, so that a pause takes effect as soon as possible.
         let clusters = Api::<HostedCluster>::namespaced(self.management.clone(), &self.namespace);
         let cluster = clusters.get_opt(&self.cluster).await;
@@ -406,7 +424,7 @@ impl Controller {
         let pending = status::pending(pool.conditions(), &mut plan, &observed, &strategy, now);
         let next = now.saturating_add(wait(&plan, &observed, now)).unwrap_or(now);
         plan.look_again = Some(plan.look_again.map_or(next, |time| time.min(next)));
-        Ok(Pass { plan, pending, machines, nodes })
+        Ok(Pass { plan, pending, machines, nodes, is_paused: observed.paused.is_some() })
     }
 
     /// Takes all steps of a plan, and returns the first failure. One node does not hold up the others, because no step relies on an
@@ -542,6 +560,7 @@ struct Pass {
     pending: Condition,
     machines: Machines,
     nodes: Nodes,
+    is_paused: bool,
 }
 
 /// Returns a stand-in for a pool whose spec cannot be read. The controller only reports on it.
@@ -555,7 +574,7 @@ fn outline(metadata: &ObjectMeta, cluster: &str, conditions: &Value) -> Option<N
 }
 
 /// The time until the next pass if nothing changes before. The longer pods block a drain, the less often the API server is asked.
-fn wait(plan: &Plan, observed: &Observed, now: Timestamp) -> SignedDuration {
+pub(super) fn wait(plan: &Plan, observed: &Observed, now: Timestamp) -> SignedDuration {
     const SECOND: SignedDuration = SignedDuration::from_secs(1);
     let drains: Vec<_> =
         observed.nodes.iter().filter_map(|it| Some((&it.name, it.drain.as_ref()?))).collect();
@@ -577,7 +596,7 @@ fn wait(plan: &Plan, observed: &Observed, now: Timestamp) -> SignedDuration {
 }
 
 #[expect(clippy::disallowed_methods, reason = "the one place that reads the clock")]
-fn now() -> Timestamp {
+pub(super) fn now() -> Timestamp {
     Timestamp::now()
 }
 

@@ -23,6 +23,8 @@ pub(super) const DRAIN_HELD: &str = "hcp-nodepool/drain-held";
 pub(super) const CORDONED_BEFORE: &str = "hcp-nodepool/cordoned-before";
 /// On a node that the controller has drained: its machine is being deleted.
 pub(super) const MACHINE_DELETED: &str = "hcp-nodepool/machine-deleted";
+/// On a node that a `NodeRollout` drains: its namespace and name. The controller writes no owner.
+const DRAIN_OWNER: &str = "hcp-nodepool/drain-owner";
 
 /// The annotations in which the controller records the drain of a node. Changes are returned as merge patches of the annotations.
 #[derive(Clone, Copy)]
@@ -31,6 +33,11 @@ pub(super) struct DrainRecord<'a>(pub(super) &'a KubeNode);
 impl DrainRecord<'_> {
     pub(super) fn exists(self) -> bool {
         self.has(DRAIN_STARTED)
+    }
+
+    /// Returns `true` if there is a record, and `owner` has written it.
+    pub(super) fn is_of(self, owner: Option<&str>) -> bool {
+        self.exists() && self.0.annotations().get(DRAIN_OWNER).map(String::as_str) == owner
     }
 
     pub(super) fn holds_system_pods(self) -> bool {
@@ -67,8 +74,9 @@ impl DrainRecord<'_> {
     }
 
     /// Returns the patch for the start of a drain.
-    pub(super) fn begin(started: Timestamp, was_cordoned: bool) -> Value {
+    pub(super) fn begin(started: Timestamp, was_cordoned: bool, owner: Option<&str>) -> Value {
         json!({
+            DRAIN_OWNER: owner,
             DRAIN_STARTED: started.to_string(),
             DRAIN_CONTINUED: null,
             DRAIN_ENDED: null,
@@ -104,6 +112,7 @@ impl DrainRecord<'_> {
     /// Returns the patch that removes the record.
     pub(super) fn removal() -> Value {
         json!({
+            DRAIN_OWNER: null,
             DRAIN_STARTED: null,
             DRAIN_ASKED: null,
             DRAIN_HELD: null,

@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use hcp_core::api::NodePool;
 use jiff::Timestamp;
 
-use super::ControllerError;
+use super::{ControllerError, PendingWrite};
 use crate::rollout::Node;
 
 /// Creates, updates and deletes the machines of node pools. [`ClusterApi`](super::ClusterApi) is the usual provider.
@@ -15,6 +15,8 @@ use crate::rollout::Node;
 /// The controller may be killed after any write. It then lists the machines again and plans anew.
 pub trait MachineProvider: Send + Sync + 'static {
     /// Reads the machines of a pool. The answer must include every earlier write of the provider, so do not read a cache.
+    ///
+    /// This changes nothing. Changes that are due go into [`Machines::writes`].
     fn list(
         &self,
         pool: &NodePool,
@@ -87,6 +89,9 @@ pub struct Machines {
     pub leaving: BTreeMap<String, Timestamp>,
     /// The machines that need an update in place, but on whose nodes nothing would carry it out. They hold the rollout.
     pub without_daemon: Vec<String>,
+    /// The changes that are due. Unless the pool is paused, the controller sends them with its own
+    /// clients, and lists the machines again.
+    pub writes: Vec<PendingWrite>,
 }
 
 /// A machine.

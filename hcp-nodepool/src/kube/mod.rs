@@ -1,4 +1,5 @@
-//! Rolls out node pools on a real cluster, in the process of the host.
+//! Rolls out node pools on a real cluster, in the process of the host. For nodes without a
+//! `NodePool`, see [`NodeRollout`].
 //!
 //! ```no_run
 //! use hcp_nodepool::kube::{ClusterApi, Controller};
@@ -35,9 +36,11 @@ mod gate;
 mod in_place;
 mod lease;
 mod machines;
+mod node_rollout;
 mod nodes;
 mod objection;
 mod observe;
+mod pending_write;
 mod revision;
 mod status;
 mod versions;
@@ -46,5 +49,7 @@ pub use cluster_api::ClusterApi;
 pub use controller::Controller;
 pub use error::ControllerError;
 pub use machines::{Machine, MachineProvider, Machines};
+pub use node_rollout::{NodeRollout, NodeStep};
 pub use observe::{diagnose, observe};
+pub use pending_write::PendingWrite;
 pub use status::{PROGRESSING, STALLED};

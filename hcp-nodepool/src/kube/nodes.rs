@@ -17,13 +17,9 @@ use super::error::unless_gone;
 use super::evictions::Evictions;
 use super::{ControllerError, Machine, Machines};
 use crate::drain::{self, Drain, DrainState, PodStep, Step};
-use crate::node::{is_cordoned, is_ready, ready};
+use crate::node::{ZONE, complete, is_cordoned, is_ready, ready, refusal};
 use crate::rollout::{Node, OtherDrain};
 
-/// The label with the zone of a node.
-const ZONE: &str = "topology.kubernetes.io/zone";
-/// A node that is not ready so soon after it has joined has never been ready.
-const JOINING: SignedDuration = SignedDuration::from_mins(1);
 /// A node that has not responded for so long has no pods to save: Kubernetes has given them up.
 const LOST: SignedDuration = SignedDuration::from_mins(15);
 
@@ -37,6 +33,8 @@ pub(super) const PARALLEL: usize = 10;
 /// The nodes of a hosted cluster at one moment.
 pub(super) struct Nodes {
     client: Client,
+    /// The `NodeRollout` that looks at the nodes, or `None` for the controller.
+    owner: Option<String>,
     all: BTreeMap<String, KubeNode>,
     drains: BTreeMap<String, Drain>,
     /// The first failure to read the pods of a node.
@@ -48,14 +46,16 @@ impl Nodes {
     /// `has_limit` on drains, the pods of other nodes do not matter.
     pub(super) async fn read(
         client: &Client,
+        owner: Option<&str>,
         timeout: Option<SignedDuration>,
-        is_ours: impl Fn(&str) -> bool,
+        is_ours: impl Fn(&KubeNode) -> bool,
         has_limit: bool,
         now: Timestamp,
     ) -> Result<Self, ControllerError> {
         let mut nodes = Self::list(client, &ListParams::default()).await?;
-        let draining = nodes.all.iter().filter(|(name, node)| {
-            has_drain(node) && is_cordoned(node) && (has_limit || is_ours(name))
+        nodes.owner = owner.map(str::to_owned);
+        let draining = nodes.all.iter().filter(|(_, node)| {
+            has_drain(node) && is_cordoned(node) && (has_limit || is_ours(node))
         });
         let draining: Vec<_> = draining.map(|(name, _)| name.clone()).collect();
         if draining.is_empty() {
@@ -73,7 +73,7 @@ impl Nodes {
         let mut shared = drain::Budgets::new(&budgets);
         while let Some((pods, name)) = lists.next().await {
             let Some(node) = nodes.all.get(&name) else { continue };
-            let timeout = timeout.filter(|_| is_ours(&name));
+            let timeout = timeout.filter(|_| is_ours(node));
             let record = DrainRecord(node);
             let ended = record.ended();
             let started = record.started().zip(record.continued());
@@ -94,7 +94,7 @@ impl Nodes {
                     let plan = |started| {
                         drain::plan(&pods.items, &budgets, responds, started, timeout, now)
                     };
-                    let drain = if is_ours(&name) {
+                    let drain = if is_ours(node) {
                         drain::plan_with(&pods.items, &mut shared, responds, started, timeout, now)
                     } else {
                         plan(started)
@@ -119,7 +119,17 @@ impl Nodes {
         let nodes = Api::<KubeNode>::all(client.clone()).list(which).await;
         let nodes = nodes.map_err(ControllerError::api("list the nodes"))?;
         let all = nodes.into_iter().map(|node| (node.name_any(), node)).collect();
-        Ok(Self { client: client.clone(), all, drains: BTreeMap::new(), failure: None })
+        Ok(Self {
+            client: client.clone(),
+            owner: None,
+            all,
+            drains: BTreeMap::new(),
+            failure: None,
+        })
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &KubeNode> {
+        self.all.values()
     }
 
     /// Undoes all drains of a pool, for which somebody else is responsible now.
@@ -127,7 +137,7 @@ impl Nodes {
         let of_pool = ListParams::default().labels(&format!("{NODE_POOL}={pool}"));
         let nodes = Self::list(client, &of_pool).await?;
         let stays = |node: &KubeNode| !DrainRecord(node).is_machine_deleted();
-        for (name, node) in nodes.all.iter().filter(|(_, node)| has_drain(node) && stays(node)) {
+        for (name, node) in nodes.all.iter().filter(|(_, node)| nodes.owns(node) && stays(node)) {
             nodes.undo(name, node).await?;
         }
         Ok(())
@@ -135,31 +145,11 @@ impl Nodes {
 
     /// The state of a machine, completed with the state of its node.
     pub(super) fn complete(&self, machine: &Machine, now: Timestamp) -> Node {
-        let mut state = machine.state.clone();
+        let state = machine.state.clone();
         let Some((_, node)) = self.of(machine) else {
             return Node { since: state.since.min(now.max(state.created)), ..state };
         };
-        let ready = ready(node);
-        state.ready = is_ready(node);
-        let joined = node.creation_timestamp().map_or(state.created, |time| time.0);
-        let since =
-            ready.and_then(|it| it.last_transition_time.as_ref()).map_or(joined, |time| time.0);
-        // A kubelet registers again if somebody has deleted its node.
-        let is_back = joined.duration_since(state.created) > SignedDuration::from_hours(1);
-        if state.ready || is_back || since.duration_since(joined) > JOINING {
-            // A node can be older than its machine, for example after a restore from a backup.
-            state.since = since.max(state.since);
-        }
-        let zone = node.labels().get(ZONE);
-        state.zone = zone.cloned().unwrap_or(state.zone);
-        state.cordoned = is_cordoned(node);
-        if let Some(why) = refusal(node).filter(|_| state.ready) {
-            (state.refuses_pods, state.problem) = (true, Some(why.clone()));
-        }
-        state.deleting =
-            state.deleting.or_else(|| node.metadata.deletion_timestamp.as_ref().map(|it| it.0));
-        state.drain = self.drain_of(machine).cloned();
-        state
+        Node { drain: self.drain_of(machine).cloned(), ..complete(state, node) }
     }
 
     /// The drains of nodes that do not belong to these machines.
@@ -180,7 +170,7 @@ impl Nodes {
 
     /// The drain of a machine's node, if it has begun.
     pub(super) fn drain_of(&self, machine: &Machine) -> Option<&Drain> {
-        let (name, node) = self.of(machine)?;
+        let (name, node) = self.of(machine).filter(|(_, node)| self.owns(node))?;
         // The drain of an earlier machine with the same node says nothing about this one.
         let is_earlier = |started| started < machine.state.created;
         self.drains.get(name).filter(|_| !DrainRecord(node).started().is_some_and(is_earlier))
@@ -190,7 +180,7 @@ impl Nodes {
     pub(super) fn has_old_drain(&self, machine: &Machine) -> bool {
         // The cordon must outlast an update in place.
         let is_needed = |node| machine.state.updating.is_some() && is_cordoned(node);
-        self.of(machine).is_some_and(|(_, node)| has_drain(node) && !is_needed(node))
+        self.of(machine).is_some_and(|(_, node)| self.owns(node) && !is_needed(node))
             && self.drain_of(machine).is_none()
     }
 
@@ -209,7 +199,10 @@ impl Nodes {
         let record = DrainRecord(node);
         let mut evicted = Ok(());
         let annotations = match self.drain_of(machine) {
-            None => DrainRecord::begin(after_creation(now), is_cordoned_by_others(node)),
+            None => {
+                let owner = self.owner.as_deref();
+                DrainRecord::begin(after_creation(now), is_cordoned_by_others(node, owner), owner)
+            }
             Some(drain) if drain.is_over() => {
                 evicted = evictions.ask(drain.evictions().collect(), EVICTIONS, now).await;
                 record.end(now)
@@ -283,7 +276,13 @@ impl Nodes {
     }
 
     async fn undo(&self, name: &str, node: &KubeNode) -> Result<(), ControllerError> {
-        self.patch(name, node, is_cordoned_by_others(node), &DrainRecord::removal()).await
+        let cordoned = is_cordoned_by_others(node, self.owner.as_deref());
+        self.patch(name, node, cordoned, &DrainRecord::removal()).await
+    }
+
+    /// Returns `true` if the node has the record of a drain, and it is not that of another rollout.
+    fn owns(&self, node: &KubeNode) -> bool {
+        DrainRecord(node).is_of(self.owner.as_deref())
     }
 
     /// Writes both the cordon and its reason, so that nobody can see one without the other.
@@ -362,31 +361,15 @@ pub(super) fn service(node: &KubeNode) -> Option<u64> {
     Some(flags.into_iter().fold(0, |bits, flag| bits * 2 + u64::from(flag)))
 }
 
-/// Returns the condition or the taint with which a node keeps new pods away because of a problem.
-fn refusal(node: &KubeNode) -> Option<&String> {
-    const BAD: [&str; 4] = ["DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"];
-    const TAINTS: [&str; 5] = [
-        "/uninitialized",
-        "/agent-not-ready",
-        "istio.io/not-ready",
-        "/out-of-service",
-        "ToBeDeletedByClusterAutoscaler",
-    ];
-    let mut conditions = node.status.iter().flat_map(|it| &it.conditions).flatten();
-    let bad = conditions.find(|it| it.status == "True" && BAD.contains(&&*it.type_));
-    let mut taints = node.spec.iter().flat_map(|it| &it.taints).flatten().map(|it| &it.key);
-    let repels = |key: &&String| TAINTS.iter().any(|end| key.ends_with(end));
-    bad.map(|it| &it.type_).or_else(|| taints.find(repels))
-}
-
-/// Returns `true` if the controller has begun to drain the node.
+/// Returns `true` if the controller or a rollout has begun to drain the node.
 pub(super) fn has_drain(node: &KubeNode) -> bool {
     DrainRecord(node).exists()
 }
 
-/// Returns `true` if the node is cordoned, and not only for a drain of the controller.
-fn is_cordoned_by_others(node: &KubeNode) -> bool {
-    is_cordoned(node) && (!has_drain(node) || DrainRecord(node).was_cordoned_before())
+/// Returns `true` if the node is cordoned, and not only for a drain of `owner`.
+fn is_cordoned_by_others(node: &KubeNode, owner: Option<&str>) -> bool {
+    is_cordoned(node)
+        && (!DrainRecord(node).is_of(owner) || DrainRecord(node).was_cordoned_before())
 }
 
 #[cfg(test)]
@@ -425,7 +408,7 @@ mod tests {
         let node: KubeNode =
             serde_json::from_str(include_str!("../../tests/data/released/drained-node.json"))
                 .unwrap();
-        assert!(is_cordoned(&node) && !is_cordoned_by_others(&node));
+        assert!(is_cordoned(&node) && !is_cordoned_by_others(&node, None));
         let times = [DRAIN_STARTED, DRAIN_CONTINUED, DRAIN_ENDED]
             .map(|name| DrainRecord(&node).time(name).unwrap().to_string());
         assert_eq!(

@@ -1,5 +1,6 @@
 //! Rolling out a change: which nodes to create, drain, update and delete now.
 
+mod from_nodes;
 mod plan;
 mod planner;
 mod rule;
@@ -10,6 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::drain::Drain;
 
+#[cfg(feature = "kube")]
+pub(crate) use from_nodes::OLD;
 pub(crate) use plan::summary;
 pub use plan::{Action, Plan, Why};
 pub use planner::plan;

@@ -1,5 +1,6 @@
 //! The controller on a real kube-apiserver.
 
+mod plain_nodes;
 mod pool;
 mod stuck;
 
@@ -70,6 +71,7 @@ async fn pools_roll_on_a_real_api_server() -> Result {
     };
     let (large, small) = tokio::join!(every_strategy_keeps_its_promise(&client), small);
     large.and(small)?;
+    plain_nodes::roll_without_a_pool(&client).await?;
     tokio::time::pause();
     let client = frozen_clock_client(&client);
     a_pool_says_at_once_what_is_wrong(&client).await?;
@@ -182,10 +184,21 @@ async fn a_new_timeout_reaches_existing_machines(pool: &Pool) -> Result {
         of("MachineDeployment")
             .patch(pool.name, &PatchParams::default(), &Patch::Merge(patch))
             .await?;
+        let has_timeout = async || {
+            let machines = ListParams::default().labels("cluster.x-k8s.io/deployment-name");
+            let machines = of("Machine").list(&machines).await?;
+            Result::Ok(machines.items[0].data["spec"]["nodeDrainTimeout"] == timeout)
+        };
+        let paused = pool.patch(&json!({ "spec": { "pausedUntil": "true" } })).await?;
+        let provider =
+            ClusterApi::new(pool.admin.clone(), pool.admin.clone(), machines_of(pool.name));
+        assert_eq!(provider.list(&paused).await?.writes.len(), 3);
+        assert!(!has_timeout().await?, "listing the machines has changed them");
+        assert!(finds(&pool.pass(now()).await?, "paused"));
+        assert!(!has_timeout().await?, "a machine was changed during a pause");
+        pool.patch(&json!({ "spec": { "pausedUntil": null } })).await?;
         assert!(pool.pass(now()).await?.finished);
-        let machines = ListParams::default().labels("cluster.x-k8s.io/deployment-name");
-        let machines = of("Machine").list(&machines).await?;
-        assert_eq!(machines.items[0].data["spec"]["nodeDrainTimeout"], timeout);
+        assert!(has_timeout().await?);
     }
     Ok(())
 }

@@ -1,0 +1,289 @@
+//! Rollouts over plain nodes. The test plays the kubelets, and the program that updates the nodes.
+
+use hcp_nodepool::kube::{NodeRollout, NodeStep};
+use hcp_nodepool::rollout::{Strategy, Update};
+use k8s_openapi::api::core::v1::ConfigMap;
+
+use super::*;
+
+/// The label with the name of a node's [`Cluster`].
+const GROUP: &str = "group";
+
+/// Nodes named `GROUP-0`, `GROUP-1` and so on.
+struct Cluster {
+    client: Client,
+    nodes: Api<Node>,
+    group: &'static str,
+}
+
+pub(super) async fn roll_without_a_pool(client: &Client) -> Result {
+    tokio::try_join!(
+        Box::pin(a_loop_gets_each_node_once(client)),
+        Box::pin(budgets_and_daemon_sets_are_respected(client)),
+        Box::pin(a_drain_may_time_out(client)),
+        Box::pin(the_cordons_of_others_stay(client)),
+        Box::pin(a_rollout_may_die_after_any_write(client)),
+        Box::pin(a_deleted_node_counts_until_it_is_replaced(client)),
+        Box::pin(a_node_that_does_not_return_stops_the_rollout(client)),
+        Box::pin(a_rollout_can_be_called_off(client)),
+    )?;
+    Ok(())
+}
+
+async fn a_loop_gets_each_node_once(client: &Client) -> Result {
+    let cluster = Cluster::create(client, "loop", 2).await?;
+    let mut rollout = cluster.rollout(client, 2);
+    let mut updated = Vec::new();
+    while let Some(node) = rollout.next(is_outdated, |_| {}).await? {
+        assert!(cluster.out_of_service().await?.contains(&node));
+        cluster.report(&node, "new", true).await?;
+        updated.push(node);
+    }
+    assert_eq!(updated, ["loop-0", "loop-1"]);
+    cluster.assert_no_trace().await?;
+
+    let nobody = rollout.with_nodes(|_| false).next(is_outdated, |_| {}).await;
+    assert!(nobody.expect_err("a refusal").to_string().contains("has no nodes"));
+    let mut replacing = cluster.rollout(client, 1).with_strategy(Strategy::default());
+    let refused = replacing.step(is_outdated, now()).await.expect_err("a refusal");
+    assert!(refused.to_string().contains("cannot create or delete machines"));
+    Ok(())
+}
+
+async fn budgets_and_daemon_sets_are_respected(client: &Client) -> Result {
+    let cluster = Cluster::create(client, "pods", 2).await?;
+    let pods = Api::<Pod>::default_namespaced(client.clone());
+    for name in ["plain-web", "plain-db", "plain-agent"] {
+        let mut pod = pod_on("pods-0", name);
+        pod["metadata"]["labels"] = json!({ "app": name });
+        if name == "plain-agent" {
+            pod["metadata"]["ownerReferences"] = json!([{
+                "apiVersion": "apps/v1", "kind": "DaemonSet", "name": "agent", "uid": "1", "controller": true,
+            }]);
+        }
+        pods.create(&PostParams::default(), &typed(&pod)?).await?;
+        let conditions = json!([{ "type": "Ready", "status": "True" }]);
+        let running = json!({ "status": { "phase": "Running", "conditions": conditions } });
+        pods.patch_status(name, &PatchParams::default(), &Patch::Merge(running)).await?;
+    }
+    let budgets = Api::<PodDisruptionBudget>::default_namespaced(client.clone());
+    let spec = json!({ "minAvailable": 1, "selector": { "matchLabels": { "app": "plain-db" } } });
+    let budget = json!({ "metadata": { "name": "plain-db" }, "spec": spec });
+    budgets.create(&PostParams::default(), &typed(&budget)?).await?;
+    let allow = async |allowed: i32| {
+        let status = json!({ "status": {
+            "observedGeneration": 1, "disruptionsAllowed": allowed, "currentHealthy": 1 + allowed,
+            "desiredHealthy": 1, "expectedPods": 2,
+        } });
+        budgets.patch_status("plain-db", &PatchParams::default(), &Patch::Merge(status)).await
+    };
+    let is_evicted =
+        async |name| Result::Ok(pods.get(name).await?.metadata.deletion_timestamp.is_some());
+    let gone = DeleteParams::default().grace_period(0);
+
+    allow(0).await?;
+    let mut rollout = cluster.rollout(client, 1);
+    let blocked = steps(&mut rollout, 3).await?;
+    assert!(blocked.drained.is_empty() && finds(&blocked.plan, "drain-blocked"), "{blocked:?}");
+    assert!(is_evicted("plain-web").await? && !is_evicted("plain-db").await?);
+    pods.delete("plain-web", &gone).await?;
+    allow(1).await?;
+    assert!(steps(&mut rollout, 2).await?.drained.is_empty(), "a pod is still ending");
+    assert!(is_evicted("plain-db").await?);
+    pods.delete("plain-db", &gone).await?;
+    assert_eq!(steps(&mut rollout, 3).await?.drained, ["pods-0"]);
+    assert!(!is_evicted("plain-agent").await?);
+    assert_eq!(cluster.out_of_service().await?, ["pods-0"]);
+
+    // Somebody uncordons the node before its reboot. No other node may go in its place.
+    cluster.nodes.uncordon("pods-0").await?;
+    assert!(steps(&mut rollout, 3).await?.drained.is_empty());
+    assert_eq!(cluster.out_of_service().await?, ["pods-0"]);
+    Ok(())
+}
+
+async fn a_drain_may_time_out(client: &Client) -> Result {
+    let cluster = Cluster::create(client, "slow", 1).await?;
+    // No kubelet ends this pod.
+    let mut pod = pod_on("slow-0", "plain-slow");
+    pod["metadata"]["labels"] = json!({});
+    let pods = Api::<Pod>::default_namespaced(client.clone());
+    pods.create(&PostParams::default(), &typed(&pod)?).await?;
+    let mut rollout = cluster.rollout(client, 1).with_drain_timeout(SignedDuration::from_mins(4));
+    let start = now();
+    // The time begins with the first eviction, in the second step.
+    for minute in 0..=5 {
+        let step = rollout.step(is_outdated, start + SignedDuration::from_mins(minute)).await?;
+        let is_over = step.drained == ["slow-0"] && finds(&step.plan, "drain-timed-out");
+        assert_eq!(is_over, minute == 5, "{minute}: {step:?}");
+    }
+    Ok(())
+}
+
+async fn the_cordons_of_others_stay(client: &Client) -> Result {
+    let cluster = Cluster::create(client, "others", 3).await?;
+    cluster.nodes.cordon("others-1").await?;
+    let waits = steps(&mut cluster.rollout(client, 1), 2).await?;
+    assert!(waits.plan.actions.is_empty() && finds(&waits.plan, "cordoned"), "{waits:?}");
+    let mut rollout = cluster.rollout(client, 2);
+    assert_eq!(steps(&mut rollout, 3).await?.drained, ["others-0"]);
+
+    // For another rollout, this node is up to date. It must not end our drain.
+    let mut other = NodeRollout::new(client.clone(), "default", "second")
+        .with_nodes(|node| node.name_any().starts_with("others-"));
+    assert_eq!(other.step(|_| false, now()).await?.plan.actions, []);
+
+    cluster.report("others-0", "new", true).await?;
+    assert_eq!(steps(&mut rollout, 4).await?.drained, ["others-2"]);
+    cluster.report("others-2", "new", true).await?;
+    let last = steps(&mut rollout, 3).await?;
+    assert!(last.drained.is_empty() && !last.plan.finished, "{last:?}");
+    assert_eq!(cluster.out_of_service().await?, ["others-1"]);
+    assert!(cluster.nodes.get("others-1").await?.annotations().is_empty());
+    Ok(())
+}
+
+async fn a_rollout_may_die_after_any_write(client: &Client) -> Result {
+    let cluster = Cluster::create(client, "dying", 3).await?;
+    let mut deaths = 0;
+    let mut rebooting: Option<String> = None;
+    for pass in 0..PASSES {
+        let step =
+            async |client: Client| cluster.rollout(&client, 1).step(is_outdated, now()).await;
+        // A step has at most two writes, so two of three steps die if they have something to do.
+        let step = killed_after_write(client, 1 + pass % 3, step).await.transpose()?;
+        let out = cluster.out_of_service().await?;
+        assert!(out.len() <= 1, "{out:?}");
+        match step {
+            None => deaths += 1,
+            Some(step) if step.plan.finished => break,
+            Some(step) => {
+                assert!(step.drained.iter().all(|node| out.contains(node)), "{step:?}");
+                if let Some(node) = rebooting.take() {
+                    cluster.report(&node, "new", true).await?;
+                } else if let Some(node) = step.drained.first() {
+                    cluster.report(node, "new", false).await?;
+                    rebooting = Some(node.clone());
+                }
+            }
+        }
+    }
+    assert!(deaths >= 6, "{deaths}");
+    assert!(!cluster.all().await?.iter().any(is_outdated));
+    cluster.assert_no_trace().await
+}
+
+async fn a_deleted_node_counts_until_it_is_replaced(client: &Client) -> Result {
+    let cluster = Cluster::create(client, "image", 3).await?;
+    for (node, successor) in [("image-0", "image-0"), ("image-1", "image-9")] {
+        assert_eq!(steps(&mut cluster.rollout(client, 1), 3).await?.drained, [node]);
+        cluster.nodes.delete(node, &DeleteParams::default()).await?;
+        let waits = steps(&mut cluster.rollout(client, 1), 2).await?;
+        assert!(waits.plan.to_string().contains("its Node is gone"), "{waits:?}");
+        cluster.join(successor, "new", false).await?;
+        assert!(steps(&mut cluster.rollout(client, 1), 2).await?.drained.is_empty());
+        assert_eq!(cluster.out_of_service().await?, [successor]);
+        cluster.report(successor, "new", true).await?;
+    }
+    assert_eq!(steps(&mut cluster.rollout(client, 1), 3).await?.drained, ["image-2"]);
+    Ok(())
+}
+
+async fn a_node_that_does_not_return_stops_the_rollout(client: &Client) -> Result {
+    let cluster = Cluster::create(client, "stop", 2).await?;
+    let mut strategy = Strategy::new(Update::in_place(1));
+    strategy.soak = SignedDuration::from_mins(10);
+    strategy.deadline = SignedDuration::from_millis(1);
+    let mut rollout = cluster.rollout(client, 1).with_strategy(strategy);
+    assert_eq!(steps(&mut rollout, 2).await?.drained, ["stop-0"]);
+    let stopped = rollout.next(is_outdated, |_| {}).await.expect_err("a stop").to_string();
+    assert!(stopped.contains("has stopped: stop-0 is not ready"), "{stopped}");
+
+    // The update needed no reboot, so the node has been ready for long. It soaks nevertheless.
+    cluster.report("stop-0", "new", true).await?;
+    let later = |minutes| now() + SignedDuration::from_mins(minutes);
+    for minutes in [20, 21, 29] {
+        assert!(draining(&rollout.step(is_outdated, later(minutes)).await?.plan).is_none());
+    }
+    assert_eq!(draining(&rollout.step(is_outdated, later(31)).await?.plan), Some("stop-1"));
+    Ok(())
+}
+
+async fn a_rollout_can_be_called_off(client: &Client) -> Result {
+    let cluster = Cluster::create(client, "off", 3).await?;
+    assert_eq!(steps(&mut cluster.rollout(client, 1), 2).await?.drained, ["off-0"]);
+    let mut wider = cluster.rollout(client, 2);
+    assert_eq!(steps(&mut wider, 2).await?.drained, ["off-0"], "a new process gets the node again");
+    assert_eq!(cluster.out_of_service().await?, ["off-0", "off-1"]);
+    // Neither node is selected any more.
+    let mut rollout = wider.with_nodes(|node| node.name_any() == "off-2");
+    assert_eq!(rollout.next(|_| false, |_| {}).await?, None);
+    cluster.assert_no_trace().await
+}
+
+/// Takes so many steps. Returns the last plan, with the drained nodes of all steps.
+async fn steps(rollout: &mut NodeRollout, count: usize) -> Result<NodeStep> {
+    let mut all = rollout.step(is_outdated, now()).await?;
+    for _ in 1..count {
+        let step = rollout.step(is_outdated, now()).await?;
+        all.plan = step.plan;
+        all.drained.extend(step.drained);
+    }
+    Ok(all)
+}
+
+fn is_outdated(node: &Node) -> bool {
+    let info = node.status.as_ref().and_then(|status| status.node_info.as_ref());
+    info.is_none_or(|info| info.kernel_version != "new")
+}
+
+impl Cluster {
+    async fn create(client: &Client, group: &'static str, size: usize) -> Result<Self> {
+        let cluster = Self { client: client.clone(), nodes: Api::all(client.clone()), group };
+        for number in 0..size {
+            cluster.join(&format!("{group}-{number}"), "old", true).await?;
+        }
+        Ok(cluster)
+    }
+
+    fn rollout(&self, client: &Client, max_unavailable: u32) -> NodeRollout {
+        let group = self.group;
+        NodeRollout::new(client.clone(), "default", group)
+            .with_nodes(move |node| node.labels().get(GROUP).is_some_and(|label| label == group))
+            .with_strategy(Strategy::new(Update::in_place(max_unavailable)))
+    }
+
+    async fn join(&self, name: &str, kernel: &str, ready: bool) -> Result {
+        let node = json!({ "metadata": { "name": name, "labels": { GROUP: self.group } } });
+        self.nodes.create(&PostParams::default(), &typed(&node)?).await?;
+        self.report(name, kernel, ready).await
+    }
+
+    async fn report(&self, name: &str, kernel: &str, ready: bool) -> Result {
+        let conditions =
+            json!([{ "type": "Ready", "status": if ready { "True" } else { "False" } }]);
+        let status = json!({ "nodeInfo": { "kernelVersion": kernel }, "conditions": conditions });
+        let patch = Patch::Merge(json!({ "status": status }));
+        self.nodes.patch_status(name, &PatchParams::default(), &patch).await?;
+        Ok(())
+    }
+
+    async fn all(&self) -> Result<Vec<Node>> {
+        let group = ListParams::default().labels(&format!("{GROUP}={}", self.group));
+        Ok(self.nodes.list(&group).await?.items)
+    }
+
+    async fn out_of_service(&self) -> Result<Vec<String>> {
+        Ok(self.all().await?.iter().filter(|node| !serves(node)).map(Node::name_any).collect())
+    }
+
+    /// Asserts that all nodes serve, and that neither annotations nor the ConfigMap are left.
+    async fn assert_no_trace(&self) -> Result {
+        for node in self.all().await? {
+            assert!(serves(&node) && node.annotations().is_empty(), "{node:?}");
+        }
+        let maps = Api::<ConfigMap>::default_namespaced(self.client.clone());
+        assert_eq!(maps.get_opt(&format!("hcp-nodepool-{}", self.group)).await?, None);
+        Ok(())
+    }
+}
