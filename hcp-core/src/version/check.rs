@@ -64,7 +64,7 @@ crate::rules! {
             "the skew was not checked, because the Kubernetes version of OpenShift {release} is \
              unknown",
             "give two versions of OpenShift, or two of Kubernetes";
-        /// An image has a tag and a digest. The digest decides what runs, but only the tag was read.
+        /// An image has a tag and a digest. The digest decides, but only the tag was read.
         TagUnverified {
             /// The version in the tag.
             version: String,

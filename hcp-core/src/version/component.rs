@@ -1,4 +1,4 @@
-//! [`Component`]: the version of a control plane or a kubelet, in the forms in which people have it.
+//! [`Component`]: the version of a control plane or a kubelet, as people write it.
 
 use std::ops::RangeInclusive;
 
