@@ -38,6 +38,7 @@ pub mod rollout;
 mod rule;
 mod steps;
 mod target;
+mod written;
 
 #[cfg(feature = "kube")]
 pub use crate::client::fleet::FleetError;

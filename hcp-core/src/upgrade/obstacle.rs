@@ -12,6 +12,8 @@ use crate::conditions::names::reasons::SECRET_NOT_FOUND;
 /// The conditions with which new API servers may not start. The operator rolls a release out nevertheless.
 pub(super) const RISKS: [&str; 3] = [ETCD_AVAILABLE, "ValidAWSKMSConfig", "ValidAzureKMSConfig"];
 
+pub(super) const WAIT_FOR_ETCD: &str = "wait until etcd is repaired, then take a backup";
+
 /// Returns the severity of a condition for an upgrade, and the remedy, or `None` if the condition shows no problem.
 ///
 /// [`rollout`](super::rollout) judges the conditions that tell how far the last rollout is.
@@ -23,7 +25,7 @@ pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
         (ETCD_RECOVERY_ACTIVE, status)
             if status == True || condition.reason() == "EtcdRecoveryJobFailed" =>
         {
-            (Refusal, "wait until etcd is repaired, then take a backup")
+            (Refusal, WAIT_FOR_ETCD)
         }
         ("RolloutStalled", True) => (Warning, "do what the message says before the next step"),
         // Most conditions are good, so this comes early.

@@ -1,7 +1,9 @@
 //! The rules of an upgrade.
 
+use jiff::Timestamp;
 use serde::Serialize;
 
+use super::obstacle::WAIT_FOR_ETCD;
 use crate::conditions::ConditionStatus;
 use crate::features::FeatureSet;
 use crate::platform::{Architecture, PlatformType};
@@ -28,7 +30,7 @@ crate::rules! {
         UnknownRule {
             /// The id.
             id: String,
-        } = "unknown-rule", "no rule has the id {id:?}", "use an id of UpgradeRule::IDS";
+        } = "unknown-rule", "no rule has the id {id:?}", "use the id that a finding shows";
         /// An object of the cluster cannot be read, or the input has it twice.
         UnusableObject {
             /// A description of the problem.
@@ -114,7 +116,7 @@ crate::rules! {
             image: String,
         } = "release-unknown",
             "the control plane may already run {image}, whose version is not known, so the target could be older",
-            "add this release with its version to UpgradePolicy::via";
+            "name this image and its version as a release on the way";
         /// The operator may have begun with the release in the spec, though the status does not prove it. The target is older.
         MayHaveBegun {
             /// The version in the spec, or a description if the spec has changed since.
@@ -356,7 +358,7 @@ crate::rules! {
             image: String,
         } = "pool-release-unknown",
             "the nodes may get {image}, whose version is not known, so the target could be older",
-            "add this release with its version to UpgradePolicy::via, or check again when the pool runs the release of its spec";
+            "name this image and its version as a release on the way, or check again when the pool runs the release of its spec";
         /// The nodes are newer than the control plane.
         PoolAhead {
             /// The version of the nodes.
@@ -444,7 +446,7 @@ crate::rules! {
             message: String,
         } = "risk-applies",
             "the update to {to} has the risk {name}: {message}",
-            "read {url}; the update needs {name} in accepted_risks";
+            "read {url}, and accept the risk {name} if you can bear it";
         /// An update on the path has a risk for some clusters, and this cluster does not report whether it is one of them.
         RiskNotEvaluated {
             /// The version that the update leads to.
@@ -457,11 +459,38 @@ crate::rules! {
             message: String,
         } = "risk-not-evaluated",
             "the update to {to} may have the risk {name} (not evaluated): {message}",
-            "read {url}; the update needs {name} in accepted_risks";
+            "read {url}, and accept the risk {name} if you can bear it";
+
+        /// A controller has seen this release fail on the object, and somebody has taken it back.
+        TakenBack {
+            /// The image of the release.
+            image: String,
+        } = "release-taken-back",
+            "{image} has failed here and was taken back, so no cluster takes another step",
+            "choose another target, or remove the annotation hcp/upgrade-failed to try again";
     }
 }
 
 impl UpgradeRule {
+    /// Returns `true` if the remedy is to wait.
+    #[must_use]
+    pub fn ends_by_itself(&self) -> bool {
+        match self {
+            Self::BeingDeleted
+            | Self::NotInstalled
+            | Self::RolloutUnfinished { .. }
+            | Self::RolloutUnproven { .. }
+            | Self::UpgradeableUnknown
+            | Self::NoUpdatePath { .. }
+            | Self::EtcdMemberDown
+            | Self::PoolVersionUnknown { .. }
+            | Self::PoolReleaseUnknown { .. } => true,
+            Self::Paused { until } => until.parse::<Timestamp>().is_ok(),
+            Self::Obstacle { remedy, .. } => *remedy == WAIT_FOR_ETCD,
+            _ => false,
+        }
+    }
+
     /// Returns the origin of the rule.
     #[must_use]
     pub const fn source(&self) -> Source {

@@ -11,7 +11,10 @@ mod state;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
+use super::written;
 use crate::api::{HostedCluster, NodePool};
 use crate::conditions::{Condition, ConditionStatus, Round, find};
 use crate::version::ReleaseVersion;
@@ -25,18 +28,44 @@ pub use state::{Check, Evidence, Outcome, Phase, Rollout, RolloutState, Stuck};
 /// The time that each phase of a rollout may take before the rollout counts as stuck.
 ///
 /// `HyperShift` itself has no deadlines. A phase begins when the object says so.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 #[non_exhaustive]
 pub struct RolloutPolicy {
     /// From the change of the spec until the operator reacts: 10 minutes.
+    #[serde(
+        serialize_with = "written::write_duration",
+        deserialize_with = "written::read_duration"
+    )]
+    #[schemars(schema_with = "written::duration_schema")]
     pub start: Duration,
     /// From the acceptance of the release image until the rollout begins: 15 minutes.
+    #[serde(
+        serialize_with = "written::write_duration",
+        deserialize_with = "written::read_duration"
+    )]
+    #[schemars(schema_with = "written::duration_schema")]
     pub accepted: Duration,
     /// The rollout of the control plane: 1 hour.
+    #[serde(
+        serialize_with = "written::write_duration",
+        deserialize_with = "written::read_duration"
+    )]
+    #[schemars(schema_with = "written::duration_schema")]
     pub control_plane: Duration,
     /// The rollout inside the hosted cluster, or of the nodes of a pool: 3 hours.
+    #[serde(
+        serialize_with = "written::write_duration",
+        deserialize_with = "written::read_duration"
+    )]
+    #[schemars(schema_with = "written::duration_schema")]
     pub data_plane: Duration,
     /// From the end of the rollout until everything is healthy: 30 minutes.
+    #[serde(
+        serialize_with = "written::write_duration",
+        deserialize_with = "written::read_duration"
+    )]
+    #[schemars(schema_with = "written::duration_schema")]
     pub unhealthy: Duration,
 }
 
