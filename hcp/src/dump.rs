@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{OptionFuture, join, join3};
-use hcp_core::{NameError, control_plane_namespace};
+use hcp_core::{ClusterName, NameError};
 use kube::Client;
 use serde::Serialize;
 use tokio::time::Instant;
@@ -22,6 +22,7 @@ use tokio::time::Instant;
 use self::collect::Source;
 use self::known::Known;
 use self::output::Output;
+use crate::NextAction;
 
 const HYPERSHIFT: &str = "/apis/hypershift.openshift.io/v1beta1";
 const CLUSTER_VERSION: &str = "/apis/config.openshift.io/v1/clusterversions/version";
@@ -83,6 +84,8 @@ pub struct Report {
     pub gaps: Vec<Gap>,
     /// `true` if the dump has neither the `HostedCluster` nor anything from its control plane. The gaps say why.
     pub is_empty: bool,
+    /// The actions that would close gaps.
+    pub next_actions: Vec<NextAction>,
 }
 
 /// Something that could not be collected.
@@ -158,9 +161,13 @@ impl Dump {
     #[tracing::instrument(skip_all, fields(hosted_cluster = self.cluster))]
     pub async fn write_to(&self, directory: impl AsRef<Path>) -> Result<Report, DumpError> {
         let directory = directory.as_ref();
-        let (namespace, name) =
-            self.cluster.split_once('/').ok_or_else(|| DumpError::Cluster(self.cluster.clone()))?;
-        let control_plane = control_plane_namespace(namespace, name)?;
+        let cluster: ClusterName = self.cluster.parse().map_err(|error| match error {
+            NameError::NoNamespace { value } => DumpError::Cluster(value),
+            other => DumpError::Name(other),
+        })?;
+        let namespace = cluster.namespace();
+        let name = cluster.name();
+        let control_plane = cluster.control_plane_namespace();
         let failed = |cause| DumpError::Write { directory: directory.to_owned(), cause };
         let output = Arc::new(Output::create(directory, self.size).map_err(failed)?);
         let (begun, time) = (Instant::now(), self.time.min(Duration::from_secs(u32::MAX.into())));
@@ -187,13 +194,14 @@ impl Dump {
         let (management, hosted) = sources(Known::default(), time / 4);
         let url = format!("{HYPERSHIFT}/namespaces/{namespace}/hostedclusters/{name}");
         let (doubt, is_wanted) = match &hosted {
-            None => (Some("there is no client for `Dump::hosted`"), false),
+            None => (Some("there is no client for the hosted cluster"), false),
             Some(hosted) => {
                 match join(management.cluster_id(&url), hosted.cluster_id(CLUSTER_VERSION)).await {
                     (Some(ours), Some(theirs)) if ours == theirs => (None, true),
-                    (Some(_), Some(_)) => {
-                        (Some("the client for `Dump::hosted` is that of another cluster"), false)
-                    }
+                    (Some(_), Some(_)) => (
+                        Some("the client for the hosted cluster is that of another cluster"),
+                        false,
+                    ),
                     _ => (
                         Some(
                             "this may be another cluster, because its clusterID cannot be compared",
@@ -226,7 +234,9 @@ impl Dump {
             format!("namespaces/{control_plane}"),
             format!("namespaces/{namespace}/hypershift.openshift.io/hostedclusters.yaml"),
         ];
-        output.finish(&self.cluster, &essentials).map_err(failed)
+        let mut report = output.finish(&self.cluster, &essentials).map_err(failed)?;
+        report.next_actions.extend((!is_wanted).then_some(NextAction::GiveHostedCluster));
+        Ok(report)
     }
 }
 

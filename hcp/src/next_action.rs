@@ -1,5 +1,7 @@
 //! [`NextAction`]: a remedy as a value.
 
+mod causes;
+
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -38,6 +40,46 @@ pub enum NextAction {
     ExpectNodes,
     /// End a recovery without the nodes that do not report.
     LeaveSilentNodes,
+    /// Give the store the public `age` keys to which it encrypts.
+    GiveRecipients,
+    /// Give the store the private `age` key of a backup.
+    GiveIdentity,
+    /// Save a Kubernetes encryption key elsewhere, and tell the store its name.
+    NameSavedKey,
+    /// Name the directory with `etcd` and `etcdutl`.
+    NamePrograms,
+    /// Correct the time of an imported backup.
+    CorrectImportTime,
+    /// Allow a larger file in an import.
+    RaiseImportLimit,
+    /// Accept a published risk of an update.
+    AcceptRisk,
+    /// Name the version of a release image.
+    NameRelease,
+    /// Ask for the values of Secrets.
+    ShowSecrets,
+    /// Give the key with which Kubernetes has encrypted an object.
+    GiveEncryptionKey,
+    /// Give a dump access to the inside of the hosted cluster.
+    GiveHostedCluster,
+    /// Diagnose etcd, and read the plan.
+    InspectEtcd,
+    /// Carry out the plan for etcd.
+    RepairEtcd,
+    /// Take a backup, with the settings with which the store is usually written.
+    TakeBackup,
+    /// Look at the backups.
+    ListBackups,
+    /// Restore etcd from a backup.
+    Restore,
+    /// End a pause, as its owner.
+    Unpause,
+    /// Find out what a node pool waits for.
+    InspectPool,
+    /// Collect the objects and logs of the cluster.
+    CollectDump,
+    /// Check the connection and the permissions.
+    RunDoctor,
 }
 
 impl fmt::Display for NextAction {
@@ -56,6 +98,26 @@ impl fmt::Display for NextAction {
             Self::AbandonUndo => "`abandoning_undo`",
             Self::ExpectNodes => "`expecting_nodes`",
             Self::LeaveSilentNodes => "`leaving_silent_nodes`",
+            Self::GiveRecipients => "`BackupStore::with_recipients`",
+            Self::GiveIdentity => "`BackupStore::with_identities`",
+            Self::NameSavedKey => "`BackupStore::with_saved_keys`",
+            Self::NamePrograms => "`BackupStore::with_programs`",
+            Self::CorrectImportTime => "`ImportOptions::time`",
+            Self::RaiseImportLimit => "`ImportOptions::size_limit`",
+            Self::AcceptRisk => "`UpgradePolicy::accepted_risks`",
+            Self::NameRelease => "`UpgradePolicy::via`",
+            Self::ShowSecrets => "`Objects::show_secrets`",
+            Self::GiveEncryptionKey => "`Objects::with_keys`",
+            Self::GiveHostedCluster => "`Dump::hosted`",
+            Self::InspectEtcd => "`Monitor::report`",
+            Self::RepairEtcd => "`Monitor::run`",
+            Self::TakeBackup => "`back_up_etcd`",
+            Self::ListBackups => "`BackupStore::list`",
+            Self::Restore => "`RestoreInPlace`",
+            Self::Unpause => "`unpause`",
+            Self::InspectPool => "`PoolStatus::diagnose`",
+            Self::CollectDump => "`Dump`",
+            Self::RunDoctor => "`Doctor`",
         })
     }
 }

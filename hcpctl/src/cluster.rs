@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use hcp::core::{control_plane_namespace, with_time_limit};
+use hcp::core::{ClusterName, with_time_limit};
 use hcp::etcd::kube::{Access, HostedEtcd};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
@@ -121,8 +121,9 @@ impl ClusterArg {
 }
 
 impl Id {
-    pub(crate) fn control_plane(&self) -> Result<String> {
-        Ok(control_plane_namespace(&self.namespace, &self.name)?)
+    /// Checks that a hosted cluster can have this name. A node pool or a folder of a store may not.
+    pub(crate) fn cluster(&self) -> Result<ClusterName> {
+        Ok(ClusterName::new(&self.namespace, &self.name)?)
     }
 }
 
@@ -136,7 +137,8 @@ impl Route {
     }
 
     pub(crate) async fn etcd(&self, management: &Connection, cluster: &Id) -> Result<HostedEtcd> {
-        let etcd = HostedEtcd::of_namespace(&management.client, &cluster.control_plane()?).await;
+        let namespace = cluster.cluster()?.control_plane_namespace();
+        let etcd = HostedEtcd::of_namespace(&management.client, &namespace).await;
         let failed = || format!("cannot find the etcd of {cluster} on {management}");
         Ok(etcd.with_context(failed)?.with_access(self.access()))
     }

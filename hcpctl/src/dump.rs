@@ -8,7 +8,7 @@ use hcp::etcd::{Clock as _, SystemClock};
 
 use crate::cluster::{ClusterArg, Connection, Kube};
 use crate::exit::Exit;
-use crate::hints::with_flags;
+use crate::hints::with_hints;
 use crate::output::{Output, note};
 use crate::progress::during;
 
@@ -37,7 +37,7 @@ impl Collect {
         let directory =
             self.directory.unwrap_or_else(|| format!("dump-{}-{time}", cluster.name).into());
         let report = during("collecting", dump.write_to(&directory)).await?;
-        output.either(with_flags(&report), &report)?;
+        output.either(with_hints(&report, &report.next_actions), &report)?;
         ensure!(
             !report.is_empty,
             "the dump has neither {cluster} nor its control plane; check the name, and run `hcpctl doctor`"

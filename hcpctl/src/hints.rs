@@ -67,6 +67,30 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::AbandonUndo => "to abandon the undo, replace --undo by --abandon-undo",
         NextAction::ExpectNodes => "to expect fewer nodes, add --expect-nodes POOL=NUMBER",
         NextAction::LeaveSilentNodes => "to go on without them, add --leave-silent-nodes",
+        NextAction::GiveRecipients => "to give the public keys, add --recipients-file FILE",
+        NextAction::GiveIdentity => "to give the private key, add --identity-file FILE",
+        NextAction::NameSavedKey => "to name a saved key, add --saved-key NAME",
+        NextAction::NamePrograms => {
+            "to name the directory of etcd and etcdutl, add --programs DIRECTORY"
+        }
+        NextAction::CorrectImportTime => "the time of the import is --time",
+        NextAction::RaiseImportLimit => "to raise the limit, add --size-limit BYTES",
+        NextAction::AcceptRisk => "to accept a risk, add --accept-risk NAME",
+        NextAction::NameRelease => "to name a release on the way, add --via VERSION=IMAGE",
+        NextAction::ShowSecrets => "to show the values of Secrets, add --show-secrets",
+        NextAction::GiveEncryptionKey => "to give the key, add --key-file FILE",
+        NextAction::GiveHostedCluster => {
+            "to collect from the hosted cluster too, add its --hosted-kubeconfig FILE"
+        }
+        NextAction::InspectEtcd => "run `hcpctl etcd status`",
+        NextAction::RepairEtcd => "run `hcpctl etcd repair`",
+        NextAction::TakeBackup => "run `hcpctl backup take`, with all flags of the store",
+        NextAction::ListBackups => "run `hcpctl backup list`",
+        NextAction::Restore => "run `hcpctl restore`",
+        NextAction::Unpause => "run `hcpctl unpause --owner OWNER`",
+        NextAction::InspectPool => "run `hcpctl pool status`",
+        NextAction::CollectDump => "run `hcpctl dump`",
+        NextAction::RunDoctor => "run `hcpctl doctor`",
         // A newer library has an action for which this program has no flag.
         other => return Some(other.to_string()),
     };

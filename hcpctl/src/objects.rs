@@ -7,6 +7,7 @@ use hcp::objects::{Keys, Objects, Selector};
 
 use crate::cluster::Kube;
 use crate::exit::Exit;
+use crate::hints::with_hints;
 use crate::output::{Output, lines, note};
 use crate::progress::during;
 use crate::store::{Store, find};
@@ -65,7 +66,7 @@ impl Get {
         let object = objects.get(&selector)?;
         let object = if self.for_apply { object.for_apply()? } else { object };
         for remark in &object.notes {
-            note(format!("note: {remark}"));
+            note(with_hints(format!("note: {remark}"), remark.next_action().as_slice()));
         }
         output.document(object.to_yaml()?, &object.content)
     }

@@ -109,6 +109,7 @@ impl Output {
             problems: findings.len(),
             gaps,
             is_empty,
+            next_actions: Vec::new(),
         })
     }
 

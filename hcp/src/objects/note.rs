@@ -5,6 +5,8 @@ use std::fmt;
 use hcp_core::JsonPath;
 use serde::Serialize;
 
+use crate::NextAction;
+
 /// A difference between an [`Object`](super::Object) and the stored one. YAML has each note as a comment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(tag = "note", rename_all = "snake_case")]
@@ -45,6 +47,17 @@ pub enum Removal {
     AssignedByCluster,
     /// The API server refuses the field in a new object.
     NotInNewObject,
+}
+
+impl Note {
+    /// Returns the action that brings the left-out values back, if there is one.
+    #[must_use]
+    pub const fn next_action(&self) -> Option<NextAction> {
+        match self {
+            Self::SecretsHidden => Some(NextAction::ShowSecrets),
+            Self::UnknownField(_) | Self::Removed { .. } => None,
+        }
+    }
 }
 
 impl fmt::Display for Note {

@@ -208,6 +208,7 @@ async fn missing_parts_are_named() {
 
     let (report, _) = dump(Dump::new(env.client(), "clusters/prdo")).await;
     assert!(gaps(&report)[0].starts_with("hostedcluster-prdo: there is no client"), "{report}");
+    assert_eq!(report.next_actions, [hcp::NextAction::GiveHostedCluster]);
     assert_eq!(
         gaps(&report)[1..],
         [
