@@ -33,6 +33,7 @@ mod admin;
 mod attention;
 mod board;
 mod cluster;
+mod command;
 mod config;
 mod context;
 mod details;
@@ -80,6 +81,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::actions::Recorder;
 use self::board::Board;
+use self::command::KnownStore;
 use self::context::{BACKUPS, Context, PROBES, STARTS};
 use self::duties::Roster;
 use self::metrics::StatusMetrics;
@@ -165,6 +167,7 @@ impl Runtime {
     #[must_use]
     pub fn with_backups(mut self, store: BackupStore, schedule: Schedule) -> Self {
         self.store = Some(store);
+        self.config.store = None;
         self.config.backups = vec![BackupRule { schedule, ..BackupRule::default() }];
         self
     }
@@ -175,6 +178,7 @@ impl Runtime {
     #[must_use]
     pub fn with_whole_backups(mut self, store: BackupStore, schedule: Schedule) -> Self {
         self.store = Some(store);
+        self.config.store = None;
         self.config.backups = vec![BackupRule { schedule, whole: true, ..BackupRule::default() }];
         self
     }
@@ -223,7 +227,8 @@ impl Runtime {
         let client = with_time_limit(&client, REQUEST_TIMEOUT);
         let ((clusters, cluster_writer), (pools, pool_writer)) =
             (reflector::store(), reflector::store());
-        let board = Arc::new(Board::new(clusters.clone(), pools));
+        let known_store = config.store.clone().map_or(KnownStore::Unknown, KnownStore::OfWriter);
+        let board = Arc::new(Board::new(clusters.clone(), pools).with_store(known_store));
         let metrics = EtcdMetrics::register(registry.sub_registry_with_prefix("etcd"));
         registry.register_collector(Box::new(StatusMetrics(Arc::clone(&board))));
 

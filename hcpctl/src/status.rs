@@ -43,6 +43,7 @@ impl Status {
             Ok(store) => query.store = store,
             Err(error) => note(format!("warning: backups are left out: {error:#}")),
         }
+        query.store_config = self.store.config().ok();
         let fleet = query.read(&kube.connect().await?.client).await?;
         ensure!(!query.has_missed(&fleet), NO_MATCH);
         match (&query.name, fleet.clusters.as_slice()) {

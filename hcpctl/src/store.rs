@@ -62,7 +62,7 @@ impl Store {
         Ok(config.open()?)
     }
 
-    fn config(&self) -> Result<StoreConfig> {
+    pub(crate) fn config(&self) -> Result<StoreConfig> {
         // The variables describe one store together, so --store turns all of them off.
         let variable = |name| {
             let value = std::env::var_os(name).filter(|it| self.url.is_none() && !it.is_empty());

@@ -185,7 +185,7 @@ fn of_pause(cluster: &HostedCluster) -> Option<Problem> {
     Some(Problem::finding(Scope::Whole, text).because(Reason::Paused))
 }
 
-fn pause_marker(cluster: &HostedCluster) -> Option<Marker> {
+pub(super) fn pause_marker(cluster: &HostedCluster) -> Option<Marker> {
     Marker::parse(cluster.annotations().get(MARKER_ANNOTATION)?).ok()
 }
 

@@ -17,6 +17,7 @@ use tokio::sync::watch::Receiver;
 
 use super::attention;
 use super::cluster::{Cluster, cluster_of};
+use super::command::{self, KnownStore};
 use super::problem::{Problem, Scope};
 use super::reason::Reason;
 use super::row::{EtcdWatch, Freshness, Row};
@@ -30,6 +31,7 @@ pub(super) struct Board {
     notes: Mutex<BTreeMap<String, Notes>>,
     unattended: Mutex<BTreeSet<String>>,
     stopped_apis: Mutex<BTreeSet<String>>,
+    store: Arc<KnownStore>,
 }
 
 /// The reports of one cluster's tasks.
@@ -42,6 +44,7 @@ pub(super) struct Notes {
     pub(super) etcd_doubt: Option<String>,
     pub(super) repairer: Option<Repairer>,
     pub(super) schedule: Option<Schedule>,
+    pub(super) takes_whole_backups: bool,
     pub(super) backup: Option<Receiver<Option<Backup>>>,
     pub(super) backup_problem: Option<Receiver<Option<Arc<BackupError>>>>,
     /// The last actions, newest first.
@@ -60,6 +63,7 @@ impl Notes {
             Scope::Etcd => (self.etcd_watch, self.etcd, self.etcd_doubt) = (None, None, None),
             Scope::BackupScheduler => {
                 (self.schedule, self.backup, self.backup_problem) = (None, None, None);
+                self.takes_whole_backups = false;
             }
             Scope::PoolController => {
                 self.problems.retain(|scope, _| !matches!(scope, Scope::NodePool(_)));
@@ -76,6 +80,7 @@ impl Notes {
                 row.doubt_etcd(why);
             }
         }
+        row.backups.are_whole = self.takes_whole_backups;
         if let Some(newest) = &self.backup {
             row.set_backup(newest.borrow().as_ref(), self.schedule.as_ref(), now);
         }
@@ -105,7 +110,12 @@ impl Board {
             notes: Mutex::default(),
             unattended: Mutex::default(),
             stopped_apis: Mutex::default(),
+            store: Arc::default(),
         }
+    }
+
+    pub(super) fn with_store(self, store: KnownStore) -> Self {
+        Self { store: Arc::new(store), ..self }
     }
 
     fn notes(&self) -> MutexGuard<'_, BTreeMap<String, Notes>> {
@@ -245,13 +255,16 @@ impl Board {
             .sort_by(|a, b| b.severity.cmp(&a.severity).then_with(|| a.cluster.cmp(&b.cluster)));
         own.extend(pools.keys().filter(|_| is_complete).map(|id| attention::orphans(id)));
         own.sort_by_key(|problem| problem.reason);
-        let problems =
-            own.iter().map(|problem| problem.status(problem.reason.fleet_command())).collect();
+        let problems = own.iter().map(|problem| {
+            let mut status = problem.status(problem.reason.fleet_action());
+            status.command = command::of(&status, None);
+            status
+        });
         FleetStatus {
             time: now,
             is_complete,
             is_stale: freshness != Freshness::Fresh,
-            problems,
+            problems: problems.collect(),
             clusters,
         }
     }
@@ -268,6 +281,7 @@ impl Board {
         if let Some(notes) = self.notes().get(&row.status.cluster) {
             notes.add_to(&mut row, now);
         }
+        row.backups.store = Arc::clone(&self.store);
         row.finish()
     }
 }

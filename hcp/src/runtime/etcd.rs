@@ -150,6 +150,8 @@ impl EtcdTask {
         stop: CancellationToken,
     ) -> Result<(), Error> {
         let Context { config, store, board, .. } = &*self.context;
+        let rule = &config.backups[rule];
+        board.note(&self.cluster.id, |notes| notes.takes_whole_backups = rule.whole);
         let connecting = async {
             self.until_runbook(false).await;
             self.connect().await.map(|(connection, _turn)| connection.client.clone())
@@ -157,7 +159,6 @@ impl EtcdTask {
         let Some(client) = stop.run_until_cancelled(connecting.boxed()).await else {
             return Ok(());
         };
-        let rule = &config.backups[rule];
         let backups = self.scheduler(store.as_ref().ok_or("backups need a store")?, client?, rule);
         board.note(&self.cluster.id, |notes| {
             notes.schedule = Some(rule.schedule);

@@ -6,6 +6,7 @@ use hcp_core::conditions::Condition;
 
 use super::reason::Reason;
 use super::status::ProblemStatus;
+use crate::NextAction;
 use crate::dump::redact;
 
 /// A problem of a cluster, or of the process.
@@ -81,10 +82,22 @@ impl Problem {
         self.kind == ProblemKind::Failure
     }
 
-    /// Returns the public form, which has no secrets.
-    pub(super) fn status(&self, command: Option<String>) -> ProblemStatus {
+    /// Returns the public form, which has no secrets, and no command yet.
+    pub(super) fn status(&self, next_action: Option<NextAction>) -> ProblemStatus {
         let message = redact::text(self.to_string().trim_end()).into_owned();
-        ProblemStatus { reason: self.reason, severity: self.reason.severity(), message, command }
+        let node_pool = match &self.scope {
+            Scope::NodePool(pool) => Some(pool.clone()),
+            _ => None,
+        };
+        ProblemStatus {
+            reason: self.reason,
+            severity: self.reason.severity(),
+            message,
+            command: None,
+            next_action,
+            node_pool,
+            pause_owner: None,
+        }
     }
 
     /// Returns `true` if the problem shows this condition of the hosted cluster.

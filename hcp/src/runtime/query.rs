@@ -21,6 +21,8 @@ use tokio::sync::watch::channel;
 
 use super::board::Board;
 use super::cluster::{Cluster, cluster_of, id};
+use super::command::KnownStore;
+use super::config::StoreConfig;
 use super::problem::Scope;
 use super::row::EtcdWatch;
 use super::status::FleetStatus;
@@ -56,6 +58,8 @@ pub struct StatusQuery {
     pub etcd: Option<Access>,
     /// The store of the backups, or `None` to leave them out. The schedule is unknown, so an old backup is no problem.
     pub store: Option<BackupStore>,
+    /// The settings with which `store` was opened. The advised commands get them as flags.
+    pub store_config: Option<StoreConfig>,
 }
 
 /// The reason why there is no status at all. Any other failure is a problem in the status.
@@ -96,7 +100,14 @@ impl StatusError {
 
 impl Default for StatusQuery {
     fn default() -> Self {
-        Self { namespace: None, name: None, selector: None, etcd: Some(Access::Auto), store: None }
+        Self {
+            namespace: None,
+            name: None,
+            selector: None,
+            etcd: Some(Access::Auto),
+            store: None,
+            store_config: None,
+        }
     }
 }
 
@@ -126,7 +137,8 @@ impl StatusQuery {
         let clusters: Vec<_> =
             objects.iter().flat_map(|object| &object.0).map(Cluster::of).collect();
         let (mut cluster_store, mut pool_store) = (Writer::default(), Writer::default());
-        let board = Board::new(cluster_store.as_reader(), pool_store.as_reader());
+        let store = self.store_config.clone().map_or(KnownStore::Unknown, KnownStore::OfReader);
+        let board = Board::new(cluster_store.as_reader(), pool_store.as_reader()).with_store(store);
         fill(&mut cluster_store, objects, &board);
         fill(&mut pool_store, pools, &board);
         let problem = operators::look(client, &board).await.err().map(|error| causes(&*error));

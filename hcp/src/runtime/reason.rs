@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::NextAction;
+
 /// The urgency of a problem, or of the worst problem of a cluster. The worst is the greatest.
 #[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -108,14 +110,26 @@ impl Reason {
         match self {
             Self::ApiDown | Self::EtcdDown | Self::Unavailable => Severity::Critical,
             Self::WatchStale | Self::EtcdUnknown => Severity::Unknown,
-            _ => Severity::Warning,
+            Self::EtcdDegraded
+            | Self::Paused
+            | Self::OperatorDown
+            | Self::EtcdBlocked
+            | Self::Rollout
+            | Self::NodePool
+            | Self::Condition
+            | Self::BackupFailed
+            | Self::BackupMissing
+            | Self::BackupIncomplete
+            | Self::SlowDeletion
+            | Self::InvalidObject
+            | Self::TaskFailed => Severity::Warning,
         }
     }
 
-    /// Returns the next command for a problem that belongs to no cluster.
-    pub(super) fn fleet_command(self) -> Option<String> {
+    /// Returns the next action for a problem that belongs to no cluster.
+    pub(super) fn fleet_action(self) -> Option<NextAction> {
         matches!(self, Self::ApiDown | Self::WatchStale | Self::TaskFailed)
-            .then(|| "hcpctl doctor".to_owned())
+            .then_some(NextAction::RunDoctor)
     }
 }
 

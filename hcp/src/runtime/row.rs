@@ -15,12 +15,18 @@ use hcp_etcd::kube::Repairer;
 use hcp_etcd::recovery::Action;
 use hcp_etcd::{ClusterState, Report};
 
-use super::attention::{ClusterView, backup_age, is_in_runbook, of_backups, of_etcd, unprobed};
+use super::attention::{
+    ClusterView, backup_age, is_in_runbook, of_backups, of_etcd, pause_marker, unprobed,
+};
 use super::cluster::Cluster;
+use super::command::{self, BackupSettings, Subject};
 use super::problem::{Problem, Scope};
 use super::reason::{Reason, Severity};
-use super::status::{BackupStatus, ClusterStatus, EtcdStatus, MemberStatus, PoolStatus};
+use super::status::{
+    BackupStatus, ClusterStatus, EtcdStatus, MemberStatus, PoolStatus, ProblemStatus,
+};
 use super::words::{age, rollout_word};
+use crate::NextAction;
 use crate::dump::redact;
 
 /// The time that a probe or a step may take, before the last report counts as stale.
@@ -30,6 +36,9 @@ const PROBE_GRACE: Duration = Duration::from_secs(3 * 60);
 pub(super) struct Row {
     pub(super) status: ClusterStatus,
     pub(super) problems: Vec<Problem>,
+    pub(super) backups: BackupSettings,
+    namespace: String,
+    pause_owner: Option<String>,
     freshness: Freshness,
     /// `true` if some resources are kept in other etcd clusters, which are neither watched nor saved.
     has_shards: bool,
@@ -56,7 +65,7 @@ pub(super) struct EtcdWatch {
 impl Row {
     pub(super) fn new(cluster: &HostedCluster, pools: &[Arc<NodePool>], now: Timestamp) -> Self {
         let view = ClusterView::new(cluster, pools, now);
-        let Cluster { id, control_plane, .. } = Cluster::of(cluster);
+        let Cluster { id, namespace, control_plane, .. } = Cluster::of(cluster);
         let mut node_pools: Vec<_> =
             view.pools.iter().map(|(pool, state)| PoolStatus::of(pool, state)).collect();
         node_pools.sort_by(|a, b| a.name.cmp(&b.name));
@@ -90,6 +99,9 @@ impl Row {
         Self {
             status,
             problems: view.problems(),
+            backups: BackupSettings::default(),
+            namespace,
+            pause_owner: pause_marker(cluster).map(|marker| marker.owner.into()),
             freshness: Freshness::Fresh,
             has_shards: cluster.spec.has_etcd_shards(),
             is_in_runbook: is_in_runbook(cluster),
@@ -169,6 +181,7 @@ impl Row {
         schedule: Option<&Schedule>,
         now: Timestamp,
     ) {
+        self.backups.are_whole |= newest.is_some_and(Backup::has_attachment);
         let mut summary = backup_age(newest, now);
         if newest.is_some_and(|newest| !newest.unsaved_keys.is_empty()) {
             summary.push_str(", but its encryption key is not saved");
@@ -190,8 +203,7 @@ impl Row {
         let mut problems = std::mem::take(&mut self.problems);
         problems.retain(|problem| !self.is_expected(problem));
         problems.sort_by_key(|problem| problem.reason);
-        self.status.problems =
-            problems.iter().map(|problem| problem.status(self.command_for(problem))).collect();
+        self.status.problems = problems.iter().map(|problem| self.advise(problem)).collect();
         let is_known = self.freshness == Freshness::Fresh
             && self.status.etcd.as_ref().is_none_or(|etcd| etcd.state != ClusterState::Unknown);
         let least = if is_known { Severity::Ok } else { Severity::Unknown };
@@ -208,36 +220,49 @@ impl Row {
             || (self.is_deleted && needs_etcd)
     }
 
-    fn command_for(&self, problem: &Problem) -> Option<String> {
-        let usual = self.command(problem.reason)?;
-        Some(match (&problem.scope, self.status.cluster.split_once('/')) {
-            (Scope::NodePool(pool), Some((namespace, _))) => {
-                format!("hcpctl pool status {namespace}/{pool}")
-            }
-            _ => usual,
-        })
+    fn advise(&self, problem: &Problem) -> ProblemStatus {
+        let usual = self.next_action(problem.reason);
+        let is_of_pool = matches!(problem.scope, Scope::NodePool(_));
+        let mut status = problem
+            .status(usual.map(|usual| if is_of_pool { NextAction::InspectPool } else { usual }));
+        if problem.reason == Reason::Paused {
+            status.pause_owner.clone_from(&self.pause_owner);
+        }
+        let subject = Subject {
+            cluster: &self.status.cluster,
+            namespace: &self.namespace,
+            backups: &self.backups,
+        };
+        status.command = command::of(&status, Some(&subject));
+        status
     }
 
-    /// Returns the next command for a reason. Nothing may disturb a runbook, and only its owner knows its arguments.
-    fn command(&self, reason: Reason) -> Option<String> {
+    /// Returns the next action for a reason. Nothing may disturb a runbook, and only its owner knows
+    /// its arguments.
+    fn next_action(&self, reason: Reason) -> Option<NextAction> {
         if self.is_in_runbook {
             return None;
         }
-        let verb = match reason {
-            Reason::EtcdDown | Reason::EtcdDegraded => self.etcd_verb(),
-            Reason::EtcdBlocked | Reason::EtcdUnknown => "etcd status",
-            Reason::BackupMissing | Reason::BackupFailed => "backup take",
-            Reason::BackupIncomplete => "backup list",
-            Reason::Paused => "unpause",
-            Reason::TaskFailed => return reason.fleet_command(),
-            _ => "dump",
-        };
-        Some(format!("hcpctl {verb} {}", self.status.cluster))
+        Some(match reason {
+            Reason::EtcdDown | Reason::EtcdDegraded => self.etcd_action(),
+            Reason::EtcdBlocked | Reason::EtcdUnknown => NextAction::InspectEtcd,
+            Reason::BackupMissing | Reason::BackupFailed => NextAction::TakeBackup,
+            Reason::BackupIncomplete => NextAction::ListBackups,
+            Reason::Paused => NextAction::Unpause,
+            Reason::ApiDown | Reason::TaskFailed | Reason::WatchStale => NextAction::RunDoctor,
+            Reason::Unavailable
+            | Reason::OperatorDown
+            | Reason::Rollout
+            | Reason::NodePool
+            | Reason::Condition
+            | Reason::SlowDeletion
+            | Reason::InvalidObject => NextAction::CollectDump,
+        })
     }
 
-    fn etcd_verb(&self) -> &'static str {
+    fn etcd_action(&self) -> NextAction {
         let Some(EtcdStatus { plan: Some(plan), repairs, state, .. }) = &self.status.etcd else {
-            return "etcd status";
+            return NextAction::InspectEtcd;
         };
         let has_backup = self.status.backups.as_ref().map(|backups| !backups.list.is_empty());
         match (&plan.action, has_backup) {
@@ -245,16 +270,16 @@ impl Row {
             (Action::NeedsRestore | Action::WaitUntil(_), _)
                 if *state == ClusterState::QuorumLost =>
             {
-                "backup salvage"
+                NextAction::Salvage
             }
-            (Action::NeedsRestore, Some(true)) => "restore",
-            (Action::NeedsRestore, Some(false)) => "backup salvage",
-            (Action::NeedsRestore, None) => "backup list",
+            (Action::NeedsRestore, Some(true)) => NextAction::Restore,
+            (Action::NeedsRestore, Some(false)) => NextAction::Salvage,
+            (Action::NeedsRestore, None) => NextAction::ListBackups,
             // Without repairs, nothing happens when the waiting time is over.
             (Action::WaitUntil(_) | Action::Restart(_) | Action::Replace(_), _) if !repairs => {
-                "etcd repair"
+                NextAction::RepairEtcd
             }
-            _ => "etcd status",
+            _ => NextAction::InspectEtcd,
         }
     }
 }

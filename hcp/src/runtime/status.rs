@@ -11,6 +11,7 @@ use hcp_etcd::{ClusterState, MemberState};
 use serde::{Deserialize, Serialize};
 
 use super::reason::{Reason, Severity};
+use crate::NextAction;
 
 /// The status of hosted clusters. `Display` prints a table, and then the problems.
 #[non_exhaustive]
@@ -66,8 +67,17 @@ pub struct ProblemStatus {
     pub severity: Severity,
     /// The description, for people. It can have several lines.
     pub message: String,
-    /// The next command to type.
+    /// The next action as a command of `hcpctl`. A person must replace its parts in `<…>`.
     pub command: Option<String>,
+    /// The next action, for a front end of your own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_action: Option<NextAction>,
+    /// The node pool that has the problem.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node_pool: Option<String>,
+    /// The owner of the pause, if the reason is [`Reason::Paused`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pause_owner: Option<String>,
 }
 
 /// The status of a cluster's etcd.

@@ -13,14 +13,15 @@ use kube::core::DeserializeGuard;
 use kube::{Client, ResourceExt as _};
 use tokio::time::timeout;
 
+use crate::NextAction;
 use crate::causes::causes;
 use crate::dump::redact;
 use crate::pool_diagnosis::redacted;
 use crate::runtime::cluster::Cluster;
-use crate::runtime::kubeconfig;
 use crate::runtime::reason::{Reason, Severity};
 use crate::runtime::status::{ClusterStatus, PoolStatus, ProblemStatus};
 use crate::runtime::task::Error;
+use crate::runtime::{command, kubeconfig};
 
 /// The time limit of one step for a page.
 const STEP: Duration = Duration::from_secs(2);
@@ -84,7 +85,8 @@ pub(super) fn add_problems(status: &mut ClusterStatus) {
     if status.problems.iter().any(|problem| problem.reason == Reason::Paused) {
         return;
     }
-    for diagnosis in status.node_pools.iter().flat_map(|pool| &pool.diagnosis) {
+    for PoolStatus { name, diagnosis, .. } in &status.node_pools {
+        let Some(diagnosis) = diagnosis else { continue };
         let severity = match diagnosis.state {
             State::Stuck => Severity::Warning,
             State::Unknown => Severity::Unknown,
@@ -95,7 +97,10 @@ pub(super) fn add_problems(status: &mut ClusterStatus) {
             reason: Reason::NodePool,
             severity,
             message: diagnosis.to_string(),
-            command: Some(format!("hcpctl pool status {}", diagnosis.pool)),
+            command: Some(command::inspect_pool(&diagnosis.pool)),
+            next_action: Some(NextAction::InspectPool),
+            node_pool: Some(name.clone()),
+            pause_owner: None,
         });
     }
 }

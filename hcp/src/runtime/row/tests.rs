@@ -7,11 +7,19 @@ use serde_json::json;
 
 use super::*;
 use crate::runtime::attention::{etcd_advice, is_ignored, missing_nodes, slow_deletion};
-use crate::runtime::{FleetStatus, page};
+use crate::runtime::command::KnownStore;
+use crate::runtime::{FleetStatus, StoreConfig, page};
 
 const SAMPLE: &str = include_str!("../../../../examples/data/preflight.yaml");
 
+/// The placeholder for the flags of an unknown store.
+const STORE_FLAGS: &str = "<the flags of the store, with --recipients-file if it is encrypted>";
+
 impl Row {
+    fn command(&self, reason: Reason) -> Option<String> {
+        self.advise(&Problem::finding(Scope::Whole, "").because(reason)).command
+    }
+
     fn attention(&self) -> Vec<String> {
         self.problems.iter().map(ToString::to_string).collect()
     }
@@ -306,7 +314,9 @@ fn the_next_command_follows_the_plan() {
         if has_store {
             row.set_backup(None, None, Timestamp::MAX);
         }
-        assert_eq!(row.command(Reason::EtcdDown), Some(format!("hcpctl {expected} clusters/prod")));
+        let flags = if expected == "backup salvage" { STORE_FLAGS } else { "" };
+        let expected = format!("hcpctl {expected} clusters/prod {flags}");
+        assert_eq!(row.command(Reason::EtcdDown).as_deref(), Some(expected.trim_end()));
         row.is_in_runbook = true;
         assert_eq!(
             [Reason::EtcdDown, Reason::Paused].map(|reason| row.command(reason)),
@@ -328,7 +338,8 @@ fn without_a_quorum_the_next_command_saves_the_last_member() {
         let etcd = row.status.etcd.as_mut().unwrap();
         etcd.state = ClusterState::QuorumLost;
         etcd.plan = serde_json::from_value(json!({ "action": action, "reasons": [] })).unwrap();
-        assert_eq!(row.command(Reason::EtcdDown).unwrap(), "hcpctl backup salvage clusters/prod");
+        let expected = format!("hcpctl backup salvage clusters/prod {STORE_FLAGS}");
+        assert_eq!(row.command(Reason::EtcdDown), Some(expected));
     }
 }
 
@@ -348,5 +359,58 @@ fn a_backup_that_was_imported_without_a_time_has_no_age() {
     let prod = &fleet.clusters[0];
     for text in [fleet.to_string(), prod.to_string(), page::cluster(&fleet, prod)] {
         assert!(text.contains("of unknown age") && !text.contains("1970"), "{text}");
+    }
+}
+
+#[test]
+fn no_advice_puts_a_plain_snapshot_into_an_encrypted_store() {
+    let config = |fields| serde_json::from_value::<StoreConfig>(fields).unwrap();
+    let full = json!({
+        "url": "s3://etcd", "region": "eu-1", "kms_key": "k", "compression": true,
+        "saved_keys": ["key 1"], "recipients_file": "/etc/keys.txt",
+    });
+    let inline =
+        json!({ "url": "s3://etcd", "endpoint": "https://a:hunter2@s3", "recipients": ["age1"] });
+    for (store, flags) in [
+        (KnownStore::Unknown, STORE_FLAGS),
+        (KnownStore::OfWriter(StoreConfig::new("/backups")), "--store /backups"),
+        (
+            KnownStore::OfReader(StoreConfig::new("/backups")),
+            "--store /backups <--recipients-file FILE, if the store is encrypted>",
+        ),
+        (
+            KnownStore::OfWriter(config(full)),
+            "--store s3://etcd --region eu-1 --kms-key k --compression --saved-key 'key 1' \
+             --recipients-file /etc/keys.txt",
+        ),
+        (
+            KnownStore::OfWriter(config(inline)),
+            "--store s3://etcd --endpoint <URL> \
+             --recipients-file <FILE with the public keys of the store>",
+        ),
+    ] {
+        let mut row = row(SAMPLE);
+        row.backups.store = Arc::new(store);
+        row.backups.are_whole = true;
+        row.set_backup(None, None, Timestamp::MAX);
+        let problem = row.finish().problems.remove(0);
+        assert_eq!(problem.next_action, Some(NextAction::TakeBackup));
+        let expected = format!("hcpctl backup take clusters/prod --whole {flags}");
+        assert_eq!(problem.command, Some(expected));
+    }
+}
+
+#[test]
+fn the_advice_to_unpause_names_the_owner_safely() {
+    let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+    let mut prod = fleet.clusters().next().unwrap().hosted_cluster.unwrap().clone();
+    for (owner, flag) in
+        [("sre", "--owner sre"), ("a';$(id)", r"--owner 'a'\'';$(id)'"), ("--yes", "--owner=--yes")]
+    {
+        let marker = json!({ "owner": owner, "since": "2026-03-01T11:00:00Z" });
+        prod.annotations_mut().insert(MARKER_ANNOTATION.to_owned(), marker.to_string());
+        let problem = Row::new(&prod, &[], Timestamp::MAX).finish().problems.remove(0);
+        assert_eq!(problem.pause_owner.as_deref(), Some(owner));
+        assert_eq!(problem.command, Some(format!("hcpctl unpause clusters/prod {flag}")));
     }
 }

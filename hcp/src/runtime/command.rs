@@ -1,0 +1,139 @@
+//! Words the next action of a problem as a command of `hcpctl`, for the page and the terminal.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use super::config::StoreConfig;
+use super::status::ProblemStatus;
+use crate::NextAction;
+
+// A shell refuses a command with one of these parts. That is intended: without its recipients,
+// the command would put a plain snapshot into an encrypted store.
+const UNKNOWN_STORE: &str = "<the flags of the store, with --recipients-file if it is encrypted>";
+const UNKNOWN_RECIPIENTS: &str = "<--recipients-file FILE, if the store is encrypted>";
+const RECIPIENTS: &str = "--recipients-file <FILE with the public keys of the store>";
+const IDENTITY: &str = "--identity-file <FILE with the private key>";
+
+/// The settings of the store of backups, as far as they are known.
+#[derive(Debug, Default)]
+pub(super) enum KnownStore {
+    #[default]
+    Unknown,
+    /// These settings are enough to list the backups. Their writer may have others.
+    OfReader(StoreConfig),
+    /// The backups are written with these settings.
+    OfWriter(StoreConfig),
+}
+
+/// The way in which a cluster is backed up.
+#[derive(Default)]
+pub(super) struct BackupSettings {
+    pub(super) store: Arc<KnownStore>,
+    pub(super) are_whole: bool,
+}
+
+/// The cluster of a problem.
+pub(super) struct Subject<'a> {
+    pub(super) cluster: &'a str,
+    pub(super) namespace: &'a str,
+    pub(super) backups: &'a BackupSettings,
+}
+
+/// Returns the command for a problem of a cluster, or of the process.
+pub(super) fn of(problem: &ProblemStatus, subject: Option<&Subject<'_>>) -> Option<String> {
+    let action = problem.next_action?;
+    if action == NextAction::RunDoctor {
+        return Some("hcpctl doctor".to_owned());
+    }
+    let Subject { cluster, namespace, backups: BackupSettings { store, are_whole } } = subject?;
+    let (verb, flags) = match action {
+        NextAction::InspectPool => {
+            return Some(inspect_pool(&format!("{namespace}/{}", problem.node_pool.as_ref()?)));
+        }
+        NextAction::InspectEtcd => ("etcd status", Vec::new()),
+        NextAction::RepairEtcd => ("etcd repair", Vec::new()),
+        NextAction::CollectDump => ("dump", Vec::new()),
+        NextAction::Unpause => {
+            ("unpause", problem.pause_owner.iter().map(|owner| flag("owner", owner)).collect())
+        }
+        NextAction::TakeBackup => {
+            let whole = are_whole.then(|| "--whole".to_owned());
+            ("backup take", whole.into_iter().chain(store.flags_to_write()).collect())
+        }
+        NextAction::Salvage => ("backup salvage", store.flags_to_write()),
+        NextAction::ListBackups => ("backup list", store.config().map(place).unwrap_or_default()),
+        NextAction::Restore => ("restore", store.flags_to_restore()),
+        _ => return None,
+    };
+    Some(flags.iter().fold(format!("hcpctl {verb} {cluster}"), |line, flag| line + " " + flag))
+}
+
+/// Returns the command for a node pool, given as `NAMESPACE/NAME`.
+pub(super) fn inspect_pool(pool: &str) -> String {
+    format!("hcpctl pool status {pool}")
+}
+
+impl KnownStore {
+    const fn config(&self) -> Option<&StoreConfig> {
+        match self {
+            Self::Unknown => None,
+            Self::OfReader(config) | Self::OfWriter(config) => Some(config),
+        }
+    }
+
+    fn flags_to_write(&self) -> Vec<String> {
+        let Some(config) = self.config() else { return vec![UNKNOWN_STORE.to_owned()] };
+        let mut flags = place(config);
+        flags.extend(config.kms_key.iter().map(|key| flag("kms-key", key)));
+        flags.extend(config.compression.then(|| "--compression".to_owned()));
+        flags.extend(config.plain_snapshots.then(|| "--plain-snapshots".to_owned()));
+        flags.extend(config.saved_keys.iter().map(|key| flag("saved-key", key)));
+        if let Some(file) = &config.recipients_file {
+            flags.push(file_flag("recipients-file", file));
+        } else if !config.recipients.is_empty() {
+            flags.push(RECIPIENTS.to_owned());
+        } else if matches!(self, Self::OfReader(_)) {
+            flags.push(UNKNOWN_RECIPIENTS.to_owned());
+        }
+        flags
+    }
+
+    fn flags_to_restore(&self) -> Vec<String> {
+        let Some(config) = self.config() else { return Vec::new() };
+        let has_recipients = config.recipients_file.is_some() || !config.recipients.is_empty();
+        let mut flags = place(config);
+        if let Some(file) = &config.identity_file {
+            flags.push(file_flag("identity-file", file));
+        } else if has_recipients && !config.plain_snapshots {
+            flags.push(IDENTITY.to_owned());
+        }
+        flags
+    }
+}
+
+fn place(config: &StoreConfig) -> Vec<String> {
+    let mut flags = vec![url_flag("store", &config.url)];
+    flags.extend(config.region.iter().map(|region| flag("region", region)));
+    flags.extend(config.endpoint.iter().map(|url| url_flag("endpoint", url)));
+    flags
+}
+
+/// Leaves out a URL that may have a password or a token. The page has no login.
+fn url_flag(name: &str, url: &str) -> String {
+    if url.contains(['@', '?', '#']) { format!("--{name} <URL>") } else { flag(name, url) }
+}
+
+fn file_flag(name: &str, file: &Path) -> String {
+    flag(name, &file.to_string_lossy())
+}
+
+/// Quotes the value for a shell, because whoever can edit a cluster chooses the owner of its pause.
+fn flag(name: &str, value: &str) -> String {
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:".contains(letter);
+    let gap = if value.starts_with('-') { '=' } else { ' ' };
+    if !value.is_empty() && value.chars().all(is_plain) {
+        format!("--{name}{gap}{value}")
+    } else {
+        format!("--{name}{gap}'{}'", value.replace('\'', r"'\''"))
+    }
+}
