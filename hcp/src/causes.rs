@@ -2,18 +2,43 @@
 
 use std::error::Error;
 
-/// Returns the message of an error and of its causes.
+/// Returns the message of an error and of its causes, without repetitions.
 pub(crate) fn causes(error: &(dyn Error + 'static)) -> String {
-    let (mut texts, mut next) = (Vec::new(), Some(error));
-    while let Some(error) = next {
+    causes_with(error, |status| status.message.clone())
+}
+
+/// Does the same as [`causes`], with other words for the answer of an API server.
+pub(crate) fn causes_with(
+    error: &(dyn Error + 'static),
+    words: impl Fn(&kube::core::Status) -> String,
+) -> String {
+    let mut texts: Vec<String> = Vec::new();
+    for error in std::iter::successors(Some(error), |&error| error.source()) {
         // The text of such an error is the whole answer of the server.
         let boxed = error.downcast_ref::<Box<kube::Error>>().map(|error| &**error);
-        if let Some(kube::Error::Api(status)) = boxed.or_else(|| error.downcast_ref()) {
-            texts.push(status.message.clone());
+        let answer = match boxed.or_else(|| error.downcast_ref()) {
+            Some(kube::Error::Api(status)) => Some(words(status)),
+            _ => None,
+        };
+        let is_last = answer.is_some();
+        let text = answer.unwrap_or_else(|| error.to_string());
+        if !texts.iter().any(|earlier| earlier.contains(&text)) {
+            texts.push(text);
+        }
+        if is_last {
             break;
         }
-        texts.push(error.to_string());
-        next = error.source();
     }
     texts.join(": ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cause_that_its_error_quotes_is_not_repeated() {
+        let error = kube::Error::Service("connection refused".into());
+        assert_eq!(causes(&error), "ServiceError: connection refused");
+    }
 }

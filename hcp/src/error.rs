@@ -2,6 +2,7 @@
 
 use hcp_core::kube_error;
 use hcp_etcd::backup::BackupError;
+use hcp_etcd::kube::KubeError;
 
 use crate::runbooks::Stopped;
 
@@ -15,6 +16,13 @@ pub enum Error {
     /// A store cannot be opened, read or written.
     #[error(transparent)]
     Backup(#[from] BackupError),
+    /// The etcd of a hosted cluster is not found, or its certificates cannot be used.
+    #[error(transparent)]
+    Etcd(#[from] KubeError),
+    /// An upgrade cannot go on.
+    #[cfg(feature = "upgrade")]
+    #[error(transparent)]
+    Upgrade(#[from] crate::upgrade::UpgradeError),
     /// A request of your own has failed, such as the update of a status.
     #[error(transparent)]
     Kube(Box<kube::Error>),
@@ -27,6 +35,9 @@ impl Error {
         match self {
             Self::Runbook(stopped) => stopped.is_retryable(),
             Self::Backup(error) => error.is_retryable(),
+            Self::Etcd(error) => error.is_retryable(),
+            #[cfg(feature = "upgrade")]
+            Self::Upgrade(error) => error.is_retryable(),
             Self::Kube(error) => kube_error::is_retryable(error),
         }
     }

@@ -30,8 +30,8 @@
 //! | `metrics` | `metrics`: the crate `hcp-metrics`, which filters metrics |
 //! | `nodepool` | `nodepool`: the crate `hcp-nodepool`, which rolls out node pools |
 //! | `objects` | `objects`: lists, prints and compares the Kubernetes objects in a backup |
-//! | `runbooks` | `runbooks`: restores the etcd of a hosted cluster in place; moves or recovers clusters on another management cluster. `permissions`: finds missing permissions |
-//! | `runtime` | `runtime`: everything that looks after hosted clusters, in one process with a status page |
+//! | `runbooks` | `runbooks`: restores the etcd of a hosted cluster in place; moves or recovers clusters on another management cluster. `permissions`: finds missing permissions. `back_up_etcd` |
+//! | `runtime` | `runtime`: everything that looks after hosted clusters, in one process with a status page. With `runbooks`, also `doctor`: checks the connection, the permissions and the store |
 //! | `upgrade` | `upgrade`: upgrades clusters and their node pools, in waves |
 //!
 //! The features `etcd`, `objects`, `runbooks`, `runtime` and `upgrade` need `protoc` to build.
@@ -39,6 +39,8 @@
 
 #[cfg(feature = "check")]
 pub mod check;
+#[cfg(all(feature = "runbooks", feature = "runtime"))]
+pub mod doctor;
 #[cfg(feature = "dump")]
 pub mod dump;
 #[cfg(feature = "objects")]
@@ -46,6 +48,8 @@ pub mod objects;
 #[cfg(feature = "runbooks")]
 pub mod permissions;
 
+#[cfg(feature = "runbooks")]
+pub use backup::back_up_etcd;
 #[cfg(feature = "runbooks")]
 pub use error::Error;
 pub use hcp_core as core;
@@ -67,6 +71,8 @@ pub mod runtime;
 #[cfg(feature = "upgrade")]
 pub mod upgrade;
 
+#[cfg(feature = "runbooks")]
+mod backup;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod causes;
 #[cfg(feature = "runbooks")]

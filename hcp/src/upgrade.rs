@@ -15,20 +15,29 @@
 //!
 //! [`Upgrade::plan`] is pure: it says where each cluster stands, and which steps are due now. [`Upgrader`] reads the clusters,
 //! takes those steps, and plans again. No plan is stored, so the same call continues a run that was killed.
+//! A controller calls [`Upgrader::turn`] instead of `run`.
 
 mod assess;
 mod backups;
 mod error;
 mod gitops;
 mod graphs;
+mod marks;
+mod offers;
 mod plan;
 mod planner;
 mod progress;
 mod schedule;
+#[cfg(feature = "schemars")]
+mod schemas;
 mod status;
+mod summary;
+mod transfers;
+mod turn;
 mod upgrader;
 mod waves;
 mod write;
+mod written;
 
 pub use self::backups::Backups;
 pub use self::error::UpgradeError;
@@ -38,5 +47,8 @@ pub use self::plan::{Choice, ClusterPlan, Standing, UpgradePlan, Wait, WavePlan}
 pub use self::planner::{PlanError, Upgrade};
 pub use self::progress::Progress;
 pub use self::status::UpgradeStatus;
+pub use self::summary::{ClusterSummary, UpgradeSummary};
+pub use self::transfers::Transfers;
+pub use self::turn::Turn;
 pub use self::upgrader::Upgrader;
 pub use self::waves::{Wave, Waves};

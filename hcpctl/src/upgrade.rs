@@ -5,6 +5,7 @@ mod flags;
 use std::path::PathBuf;
 
 use anyhow::Result;
+use hcp::NextAction;
 use hcp::core::input::Input;
 use hcp::core::upgrade::{Cluster, Fleet, UpgradeCheck};
 use hcp::etcd::{Clock as _, SystemClock};
@@ -14,7 +15,7 @@ use self::flags::{Clusters, Goal, Pace};
 use crate::cluster::{Kube, Route};
 use crate::consent::Consent;
 use crate::exit::{Exit, Strictness};
-use crate::hints::with_flags;
+use crate::hints::with_hints;
 use crate::output::{Output, lines};
 use crate::progress::Bar;
 use crate::store::Store;
@@ -85,10 +86,10 @@ impl Command {
                 let clusters = source.clusters.of(kube, &fleet).await?;
                 let checks =
                     upgrade_of(&goal, &clusters).await?.check(&clusters, SystemClock.now())?;
-                output.either(
-                    with_flags(lines(checks.iter().map(|it| format!("{it}\n")))),
-                    &checks,
-                )?;
+                let text = lines(checks.iter().map(|check| format!("{check}\n")));
+                let actions =
+                    NextAction::of_findings(checks.iter().flat_map(UpgradeCheck::findings));
+                output.either(with_hints(text, &actions), &checks)?;
                 let worst = checks.iter().filter_map(UpgradeCheck::worst).max();
                 Ok(if_readable(&clusters, strictness.judge(worst)))
             }
@@ -99,7 +100,7 @@ impl Command {
                 pace.apply(kube, &mut upgrade)?;
                 let plan =
                     upgrade.plan(&fleet.clusters().collect::<Vec<_>>(), SystemClock.now())?;
-                output.either(with_flags(&plan), &plan)?;
+                output.either(with_hints(&plan, &plan.next_actions()), &plan)?;
                 Ok(if_readable(&clusters, Exit::refused_unless(!plan.needs_attention())))
             }
             Self::Run(run) => Box::pin(run.run(kube, output)).await,
@@ -141,7 +142,7 @@ impl Run {
         let backs_up = self.whole || self.store.is_given();
         let backups =
             if backs_up { "before each step of a hosted cluster" } else { "NONE; add --store" };
-        let text = format!("{plan}\n\nbackups: {backups}");
+        let text = format!("{}\n\nbackups: {backups}", with_hints(&plan, &plan.next_actions()));
         if !self.consent.ask(&management, text, &plan, output).await? {
             return Ok(Exit::refused_unless(!plan.needs_attention()));
         }
@@ -160,7 +161,9 @@ impl Run {
         };
         match upgrader.run(&plan, show).await {
             Ok(end) => output.show(&end).map(|()| Exit::Done),
-            Err(error) if error.needs_attention() => Err(Exit::Refused.because(error.to_string())),
+            Err(error) if error.needs_attention() => {
+                Err(Exit::Refused.because(with_hints(&error, &NextAction::of_error(&error))))
+            }
             Err(error) => Err(error.into()),
         }
     }

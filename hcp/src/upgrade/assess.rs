@@ -7,9 +7,11 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::upgrade::rollout::{RolloutState, cluster_state, pool_rollout, pool_state};
 use hcp_core::upgrade::{Cluster, Step, UpgradeCheck, UpgradePolicy, UpgradeRecord, UpgradeRule};
 use hcp_core::version::ReleaseVersion;
-use hcp_core::{Finding, JsonPath, Severity, Time};
+use hcp_core::{Finding, JsonPath, Rule as _, Severity, Time};
 
 use super::gitops::{patches, pool_of};
+use super::marks;
+use super::offers::Offers;
 use super::plan::{ClusterPlan, Standing};
 
 /// A readable cluster, and the result of its check.
@@ -19,6 +21,7 @@ struct Subject<'a> {
     plan: &'a ClusterPlan,
     target: &'a ReleaseVersion,
     policy: &'a UpgradePolicy,
+    offers: &'a Offers<'a>,
     now: Timestamp,
 }
 
@@ -28,6 +31,7 @@ pub(super) fn assess(
     check: &UpgradeCheck,
     target: &ReleaseVersion,
     policy: &UpgradePolicy,
+    offers: &Offers<'_>,
     now: Timestamp,
 ) -> ClusterPlan {
     let mut plan = without_steps(cluster, check.findings_of_steps().to_vec(), target);
@@ -46,7 +50,12 @@ pub(super) fn assess(
     }
     plan.steps = check.steps().to_vec();
     plan.patches = patches(cluster, &plan.steps);
-    plan.standing = Subject { cluster, object, plan: &plan, target, policy, now }.standing();
+    let subject = Subject { cluster, object, plan: &plan, target, policy, offers, now };
+    let standing = subject.standing();
+    let taken_back = subject.taken_back().filter(|_| standing == Standing::Due);
+    plan.is_unproven = standing == Standing::Blocked && subject.is_unproven();
+    plan.standing = if taken_back.is_some() { Standing::Blocked } else { standing };
+    plan.findings.extend(taken_back);
     match plan.standing {
         Standing::Finished { .. } => plan.findings.clear(),
         // A rollout restarts etcd, and degrades the control plane for a while.
@@ -76,6 +85,7 @@ pub(super) fn without_steps(
         steps: Vec::new(),
         patches: Vec::new(),
         record: None,
+        is_unproven: false,
     }
 }
 
@@ -92,7 +102,7 @@ impl Subject<'_> {
                 control_plane,
                 RolloutState::ControlPlaneRolling | RolloutState::DataPlaneRolling
             );
-        if !control_plane.is_finished() && (self.is_touched() || is_rolling) {
+        if !control_plane.is_finished() && (is_rolling || self.is_touched(None)) {
             return self.of_rollout(None, control_plane);
         }
         match next {
@@ -103,18 +113,56 @@ impl Subject<'_> {
         }
     }
 
-    /// Returns `true` if this upgrade can be the cause of a fault.
-    fn is_touched(&self) -> bool {
-        self.plan.is_under_way() || self.plan.version.as_ref() == Some(self.target)
+    /// Returns `true` if this upgrade can be the cause of a fault of a pool or of the control plane.
+    fn is_touched(&self, pool: Option<&NodePool>) -> bool {
+        self.plan.is_under_way()
+            || self.plan.version.as_ref() == Some(self.target)
+            || self.has_offered_release(pool)
+    }
+
+    fn has_offered_release(&self, pool: Option<&NodePool>) -> bool {
+        match pool {
+            Some(pool) => self.offers.node_pools.include(&pool.spec.release.image, self.policy),
+            None => {
+                self.offers.control_planes.include(&self.object.spec.release.image, self.policy)
+            }
+        }
+    }
+
+    /// Returns `true` if nobody knows yet how a release has ended that others would get.
+    fn is_unproven(&self) -> bool {
+        let deadlines = &self.policy.rollout;
+        let control_plane = (None, cluster_state(self.object, deadlines, self.now));
+        let pools = self.cluster.node_pools.iter();
+        let pools = pools.map(|pool| (Some(*pool), pool_state(pool, deadlines, self.now)));
+        let mut parts = pools.chain([control_plane]);
+        parts.any(|(pool, state)| state == RolloutState::Unproven && self.has_offered_release(pool))
+    }
+
+    /// Refuses a step that would give an object the release that has failed on it.
+    fn taken_back(&self) -> Option<Finding<UpgradeRule>> {
+        let mut steps = self.plan.steps.iter().filter(|step| !step.in_progress);
+        let step = steps.find(|step| marks::is_on(marks::FAILED, self.cluster, step))?;
+        let object = match &step.node_pool {
+            Some(pool) => {
+                let namespace = self.object.metadata.namespace.as_deref().unwrap_or_default();
+                format!("NodePool {namespace}/{pool}")
+            }
+            None => format!("HostedCluster {}", self.plan.cluster),
+        };
+        let rule = UpgradeRule::TakenBack { image: step.image.clone() };
+        let is_accepted = self.policy.accepted.contains(rule.id());
+        let path = JsonPath::fields("metadata.annotations");
+        (!is_accepted).then(|| Finding::refusal(path, rule).of(object))
     }
 
     fn of_step(&self, step: &Step) -> Standing {
         let Some(pool) = pool_of(self.cluster, step) else { return Standing::Blocked };
         let rollout = pool_rollout(pool, Some(&step.to), &self.policy.rollout, self.now);
-        self.of_rollout(step.node_pool.clone(), rollout.state)
+        self.of_rollout(Some(pool), rollout.state)
     }
 
-    fn of_rollout(&self, node_pool: Option<String>, rollout: RolloutState) -> Standing {
+    fn of_rollout(&self, pool: Option<&NodePool>, rollout: RolloutState) -> Standing {
         let has_failed = match &rollout {
             // These states have no deadline.
             RolloutState::Unproven | RolloutState::Deleting | RolloutState::Finished => {
@@ -124,10 +172,13 @@ impl Subject<'_> {
             RolloutState::Refused(by) => by.may_have_lasted(self.policy.rollout.start, self.now),
             state => matches!(state, RolloutState::Stuck(_) | RolloutState::Failed(_)),
         };
-        match (has_failed, self.is_touched()) {
-            (false, _) => Standing::Rolling { node_pool, rollout },
-            (true, true) => Standing::Failed { node_pool, rollout },
-            (true, false) => Standing::Blocked,
+        let node_pool = pool.and_then(|pool| pool.metadata.name.clone());
+        if !has_failed {
+            Standing::Rolling { node_pool, rollout }
+        } else if self.is_touched(pool) {
+            Standing::Failed { node_pool, rollout }
+        } else {
+            Standing::Blocked
         }
     }
 

@@ -1,12 +1,12 @@
 //! The backup before each step of a control plane.
 
-use hcp_core::control_plane_namespace;
 use hcp_etcd::backup::{Backup, BackupStore};
-use hcp_etcd::kube::{Access, HostedEtcd};
+use hcp_etcd::kube::Access;
 use kube::Client;
 use tower::BoxError;
 
 use crate::runbooks::back_up_cluster;
+use crate::{Error, back_up_etcd};
 
 /// The kind of backup that an upgrade takes, and its store.
 #[derive(Clone, Debug)]
@@ -20,14 +20,17 @@ pub enum Backups {
 
 impl Backups {
     pub(super) async fn take(&self, client: &Client, cluster: &str) -> Result<Backup, BoxError> {
-        Ok(match self {
-            Self::Whole(store) => Box::pin(back_up_cluster(client, cluster, store)).await?,
+        match self {
+            Self::Whole(store) => Ok(Box::pin(back_up_cluster(client, cluster, store)).await?),
             Self::Etcd(store, access) => {
-                let (namespace, name) = cluster.split_once('/').unwrap_or_default();
-                let namespace = control_plane_namespace(namespace, name)?;
-                let etcd = HostedEtcd::of_namespace(client, &namespace).await?;
-                store.take(cluster, &etcd.with_access(*access).client()?).await?
+                let backup = back_up_etcd(client, &cluster.parse()?, store, *access).await;
+                // Callers downcast the cause to the errors of `hcp-etcd`.
+                backup.map_err(|error| match error {
+                    Error::Backup(error) => error.into(),
+                    Error::Etcd(error) => error.into(),
+                    other => other.into(),
+                })
             }
-        })
+        }
     }
 }

@@ -2,14 +2,18 @@
 
 use std::error::Error;
 use std::fmt::Display;
+use std::time::Duration;
 
 use hcp_core::kube_error;
 use hcp_core::upgrade::{FleetError, GraphError};
+use hcp_etcd::backup::BackupError;
+use hcp_etcd::kube::KubeError;
 use hcp_nodepool::diagnosis::Diagnosis;
 
 use super::gitops::GitPatch;
 use super::plan::{ClusterPlan, Standing};
 use super::planner::PlanError;
+use crate::runbooks::Stopped;
 
 /// An upgrade cannot go on. Rollouts that have begun continue, and so does the next run.
 #[derive(Debug, thiserror::Error)]
@@ -72,23 +76,51 @@ pub enum UpgradeError {
         #[source]
         cause: Box<kube::Error>,
     },
+    /// The requests of a turn have not ended within this time.
+    #[error(
+        "the management cluster has not answered all requests within {0:.1?}; if this lasts, give each turn more time"
+    )]
+    TooSlow(Duration),
 }
 
 impl UpgradeError {
     /// Returns `true` if the same call can succeed later, without anybody's help.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
-        if let Self::Service { cause, .. } = self {
-            let can_pass = |status: http::StatusCode| status.is_server_error() || status == 429;
-            let request = cause.downcast_ref::<reqwest::Error>();
-            return request.is_some_and(|it| !it.is_builder() && it.status().is_none_or(can_pass));
+        match self {
+            Self::Failed { .. } | Self::NeedsCommit(_) | Self::Plan(_) | Self::Graph(_) => false,
+            Self::Blocked(clusters) => clusters.iter().all(ClusterPlan::block_ends_by_itself),
+            Self::Service { cause, .. } => {
+                let can_pass = |status: http::StatusCode| {
+                    status.is_server_error() || matches!(status.as_u16(), 408 | 429)
+                };
+                cause.downcast_ref::<reqwest::Error>().is_some_and(|request| {
+                    !request.is_builder() && request.status().is_none_or(can_pass)
+                })
+            }
+            Self::Fleet(error) => error.is_retryable(),
+            Self::Backup { cause, .. } => {
+                cause.downcast_ref().is_some_and(BackupError::is_retryable)
+                    || cause.downcast_ref().is_some_and(KubeError::is_retryable)
+                    || cause.downcast_ref().is_some_and(Stopped::is_retryable)
+            }
+            // The next plan lacks an object that was deleted.
+            Self::Write { cause, .. } => {
+                kube_error::is_retryable(cause)
+                    || matches!(&**cause, kube::Error::Api(status) if matches!(status.code, 404 | 409))
+            }
+            Self::TooSlow(_) => true,
         }
-        self.is_conflict() || self.request().is_some_and(kube_error::is_retryable)
     }
 
-    /// Returns `true` if a permission on the management cluster is missing.
+    /// Returns `true` if a permission on the management cluster or on the store is missing.
     #[must_use]
     pub fn is_forbidden(&self) -> bool {
+        if let Self::Backup { cause, .. } = self {
+            return cause.downcast_ref().is_some_and(BackupError::is_forbidden)
+                || cause.downcast_ref().is_some_and(KubeError::is_forbidden)
+                || cause.downcast_ref().is_some_and(Stopped::is_forbidden);
+        }
         self.request().is_some_and(kube_error::is_forbidden)
     }
 

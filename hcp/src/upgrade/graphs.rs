@@ -19,7 +19,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(60);
 const SIZE_LIMIT: usize = 64 << 20;
 
 /// The source of the update graphs.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum GraphSource {
     /// An update service. Requests follow `HTTPS_PROXY`, trust the system's authorities, and need a default crypto provider of rustls.
@@ -34,13 +34,21 @@ pub enum GraphSource {
 }
 
 /// A saved answer of an update service, or a directory of them.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct GraphFile {
     /// The path.
     pub path: PathBuf,
     /// The architecture. Only `amd64` and `multi` can be left out.
     pub architecture: Option<String>,
+}
+
+/// All that decides which graphs are loaded.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct GraphRequest {
+    source: GraphSource,
+    /// The architectures and channels to ask a service for.
+    channels: BTreeSet<(String, String)>,
 }
 
 impl From<&str> for GraphFile {
@@ -74,17 +82,31 @@ impl GraphSource {
         clusters: &[Cluster<'_>],
         target: Minor,
     ) -> Result<Vec<UpdateGraph>, UpgradeError> {
+        self.request(clusters, target).load().await
+    }
+
+    pub(super) fn request(&self, clusters: &[Cluster<'_>], target: Minor) -> GraphRequest {
+        let channels = match self {
+            Self::Service { channel, .. } => channels(clusters, channel, target),
+            Self::Files(_) => BTreeSet::new(),
+        };
+        GraphRequest { source: self.clone(), channels }
+    }
+}
+
+impl GraphRequest {
+    pub(super) async fn load(self) -> Result<Vec<UpdateGraph>, UpgradeError> {
         let mut inputs = BTreeMap::<String, Vec<Input>>::new();
-        match self {
-            Self::Files(files) => {
+        match &self.source {
+            GraphSource::Files(files) => {
                 for GraphFile { path, architecture } in files {
                     let input = [Input::read([path]).map_err(GraphError::from)?];
                     let alone = UpdateGraph::from_inputs(&input, architecture.as_deref())?;
                     inputs.entry(alone.architecture().to_owned()).or_default().extend(input);
                 }
             }
-            Self::Service { url, channel } => {
-                for (architecture, channel) in channels(clusters, channel, target) {
+            GraphSource::Service { url, .. } => {
+                for (architecture, channel) in self.channels {
                     let input = fetch(url, &channel, &architecture).await?;
                     inputs.entry(architecture).or_default().push(input);
                 }

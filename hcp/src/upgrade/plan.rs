@@ -10,6 +10,7 @@ use hcp_core::{Finding, Printable, Severity};
 use serde::Serialize;
 
 use super::gitops::GitPatch;
+use crate::NextAction;
 
 /// The state of an upgrade at one time. `Display` prints all of it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -73,6 +74,9 @@ pub struct ClusterPlan {
     pub patches: Vec<GitPatch>,
     /// The record of this upgrade, once it has begun.
     pub record: Option<UpgradeRecord>,
+    /// `true` if the cluster has a release that others would get, and its outcome is not known.
+    #[serde(skip)]
+    pub(super) is_unproven: bool,
 }
 
 /// The state of a cluster in an upgrade.
@@ -80,7 +84,7 @@ pub struct ClusterPlan {
 #[serde(tag = "standing", rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Standing {
-    /// The first step is to be taken now.
+    /// The first step is to be taken now. If it has a patch, it must be taken in Git.
     Due,
     /// The first step is allowed, but it is not the turn of this cluster.
     Waiting {
@@ -135,10 +139,36 @@ impl UpgradePlan {
         self.waves.iter().flat_map(|wave| &wave.clusters)
     }
 
-    /// Returns the steps that are to be taken now.
+    /// Returns the steps whose images are to be written now.
+    ///
+    /// The steps of objects that come from Git are in [`due_in_git`](Self::due_in_git) instead. A
+    /// release is not due while it fails on another cluster of the plan. Once it is taken back
+    /// there, the objects do not show the failure; [`Upgrader::turn`](super::Upgrader::turn)
+    /// remembers it.
     pub fn due(&self) -> impl Iterator<Item = (&ClusterPlan, &Step)> {
+        self.all_due().filter(|(cluster, _)| cluster.next_patch().is_none())
+    }
+
+    /// Returns the changes that are to be committed now.
+    pub fn due_in_git(&self) -> impl Iterator<Item = (&ClusterPlan, &GitPatch)> {
+        self.all_due().filter_map(|(cluster, _)| Some((cluster, cluster.next_patch()?)))
+    }
+
+    pub(super) fn all_due(&self) -> impl Iterator<Item = (&ClusterPlan, &Step)> {
         let due = self.clusters().filter(|cluster| cluster.standing == Standing::Due);
         due.filter_map(|cluster| Some((cluster, cluster.steps.first()?)))
+    }
+
+    /// Returns `true` if something will change without anybody's help.
+    pub(super) fn moves(&self) -> bool {
+        self.due().next().is_some()
+            || self.clusters().any(|cluster| cluster.standing.ends_by_itself())
+    }
+
+    /// Returns the actions that the findings of all clusters ask for.
+    #[must_use]
+    pub fn next_actions(&self) -> Vec<NextAction> {
+        NextAction::of_findings(self.clusters().flat_map(|cluster| &cluster.findings))
     }
 
     /// Returns `true` if no cluster needs anything more.
@@ -158,6 +188,27 @@ impl ClusterPlan {
     /// Returns `true` from the first step until a run has seen the end.
     pub(super) fn is_under_way(&self) -> bool {
         self.record.as_ref().is_some_and(|record| record.finished.is_none())
+    }
+
+    /// Returns `true` if no cluster may take another step because of this one.
+    pub(super) fn has_failed(&self) -> bool {
+        let mut rules = self.findings.iter().map(|finding| &finding.rule);
+        matches!(self.standing, Standing::Failed { .. })
+            || rules.any(|rule| matches!(rule, UpgradeRule::TakenBack { .. }))
+    }
+
+    /// Returns the first of the worst findings, if the cluster is blocked.
+    pub(super) fn cause(&self) -> Option<&Finding<UpgradeRule>> {
+        let worst = self.findings.iter().rev().max_by_key(|finding| finding.severity);
+        worst.filter(|_| self.standing == Standing::Blocked)
+    }
+
+    /// Returns `true` if the cluster is blocked, and waiting is the remedy for all worst findings.
+    pub(super) fn block_ends_by_itself(&self) -> bool {
+        self.cause().is_some_and(|cause| {
+            let mut worst = self.findings.iter().filter(|other| other.severity == cause.severity);
+            worst.all(|finding| finding.rule.ends_by_itself())
+        })
     }
 
     /// Returns the change for the first step, if it belongs into Git.

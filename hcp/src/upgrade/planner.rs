@@ -9,23 +9,33 @@ use hcp_core::upgrade::{
     UpgradeRecord, UpgradeRule,
 };
 use hcp_core::version::{Minor, ReleaseVersion};
+use serde::{Deserialize, Serialize};
 
 use super::assess::{assess, without_steps};
+use super::offers::Offers;
 use super::plan::{Choice, UpgradePlan, WavePlan};
 use super::schedule::schedule;
 use super::waves::Waves;
+use super::written;
 
-/// An upgrade of one or more clusters.
-#[derive(Clone, Debug)]
+/// An upgrade of one or more clusters. It can be the spec of a custom resource.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Upgrade {
     /// The goal.
     pub target: Target,
     /// The graphs, the accepted risks and the deadlines.
+    #[serde(default = "usual_policy")]
     pub policy: UpgradePolicy,
     /// The order and the pace.
+    #[serde(default, serialize_with = "written::write_waves")]
+    #[serde(deserialize_with = "written::read_waves")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Vec<super::Wave>", length(min = 1)))]
     pub waves: Waves,
     /// Limits the upgrade to these clusters, each as `NAMESPACE/NAME`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only: Option<BTreeSet<String>>,
 }
 
@@ -50,13 +60,14 @@ pub enum PlanError {
     NoCluster(String),
 }
 
+/// The check of a cluster, or the reason why the graphs have no release for it.
+type Checked = Result<UpgradeCheck, Box<Finding<UpgradeRule>>>;
+
 impl Upgrade {
     /// Creates an upgrade of all clusters, one after another.
     #[must_use]
     pub fn new(target: Target) -> Self {
-        let mut policy = UpgradePolicy::default();
-        policy.keeps_supported_skew = true;
-        Self { target, policy, waves: Waves::default(), only: None }
+        Self { target, policy: usual_policy(), waves: Waves::default(), only: None }
     }
 
     /// Chooses the version, finds the steps of each cluster, and decides which ones are due now.
@@ -67,16 +78,20 @@ impl Upgrade {
         let (members, left_out) = self.members(clusters)?;
         let mut finder = PathFinder::new(&self.policy, now);
         let (version, choice) = self.choose(&mut finder, &members.concat())?;
-        let mut plan_cluster =
-            |cluster: &Cluster<'_>| match self.check_one(&mut finder, cluster, &version) {
-                Ok(check) => assess(cluster, &check, &version, &self.policy, now),
-                Err(refusal) => without_steps(cluster, vec![*refusal], &version),
-            };
-        let waves = self.waves.waves.iter().zip(&members).map(|(wave, members)| WavePlan {
+        let mut check = |cluster: &Cluster<'_>| self.check_one(&mut finder, cluster, &version);
+        let checks: Vec<Vec<_>> =
+            members.iter().map(|wave| wave.iter().map(&mut check).collect()).collect();
+        let offers = Offers::of(checks.iter().flatten().flatten().flat_map(UpgradeCheck::steps));
+        let plan_cluster = |(cluster, check): (&Cluster<'_>, &Checked)| match check {
+            Ok(check) => assess(cluster, check, &version, &self.policy, &offers, now),
+            Err(refusal) => without_steps(cluster, vec![(**refusal).clone()], &version),
+        };
+        let waves = self.waves.waves.iter().zip(&members).zip(&checks);
+        let waves = waves.map(|((wave, members), checks)| WavePlan {
             name: wave.name.clone(),
             concurrency: wave.concurrency.get(),
             soak: wave.soak,
-            clusters: members.iter().map(&mut plan_cluster).collect(),
+            clusters: members.iter().zip(checks).map(plan_cluster).collect(),
         });
         let mut waves: Vec<_> = waves.collect();
         schedule(&self.waves.waves, &mut waves, now);
@@ -103,7 +118,7 @@ impl Upgrade {
         finder: &mut PathFinder<'_>,
         cluster: &Cluster<'_>,
         version: &ReleaseVersion,
-    ) -> Result<UpgradeCheck, Box<Finding<UpgradeRule>>> {
+    ) -> Checked {
         Ok(match &self.target {
             Target::Release(release) => finder.check(cluster, release),
             _ => finder.check(cluster, &finder.release(cluster, version)?),
@@ -166,6 +181,12 @@ impl Upgrade {
         }
         self.only = Some(plan.clusters().map(|cluster| cluster.cluster.clone()).collect());
     }
+}
+
+fn usual_policy() -> UpgradePolicy {
+    let mut policy = UpgradePolicy::default();
+    policy.keeps_supported_skew = true;
+    policy
 }
 
 /// Returns the version of an upgrade that has begun, and a cluster that shows it. Later waves must get what the canaries have tried,

@@ -52,7 +52,7 @@ impl<'a> Reporter<'a> {
     }
 
     pub(super) fn tell(&mut self, progress: &Progress) {
-        tracing::info!(%progress, "upgrade");
+        progress.log();
         (self.listener)(progress);
     }
 
@@ -64,8 +64,7 @@ impl<'a> Reporter<'a> {
                 old => old.as_ref() != Some(&standing),
             };
             if is_new && standing != Standing::Due {
-                let worst = own.findings.iter().rev().max_by_key(|finding| finding.severity);
-                let cause = worst.filter(|_| standing == Standing::Blocked).cloned().map(Box::new);
+                let cause = own.cause().cloned().map(Box::new);
                 self.tell(&Progress::Changed { cluster, standing, cause });
             }
         }
@@ -78,6 +77,12 @@ impl<'a> Reporter<'a> {
         if !causes.is_empty() && old != Some(causes) {
             self.tell(&Progress::PoolHeld { diagnosis });
         }
+    }
+}
+
+impl Progress {
+    pub(super) fn log(&self) {
+        tracing::info!(progress = %self, "upgrade");
     }
 }
 

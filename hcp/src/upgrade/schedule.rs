@@ -8,7 +8,7 @@ use super::waves::Wave;
 /// Lets each due cluster wait, unless it is its turn.
 pub(super) fn schedule(waves: &[Wave], plans: &mut [WavePlan], now: Timestamp) {
     let mut clusters = plans.iter().flat_map(|plan| &plan.clusters);
-    let failed = clusters.find(|cluster| matches!(cluster.standing, Standing::Failed { .. }));
+    let failed = clusters.find(|cluster| cluster.has_failed());
     let mut hold = failed.map(|cluster| Wait::Failure(cluster.cluster.clone()));
     for (wave, WavePlan { clusters, .. }) in waves.iter().zip(plans) {
         match hold.clone().or_else(|| wave.next_opening(now).map(Wait::Window)) {
@@ -32,7 +32,7 @@ fn admit(clusters: &mut [ClusterPlan], places: usize, reason: &Wait) {
 fn takes_a_place(cluster: &ClusterPlan) -> bool {
     match cluster.standing {
         Standing::Rolling { .. } => true,
-        Standing::Blocked => cluster.is_under_way(),
+        Standing::Blocked => cluster.is_under_way() || cluster.is_unproven,
         _ => false,
     }
 }

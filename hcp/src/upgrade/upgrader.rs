@@ -1,6 +1,8 @@
 //! [`Upgrader`]: reads the clusters, plans, takes the steps that are due, and repeats.
 
+mod round;
 mod run;
+mod turns;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -11,12 +13,15 @@ use hcp_core::upgrade::Fleet;
 use hcp_etcd::{Clock as _, SystemClock};
 use kube::Client;
 
+pub(super) use self::round::Round;
 use super::backups::Backups;
 use super::error::UpgradeError;
 use super::graphs::GraphSource;
 use super::plan::UpgradePlan;
 use super::planner::Upgrade;
 use super::progress::Progress;
+use super::transfers::Transfers;
+use super::turn::Turn;
 
 /// Performs an [`Upgrade`] on a management cluster.
 pub struct Upgrader {
@@ -25,14 +30,24 @@ pub struct Upgrader {
     graphs: Option<GraphSource>,
     backups: Option<Backups>,
     interval: Duration,
+    transfers: Transfers,
+    /// `true` if the host keeps `transfers`, so that a turn can leave one unfinished.
+    keeps_transfers: bool,
 }
 
 impl Upgrader {
     /// Creates an upgrader that takes no backups, and only knows the graphs in [`Upgrade::policy`].
     #[must_use]
     pub fn new(client: &Client, upgrade: Upgrade) -> Self {
-        let interval = Duration::from_secs(10);
-        Self { client: client.clone(), upgrade, graphs: None, backups: None, interval }
+        Self {
+            client: client.clone(),
+            upgrade,
+            graphs: None,
+            backups: None,
+            interval: Duration::from_secs(10),
+            transfers: Transfers::default(),
+            keeps_transfers: false,
+        }
     }
 
     /// Gets the update graphs from a source. A run gets them again before its steps, so that a new risk stops it.
@@ -54,6 +69,45 @@ impl Upgrader {
     pub const fn with_interval(mut self, interval: Duration) -> Self {
         self.interval = interval;
         self
+    }
+
+    /// Lets backups and downloads continue from one [`turn`](Self::turn) to the next.
+    #[must_use]
+    pub fn with_transfers(mut self, transfers: &Transfers) -> Self {
+        self.transfers = transfers.clone();
+        self.keeps_transfers = true;
+        self
+    }
+
+    /// Does what is due, and returns after about `time` at most. Call it from `reconcile`.
+    ///
+    /// ```no_run
+    /// # use std::time::Duration;
+    /// # use hcp::upgrade::{GraphSource, Transfers, Upgrade, Upgrader};
+    /// # async fn example(
+    /// #     client: hcp::kube::Client, upgrade: Upgrade, transfers: Transfers,
+    /// # ) -> Result<(), hcp::Error> {
+    /// let turn = Upgrader::new(&client, upgrade)
+    ///     .with_graphs(GraphSource::red_hat())
+    ///     .with_transfers(&transfers)
+    ///     .turn(Duration::from_secs(10))
+    ///     .await?;
+    /// println!("{:?}; again after {:?}", turn.status().conditions, turn.again_after());
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// All that the next turn must know is on the objects, so any process can take it at once.
+    /// It is safe to drop the future at any time.
+    ///
+    /// Without [`with_transfers`](Self::with_transfers), a backup or a download ends within its
+    /// turn, however long it takes. The requests of a turn get at least two seconds.
+    ///
+    /// # Errors
+    /// [`UpgradeError`] if a request or a backup fails, or if the target or the waves do not fit.
+    /// The status reports failed and blocked clusters.
+    pub async fn turn(&mut self, time: Duration) -> Result<Turn, UpgradeError> {
+        let round = Box::pin(self.take_turn(time, None)).await?;
+        Ok(Turn::new(round, self.interval, SystemClock.now()))
     }
 
     /// Reads the clusters and the graphs, and plans. Changes nothing.

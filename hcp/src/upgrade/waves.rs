@@ -10,11 +10,13 @@ use hcp_core::upgrade::Cluster;
 use hcp_nodepool::rollout::Window;
 use kube::ResourceExt;
 use kube::core::{Selector, SelectorExt as _};
-use serde::de::Error as _;
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Serialize};
+
+use super::written;
 
 /// The waves of an upgrade. By default, one wave upgrades all clusters, one after another.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Waves {
@@ -23,7 +25,8 @@ pub struct Waves {
 }
 
 /// Clusters that are upgraded together.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Wave {
@@ -33,16 +36,29 @@ pub struct Wave {
     #[serde(default)]
     pub clusters: BTreeSet<String>,
     /// Also chooses clusters by the labels of their `HostedCluster`. An empty selector chooses all.
-    #[serde(default, deserialize_with = "selector")]
+    #[serde(
+        default,
+        deserialize_with = "written::read_selector",
+        skip_serializing_if = "Option::is_none"
+    )]
+    #[serde(serialize_with = "written::write_selector")]
+    #[cfg_attr(feature = "schemars", schemars(schema_with = "super::schemas::selector"))]
     pub selector: Option<Selector>,
     /// The highest number of clusters that change at one time.
     #[serde(default = "one")]
     pub concurrency: NonZeroUsize,
     /// The time from the end of this wave to the beginning of the next.
-    #[serde(default, deserialize_with = "soak")]
+    #[serde(default, deserialize_with = "written::read_soak")]
+    #[serde(serialize_with = "written::write_soak")]
+    #[cfg_attr(feature = "schemars", schemars(schema_with = "super::schemas::soak"))]
     pub soak: SignedDuration,
     /// The maintenance windows in which steps may begin; any time if empty. A rollout continues after its window closes.
-    #[serde(default, deserialize_with = "windows")]
+    #[serde(
+        default,
+        deserialize_with = "written::read_windows",
+        skip_serializing_if = "Vec::is_empty"
+    )]
+    #[cfg_attr(feature = "schemars", schemars(schema_with = "super::schemas::windows"))]
     pub windows: Vec<Window>,
 }
 
@@ -105,21 +121,4 @@ impl Wave {
 
 const fn one() -> NonZeroUsize {
     NonZeroUsize::MIN
-}
-
-fn selector<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Selector>, D::Error> {
-    crate::selector::read(from).map(Some)
-}
-
-fn soak<'de, D: Deserializer<'de>>(from: D) -> Result<SignedDuration, D::Error> {
-    let soak = String::deserialize(from)?.parse().ok();
-    soak.filter(|soak: &SignedDuration| !soak.is_negative())
-        .ok_or_else(|| D::Error::custom("write a duration such as 30m or 48h"))
-}
-
-/// Refuses a key without a value, which would allow steps at any time.
-fn windows<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Window>, D::Error> {
-    Option::<Vec<Window>>::deserialize(from)?
-        .filter(|all| all.iter().all(|window| window.length.is_positive()))
-        .ok_or_else(|| D::Error::custom("list windows with a length above 0s, or remove the key"))
 }

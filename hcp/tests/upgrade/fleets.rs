@@ -38,6 +38,8 @@ struct World {
     members: Vec<Member>,
     now: Timestamp,
     random: Rng,
+    /// `false` for a controller that only writes the images of the due steps.
+    writes_records: bool,
 }
 
 fn text((minor, patch): Version) -> String {
@@ -100,7 +102,15 @@ impl World {
             }
             upgrade.waves.waves.push(wave);
         }
-        Self { upgrade, target, operator, members, now: START, random }
+        Self {
+            upgrade,
+            target,
+            operator,
+            members,
+            now: START,
+            random,
+            writes_records: seed.is_multiple_of(2),
+        }
     }
 
     /// Returns `true` if the fleet has finished, and `false` if it has stopped after a failure.
@@ -113,7 +123,7 @@ impl World {
             let has_failed = rollouts.any(|it| it.fails && it.until <= self.now);
             assert_eq!(plan.needs_attention(), has_failed, "{plan}");
             if has_failed {
-                assert_eq!(plan.due().count(), 0, "{plan}");
+                assert!(plan.due().all(|(_, step)| self.may_follow_a_failure(step)), "{plan}");
                 return false;
             }
             assert_eq!(
@@ -140,7 +150,9 @@ impl World {
                             plan.version.clone(),
                             self.now,
                         );
-                        self.members[index].played.set_record(&record.unwrap_or(new));
+                        if self.writes_records {
+                            self.members[index].played.set_record(&record.unwrap_or(new));
+                        }
                         self.check_turn(index);
                         self.begin(index, &own.steps[0]);
                     }
@@ -159,6 +171,17 @@ impl World {
             self.advance(events.into_iter().min().unwrap());
         }
         unreachable!("the upgrade does not end");
+    }
+
+    /// With records, a failure stops all steps. Without, it stops those with the same release.
+    fn may_follow_a_failure(&self, step: &Step) -> bool {
+        let rollouts = self.members.iter().flat_map(|member| &member.rollout);
+        let mut failed = rollouts.filter(|rollout| rollout.fails && rollout.until <= self.now);
+        let is_same = |rollout: &Rollout| {
+            rollout.pool.is_some() == step.node_pool.is_some()
+                && text(rollout.to) == step.to.to_string()
+        };
+        !self.writes_records && !failed.any(is_same)
     }
 
     fn is_done(&self, member: &Member) -> bool {
@@ -225,7 +248,7 @@ impl World {
 #[test]
 fn no_step_breaks_the_skew_policy_a_window_or_the_limit() {
     let mut ends = [0, 0];
-    for seed in 0..hcp_testkit::repeats(150, 10_000) {
+    for seed in 0..hcp_testkit::repeats(300, 20_000) {
         let end = std::panic::catch_unwind(|| World::new(seed).play());
         assert!(end.is_ok(), "seed {seed}");
         ends[usize::from(end.unwrap())] += 1;

@@ -1,10 +1,14 @@
 //! Upgrades: the planner on played fleets, and a run on a real API server.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod due;
 mod fleets;
 mod played;
+#[cfg(feature = "schemars")]
+mod resource;
 mod rules;
 mod runs;
 #[path = "../sample/mod.rs"]
 mod sample;
 mod service;
+mod turns;

@@ -1,8 +1,10 @@
 //! Single decisions of the planner.
 
+use hcp::NextAction;
 use hcp::core::input::Input;
 use hcp::core::upgrade::UpgradeRecord;
-use hcp::upgrade::{Choice, GitOps, PlanError, UpgradeStatus, Wave, Waves};
+use hcp::etcd::backup::BackupError;
+use hcp::upgrade::{Choice, GitOps, PlanError, UpgradeError, UpgradeStatus, Wave, Waves};
 use jiff::SignedDuration;
 use serde_json::{from_value, json};
 
@@ -147,4 +149,31 @@ fn the_status_does_not_pass_over_a_cluster_that_changes_or_fails_outside_a_run()
             [is_bad; 2]
         );
     }
+}
+
+#[test]
+fn an_error_is_retryable_if_waiting_is_the_remedy() {
+    for (paused_until, is_retryable) in [("2026-03-02T00:00:00Z", true), ("true", false)] {
+        let mut played = Played::new("a", "4.19.2", &["4.19.2"]);
+        played.cluster.spec.paused_until = Some(paused_until.to_owned());
+        let plan = plan(&upgrade_to("4.20"), &[played], START);
+        let error = UpgradeError::Blocked(plan.clusters().cloned().collect());
+        assert_eq!(error.is_retryable(), is_retryable, "{error}");
+        assert_eq!(NextAction::of_error(&error).contains(&NextAction::Wait), is_retryable);
+    }
+    let reason = "connection refused".to_owned();
+    let store = BackupError::Store { action: "write", object: "a.db".to_owned(), reason };
+    for (cause, is_retryable) in [(store, true), (BackupError::Config(String::new()), false)] {
+        let error = UpgradeError::Backup { cluster: "clusters/a".to_owned(), cause: cause.into() };
+        assert_eq!(error.is_retryable(), is_retryable, "{error:?}");
+    }
+}
+
+#[test]
+fn an_unknown_release_asks_for_its_version_as_a_value() {
+    let mut played = Played::new("a", "4.19.2", &["4.19.2"]);
+    played.begin(Some(0), &image("4.19.9"), START);
+    let plan = plan(&upgrade_to("4.20"), &[played], START);
+    assert!(plan.next_actions().contains(&NextAction::NameRelease), "{plan}");
+    assert!(!plan.to_string().contains("::"), "{plan}");
 }

@@ -15,17 +15,17 @@ use tokio::sync::mpsc::unbounded_channel;
 
 use crate::played::{Played, SAMPLE, START, graph_json, image, upgrade_to};
 
-struct Site {
-    client: Client,
-    clusters: Api<HostedCluster>,
-    pools: Api<NodePool>,
+pub(crate) struct Site {
+    pub(crate) client: Client,
+    pub(crate) clusters: Api<HostedCluster>,
+    pub(crate) pools: Api<NodePool>,
 }
 
 impl Site {
     async fn new(env: &KubeEnv) -> Self {
         let mut documents =
             vec![SAMPLE.split("---").next().unwrap().replace("\"4.17\"", "\"4.21\"")];
-        for name in ["a", "b"] {
+        for name in ["a", "b", "c", "d"] {
             let Played { cluster, pools } = Played::new(name, "4.18.2", &["4.18.2"]);
             documents.extend([json!(cluster).to_string(), json!(pools[0]).to_string()]);
         }
@@ -40,16 +40,17 @@ impl Site {
     fn upgrader(&self, target: &str) -> Upgrader {
         let mut upgrade = upgrade_to(target);
         upgrade.waves.waves.insert(0, Wave::of("canary", ["clusters/a"]));
+        upgrade.only = Some(["clusters/a", "clusters/b"].map(str::to_owned).into());
         Upgrader::new(&self.client, upgrade).with_interval(Duration::from_millis(50))
     }
 
-    async fn read(&self, name: &str) -> Played {
+    pub(crate) async fn read(&self, name: &str) -> Played {
         let pool = self.pools.get(&format!("{name}-0")).await.unwrap();
         Played { cluster: self.clusters.get(name).await.unwrap(), pools: vec![pool] }
     }
 
     /// Writes the statuses of a cluster and its pool.
-    async fn operate(&self, name: &str, change: impl FnOnce(&mut Played)) {
+    pub(crate) async fn operate(&self, name: &str, change: impl FnOnce(&mut Played)) {
         let mut played = self.read(name).await;
         change(&mut played);
         let [own, pool] = [json!(played.cluster.status), json!(played.pools[0].status)]
@@ -84,14 +85,22 @@ async fn run(mut upgrader: Upgrader) -> Result<UpgradePlan, UpgradeError> {
 }
 
 #[tokio::test]
-async fn killed_runs_continue_and_stop_for_backups_git_and_failures() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+async fn runs_and_turns_continue_and_stop_for_backups_git_and_failures() {
+    let Some(env) = KubeEnv::builder().with_controller_manager().start_or_skip().await.unwrap()
+    else {
+        return;
+    };
     let site = Site::new(&env).await;
     let journey = async {
         nothing_is_written_without_the_backup_or_the_graph(&site).await;
         two_minor_versions(&site).await;
         a_failed_canary_stops_the_next_wave(&site).await;
         the_error_of_a_pool_repeats_no_password(&site).await;
+        #[cfg(feature = "runtime")]
+        the_doctor_names_what_cannot_be_seen(&env).await;
+        Box::pin(crate::turns::journey(&env, &site)).await;
+        #[cfg(feature = "schemars")]
+        Box::pin(crate::resource::holds_options_and_status(&env, &site)).await;
     };
     tokio::time::timeout(Duration::from_secs(300), Box::pin(journey)).await.unwrap();
 }
@@ -176,4 +185,27 @@ async fn the_error_of_a_pool_repeats_no_password(site: &Site) {
     site.operate("a", refuse).await;
     let error = run(site.upgrader("4.21")).await.unwrap_err().to_string();
     assert!(error.contains("@proxy") && !error.contains("hunter2"), "{error}");
+}
+
+/// The doctor has no part in upgrades. It only shares this server.
+#[cfg(feature = "runtime")]
+async fn the_doctor_names_what_cannot_be_seen(env: &KubeEnv) {
+    let directory = tempfile::tempdir().unwrap();
+    let mut doctor = hcp::doctor::Doctor::default();
+    doctor.store = Some(BackupStore::directory(directory.path()).unwrap());
+    let text = doctor.examine(&env.client()).await.to_string();
+    for line in [
+        "API server         the management cluster, Kubernetes v1.",
+        "hosted clusters    4 found\n",
+        "operator-down      FAILED: HyperShift operator: has no ready pod",
+        "is administrator   yes\n",
+        "store              can be listed; writing was not tried\n",
+    ] {
+        assert!(text.contains(line), "{line}\n{text}");
+    }
+    let checkup = doctor.examine(&env.client_for("guest", &[]).unwrap()).await;
+    assert!(checkup.server_answers && !checkup.is_ok(), "{checkup}");
+    assert!(checkup.checks[1].message.ends_with("Forbidden"), "{checkup}");
+    doctor.clusters.selector = Some("tier=none".to_owned());
+    assert!(doctor.examine(&env.client()).await.has_missed);
 }

@@ -1,0 +1,190 @@
+//! Checks that this program can do its work: the connection, the permissions, etcd and the store.
+//!
+//! ```no_run
+//! # async fn example(client: hcp::kube::Client) {
+//! let checkup = hcp::doctor::Doctor::default().examine(&client).await;
+//! for check in checkup.checks.iter().filter(|check| !check.ok) {
+//!     println!("{check}");
+//! }
+//! # }
+//! ```
+
+use std::error::Error;
+use std::fmt;
+use std::time::Duration;
+
+use hcp_core::{Printable, with_time_limit};
+use hcp_etcd::backup::BackupStore;
+use kube::Client;
+use serde::{Deserialize, Serialize};
+
+use crate::causes::causes_with;
+use crate::permissions::Task;
+use crate::runtime::{FleetStatus, Reason, StatusQuery};
+
+/// The time limit of a request. A person is waiting.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+const CLUSTERS: &str = "hosted clusters";
+const TASKS: [(&str, Task); 3] = [
+    ("may repair etcd", Task::RepairEtcd),
+    ("may pause", Task::Pause),
+    ("is administrator", Task::Administer),
+];
+
+/// The things to check. The default checks all clusters and their etcd, and no store.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Doctor {
+    /// The words by which a person knows the API server, such as its address.
+    pub server: String,
+    /// The clusters, and the way to their etcd.
+    pub clusters: StatusQuery,
+    /// The store of the backups. It is listed, but not written.
+    pub store: Option<BackupStore>,
+}
+
+/// The results of all checks. `Display` prints a line for each.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Checkup {
+    /// `false` if the API server does not answer. Clusters and permissions are not checked then.
+    pub server_answers: bool,
+    /// `true` if the namespace or the selector has matched no cluster.
+    pub has_missed: bool,
+    /// The checks, in their order.
+    pub checks: Vec<Check>,
+}
+
+/// The result of one check.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Check {
+    /// The subject, such as `API server`.
+    pub check: String,
+    /// `true` if the check has passed.
+    pub ok: bool,
+    /// The result or the error, for people. It can have several lines.
+    pub message: String,
+}
+
+impl Default for Doctor {
+    fn default() -> Self {
+        let server = "the management cluster".to_owned();
+        Self { server, clusters: StatusQuery::default(), store: None }
+    }
+}
+
+impl Doctor {
+    /// Runs all checks, and changes nothing. Each error becomes a failed check.
+    pub async fn examine(&self, client: &Client) -> Checkup {
+        let impatient = with_time_limit(client, REQUEST_TIMEOUT);
+        let server = &self.server;
+        let first = match impatient.apiserver_version().await {
+            Ok(version) => {
+                Check::passed("API server", format!("{server}, Kubernetes {}", version.git_version))
+            }
+            Err(error) => Check::failed("API server", format!("{server}: {}", describe(&error))),
+        };
+        let mut checkup =
+            Checkup { server_answers: first.ok, has_missed: false, checks: vec![first] };
+        if checkup.server_answers {
+            match self.clusters.read(client).await {
+                Ok(fleet) if self.clusters.has_missed(&fleet) => {
+                    checkup.has_missed = true;
+                    checkup.checks.push(Check::failed(CLUSTERS, "no HostedCluster matches"));
+                }
+                Ok(fleet) => checkup.checks.extend(of_fleet(&fleet)),
+                Err(error) => checkup.checks.push(Check::failed(CLUSTERS, describe(&error))),
+            }
+            for (check, task) in TASKS {
+                checkup.checks.push(review(&impatient, check, task).await);
+            }
+        }
+        if let Some(store) = &self.store {
+            // Any name shows whether the store answers.
+            checkup.checks.push(match store.list("hcpctl/doctor").await {
+                Ok(_) => Check::passed("store", "can be listed; writing was not tried"),
+                Err(error) => Check::failed("store", describe(&error)),
+            });
+        }
+        checkup
+    }
+}
+
+impl Checkup {
+    /// Returns `true` if all checks have passed.
+    #[must_use]
+    pub fn is_ok(&self) -> bool {
+        self.checks.iter().all(|check| check.ok)
+    }
+}
+
+impl Check {
+    /// Creates a failed check, for a problem that you have found yourself.
+    #[must_use]
+    pub fn failed(check: &str, message: impl Into<String>) -> Self {
+        Self { check: check.to_owned(), ok: false, message: message.into() }
+    }
+
+    fn passed(check: &str, message: impl Into<String>) -> Self {
+        Self { ok: true, ..Self::failed(check, message) }
+    }
+}
+
+/// Reports what this program cannot see. The faults of the clusters themselves are in their status.
+fn of_fleet(fleet: &FleetStatus) -> Vec<Check> {
+    let mut checks = vec![Check::passed(CLUSTERS, format!("{} found", fleet.clusters.len()))];
+    for problem in &fleet.problems {
+        checks.push(Check::failed(problem.reason.name(), &problem.message));
+    }
+    for cluster in &fleet.clusters {
+        for problem in &cluster.problems {
+            if matches!(problem.reason, Reason::EtcdUnknown | Reason::TaskFailed) {
+                checks.push(Check::failed(&cluster.cluster, &problem.message));
+            }
+        }
+    }
+    let etcds = fleet.clusters.iter().flat_map(|cluster| &cluster.etcd);
+    let members = etcds.flat_map(|etcd| &etcd.members);
+    let all = members.clone().count();
+    let answering = members.filter(|member| member.version.is_some()).count();
+    if all > 0 {
+        let message = format!("{answering} of {all} members answer");
+        checks.push(Check { check: "etcd".to_owned(), ok: answering == all, message });
+    }
+    checks
+}
+
+/// Asks for permissions in all namespaces. A missing one does not fail the check, because watching
+/// works without it.
+async fn review(client: &Client, check: &str, task: Task) -> Check {
+    match task.denied(client).await {
+        Ok(missing) if missing.is_empty() => Check::passed(check, "yes"),
+        Ok(missing) => {
+            let missing: Vec<_> = missing.iter().map(ToString::to_string).collect();
+            Check::passed(check, format!("no, or not in all namespaces: {}", missing.join(", ")))
+        }
+        Err(error) => Check::failed(check, describe(&error)),
+    }
+}
+
+/// The reason in the answer of an API server, such as `Forbidden`, helps here.
+fn describe(error: &(dyn Error + 'static)) -> String {
+    causes_with(error, ToString::to_string)
+}
+
+impl fmt::Display for Checkup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.checks.iter().try_for_each(|check| writeln!(f, "{check}"))
+    }
+}
+
+impl fmt::Display for Check {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:18} {}", self.check, if self.ok { "" } else { "FAILED: " })?;
+        for (index, line) in self.message.lines().enumerate() {
+            write!(f, "{}{}", if index == 0 { "" } else { "\n  | " }, Printable::new(line))?;
+        }
+        Ok(())
+    }
+}
