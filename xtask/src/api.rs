@@ -1,12 +1,16 @@
-//! The stage `api`: every public item and feature of the last release must still exist, with the same signature.
+//! The stage `api`: every public item and feature of each release must still exist, with the same signature.
+
+mod moved;
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use public_api::PublicApi;
 use public_api::tokens::Token;
 
+use self::moved::Paths;
 use crate::error::{Error, Result};
 use crate::package::CRATES;
 use crate::run::{root, shown};
@@ -27,16 +31,27 @@ pub(crate) fn compare() -> Result<()> {
     let packages = metadata::read()?;
     let folder = root().join("target/api");
     fs::create_dir_all(&folder).map_err(failed(&folder, "make it writable"))?;
-    let mut lost = Vec::new();
+    let mut apis = Vec::new();
+    let mut lists = Vec::new();
     for name in CRATES {
-        let mut present = items(name)?;
+        let api = read(name)?;
+        let mut present = lines(&api);
         present.extend(packages.features(name)?.iter().map(|feature| format!("feature {feature}")));
         let text: String = present.iter().flat_map(|line| [line, "\n"]).collect();
         fs::write(folder.join(format!("{name}.txt")), text)
             .map_err(failed(&folder, "make it writable"))?;
+        apis.push((name, api));
+        lists.push(present);
+    }
+    let paths = paths(&apis)?;
+    let is_anywhere = |line: &String| lists.iter().any(|present| has(present, line));
+    let mut lost = Vec::new();
+    for (name, present) in CRATES.iter().zip(&lists) {
         let file = root().join(format!("xtask/api/{name}.txt"));
         let released = fs::read_to_string(&file).map_err(failed(&file, "restore it with git"))?;
-        lost.extend(missing(&released, &present).map(|line| format!("{name}: {line}")));
+        let gone = missing(&released, present)
+            .filter(|line| !paths.translate(line).iter().any(is_anywhere));
+        lost.extend(gone.map(|line| format!("{name}: {line}")));
     }
     if lost.is_empty() {
         return Ok(());
@@ -49,15 +64,32 @@ pub(crate) fn compare() -> Result<()> {
     ))
 }
 
-fn items(package: &str) -> Result<BTreeSet<String>> {
-    let json = root().join(format!("target/doc/{}.json", package.replace('-', "_")));
+fn rustdoc_file(package: &str) -> PathBuf {
+    root().join(format!("target/doc/{}.json", package.replace('-', "_")))
+}
+
+fn read(package: &str) -> Result<PublicApi> {
+    let json = rustdoc_file(package);
     let api = public_api::Builder::from_rustdoc_json(&json).omit_blanket_impls(true).build();
-    let api =
-        api.map_err(failed(&json, "use the version of `public-api` that fits this rustdoc"))?;
+    api.map_err(failed(&json, "use the version of `public-api` that fits this rustdoc"))
+}
+
+fn paths(apis: &[(&str, PublicApi)]) -> Result<Paths> {
+    const REMEDY: &str = "run the stage again";
+    let mut paths = Paths::default();
+    for (name, api) in apis {
+        let file = rustdoc_file(name);
+        let json = fs::read(&file).map_err(failed(&file, REMEDY))?;
+        paths.add(api.items(), &serde_json::from_slice(&json).map_err(failed(&file, REMEDY))?);
+    }
+    Ok(paths)
+}
+
+fn lines(api: &PublicApi) -> BTreeSet<String> {
     let lines = api.items().map(|item| line(&item.tokens().collect::<Vec<_>>()));
-    Ok(lines
+    lines
         .filter(|line| !IGNORED.iter().chain(&IMPLIED).any(|ignored| line.contains(ignored)))
-        .collect())
+        .collect()
 }
 
 /// Prints an item. Only its own path names modules: rustdoc gives private paths to the types of other crates, and those may change.
@@ -89,10 +121,12 @@ fn line(tokens: &[&Token]) -> String {
 }
 
 fn missing<'a>(released: &'a str, present: &BTreeSet<String>) -> impl Iterator<Item = &'a str> {
+    released.lines().filter(|line| !has(present, line))
+}
+
+fn has(present: &BTreeSet<String>, line: &str) -> bool {
     // A function may become `const`.
-    released.lines().filter(|line| {
-        !present.contains(*line) && !present.contains(&line.replacen("pub fn", "pub const fn", 1))
-    })
+    present.contains(line) || present.contains(&line.replacen("pub fn", "pub const fn", 1))
 }
 
 fn failed<E: Display>(path: &Path, remedy: &str) -> impl FnOnce(E) -> Error {
