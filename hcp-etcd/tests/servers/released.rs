@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use hcp_etcd::backup::{BackupStore, Retention};
-use hcp_etcd::kube::{LeaseLogbook, PodMembers};
+use hcp_etcd::kube::{LeaseLogbook, PodMembers, VolumeKeeper};
 use hcp_etcd::recovery::{LogbookFile, LogbookStore, MemberControl as _, hands_off};
 use hcp_etcd::{
     ClusterId, ClusterState, DiagnosisPolicy, History, MemberName, Observation, diagnose,
@@ -165,4 +165,26 @@ async fn the_lease_and_a_volume_that_was_set_aside_are_understood() {
         (aside.data_id, aside.at.to_string()),
         (volume.name_any(), "2026-12-28T07:21:15Z".to_owned())
     );
+    a_kept_volume_gets_its_policy_back(&env).await;
+}
+
+/// The keeper changes only volumes whose label it knows.
+#[cfg(test)]
+async fn a_kept_volume_gets_its_policy_back(env: &KubeEnv) {
+    let mut kept: PersistentVolume =
+        from_str(include_str!("../data/released/kept-volume.json")).unwrap();
+    assert_eq!(kept.labels()["etcd.hcp/kept-for-v1"], "223ec8d6-2863-46ae-8db8-53d988a9ad47");
+    kept.metadata.resource_version = None;
+    kept.metadata.uid = None;
+    let name = kept.name_any();
+    let volumes = Api::<PersistentVolume>::all(env.client());
+    volumes.create(&PostParams::default(), &kept).await.unwrap();
+    volumes.patch_status(&name, &PatchParams::default(), &Patch::Merge(&kept)).await.unwrap();
+
+    VolumeKeeper::new(env.client()).withdraw().await.unwrap();
+    let withdrawn = volumes.get(&name).await.unwrap();
+    assert!(withdrawn.labels().is_empty());
+    let policies = [kept, withdrawn]
+        .map(|volume| json!(volume)["spec"]["persistentVolumeReclaimPolicy"].take());
+    assert_eq!(policies, ["Retain", "Delete"]);
 }

@@ -8,6 +8,8 @@ mod limits;
 mod many;
 mod own_metrics;
 mod protobuf;
+#[cfg(test)]
+mod released;
 mod requests;
 mod secrets;
 mod streaming;

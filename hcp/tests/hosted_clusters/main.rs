@@ -4,14 +4,19 @@
 #[path = "../age_keys/mod.rs"]
 mod age_keys;
 mod errors;
+#[path = "../frozen/mod.rs"]
+mod frozen;
 mod move_cluster;
 #[path = "../../../hcp-core/tests/played_operator/mod.rs"]
 mod played_operator;
 #[path = "../recorded/mod.rs"]
 mod recorded;
 mod recover_cluster;
+mod released;
 mod restore_in_place;
 mod runtime;
+#[path = "../frozen/series.rs"]
+mod series;
 mod two_sides;
 
 use futures_util::future::LocalBoxFuture;

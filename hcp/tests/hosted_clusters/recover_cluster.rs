@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::age_keys::{reading, writing};
 use crate::two_sides::{PATIENCE, World};
-use crate::{forget_the_dead, in_full_run, keys};
+use crate::{forget_the_dead, in_full_run, keys, released};
 
 const PROD: &str = "clusters/prod";
 /// A key that was made for this test, and opens nothing.
@@ -89,6 +89,8 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
     let (keyless, store) = (writing(directory.path()), reading(directory.path()));
     let test = async {
         world.is_ready().await;
+        let destination = world.destination.env.client();
+        released::a_recovery_is_planned_from_the_whole_backup(&destination).boxed_local().await;
         world.old.client("etcd-0").await.unwrap().put("before", "value", None).await.unwrap();
         back_up_on_schedule(&world, &keyless).boxed_local().await;
         lose_source(&world).await;

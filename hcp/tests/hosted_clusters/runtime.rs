@@ -8,6 +8,7 @@ mod http;
 mod journey;
 mod overload;
 mod private_cluster;
+mod released;
 mod runbook_pause;
 mod sample;
 mod webdriver;
@@ -112,6 +113,7 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
             "hcp_etcd_cluster_state{hosted_cluster=\"clusters-prod\",state=\"healthy\"} 1";
         assert!(metrics.contains(healthy), "{metrics}");
         assert_eq!(store.list("clusters/prod").await.unwrap().len(), 1);
+        released::routes_and_metrics_are_kept(port, &metrics).await;
 
         // A cluster whose control plane does not exist yet.
         env.create_namespace("clusters-new").await.unwrap();

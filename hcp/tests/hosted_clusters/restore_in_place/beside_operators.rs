@@ -57,6 +57,7 @@ async fn a_broken_cluster_with_hidden_pods_is_restored_while_hypershift_repairs(
         for step in ["forbid automatic repairs of etcd", "remove the restore from etcd's pods"] {
             drop(world.stalled_after_step(step).await);
             assert_eq!(job_pod().await, None, "{step}");
+            crate::released::is_suspended_alike(&jobs.get("etcd-recovery").await.unwrap());
         }
         world.plan(&client).await.unwrap().run(|progress| println!("{progress}")).await.unwrap();
     };
