@@ -41,7 +41,8 @@ use crate::signal::interruptible;
 
 /// Watch, repair, back up, restore and move hosted control planes
 #[derive(Parser)]
-#[command(name = "hcpctl", version, after_help = exit::HELP)]
+#[command(name = "hcpctl", after_help = exit::HELP)]
+#[command(version = concat!(env!("CARGO_PKG_VERSION"), " (", env!("HCPCTL_COMMIT"), ")"))]
 struct Cli {
     #[command(subcommand)]
     command: Command,
