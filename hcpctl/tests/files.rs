@@ -3,6 +3,9 @@
 
 #[cfg(target_os = "linux")]
 mod etcd;
+mod help;
+mod reference;
+mod released;
 
 use std::process::{Command, Output};
 
@@ -29,15 +32,13 @@ fn json(command: &mut Command, code: i32) -> Value {
 
 #[test]
 fn every_command_has_help() {
-    let (mut open, mut seen) = (vec![String::new()], Vec::new());
-    while let Some(line) = open.pop() {
-        let (help, _) = ends(hcpctl(&line).arg("--help"), 0);
-        let rows = help.lines().skip_while(|row| *row != "Commands:").skip(1);
-        let names = rows.map_while(|row| row.split_whitespace().next());
-        open.extend(names.filter(|name| *name != "help").map(|name| format!("{line} {name}")));
-        seen.push(line);
+    let all = help::all();
+    for help in &all {
+        let words = help.command.trim_start_matches("hcpctl");
+        assert!(!help.about.is_empty(), "{words}");
+        assert!(ends(hcpctl(words).arg("--help"), 0).0.contains(&help.usage), "{words}");
     }
-    assert!(seen.contains(&" backup salvage".to_owned()), "{seen:?}");
+    assert!(all.iter().any(|help| help.command == "hcpctl backup salvage"));
 }
 
 #[test]

@@ -1,0 +1,53 @@
+//! The configuration file of `hcpctl serve`. It refuses unknown keys, so a lost key is an error.
+
+use std::time::Duration;
+
+use hcp::core::jiff::civil::time;
+use hcp::etcd::backup::Schedule;
+use hcp::etcd::kube::Access;
+use hcp::runtime::{Config, StoreConfig};
+
+#[test]
+fn every_released_key_keeps_its_meaning() {
+    let config = Config::read("tests/data/released/config-f3950aca.yaml").unwrap();
+    assert_eq!(config.listen.to_string(), "0.0.0.0:9000");
+    assert_eq!(config.directory, Some("/var/lib/hcp".into()));
+
+    let etcd = &config.etcd;
+    assert_eq!([etcd.watch, etcd.full_probes, etcd.keep_volumes], [false, true, true]);
+    assert_eq!(etcd.interval.as_secs(), 45);
+    assert_eq!(etcd.access, Access::PortForward);
+    assert_eq!(etcd.parallel_replacements, 4);
+
+    let mut store = StoreConfig::new("s3://backups");
+    store.endpoint = Some("https://s3.example.com".into());
+    store.region = Some("eu-central-1".into());
+    store.kms_key = Some("alias/backups".into());
+    store.compression = true;
+    store.recipients =
+        vec!["age1y9nwp56g0wsny8q5ma2mh47gk7xr7dlkxsdf0wqt5jmynr22hddsp00zdw".into()];
+    store.recipients_file = Some("/keys/public".into());
+    store.identity_file = Some("/keys/private".into());
+    store.plain_snapshots = true;
+    store.saved_keys = vec!["key-1".into()];
+    store.scratch_directory = Some("/scratch".into());
+    assert_eq!(config.store, Some(store));
+
+    let repair = &config.repairs[0];
+    assert_eq!(repair.selector.to_string(), "tier=gold,zone in (a)");
+    let times = [repair.interval, repair.restart_after, repair.hung_after, repair.replace_after];
+    assert_eq!(times.map(|time| time.unwrap().as_secs()), [6, 20, 120, 3600]);
+    assert_eq!(repair.max_replacements, Some(3));
+    let maintenance = repair.maintenance.as_ref().unwrap();
+    assert_eq!((maintenance.min_free_percent, maintenance.min_free_bytes), (30, 1000));
+
+    let backup = &config.backups[0];
+    assert_eq!(backup.selector.to_string(), "tier=silver");
+    assert_eq!(backup.schedule, Schedule::every(Duration::from_secs(6 * 3600)));
+    let kept = &backup.retention;
+    assert_eq!([kept.last, kept.hourly, kept.daily, kept.weekly, kept.monthly], [1, 2, 3, 5, 8]);
+    assert!(backup.whole);
+    assert_eq!(config.backups[1].schedule, Schedule::daily(time(3, 0, 0, 0)));
+
+    assert_eq!(config.node_pools[0].selector.to_string(), "tier=bronze");
+}

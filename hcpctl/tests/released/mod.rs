@@ -1,0 +1,7 @@
+//! What releases have promised to scripts. Never change a line in `tests/data/released/`.
+
+mod command_line;
+mod config;
+#[path = "../../../hcp/tests/frozen/mod.rs"]
+mod frozen;
+mod ids;
