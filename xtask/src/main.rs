@@ -12,6 +12,7 @@ mod bench;
 mod cli;
 mod compile;
 mod conda;
+mod consumer;
 mod debian;
 mod demo;
 mod error;

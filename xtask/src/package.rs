@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use crate::consumer::with_sources;
 use crate::error::{Error, Result};
 use crate::run::{Run, root, shown};
 
@@ -17,11 +18,11 @@ pub(crate) fn try_all() -> Result<()> {
     let packages = root().join("target/package");
     let consumer = packages.join("consumer");
     fs::create_dir_all(consumer.join("src")).map_err(failed(&consumer))?;
-    for (from, to) in [
-        ("Cargo.lock", "Cargo.lock"),
-        ("xtask/consumer/Cargo.toml", "Cargo.toml"),
-        ("xtask/consumer/lib.rs", "src/lib.rs"),
-    ] {
+    let manifest = with_sources(include_str!("../consumer/Cargo.toml"), |_| {
+        format!("version = {:?}", env!("CARGO_PKG_VERSION"))
+    });
+    fs::write(consumer.join("Cargo.toml"), manifest).map_err(failed(&consumer))?;
+    for (from, to) in [("Cargo.lock", "Cargo.lock"), ("xtask/consumer/lib.rs", "src/lib.rs")] {
         fs::copy(root().join(from), consumer.join(to)).map_err(failed(&consumer.join(to)))?;
     }
     let mut patches = Vec::new();

@@ -70,6 +70,12 @@ impl Run {
         self
     }
 
+    /// Removes a variable from the program's environment.
+    pub(crate) fn without(mut self, name: &str) -> Self {
+        self.command.env_remove(name);
+        self
+    }
+
     /// Starts the program in `dir`, and not in the workspace's root.
     pub(crate) fn dir(mut self, dir: &Path) -> Self {
         self.command.current_dir(dir);

@@ -12,7 +12,7 @@ use crate::setup::{Folders, Tools};
 use crate::suite::{CLUSTER_API, ETCD_3_5_12, ETCD_3_6, ETCD_3_7, KUBELET, Suite};
 use crate::summary::{Notes, Verdict};
 use crate::test_programs::{ETCD_SERVERS, FAULTS, HYPERSHIFT, Programs};
-use crate::{api, compile, conda, examples, golang, oracle, package, pure_core};
+use crate::{api, compile, conda, consumer, examples, golang, oracle, package, pure_core};
 
 /// A stage.
 pub(crate) struct Stage {
@@ -59,11 +59,13 @@ pub(crate) const STAGES: &[Stage] = &[
     Stage { name: "examples", from: Extent::Default, track: Track::Servers,
         what: "the self-contained examples, once each", run: run_examples },
     Stage { name: "clippy", from: Extent::Default, track: Track::Background,
-        what: "lints, all targets and features, warnings denied", run: clippy },
+        what: "lints, all targets and features, warnings denied", run: |context| with_protoc(context, compile::lint) },
     Stage { name: "doctest", from: Extent::Default, track: Track::Background,
         what: "the examples in the documentation", run: doctest },
     Stage { name: "api", from: Extent::Default, track: Track::Background,
-        what: "every public item and feature of the release is still there; no warnings of rustdoc", run: compare_api },
+        what: "every public item and feature of the release is still there; no warnings of rustdoc", run: |context| with_protoc(context, api::compare) },
+    Stage { name: "consumer", from: Extent::Default, track: Track::Background,
+        what: "the manual's dependency lines and examples compile outside the workspace", run: |context| with_protoc(context, consumer::manual) },
     Stage { name: "vet", from: Extent::Default, track: Track::Background,
         what: "lints of the kubelet's Go code", run: vet },
     Stage { name: "pure-core", from: Extent::Default, track: Track::Background,
@@ -77,9 +79,13 @@ pub(crate) const STAGES: &[Stage] = &[
     Stage { name: "oracle-exposition", from: Extent::All, track: Track::Background,
         what: "20,000 expositions read as Prometheus does", run: oracle_exposition },
     Stage { name: "package", from: Extent::All, track: Track::Background,
-        what: "the packaged crates compile outside the workspace, and hcpctl installs", run: try_packages },
+        what: "the packaged crates compile outside the workspace, and hcpctl installs", run: |context| with_protoc(context, package::try_all) },
+    Stage { name: "k8s-versions", from: Extent::All, track: Track::Background,
+        what: "as `consumer`, with every other version feature of k8s-openapi", run: |context| with_protoc(context, consumer::other_versions) },
+    Stage { name: "readmes", from: Extent::All, track: Track::Background,
+        what: "the lines and the example of each crate's README compile alone", run: |context| with_protoc(context, consumer::readmes) },
     Stage { name: "features", from: Extent::All, track: Track::Background,
-        what: "every crate compiles without features, and with each one alone", run: features },
+        what: "every crate compiles without features, and with each one alone", run: |context| with_protoc(context, pure_core::try_features) },
     Stage { name: "faults-3.5.12", from: Extent::All, track: Track::Servers,
         what: "the fault matrix, backups and restores on etcd 3.5.12", run: |context| other_etcd(context, &ETCD_3_5_12) },
     Stage { name: "faults-3.6", from: Extent::All, track: Track::Servers,
@@ -122,9 +128,10 @@ fn setup(context: &Context) -> Result<Verdict> {
     }
 }
 
-fn clippy(context: &Context) -> Result<Verdict> {
+/// Runs a check that compiles our crates.
+fn with_protoc(context: &Context, check: fn() -> Result<()>) -> Result<Verdict> {
     context.tools.protoc()?;
-    compile::lint()?;
+    check()?;
     Ok(Verdict::Passed)
 }
 
@@ -138,18 +145,6 @@ fn doc(context: &Context) -> Result<Verdict> {
 
 fn pure(_: &Context) -> Result<Verdict> {
     pure_core::prove()?;
-    Ok(Verdict::Passed)
-}
-
-fn features(context: &Context) -> Result<Verdict> {
-    context.tools.protoc()?;
-    pure_core::try_features()?;
-    Ok(Verdict::Passed)
-}
-
-fn try_packages(context: &Context) -> Result<Verdict> {
-    context.tools.protoc()?;
-    package::try_all()?;
     Ok(Verdict::Passed)
 }
 
@@ -197,12 +192,6 @@ fn hypershift(context: &Context) -> Result<Verdict> {
         .args(["--ignored", "--test-threads=1"])
         .with_assets(&assets)
         .show("fix the tests that are named above")?;
-    Ok(Verdict::Passed)
-}
-
-fn compare_api(context: &Context) -> Result<Verdict> {
-    context.tools.protoc()?;
-    api::compare()?;
     Ok(Verdict::Passed)
 }
 

@@ -1,0 +1,15 @@
+//! A program that needs the dependency lines of `docs/GET-STARTED.md`, and no others.
+
+use hcp::etcd::backup::BackupStore;
+use hcp::runbooks::RestoreInPlace;
+use k8s_openapi::api::core::v1::Namespace;
+use kube::{Api, Client};
+
+pub async fn restore() -> Result<(), Box<dyn std::error::Error>> {
+    let client = Client::try_default().await?;
+    Api::<Namespace>::all(client.clone()).get("clusters-prod").await?;
+    let store = BackupStore::directory("/backups")?;
+    let restore = RestoreInPlace::plan(&client, "clusters/prod", &store, None).await?;
+    restore.run(|progress| println!("{progress}")).await?;
+    Ok(())
+}
