@@ -7,7 +7,7 @@ use std::time::Duration;
 use hcp_core::OPERATOR_NAMESPACE;
 use hcp_core::kube::api::{Api, ListParams};
 use hcp_core::kube::{Client, ResourceExt as _};
-use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::apps::v1::{Deployment, DeploymentSpec};
 use tokio::time::sleep;
 
 use super::board::Board;
@@ -34,7 +34,9 @@ pub(super) async fn follow(client: Client, board: Arc<Board>) -> Result<(), Erro
 /// Notes the operators without a ready pod. That of a control plane computes `Available` and `Degraded` of its cluster.
 pub(super) async fn look(client: &Client, board: &Board) -> Result<(), Error> {
     let is_hypershift = |it: &&Deployment| {
-        let pod = it.spec.as_ref().and_then(|spec| spec.template.metadata.as_ref());
+        // The field is an `Option` before `v1_37` of `k8s-openapi`.
+        let spec: Option<&DeploymentSpec> = (&it.spec).into();
+        let pod = spec.and_then(|spec| spec.template.metadata.as_ref());
         it.metadata.namespace.as_deref() == Some(OPERATOR_NAMESPACE)
             || pod.and_then(|pod| pod.labels.as_ref()?.get(COMPONENT)).is_some()
     };
