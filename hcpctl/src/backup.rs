@@ -1,8 +1,9 @@
 //! `hcpctl backup`
 
 use std::path::PathBuf;
+use std::slice::from_ref;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use hcp::core::Printable;
 use hcp::core::jiff::Timestamp;
 use hcp::etcd::Client;
@@ -10,12 +11,13 @@ use hcp::etcd::backup::{Backup, BackupStore, ImportOptions};
 use hcp::etcd::health::ProbeErrorKind;
 use hcp::etcd::recovery::Depth;
 use hcp::runbooks::{Salvage, back_up_cluster};
+use hcp::{NextAction, back_up_etcd};
 
 use crate::cluster::{ClusterArg, Id, Kube, Route};
 use crate::consent::Consent;
 use crate::endpoints::{Endpoints, TlsFiles};
 use crate::exit::Exit;
-use crate::hints::with_flags;
+use crate::hints::with_hints;
 use crate::objects::{Diff, Get};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, during};
@@ -120,11 +122,13 @@ impl Command {
                     let backup = if whole {
                         back_up_cluster(&management.client, &name, &store).await?
                     } else {
-                        store
-                            .take(&name, &route.etcd(&management, cluster).await?.client()?)
-                            .await?
+                        let access = route.access();
+                        let name = cluster.cluster()?;
+                        let taken = back_up_etcd(&management.client, &name, &store, access).await;
+                        taken
+                            .with_context(|| format!("cannot back up {cluster} on {management}"))?
                     };
-                    Answer::new(with_flags(row(&backup)), &backup, Exit::Done)
+                    Answer::new(rows(from_ref(&backup)), &backup, Exit::Done)
                 };
                 clusters.each(output, take).await
             }
@@ -135,7 +139,7 @@ impl Command {
                     if backups.is_empty() {
                         note(format!("the store has no backup of {cluster}"));
                     }
-                    Answer::new(with_flags(lines(backups.iter().map(row))), &backups, Exit::Done)
+                    Answer::new(rows(&backups), &backups, Exit::Done)
                 };
                 each_stored(&clusters, &store, kube, output, list).await
             }
@@ -158,7 +162,7 @@ impl Command {
                 (options.time, options.size_limit) = (time, size_limit);
                 let backup =
                     during("importing", store.create()?.import(&cluster, &file, &options)).await?;
-                output.either(with_flags(row(&backup)), &backup)?;
+                output.either(rows(from_ref(&backup)), &backup)?;
                 Ok(Exit::Done)
             }
             Self::Salvage(save) => Box::pin(save.run(kube, output)).await.map(|()| Exit::Done),
@@ -192,7 +196,7 @@ impl Save {
         };
         note(&salvage);
         let backup = during("saving the member", salvage.save(member)).await?;
-        output.either(with_flags(row(&backup)), &backup)?;
+        output.either(rows(from_ref(&backup)), &backup)?;
         note(format!(
             "next, with the same store, and its --identity-file if it is encrypted: hcpctl restore {cluster} --backup {}",
             backup.id()
@@ -220,7 +224,7 @@ async fn take_any(client: &Client, name: &str, store: &BackupStore) -> Result<An
         note(format!("warning: the data of {} are not compared: {why}", member.name));
     }
     let backup = during("backing up", store.take(name, client)).await?;
-    Answer::new(with_flags(row(&backup)), &backup, Exit::Done)
+    Answer::new(rows(from_ref(&backup)), &backup, Exit::Done)
 }
 
 /// Works on the backups of each cluster. A name without a namespace counts if the store knows it.
@@ -238,6 +242,10 @@ async fn each_stored(
     }
     let by_name = async |cluster: &Id| work(&cluster.to_string()).await;
     clusters.find(kube).await?.each(output, by_name).await
+}
+
+fn rows(backups: &[Backup]) -> String {
+    with_hints(lines(backups.iter().map(row)), &NextAction::of_backups(backups))
 }
 
 fn row(backup: &Backup) -> String {

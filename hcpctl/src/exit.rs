@@ -5,12 +5,13 @@ use std::io::{self, Write as _};
 use std::process::ExitCode;
 
 use anyhow::Error;
+use hcp::NextAction;
 use hcp::core::Severity;
 use hcp::core::pause::PauseError;
 use hcp::runbooks::{RunbookError, Stopped};
 
 use crate::colour::coloured;
-use crate::hints::{with_flags, with_hints};
+use crate::hints::with_hints;
 
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
                                3 failed or could not check, 130 interrupted";
@@ -72,13 +73,12 @@ pub(crate) fn causes(error: &(dyn std::error::Error + 'static)) -> Vec<String> {
 /// Prints an error with its causes, and returns its code.
 pub(crate) fn report(error: &Error) -> Exit {
     let text = format!("error: {}", causes(&**error).join("\n  because "));
-    let stopped = error.downcast_ref::<Stopped>();
-    let text =
-        with_hints(with_flags(text), &stopped.map(Stopped::next_actions).unwrap_or_default());
+    let text = with_hints(text, &NextAction::of_error(&**error));
     let _ = writeln!(io::stderr(), "{}", coloured(&text, &io::stderr()));
     if let Some(Ended(exit, _)) = error.downcast_ref() {
         return *exit;
     }
+    let stopped = error.downcast_ref::<Stopped>();
     // As for the commands that read a backup.
     if stopped.is_some_and(|stopped| stopped.has("unknown-backup")) {
         return Exit::Failed;

@@ -22,6 +22,8 @@ type Matcher = fn(Cause<'_>) -> Option<Vec<NextAction>>;
 const MATCHERS: &[Matcher] = &[
     #[cfg(any(feature = "objects", feature = "runbooks", feature = "runtime"))]
     of_backup_error,
+    #[cfg(feature = "runbooks")]
+    |error| error.downcast_ref().map(Stopped::next_actions),
     #[cfg(feature = "objects")]
     of_objects_error,
     #[cfg(feature = "upgrade")]
