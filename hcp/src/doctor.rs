@@ -139,7 +139,8 @@ fn of_fleet(fleet: &FleetStatus) -> Vec<Check> {
     }
     for cluster in &fleet.clusters {
         for problem in &cluster.problems {
-            if matches!(problem.reason, Reason::EtcdUnknown | Reason::TaskFailed) {
+            let is_not_found = problem.reason == Reason::EtcdBlocked && cluster.etcd.is_none();
+            if is_not_found || matches!(problem.reason, Reason::EtcdUnknown | Reason::TaskFailed) {
                 checks.push(Check::failed(&cluster.cluster, &problem.message));
             }
         }

@@ -198,6 +198,8 @@ async fn the_doctor_names_what_cannot_be_seen(env: &KubeEnv) {
         "API server         the management cluster, Kubernetes v1.",
         "hosted clusters    4 found\n",
         "operator-down      FAILED: HyperShift operator: has no ready pod",
+        // These clusters have no etcd.
+        "clusters/a         FAILED: etcd",
         "is administrator   yes\n",
         "store              can be listed; writing was not tried\n",
     ] {
