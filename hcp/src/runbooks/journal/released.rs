@@ -13,11 +13,13 @@ use serde_json::{Value, from_str, from_value, json};
 use super::migrate::migrate;
 use super::record::{Stored, decode, encode};
 use crate::runbooks::model::process::{Direction, Modelled, Run};
-use crate::runbooks::model::world::{Data, SOURCE, World};
+use crate::runbooks::model::world::{DESTINATION, Data, SOURCE, World};
 use crate::runbooks::move_cluster::phase::{Phase, Route};
 use crate::runbooks::move_cluster::state::MoveState;
 use crate::runbooks::move_cluster::table::Step;
+use crate::runbooks::recover::look::SilentNodes;
 use crate::runbooks::recover::state::RecoverState;
+use crate::runbooks::recover::table::Step as RecoverStep;
 use crate::runbooks::restore::state::{self as restore, RestoreState};
 use crate::runbooks::restore::table::Step as RestoreStep;
 use crate::runbooks::steps::RunState as _;
@@ -92,6 +94,48 @@ fn every_record_of_format_9_continues_at_its_step() {
         assert_eq!(state.rows()[state.done() - 1].name, step);
         let written: Value = from_str(&encode(&state, None).unwrap()).unwrap();
         assert_eq!(Some(written), migrate(from_str(record).unwrap()));
+    }
+}
+
+#[test]
+fn every_record_of_a_recovery_resumes_and_undoes() {
+    for (name, too_late) in [("recover", 3), ("recover-undo", 0)] {
+        let mut found = 0;
+        for record in open_journal::<RecoverState>(name) {
+            let mut world = World::new();
+            world.lose_source(&record.backup);
+            // In the recorded run, the node of the second machine has not reported.
+            world.nodes = vec!["computer-0", "newcomer"];
+            let mut run = Run::<RecoverState>::plan(world).unwrap();
+            run.options.silent_nodes = SilentNodes::Leave;
+            run.state = RecoverState {
+                is_undo: false,
+                step: RecoverStep::CopyConfiguration,
+                ..record.clone()
+            };
+            let reached = if record.is_undo { RecoverStep::StartEtcd } else { record.step };
+            run = run.until(Direction::Run, reached);
+            run.state = record;
+            if !run.state.is_undo {
+                let mut resumed = run.clone();
+                resumed.finish(Direction::Run).unwrap();
+                let machines = resumed.destination().machines.iter();
+                let paused = machines.filter(|object| object.paused_by.is_some());
+                assert!(
+                    paused.map(|machine| machine.id().name.as_str()).eq(["computer-1"]),
+                    "{name}"
+                );
+                assert!(resumed.world.serves(DESTINATION) && resumed.world.broken.is_none());
+            }
+            match run.finish(Direction::Undo) {
+                Ok(()) => assert_eq!(run.state.check_end(&run.world), Ok(()), "{name}"),
+                Err(exit) => {
+                    assert_eq!(exit.reasons()[0].id, "recovery-serves");
+                    found += 1;
+                }
+            }
+        }
+        assert_eq!(found, too_late, "{name}");
     }
 }
 
