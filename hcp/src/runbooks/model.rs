@@ -2,10 +2,7 @@
 //!
 //! The world plays the operators, Cluster API, DNS and a client that writes. It treats the members
 //! of an etcd as one store, and its views are never out of date. The tests on real servers cover the rest.
-#![cfg_attr(
-    not(test),
-    expect(clippy::unwrap_used, reason = "a model that is wrong must fail loudly")
-)]
+#![expect(clippy::unwrap_used, reason = "a model that is wrong must fail loudly")]
 
 pub(super) mod attempt;
 mod controllers;

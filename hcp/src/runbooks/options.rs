@@ -44,7 +44,7 @@ pub struct RestoreChoices {
 pub struct RecoverChoices {
     /// The id of the backup. The default is that of an unfinished recovery, or else the newest whole one.
     pub backup: Option<String>,
-    /// Goes on without the nodes that do not report. Their machines stay paused.
+    /// Ends the recovery without the nodes that do not report. Their machines stay paused.
     pub leave_silent_nodes: bool,
 }
 
@@ -54,11 +54,11 @@ pub struct RecoverChoices {
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default, rename_all = "camelCase")]
 pub struct MoveChoices {
-    /// Goes on although the source has got writes since its last backup. They are lost.
+    /// Continues although the source has got writes since its last backup. They are lost.
     pub give_up_source: bool,
     /// Lets an undo go back to the data of the source. All writes on the destination are lost.
     pub give_up_destination: bool,
-    /// Goes on with a move whose undo cannot end.
+    /// Continues a move whose undo cannot end.
     pub abandon_undo: bool,
     /// The number of ready nodes that is enough for a pool, if some have died during the move.
     pub expected_nodes: BTreeMap<String, u32>,

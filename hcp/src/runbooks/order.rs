@@ -96,7 +96,10 @@ impl Order {
         };
         let has_nothing_to_undo = self.wish.direction == Direction::Undo
             && match &found {
-                Use::Unused { .. } => journal.unfinished::<S>().await?.is_none(),
+                // A run gets its key just before its first step. A key must not undo another run.
+                Use::Unused { .. } => journal.unfinished::<S>().await?.is_none_or(|entry| {
+                    self.key.is_some() && (entry.key.is_some() || entry.state.has_begun())
+                }),
                 Use::Running => false,
                 Use::Ended(result) => !result.is_undone,
             };

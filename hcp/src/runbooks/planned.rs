@@ -22,7 +22,7 @@ use crate::NextAction;
 pub enum Planned {
     /// The run or its undo can begin or continue.
     Ready(Box<Plan>),
-    /// Nothing is left to do. The run of this key has ended, or the cluster has moved already.
+    /// The run of this key has ended, or the cluster has moved already.
     /// **Check [`RunResult::is_undone`]:** somebody may have taken the run back.
     Ended(Box<RunResult>),
 }

@@ -81,7 +81,8 @@ impl<C> Request<C> {
         self
     }
 
-    /// With `true`, takes the unfinished run back. A finished run cannot be undone.
+    /// With `true`, takes the unfinished run back. A finished run cannot be undone, and a key
+    /// undoes only its own run.
     pub const fn undo(mut self, undo: bool) -> Self {
         self.order.wish.direction = if undo { Direction::Undo } else { Direction::Run };
         self

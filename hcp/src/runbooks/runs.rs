@@ -66,7 +66,7 @@ struct Run {
     status: Arc<Mutex<RunStatus>>,
     /// `None` once the status is the last one of this attempt.
     work: Option<BoxFuture<'static, Result<(), Stopped>>>,
-    /// Nothing is due before this time. Each change of a status calls `reconcile` again at once.
+    /// The earliest time for more work. Each change of a status calls `reconcile` again at once.
     due: Instant,
 }
 

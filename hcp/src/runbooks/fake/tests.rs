@@ -62,8 +62,11 @@ async fn holder(fake: &FakeCluster) -> Option<String> {
     journals(fake).get("hcp-runbook").await.unwrap().spec?.holder_identity
 }
 
+/// Returns the request of a runbook, or of its undo.
+type Ask = fn(&FakeCluster, bool) -> Once;
+
 /// Returns the request for each runbook, in the world that it needs.
-fn runbooks() -> [(FakeCluster, fn(&FakeCluster, bool) -> Once); 3] {
+fn runbooks() -> [(FakeCluster, Ask); 3] {
     let lost = fake();
     lost.lose_management_cluster();
     [
@@ -140,6 +143,24 @@ async fn another_key_waits_for_the_end_and_then_restores_again() {
     for (key, restores) in [("a", 1), ("b", 2), ("a", 2), ("b", 2)] {
         assert_eq!(end(&fake, || request(&fake).once(key)).await.phase, Finished);
         assert_eq!(fake.restores(), restores);
+    }
+}
+
+#[tokio::test]
+async fn a_new_key_continues_a_run_without_a_key_but_does_not_undo_it() {
+    let fake = fake();
+    until(3, &fake.runs(), || request(&fake).once("a")).await;
+    let undo = async || end(&fake, || request(&fake).undo(true).once("b")).await;
+    assert_eq!(ids(&undo().await), ["nothing-to-undo"]);
+
+    let mut journal = journals(&fake).get("hcp-runbook").await.unwrap();
+    let record = journal.annotations_mut().get_mut("hcp/runbook").unwrap();
+    *record = record.replace(r#""key":"a""#, r#""key":null"#);
+    journals(&fake).replace("hcp-runbook", &PostParams::default(), &journal).await.unwrap();
+    assert_eq!(ids(&undo().await), ["nothing-to-undo"]);
+    for _ in 0..2 {
+        let status = end(&fake, || request(&fake).once("b")).await;
+        assert_eq!((status.phase, fake.restores()), (Finished, 1));
     }
 }
 
