@@ -208,6 +208,9 @@ fn vet(_: &Context) -> Result<Verdict> {
 fn test(context: &Context) -> Result<Verdict> {
     if context.extent < Extent::All {
         context.notes.leave_out("the full numbers of seeds and cases (--all)".to_owned());
+        context
+            .notes
+            .leave_out("the ignored tests of hcp/tests/hosted_clusters (--all)".to_owned());
     }
     if context.extent == Extent::Quick {
         context.tools.age()?;

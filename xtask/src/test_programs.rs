@@ -17,8 +17,10 @@ pub(crate) const FAULTS: &str = "hcp-etcd/tests/fault_matrix";
 pub(crate) const HYPERSHIFT: &str = "hcp/tests/hypershift";
 /// The tests of `hcp-etcd` on real servers.
 pub(crate) const ETCD_SERVERS: &str = "hcp-etcd/tests/servers";
+/// The journeys of runbooks and the runtime. Its ignored tests are long, and belong to `--all`.
+const HOSTED_CLUSTERS: &str = "hcp/tests/hosted_clusters";
 /// The programs that take minutes. They start first, and the other programs with servers last.
-const LONG: [&str; 2] = ["hcp/tests/hosted_clusters", "hcp-nodepool/tests/servers"];
+const LONG: [&str; 2] = [HOSTED_CLUSTERS, "hcp-nodepool/tests/servers"];
 /// The ends of the names of programs in which all tests need servers.
 const WITH_SERVERS: [&str; 4] = ["/servers", "/hosted_clusters", FAULTS, HYPERSHIFT];
 /// The unit tests of `hcp-etcd` that run etcd's programs. Unit tests that need an API server leave a quick run by themselves.
@@ -55,6 +57,11 @@ impl Program {
             .env("GOGC", "400")
             // Tests with servers often wait.
             .env("RUST_TEST_THREADS", if self.needs_servers() { "3" } else { "2" });
+        let run = if extent == Extent::All && self.name == HOSTED_CLUSTERS {
+            run.args(["--include-ignored"])
+        } else {
+            run
+        };
         match extent.variable() {
             Some(name) => run.env(name, "1"),
             None => run,

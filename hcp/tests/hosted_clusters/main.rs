@@ -1,4 +1,7 @@
 //! Works on hosted clusters of a real kube-apiserver, with real etcd.
+//!
+//! Ignored tests run with `--all`. The tables in `src/runbooks/model/` have their decisions, and other
+//! journeys have their usual effects.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 #[path = "../age_keys/mod.rs"]
@@ -19,24 +22,11 @@ mod runtime;
 mod series;
 mod two_sides;
 
-use futures_util::future::LocalBoxFuture;
 use hcp_testkit::{HostedEtcd, KubeEnv};
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::ResourceExt as _;
 use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
-
-/// Starts the servers of a test only in a full run. The tables in `src/runbooks/model/` have the
-/// decisions of such tests, and other journeys have their usual effects.
-fn in_full_run<'a, T: 'a>(
-    start: impl Future<Output = Option<T>> + 'a,
-) -> LocalBoxFuture<'a, Option<T>> {
-    if hcp_testkit::is_full_run() {
-        return Box::pin(start);
-    }
-    hcp_testkit::leave_out("only with --all");
-    Box::pin(async { None })
-}
 
 /// Lets the next process take the Lease of a killed one at once.
 async fn forget_the_dead(env: &KubeEnv) {

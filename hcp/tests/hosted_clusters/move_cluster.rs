@@ -26,7 +26,7 @@ use serde_json::{Value, from_value, json};
 
 use crate::played_operator::{Specs, paused_until};
 use crate::two_sides::{NAMESPACE, PATIENCE, Side, World};
-use crate::{change_record, forget_the_dead, in_full_run, keys};
+use crate::{change_record, forget_the_dead, keys};
 
 type Listener<'a> = Box<dyn FnMut(&Progress<'_>) + Send + 'a>;
 
@@ -770,8 +770,9 @@ fn output_of(program: &str, arguments: &[&str]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let undo = async || {
         let plan = world.plan(&source, &destination).await.unwrap();
@@ -900,8 +901,9 @@ oc delete ns ${HC_CLUSTER_NS} || true
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn the_documented_removal_destroys_every_other_cluster() {
-    let Some(side) = in_full_run(Side::start(&Arc::default())).await else { return };
+    let Some(side) = Box::pin(Side::start(&Arc::default())).await else { return };
     side.env.create_namespace(NAMESPACE).await.unwrap();
     side.operator.create_cluster(&Specs::full(), &["workers"]).await.unwrap();
     side.create_neighbour().await;
@@ -915,8 +917,9 @@ async fn the_documented_removal_destroys_every_other_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_person_chooses_the_data_if_both_sides_have_served() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let pause = async |side: &Side, until: Value| {
@@ -988,8 +991,9 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let test = async {
         world.is_ready().await;
@@ -1099,8 +1103,9 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let test = async {
         world.is_ready().await;
@@ -1197,7 +1202,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         assert!(refused.contains("has lost its data during this run"), "{refused}");
         // The same holds if the undo began while etcd was down.
         change_record(&world.source.env, |it| {
-            (it["undo"], it["step"]) = (true.into(), "start-source".into())
+            (it["undo"], it["step"]) = (true.into(), "start-source".into());
         })
         .await;
         let plan = world.plan(&source, &destination).await.unwrap();
@@ -1208,8 +1213,9 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let test = async {
@@ -1282,8 +1288,9 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let test = async {

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::age_keys::{reading, writing};
 use crate::two_sides::{PATIENCE, World};
-use crate::{forget_the_dead, in_full_run, keys, released};
+use crate::{forget_the_dead, keys, released};
 
 const PROD: &str = "clusters/prod";
 /// A key that was made for this test, and opens nothing.
@@ -154,8 +154,9 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn the_last_backup_of_a_move_rebuilds_the_cluster_without_the_pause_of_the_move() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     let _kubelet = world.new.hide_pods().await.unwrap();
     let directory = tempfile::tempdir().unwrap();
     let store = reading(directory.path());

@@ -26,7 +26,7 @@ use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use crate::played_operator::{PlayedOperator, Specs, definitions, paused_until};
-use crate::{change_record, forget_the_dead, in_full_run, keys};
+use crate::{change_record, forget_the_dead, keys};
 
 const PROD: &str = "clusters/prod";
 const NAMESPACE: &str = "clusters-prod";
@@ -365,8 +365,9 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     world.back_up().await;
     let client = world.env.client();
     let deployments = Api::<Deployment>::namespaced(client.clone(), NAMESPACE);
@@ -411,13 +412,13 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         assert!(refused.to_string().contains("cannot be backed up"), "{refused}");
         // Nor may the run put its old backup in place once more.
         change_record(&world.env, |it| {
-            (it["undo"], it["step"]) = (false.into(), "start-etcd".into())
+            (it["undo"], it["step"]) = (false.into(), "start-etcd".into());
         })
         .await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
         assert!(refused.to_string().contains("the API was started since"), "{refused}");
         change_record(&world.env, |it| {
-            (it["undo"], it["step"]) = (true.into(), "forbid-repairs".into())
+            (it["undo"], it["step"]) = (true.into(), "forbid-repairs".into());
         })
         .await;
         sets.patch("etcd", &PatchParams::default(), &three).await.unwrap();
@@ -430,8 +431,9 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_volume_that_is_lost_meanwhile_does_not_end_a_restore_or_its_undoing() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     world.put("before").await;
     world.back_up().await;
     world.put("after").await;
@@ -460,8 +462,9 @@ async fn a_volume_that_is_lost_meanwhile_does_not_end_a_restore_or_its_undoing()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_restore_is_undone_though_a_member_was_broken_before() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     world.put("before").await;
     world.back_up().await;
     world.put("after").await;
@@ -511,8 +514,9 @@ async fn a_restore_is_undone_though_a_member_was_broken_before() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_wrong_template_of_etcd_is_refused_and_its_repair_reaches_all_pods() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     world.back_up().await;
     let client = world.env.client();
     let sets = Api::<StatefulSet>::namespaced(client.clone(), NAMESPACE);
@@ -551,8 +555,9 @@ async fn a_wrong_template_of_etcd_is_refused_and_its_repair_reaches_all_pods() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn the_right_backup_is_restored_once_though_others_meddle() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     let client = world.env.client();
     let etcd = Found::of_namespace(&client, NAMESPACE).await.unwrap().client().unwrap();
     let foreign = world.store.take("clusters/other", &etcd).await.unwrap();
@@ -628,8 +633,9 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without_the_operator() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     world.put("before").await;
     world.back_up().await;
     world.use_flags().await;
@@ -710,8 +716,9 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
 
 /// An empty member starts under the cluster id from before the restore, so it looks different from one in an ordinary cluster.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_member_that_loses_its_data_after_a_restore_is_replaced() {
-    let Some(world) = in_full_run(World::new()).await else { return };
+    let Some(world) = Box::pin(World::new()).await else { return };
     world.put("before").await;
     world.back_up().await;
     let client = world.env.client();

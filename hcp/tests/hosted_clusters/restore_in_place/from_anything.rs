@@ -8,7 +8,7 @@ use kube::Api;
 
 use super::{NAMESPACE, PROD, World};
 use crate::age_keys::{reading, writing};
-use crate::{in_full_run, keys};
+use crate::keys;
 
 impl World {
     /// Returns the directory of a member's volume.
@@ -110,8 +110,9 @@ async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_packed_copy_of_a_database_is_restored_though_its_transfer_breaks() {
-    let Some(mut world) = in_full_run(World::new()).await else { return };
+    let Some(mut world) = Box::pin(World::new()).await else { return };
     let _kubelet = world.etcd.hide_pods().await.unwrap();
     let directory = tempfile::tempdir().unwrap();
     world.store = BackupStore::directory(directory.path().join("store")).unwrap();

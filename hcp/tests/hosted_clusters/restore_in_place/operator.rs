@@ -4,7 +4,7 @@
 #[path = "../../../../examples/restore_operator.rs"]
 mod example;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -64,19 +64,21 @@ async fn step(world: &World) -> String {
     record["step"].as_str().unwrap().to_owned()
 }
 
-/// Kills a process when it has saved a step or a key, or has closed its journal. With `is_early`,
-/// also at its first change of the cluster.
-fn is_last_write(is_early: bool) -> impl FnMut(&KubeCall) -> bool + Send {
-    let mut has_taken_lease = false;
+/// Chooses the write at which a process dies. `visits` counts the earlier kills before this step.
+///
+/// The first process in a step dies at its first change, and the others when they save the journal
+/// or the key. After the last step, each process gets one write further.
+fn is_last_write(step: &str, visits: usize) -> impl FnMut(&KubeCall) -> bool + Send + use<> {
+    let is_early = visits == 1;
+    // Each process first takes the Lease.
+    let mut spared = if step == "end" { visits } else { 1 };
     move |call| {
         let is_ours = call.path.contains("/restores/") || call.path.contains("accessreviews");
-        let is_journal = call.path.ends_with("/hcp-runbook") || call.path.ends_with("/leases");
-        match call.write {
-            None => false,
-            Some(_) if is_ours => false,
-            Some(_) if !std::mem::replace(&mut has_taken_lease, true) => false,
-            Some(_) => is_early || is_journal,
+        let is_record = call.path.contains("/leases") && !call.path.ends_with("/hcp-etcd");
+        if call.write.is_none() || is_ours || !(is_early || is_record) {
+            return false;
         }
+        spared.checked_sub(1).map(|left| spared = left).is_none()
     }
 }
 
@@ -94,16 +96,16 @@ async fn the_operator_restores_once_though_it_is_killed_in_each_step_and_after_t
     let jobs = create(&world.env.client()).await;
 
     let longest = Arc::default();
-    let mut killed_in = BTreeSet::new();
+    let mut killed_in = BTreeMap::new();
     let mut late_keys = Vec::new();
     let test = async {
-        let mut is_early = false;
+        let mut is_last = Some(is_last_write("-", 0));
         while phase(&jobs).await != Some(RunPhase::Finished) {
             let dies = Arc::new(Notify::new());
-            let mut is_last = is_last_write(is_early);
+            let mut dies_at = is_last.take().unwrap();
             let death = dies.clone();
             let (client, _) = faulty_client(&world.env.client(), move |call| {
-                is_last(call).then(|| death.notify_one()).map(|()| KubeFault::After(Harm::Hang))
+                dies_at(call).then(|| death.notify_one()).map(|()| KubeFault::After(Harm::Hang))
             });
             let finished = async || (phase(&jobs).await == Some(RunPhase::Finished)).then_some(());
             tokio::select! {
@@ -120,7 +122,10 @@ async fn the_operator_restores_once_though_it_is_killed_in_each_step_and_after_t
                 late_keys.push(format!("late-{}", late_keys.len()));
                 world.put(late_keys.last().unwrap()).await;
             }
-            is_early = killed_in.insert(step);
+            let visits = killed_in.entry(step.clone()).or_default();
+            *visits += 1;
+            assert!(*visits < 30, "the operator does not get past {step}");
+            is_last = Some(is_last_write(&step, *visits));
         }
     };
     world.with_operators(test.boxed_local()).await;
@@ -157,15 +162,17 @@ async fn transfers_outlast_their_turns(world: &World, store: &BackupStore) {
 /// A host tests its own `reconcile` in this way.
 #[tokio::test]
 async fn deleting_a_restore_undoes_it_only_if_it_is_not_finished() {
-    for (turns, restores) in [(0, 0), (12, 0), (200, 1)] {
+    for (is_deleted_while_down, restores) in [(true, 0), (false, 1)] {
         let fake = FakeCluster::new(PROD).unwrap();
         let jobs = create(&fake.client()).await;
         let cx =
             Arc::new(Context { client: fake.client(), store: fake.store(), runs: fake.runs() });
-        for _ in 0..turns {
-            reconcile(Arc::new(jobs.get("job").await.unwrap()), cx.clone()).await.unwrap();
+        for _ in 0..100 {
+            if fake.serves() || !is_deleted_while_down {
+                reconcile(Arc::new(jobs.get("job").await.unwrap()), cx.clone()).await.unwrap();
+            }
         }
-        assert_eq!(fake.serves(), turns != 12);
+        assert_eq!(fake.serves(), !is_deleted_while_down);
 
         let mut job = jobs.get("job").await.unwrap();
         job.metadata.deletion_timestamp = Some(from_value("2026-01-01T00:00:00Z".into()).unwrap());
@@ -182,6 +189,6 @@ async fn deleting_a_restore_undoes_it_only_if_it_is_not_finished() {
                 .finalizers()
                 .is_empty()
         );
-        assert_eq!((fake.restores(), fake.serves()), (restores, true), "{turns}");
+        assert_eq!((fake.restores(), fake.serves()), (restores, true));
     }
 }

@@ -56,9 +56,10 @@ pub(super) fn mounted_config(env: &KubeEnv) -> Config {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn the_example_applies_and_the_role_of_the_base_only_reads() {
     let start = async { KubeEnv::builder().start_or_skip().await.unwrap() };
-    let Some(env) = crate::in_full_run(start).await else { return };
+    let Some(env) = Box::pin(start).await else { return };
     let definitions = ["ServiceMonitor", "PrometheusRule"].map(|kind| {
         let plural = format!("{}s", kind.to_lowercase());
         let schema = json!({ "openAPIV3Schema": { "type": "object", "x-kubernetes-preserve-unknown-fields": true } });

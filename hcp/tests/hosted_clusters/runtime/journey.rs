@@ -15,7 +15,6 @@ use serde_json::json;
 use super::deploy::{deployed, kubectl, mounted_config};
 use super::http::{PATIENCE, Served, get};
 use super::sample;
-use crate::in_full_run;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_base_sees_a_destroyed_member_and_makes_no_write() {
@@ -49,8 +48,9 @@ async fn the_base_sees_a_destroyed_member_and_makes_no_write() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_label_turns_advice_into_a_repair_and_both_replicas_show_the_actions() {
-    let Some(env) = in_full_run(sample::management()).await else { return };
+    let Some(env) = Box::pin(sample::management()).await else { return };
     let etcd = sample::cluster(&env, "prod", 3, |_| ()).await;
     let client = deployed(&env, &["repairs", "backups"]).await;
     let (directory, selector) =
@@ -105,8 +105,9 @@ async fn a_label_turns_advice_into_a_repair_and_both_replicas_show_the_actions()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_frozen_api_server_is_one_problem_and_blocks_no_healthy_cluster() {
-    let Some(env) = in_full_run(sample::management()).await else { return };
+    let Some(env) = Box::pin(sample::management()).await else { return };
     let _etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
     let is_frozen = Arc::new(AtomicBool::new(false));
     let switch = Arc::clone(&is_frozen);
@@ -139,8 +140,9 @@ async fn a_frozen_api_server_is_one_problem_and_blocks_no_healthy_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn the_role_for_whole_backups_is_enough() {
-    let Some(world) = in_full_run(crate::two_sides::World::new()).await else { return };
+    let Some(world) = Box::pin(crate::two_sides::World::new()).await else { return };
     let client = deployed(&world.source.env, &["backups", "whole-backups"]).await;
     let directory = tempfile::tempdir().unwrap();
     let identity: hcp::etcd::backup::Identities =
@@ -160,8 +162,9 @@ async fn the_role_for_whole_backups_is_enough() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn expired_backups_and_kept_volumes_give_events() {
-    let Some(env) = in_full_run(sample::management()).await else { return };
+    let Some(env) = Box::pin(sample::management()).await else { return };
     let _etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
     let directory = tempfile::tempdir().unwrap();
     let orphan = json!({

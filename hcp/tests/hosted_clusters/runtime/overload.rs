@@ -14,15 +14,15 @@ use hcp_testkit::{Harm, KubeFault, eventually, faulty_client};
 use super::deploy::deployed;
 use super::http::{PATIENCE, Served};
 use super::sample;
-use crate::in_full_run;
 
 fn has(status: &ClusterStatus, reason: Reason) -> bool {
     status.problems.iter().any(|problem| problem.reason == reason)
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_starved_probe_blames_no_member_and_a_health_check_notices_a_restart() {
-    let Some(env) = in_full_run(sample::management()).await else { return };
+    let Some(env) = Box::pin(sample::management()).await else { return };
     let etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
     let found =
         HostedEtcd::of_namespace(&deployed(&env, &[]).await, "clusters-prod").await.unwrap();
@@ -54,8 +54,9 @@ async fn a_starved_probe_blames_no_member_and_a_health_check_notices_a_restart()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn without_the_addresses_of_its_pods_a_cluster_is_neither_down_nor_healthy() {
-    let Some(env) = in_full_run(sample::management()).await else { return };
+    let Some(env) = Box::pin(sample::management()).await else { return };
     let etcd = sample::cluster(&env, "prod", 3, |_| ()).await;
     let is_blind = Arc::new(AtomicBool::new(false));
     let switch = Arc::clone(&is_blind);

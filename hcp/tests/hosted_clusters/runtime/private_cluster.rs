@@ -35,9 +35,10 @@ async fn play_service(listener: TcpListener, server: String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_private_cluster_is_rolled_out_under_the_role_for_pools() {
     let start = async { KubeEnv::builder().start_or_skip().await.unwrap() };
-    let Some(env) = crate::in_full_run(start).await else { return };
+    let Some(env) = Box::pin(start).await else { return };
     env.install_crds(&[crds(), PlayedNodes::definitions().unwrap()].concat()).await.unwrap();
     for name in ["clusters", "clusters-prod"] {
         env.create_namespace(name).await.unwrap();
