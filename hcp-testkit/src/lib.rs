@@ -23,6 +23,7 @@
 //! registry with TLS and passwords. `S3Server` (feature `s3`) checks signatures, and fails requests when a test asks
 //! for it.
 
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(
     not(feature = "kube"),
     allow(dead_code, reason = "the other servers share helpers with etcd")
@@ -93,3 +94,7 @@ pub use registry::Registry;
 #[cfg(feature = "s3")]
 pub use s3::S3Server;
 pub use writer::{Ledger, LostWrite, LostWrites, Writer};
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -10,9 +10,11 @@
 //!
 //! # Add the crate
 //!
+//! `hcp` on crates.io is another project. Use the URL from which you cloned this repository, and install `protoc`.
+//!
 //! ```toml
 //! [dependencies]
-//! hcp = { path = "../hcp/hcp", features = ["runbooks"] }
+//! hcp = { git = "https://example.com/hcp.git", features = ["runbooks"] }
 //! k8s-openapi = { version = "0.29", features = ["latest"] } # required: chooses the Kubernetes version
 //! kube = "5" # chooses the TLS library and its crypto provider
 //! ```
@@ -27,15 +29,19 @@
 //! | `check` | `check`: runs all checks of manifests that need no cluster |
 //! | `dump` | `dump`: collects objects, events and logs of a hosted cluster for support |
 //! | `etcd` | `etcd`: the crate `hcp-etcd`, which repairs etcd |
+//! | `fake` | `runbooks::FakeCluster`: a hosted cluster without servers, for the tests of your controller |
+//! | `layer` | `metrics::layer`: filters the metrics of your own server |
 //! | `metrics` | `metrics`: the crate `hcp-metrics`, which filters metrics |
 //! | `nodepool` | `nodepool`: the crate `hcp-nodepool`, which rolls out node pools |
 //! | `objects` | `objects`: lists, prints and compares the Kubernetes objects in a backup |
-//! | `runbooks` | `runbooks`: restores the etcd of a hosted cluster in place; moves or recovers clusters on another management cluster. `permissions`: finds missing permissions. `back_up_etcd` |
+//! | `runbooks` | `restore`, `move_cluster`, `recover` and `runbooks`: restores the etcd of a hosted cluster in place; moves or recovers clusters on another management cluster. `permissions`: finds missing permissions. `back_up_etcd` |
 //! | `runtime` | `runtime`: everything that looks after hosted clusters, in one process with a status page. With `runbooks`, also `doctor`: checks the connection, the permissions and the store |
+//! | `schemars` | `JsonSchema` for options and results, so that they fit into your custom resources |
 //! | `upgrade` | `upgrade`: upgrades clusters and their node pools, in waves |
 //!
-//! The features `etcd`, `objects`, `runbooks`, `runtime` and `upgrade` need `protoc` to build.
+//! All features but `check`, `dump`, `layer`, `metrics`, `nodepool` and `schemars` need `protoc` to build.
 //! If you need other features of these crates, add the crates to your own dependencies as well.
+#![cfg_attr(docsrs, feature(doc_cfg))]
 
 #[cfg(feature = "check")]
 pub mod check;
@@ -59,11 +65,17 @@ pub use hcp_etcd as etcd;
 pub use hcp_metrics as metrics;
 #[cfg(feature = "nodepool")]
 pub use hcp_nodepool as nodepool;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+pub use k8s_openapi;
 #[cfg(any(feature = "dump", feature = "runbooks", feature = "runtime"))]
 pub use kube;
 pub use next_action::NextAction;
 #[cfg(feature = "runbooks")]
 pub use runbooks::{move_cluster, recover, restore};
+#[cfg(feature = "schemars")]
+pub use schemars;
+#[cfg(feature = "runtime")]
+pub use {prometheus_client, tokio, tokio_util};
 #[cfg(feature = "runbooks")]
 pub mod runbooks;
 #[cfg(feature = "runtime")]
@@ -88,6 +100,10 @@ mod pool_diagnosis;
 mod run_id;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 mod selector;
+
+#[cfg(all(doctest, feature = "fake"))]
+#[doc = include_str!("../README.md")]
+struct Readme;
 
 #[cfg(all(test, any(feature = "dump", feature = "runbooks")))]
 #[path = "../tests/recorded/mod.rs"]
