@@ -1,7 +1,7 @@
 //! A program that needs the dependency lines of `docs/GET-STARTED.md`, and no others.
 
 use hcp::etcd::backup::BackupStore;
-use hcp::runbooks::RestoreInPlace;
+use hcp::runbooks::Planned;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::{Api, Client};
 
@@ -9,7 +9,8 @@ pub async fn restore() -> Result<(), Box<dyn std::error::Error>> {
     let client = Client::try_default().await?;
     Api::<Namespace>::all(client.clone()).get("clusters-prod").await?;
     let store = BackupStore::directory("/backups")?;
-    let restore = RestoreInPlace::plan(&client, "clusters/prod", &store, None).await?;
-    restore.run(|progress| println!("{progress}")).await?;
+    if let Planned::Ready(plan) = hcp::restore(&client, "clusters/prod", &store).plan().await? {
+        plan.run(|progress| println!("{progress}")).await?;
+    }
     Ok(())
 }

@@ -21,9 +21,7 @@ use hcp::metrics::relabel::{Rule, Rules};
 use hcp::nodepool::kube::{ClusterApi, Controller};
 use hcp::nodepool::{Manifests, preview};
 use hcp::objects::{Keys, Objects, Selector};
-use hcp::runbooks::{
-    MoveCluster, MovePlan, RecoverCluster, RestoreInPlace, Salvage, SourceIsOff, back_up_cluster,
-};
+use hcp::runbooks::{RestoreInPlace, Salvage, back_up_cluster};
 use hcp::runtime::Runtime;
 use hcp::upgrade::{GraphSource, Upgrade, Upgrader, Waves};
 use tokio::net::TcpListener;
@@ -35,16 +33,6 @@ pub type Result<T = (), E = Box<dyn Error>> = std::result::Result<T, E>;
 pub async fn back_up_whole(client: Client) -> Result {
     let store = BackupStore::directory("/backups")?.with_recipients(Recipients::read("key.pub")?);
     println!("{}", back_up_cluster(&client, "clusters/prod", &store).await?);
-    Ok(())
-}
-
-pub async fn recover(destination: Client) -> Result {
-    let store = BackupStore::directory("/backups")?.with_identities(Identities::read("key.txt")?);
-    let recovery =
-        RecoverCluster::plan(&destination, "clusters/prod", &store, None, SourceIsOff).await?;
-    println!("{recovery}"); // every step, and the fate of the nodes
-    let result = recovery.run(|progress| println!("{progress}")).await?; // killed? run the program again
-    println!("{result}"); // the nodes that need you
     Ok(())
 }
 
@@ -95,37 +83,6 @@ pub fn effect_on_nodes(today: String, tomorrow: String) -> Result {
     let tomorrow = Manifests::from_yaml(&tomorrow)?;
     for preview in preview(&today, &tomorrow)? {
         println!("{preview}");
-    }
-    Ok(())
-}
-
-pub async fn restore(client: Client, store: BackupStore) -> Result {
-    let restore = RestoreInPlace::plan(&client, "clusters/prod", &store, None).await?;
-    println!("{restore}"); // every step
-    restore.run(|progress| println!("{progress}")).await?; // killed? run the program again
-    Ok(())
-}
-
-pub async fn move_away(source: Client, destination: Client, store: BackupStore) -> Result {
-    let plan = MoveCluster::plan(&source, &destination, "clusters/prod", &store).await?;
-    println!("{plan}"); // every step, and how long the API is down
-    plan.run(|progress| println!("{progress}")).await?; // killed? run the program again
-    Ok(())
-}
-
-pub async fn move_back(source: Client, destination: Client, store: BackupStore) -> Result {
-    let plan = MoveCluster::plan(&source, &destination, "clusters/prod", &store).await?;
-    println!("{}", plan.undo_steps().await?);
-    plan.undo(|progress| println!("{progress}")).await?;
-    Ok(())
-}
-
-pub async fn move_in_a_job(source: Client, destination: Client, store: BackupStore) -> Result {
-    match MoveCluster::try_plan(&source, &destination, "clusters/prod", &store).await {
-        Ok(MovePlan::Finished) => println!("nothing to do"),
-        Ok(MovePlan::Ready(plan)) => plan.try_run(|progress| println!("{progress}")).await?,
-        Err(stopped) if stopped.has("pool-rolls-out") => println!("try again later"),
-        Err(stopped) => return Err(stopped.into()),
     }
     Ok(())
 }
@@ -232,4 +189,123 @@ pub fn dashboard() -> Result {
     let config_map = Template::shipped().render(&cluster, NameStyle::Deployed)?;
     println!("{config_map:?}");
     Ok(())
+}
+
+#[allow(dead_code)]
+mod restore_operator {
+    use std::sync::Arc;
+    use std::time::Duration;
+
+    use hcp::etcd::backup::BackupStore;
+    use hcp::runbooks::{FakeCluster, Planned, RunStatus, Runs};
+    use kube::api::{Api, Patch, PatchParams, PostParams};
+    use kube::runtime::controller::Action;
+    use kube::{Client, CustomResource, ResourceExt as _};
+    use schemars::JsonSchema;
+    use serde::{Deserialize, Serialize};
+    use serde_json::json;
+
+    #[derive(Clone, Debug, CustomResource, Serialize, Deserialize, JsonSchema)]
+    #[kube(
+        group = "example.com",
+        version = "v1",
+        kind = "Restore",
+        namespaced,
+        status = "RunStatus"
+    )]
+    struct RestoreSpec {
+        cluster: String,
+    }
+
+    struct Context {
+        client: Client,
+        store: BackupStore,
+        runs: Runs,
+        jobs: Api<Restore>,
+    }
+
+    async fn reconcile(job: Arc<Restore>, cx: Arc<Context>) -> Result<Action, hcp::Error> {
+        let turn = hcp::restore(&cx.client, &job.spec.cluster, &cx.store)
+            .once(job.uid().unwrap_or_default()) // the same key never restores twice
+            .turn(&cx.runs, Duration::from_secs(10)) // does what is due, and returns
+            .await?;
+        let status = Patch::Merge(json!({ "status": turn.status(job.status.as_ref()) }));
+        cx.jobs.patch_status(&job.name_any(), &PatchParams::default(), &status).await?;
+        Ok(turn.again_after().map_or_else(Action::await_change, Action::requeue))
+    }
+
+    async fn test() -> super::Result {
+        let fake = FakeCluster::new("clusters/prod")?;
+        let jobs = Api::namespaced(fake.client(), "clusters");
+        jobs.create(
+            &PostParams::default(),
+            &Restore::new("a", RestoreSpec { cluster: "clusters/prod".into() }),
+        )
+        .await?;
+        for _ in 0..100 {
+            // Each call of `runs` is a new process, so this operator is killed after each turn.
+            let cx = Context {
+                client: fake.client(),
+                store: fake.store(),
+                runs: fake.runs(),
+                jobs: jobs.clone(),
+            };
+            reconcile(Arc::new(jobs.get("a").await?), Arc::new(cx)).await?;
+        }
+        assert_eq!((fake.restores(), fake.serves()), (1, true));
+        Ok(())
+    }
+
+    async fn for_people(client: Client, store: BackupStore) -> super::Result {
+        match hcp::restore(&client, "clusters/prod", &store).once("job-1").plan().await {
+            Ok(Planned::Ready(plan)) => {
+                println!("{plan}"); // every step, and what is lost
+                plan.run(|progress| println!("{progress}")).await?;
+            }
+            Ok(Planned::Ended(result)) => println!("ended earlier; undone: {}", result.is_undone),
+            Err(stopped) if stopped.is_retryable() => println!("try again later: {stopped}"),
+            Err(stopped) => return Err(stopped.into()),
+        }
+        Ok(())
+    }
+}
+
+#[allow(dead_code)]
+mod upgrade_operator {
+    use std::sync::Arc;
+    use std::time::Duration;
+
+    use hcp::etcd::backup::BackupStore;
+    use hcp::upgrade::{Backups, GraphSource, Transfers, Upgrade, UpgradeSummary, Upgrader};
+    use kube::api::{Api, Patch, PatchParams};
+    use kube::runtime::controller::Action;
+    use kube::{Client, CustomResource, ResourceExt as _};
+    use schemars::JsonSchema;
+    use serde::{Deserialize, Serialize};
+    use serde_json::json;
+
+    struct Context {
+        client: Client,
+        store: BackupStore,
+        transfers: Transfers,
+        jobs: Api<FleetUpgrade>,
+    }
+
+    #[derive(Clone, Debug, CustomResource, Serialize, Deserialize, JsonSchema)]
+    #[kube(group = "example.com", version = "v1", kind = "FleetUpgrade", status = "UpgradeSummary")]
+    struct FleetUpgradeSpec {
+        upgrade: Upgrade,
+    }
+
+    async fn reconcile(job: Arc<FleetUpgrade>, cx: Arc<Context>) -> Result<Action, hcp::Error> {
+        let turn = Upgrader::new(&cx.client, job.spec.upgrade.clone())
+            .with_graphs(GraphSource::red_hat())
+            .with_backups(Backups::Whole(cx.store.clone()))
+            .with_transfers(&cx.transfers) // one Transfers::default() for the whole process
+            .turn(Duration::from_secs(10))
+            .await?;
+        let status = Patch::Merge(json!({ "status": turn.status() }));
+        cx.jobs.patch_status(&job.name_any(), &PatchParams::default(), &status).await?;
+        Ok(turn.again_after().map_or(Action::await_change(), Action::requeue))
+    }
 }

@@ -80,7 +80,12 @@ mod tests {
 
     #[test]
     fn every_example_of_the_manual_is_compiled() {
-        let program = code(include_str!("../consumer/lib.rs"));
+        let mut program = code(include_str!("../consumer/lib.rs"));
+        // The example of a crate's README is a doc test.
+        for name in super::CRATES {
+            let readme = super::root().join(name).join("README.md");
+            program.push_str(&code(&std::fs::read_to_string(readme).unwrap()));
+        }
         let mut manual = String::from(include_str!("../../README.md"));
         assert!(manual.contains("```rust\n"));
         for entry in std::fs::read_dir(super::root().join("docs")).unwrap() {

@@ -1,4 +1,4 @@
-//! What releases have promised to scripts. Never change a line in `tests/data/released/`.
+//! Checks the promises of releases to scripts. Never change a line in `tests/data/released/`.
 
 mod command_line;
 mod config;

@@ -41,8 +41,14 @@ impl Paths {
     pub(super) fn translate(&self, line: &str) -> Vec<String> {
         let mut forms = Vec::new();
         for (old, definition) in &self.foreign {
-            let homes = self.own.get(definition).into_iter().flatten();
-            forms.extend(homes.filter_map(|new| replace_path(line, old, new)));
+            for new in self.own.get(definition).into_iter().flatten() {
+                // The line of an inherent `impl` has only the name of its type.
+                if line.starts_with("impl") && !line.contains(" for ") {
+                    forms.extend(replace_path(line, name_of(old), name_of(new)));
+                } else {
+                    forms.extend(replace_path(line, old, new));
+                }
+            }
         }
         forms
     }
@@ -50,6 +56,10 @@ impl Paths {
 
 const fn is_in_name(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || letter == '_'
+}
+
+fn name_of(path: &str) -> &str {
+    path.rsplit("::").next().unwrap_or(path)
 }
 
 /// Returns the path that a line declares.
@@ -87,6 +97,8 @@ mod tests {
             ("pub struct a::Store", &["pub struct b::Store"][..]),
             ("pub a::Store::url: String", &["pub b::Store::url: String"]),
             ("impl Send for a::Store", &["impl Send for b::Store"]),
+            ("impl Store", &["impl Store"]),
+            ("impl Other", &[]),
             ("pub struct a::StoreError", &[]),
             ("pub struct meta::Store", &[]),
             ("pub struct a::Client", &[]),

@@ -19,8 +19,11 @@ const K8S: &str = "k8s-openapi";
 
 /// Returns a package that depends on our libraries, and on all that the workspace depends on.
 pub(super) fn dependencies() -> Result<Program> {
-    let tree = Run::cargo(["tree", "--all-features", "--depth=1", "--prefix=none"])
-        .args(["--no-dedupe", "--edges=normal,dev", "--format={p} {f}"]);
+    let tree = Run::cargo(["tree", "--all-features", "--depth=1", "--prefix=none"]).args([
+        "--no-dedupe",
+        "--edges=normal,dev",
+        "--format={p} {f}",
+    ]);
     let command = format!("`{}`", tree.line());
     let tree = tree.capture().map_err(|why| Error::new(&command, why, "run that command"))?;
     let lines: BTreeSet<_> = tree.lines().filter_map(dependency).collect();
