@@ -12,6 +12,10 @@ use super::limits::{MAX_DEPTH, MAX_VALUES, VALUE_BYTES};
 use super::node::{Content, Node};
 use crate::JsonPath;
 
+/// Go reads `\'` in double quotes as an apostrophe, but the parser refuses it. With this mark
+/// after the backslash, the text is valid in every style of scalar. Scalars lose the mark again.
+const APOSTROPHE_MARK: &str = "/\u{10fffd}";
+
 /// The size of a node with its aliases written out.
 #[derive(Clone, Copy)]
 struct Size {
@@ -31,6 +35,8 @@ struct Open {
 #[derive(Default)]
 struct Composer {
     lines_before: usize,
+    /// `true` if the text has [`APOSTROPHE_MARK`]s.
+    is_marked: bool,
     /// The bytes that aliases may still stand for.
     alias_bytes: usize,
     values: usize,
@@ -47,10 +53,29 @@ pub(super) fn nodes(
     start: &Place,
     alias_bytes: &mut usize,
 ) -> Result<Vec<Node>, InputError> {
+    parse(text, start, alias_bytes, false).or_else(|error| {
+        let cause = ErrorKind::UnknownQuotedScalarEscape.to_string();
+        if error.rule != (InputRule::Syntax { cause }) || text.contains(APOSTROPHE_MARK) {
+            return Err(error);
+        }
+        parse(&text.replace("\\'", &format!("\\{APOSTROPHE_MARK}'")), start, alias_bytes, true)
+    })
+}
+
+fn parse(
+    text: &str,
+    start: &Place,
+    alias_bytes: &mut usize,
+    is_marked: bool,
+) -> Result<Vec<Node>, InputError> {
     let mut options = Options::default();
     options.emit_comments = false;
-    let mut composer =
-        Composer { lines_before: start.line, alias_bytes: *alias_bytes, ..Composer::default() };
+    let mut composer = Composer {
+        lines_before: start.line,
+        is_marked,
+        alias_bytes: *alias_bytes,
+        ..Composer::default()
+    };
     let read = Parser::new_from_str_with_options(text, options).try_for_each(|event| {
         let (event, span) = event.map_err(|error| (*error.marker(), syntax(&error)))?;
         composer.take(event, span.start).map_err(|rule| (span.start, rule))
@@ -80,6 +105,8 @@ impl Composer {
     fn take(&mut self, event: Event<'_>, at: Marker) -> Result<(), InputRule> {
         match event {
             Event::Scalar(text, style, anchor, tag) => {
+                let text =
+                    if self.is_marked { text.replace(APOSTROPHE_MARK, "").into() } else { text };
                 let content = self.scalar(&text, style, tag.as_deref());
                 let size = Size { bytes: VALUE_BYTES + text.len(), depth: 0 };
                 self.add(self.node(at, content), size, anchor)

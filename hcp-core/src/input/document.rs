@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::deserialize::read;
 use super::error::{InputError, InputRule, Place};
 use super::node::{Content, Node};
+use super::wrappers;
 use crate::{JsonPath, Step};
 
 /// A document, or a value inside one. A clone is cheap. `Debug` shows only the place.
@@ -166,6 +167,9 @@ impl Document {
     }
 
     /// Returns the items of a list of objects or of an array, or else the document itself.
+    ///
+    /// A `Template`, `Policy`, `ManifestWork` or `SyncSet` stands for the objects that it carries.
+    /// The parameters of a Template get the values that it has for them.
     #[must_use]
     pub fn objects(&self) -> Vec<Result<Self, InputError>> {
         if self.is_list() {
@@ -176,6 +180,9 @@ impl Document {
             self.node.repeated().find(|key| ["apiVersion", "kind", "items"].contains(&key.key()))
         {
             return vec![Err(self.part(key).error(InputRule::NoSeparator))];
+        }
+        if let Some(contents) = wrappers::contents(self) {
+            return contents;
         }
         // Go writes `null` for an empty list.
         let items = self.get("items").filter(|items| items.is_list() || items.is_null());
@@ -201,7 +208,11 @@ impl Document {
         Some((self.node.line as usize).saturating_sub(1 + empty))
     }
 
-    fn part(&self, node: &Node) -> Self {
+    pub(super) const fn node(&self) -> &Node {
+        &self.node
+    }
+
+    pub(super) fn part(&self, node: &Node) -> Self {
         Self { file: self.file.clone(), number: self.number, node: node.clone() }
     }
 

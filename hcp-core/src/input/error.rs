@@ -80,6 +80,11 @@ crate::rules! {
             /// The right place.
             belongs: &'static str,
         } = "misplaced", "the API server drops this key", "move the settings to {belongs}";
+        /// An object carries another one in a form that cannot be read.
+        Wrapped {
+            /// The kind and the name of the outer object.
+            wrapper: String,
+        } = "wrapped", "this part of {wrapper} cannot be checked", "give the objects that it creates instead";
         /// A value does not fit its type.
         Value {
             /// A description of the problem.

@@ -26,6 +26,7 @@ mod limits;
 mod node;
 pub(crate) mod scalar;
 mod split;
+mod wrappers;
 
 use std::fmt;
 use std::path::Path;
@@ -94,12 +95,25 @@ impl Input {
         }
     }
 
+    /// Returns each file as an input of its own, so that a reader can account for all of them.
+    pub fn files(&self) -> impl Iterator<Item = Self> {
+        self.files.iter().map(|file| Self { files: vec![file.clone()] })
+    }
+
+    /// Returns `false` if a file was found in a directory, and not named itself.
+    #[must_use]
+    pub fn is_named(&self) -> bool {
+        self.files.iter().all(|file| !file.is_found)
+    }
+
     /// Returns all documents that are not empty, with or without `kind`. An error in one document does not affect the others.
     pub fn documents(&self) -> impl Iterator<Item = Result<Document, InputError>> {
         self.files.iter().flat_map(documents)
     }
 
-    /// Returns the documents, with lists and arrays replaced by their items. Select those that matter by [`Document::kind`].
+    /// Returns the documents, with lists and [wrappers](Document::objects) replaced by their items.
+    /// Select those that matter by [`Document::kind`]. A cluster or a pool inside an object of
+    /// another kind is an error.
     ///
     /// Documents in a directory that do not look like objects of Kubernetes, such as `values.yaml`, are left out.
     pub fn objects(&self) -> impl Iterator<Item = Result<Document, InputError>> {
@@ -107,6 +121,10 @@ impl Input {
             let objects = documents(file).flat_map(|document| match document {
                 Ok(document) => document.objects(),
                 Err(error) => vec![Err(error)],
+            });
+            let objects = objects.flat_map(|object| {
+                let hidden = object.as_ref().ok().and_then(wrappers::hidden_cluster);
+                std::iter::once(object).chain(hidden.map(Err))
             });
             let is_other = |document: &Document| {
                 ["kind", "metadata", "items"].iter().all(|key| document.get(key).is_none())

@@ -3,7 +3,7 @@
 use super::check::validate;
 use super::compat::valid_idp_configuration;
 use super::document::{OAuthDocumentError, read};
-use super::namespaces::Namespaces;
+use super::namespaces::{Namespaces, is_reference};
 use super::outcome::{Login, OAuthCheck, OAuthChecks};
 use super::policy::Policy;
 use super::redirect::{RedirectBase, redirect_url};
@@ -15,8 +15,9 @@ const OAUTH: &str = "spec.configuration.oauth";
 
 /// Checks every `HostedCluster`, `HostedControlPlane` and `OAuth`. An object that cannot be read does not affect the others.
 ///
-/// References are checked if the input has any Secret or ConfigMap. Redirect URLs come from `base`, or else from the status of
-/// each object.
+/// References are checked if the input has any Secret or ConfigMap. A Secret gets only a notice if
+/// an `ExternalSecret` or a `SealedSecret` creates it, or if the input has no Secret at all.
+/// Redirect URLs come from `base`, or else from the status of each object.
 ///
 /// # Errors
 ///
@@ -28,7 +29,7 @@ pub fn check_input(input: &Input, base: Option<&RedirectBase>) -> Result<OAuthCh
         match object {
             Ok(object) => match object.kind() {
                 "HostedCluster" | "HostedControlPlane" | "OAuth" => objects.push(object),
-                "Secret" | "ConfigMap" => namespaces.add(&object.to_json_lossy()),
+                kind if is_reference(kind) => namespaces.add(&object.to_json_lossy()),
                 "" if ["items", "spec"].iter().any(|key| object.get(key).is_some()) => {
                     checks.unreadable.push(object.error(InputRule::Nothing { what: "kind" }));
                 }

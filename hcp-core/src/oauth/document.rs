@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::namespaces::Namespaces;
+use super::namespaces::{Namespaces, is_reference};
 use super::references::References;
 use super::types::OAuthSpec;
 use crate::path::JsonPath;
@@ -117,10 +117,6 @@ impl OAuthDocument {
 
 fn kind(value: &Value) -> &str {
     value["kind"].as_str().unwrap_or_default()
-}
-
-fn is_reference(kind: &str) -> bool {
-    matches!(kind, "Secret" | "ConfigMap")
 }
 
 /// Returns the items of a list, or the object itself.

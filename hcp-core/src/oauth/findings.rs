@@ -149,6 +149,11 @@ impl<'a> Findings<'a> {
         }
         let Some(references) = self.references else { return };
         match references.keys(kind, &name) {
+            keys if keys.is_none_or(|keys| !keys.contains(key))
+                && references.is_unknown(kind, &name) =>
+            {
+                self.note(name_path, OAuthRule::ReferenceUnchecked { name, key });
+            }
             None => self.refuse(name_path, OAuthRule::ReferenceMissing { kind, name }),
             Some(keys) if !keys.contains(key) => {
                 self.refuse(name_path, OAuthRule::ReferenceKeyMissing { kind, name, key });

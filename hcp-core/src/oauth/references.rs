@@ -26,6 +26,10 @@ pub struct References {
     pub secrets: BTreeMap<String, BTreeSet<String>>,
     /// The keys of each ConfigMap, by name.
     pub config_maps: BTreeMap<String, BTreeSet<String>>,
+    /// The Secrets that a controller creates. Their keys are not known.
+    pub(super) generated_secrets: BTreeSet<String>,
+    /// `true` if the input leaves out all Secrets, as a dump does.
+    pub(super) omits_secrets: bool,
 }
 
 impl References {
@@ -72,6 +76,11 @@ impl References {
             }
         }
         all
+    }
+
+    /// Returns `true` if the object may exist although its keys are not given.
+    pub(super) fn is_unknown(&self, kind: ObjectKind, name: &str) -> bool {
+        kind == ObjectKind::Secret && (self.omits_secrets || self.generated_secrets.contains(name))
     }
 
     /// Returns the keys of an object, or `None` if it does not exist.

@@ -158,6 +158,15 @@ crate::rules! {
         } = "reference-key-missing",
             "the {kind} \"{name}\" has no key {key}, so the OAuth server does not start",
             "store the data under the key {key}";
+        /// A controller creates the Secret, or the input leaves out all Secrets.
+        ReferenceUnchecked {
+            /// The name.
+            name: String,
+            /// The key.
+            key: &'static str,
+        } = "reference-unchecked",
+            "the Secret \"{name}\" is not checked, because the input does not have its keys",
+            "make sure that it has the key {key}";
 
         /// A certificate has no key, or a key has no certificate.
         TlsPair {

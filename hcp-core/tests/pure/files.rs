@@ -26,6 +26,7 @@ fn file(rest: &str) -> Input {
 #[test]
 fn the_oauth_check_says_only_what_the_input_shows() {
     let valid = format!("  configuration: {{oauth: {OAUTH}}}\n");
+    let other = "---\nkind: Secret\n---\n{kind: ";
     let status = "status: {oauthCallbackURLTemplate: 'https://lab/[identity-provider-name]'}";
     for (rest, is_allowed, expected) in [
         ("", true, "kubeadmin is the only user"),
@@ -46,6 +47,14 @@ fn the_oauth_check_says_only_what_the_input_shows() {
         (&valid.replace("oauth", "oAuth"), false, "spec.configuration.oAuth: "),
         (&valid.replace("{name: s}", "hunter2"), false, "htpasswd.fileData: invalid type"),
         (&format!("{valid}---\nkind: Secret"), false, "fileData.name (f, line 9)"),
+        (&format!("{valid}---\nkind: ConfigMap"), true, "\"s\" is not checked"),
+        (&format!("{valid}{other}SealedSecret, metadata: {{name: s}}}}"), true, "is not checked"),
+        (&format!("{valid}{other}SealedSecret, metadata: {{name: t}}}}"), false, "does not exist"),
+        (
+            &format!("{valid}{other}ExternalSecret, spec: {{target: {{name: s}}}}}}"),
+            true,
+            "is not checked",
+        ),
         (&format!("{valid}---\nstringData:\n  a: hunter2\n b: c"), false, "f, line 13, column 2: "),
         (&format!("{valid}---\n["), false, "kubeadmin is removed"),
     ] {

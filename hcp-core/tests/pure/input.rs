@@ -39,6 +39,34 @@ fn every_form_is_read_in_every_encoding() {
         ("kind: A\nkind: B", "no-separator:2"),
         ("kind: A\nname: {{ .Values.name }}", "complex-key:2"),
         ("&a [*a]", "aliases:1"),
+        ("kind: \"it\\'s\"\n---\na: \"\\'\"\nkind: 'A\\'", "it's:1 A\\:3"),
+        ("a: \"\\'\"\nkind: \"\\\\'\"\n---\nkind: \"\\'\\q\"", "\\':1 syntax:4"),
+        (
+            "kind: Template\nobjects:\n- kind: ${K}-${L}\nparameters: [{name: K, value: A}]",
+            "A-${L}:3",
+        ),
+        ("kind: ManifestWork\nspec: {workload: {manifests: [{kind: A}, {kind: B}]}}", "A:2 B:2"),
+        ("kind: ManifestWork\nspec: {workload: {manifests: [], manifests: []}}", "repeated-key:2"),
+        (
+            "kind: SyncSet\nspec: {resources: [{kind: A}], patches: [{kind: NodePool}]}",
+            "A:2 wrapped:2",
+        ),
+        (
+            "kind: Policy\nspec:\n  policy-templates:\n  - objectDefinition:\n      \
+             kind: ConfigurationPolicy\n      spec:\n        object-templates:\n        \
+             - {objectDefinition: {kind: A}}\n        \
+             - {objectDefinition: {kind: B}, complianceType: mustnothave}",
+            "A:8",
+        ),
+        (
+            "kind: ConfigurationPolicy\nspec: {object-templates-raw: '{{ if }} NodePool'}",
+            "wrapped:2",
+        ),
+        ("kind: Policy\nspec: {rules: []}", "Policy:1"),
+        (
+            "kind: Box\nspec:\n  in: {apiVersion: hypershift.openshift.io/v1beta1, kind: NodePool, spec: {}}",
+            "Box:1 wrapped:3",
+        ),
     ] {
         let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
         for text in [text, &windows] {

@@ -28,6 +28,10 @@ cases:
 - it: a Secret that is not there
   merge: {htpasswd: {fileData: {name: user}}}
   finds: ["refusal reference-missing htpasswd.fileData.name"]
+- it: a Secret that a controller creates
+  merge: {htpasswd: {fileData: {name: user}}}
+  keys: {generatedSecrets: [user]}
+  finds: ["notice reference-unchecked htpasswd.fileData.name"]
 - it: a name that no Secret has
   merge: {htpasswd: {fileData: {name: users-}}}
   finds: ["refusal reference-name htpasswd.fileData.name"]

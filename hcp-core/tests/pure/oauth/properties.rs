@@ -352,7 +352,7 @@ proptest! {
         let at = at.index(providers.len() + 1);
         providers.insert(at, corpus.changed(&case));
         let mut found: Vec<_> = summary(&validate(&spec(&providers), &root(), None).findings);
-        let mut wanted: Vec<_> = case.finds.iter().filter(|line| !line.contains("reference-missing") && !line.contains("reference-key-missing")).map(|line| {
+        let mut wanted: Vec<_> = case.finds.iter().filter(|line| !line.contains("reference-missing") && !line.contains("reference-key-missing") && !line.contains("reference-unchecked")).map(|line| {
             let mut words = line.splitn(3, ' ');
             let mut word = || words.next().expect("as generated");
             format!("{} {} identityProviders[{at}].{}", word(), word(), word())
