@@ -33,7 +33,7 @@ const fn named(name: &'static str, field: Field) -> Field {
     Field { name: Some(name), ..field }
 }
 
-const FIXED: &str = "the API server refuses this change";
+pub(crate) const FIXED: &str = "the API server refuses this change";
 const LIVE: &str = "applied to running nodes";
 const EXISTING: &str = "applied to existing machines";
 const NEW: &str = "only new nodes get it";

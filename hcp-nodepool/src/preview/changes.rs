@@ -7,6 +7,7 @@ use kube_core::ResourceExt as _;
 use super::effect::{Change, Effect, Preview};
 use super::releases::Releases;
 use super::{defaults, renames};
+use crate::config::fields::FIXED;
 use crate::config::{ConfigError, Manifests, Object, Reach, State};
 use crate::rollout::{Strategy, StrategyError, Update};
 use crate::scale::REPLICAS;
@@ -295,8 +296,9 @@ fn update(pool: &NodePool) -> Result<Update, StrategyError> {
     Ok(if is_ours { strategy.update } else { by_spec })
 }
 
-const fn effect(reach: Reach, update: Update) -> (Effect, Option<&'static str>) {
+fn effect(reach: Reach, update: Update) -> (Effect, Option<&'static str>) {
     match (reach, update) {
+        (Reach::Nothing(FIXED), _) => (Effect::Refused, Some(FIXED)),
         (Reach::Nothing(why), _) => (Effect::Nothing, Some(why)),
         (Reach::Unknown, _) => (Effect::Unknown, Some("the effect is not known")),
         (Reach::Count, _) => (Effect::Scales, None),

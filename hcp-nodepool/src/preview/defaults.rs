@@ -14,7 +14,9 @@ const QUANTITIES: [&str; 4] = [
 ];
 
 /// Fields, and the value that they have if they are missing.
-const DEFAULTS: [(&str, &str); 9] = [
+const DEFAULTS: [(&str, &str); 11] = [
+    ("/spec/arch", "amd64"),
+    ("/spec/fips", "false"),
     ("/spec/platform/aws/imageType", "Linux"),
     ("/spec/platform/aws/rootVolume/type", "gp3"),
     ("/spec/platform/aws/rootVolume/iops", "0"),

@@ -24,7 +24,8 @@ pub enum Effect {
     Rolls,
     /// All nodes are removed at once, usually with their pool.
     Deletes,
-    /// HyperShift refuses the change. Nothing rolls, but the pool is not updated or scaled until this is corrected.
+    /// HyperShift or its API refuses the change. Nothing rolls, but the pool is not updated or
+    /// scaled until this is corrected.
     Refused,
 }
 

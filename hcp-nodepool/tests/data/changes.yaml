@@ -235,9 +235,12 @@ cases:
   - name: image mirrors of the cluster
     cluster: {spec: {imageContentSources: [{source: quay.io, mirrors: [a.example.com]}]}}
     expect: "rolls 12 nodes of workers: spec.imageContentSources changed in HostedCluster prod"
+  - name: FIPS mode that is spelled out as off
+    cluster: {spec: {fips: false}}
+    expect: "leaves 12 nodes of workers as they are: nothing changed"
   - name: FIPS mode
     cluster: {spec: {fips: true}}
-    expect: "leaves 12 nodes of workers as they are: spec.fips changed in HostedCluster prod (the API server refuses this change)"
+    expect: "HyperShift refuses to change 12 nodes of workers: spec.fips changed in HostedCluster prod (the API server refuses this change)"
   - name: a TLS profile before 4.23
     cluster: {spec: {configuration: {apiServer: {tlsSecurityProfile: {type: Modern}}}}}
     expect: "leaves 12 nodes of workers as they are: spec.configuration.apiServer.tlsSecurityProfile.type changed in HostedCluster prod (it is for the control plane)"
