@@ -33,10 +33,18 @@ impl RuleFiles {
     /// Returns an error if a text cannot be read, or if there are no rules. Other mistakes are findings of [`Self::lint`].
     pub fn find(input: &Input) -> Result<Self, FileError> {
         let mut finder = Finder::default();
-        for document in input.documents() {
-            finder.document(&document?)?;
+        let mut has_rules = false;
+        for file in input.files() {
+            for document in file.documents() {
+                finder.document(&document?)?;
+            }
+            if std::mem::take(&mut finder.has_found) {
+                has_rules = true;
+            } else {
+                finder.found.passed_over.push(file.name().to_owned());
+            }
         }
-        if !finder.has_found {
+        if !has_rules {
             return Err(input.lacks("list of relabel rules for samples").into());
         }
         Ok(finder.found)
@@ -66,7 +74,7 @@ impl RuleFiles {
 #[derive(Default)]
 struct Finder {
     found: RuleFiles,
-    /// Also `true` after an SRE configuration without lists.
+    /// `true` if the present file has rules, or an SRE configuration without lists.
     has_found: bool,
     names: BTreeMap<String, usize>,
 }

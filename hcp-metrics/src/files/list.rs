@@ -18,6 +18,8 @@ use crate::relabel::{FIELDS, Rule, Rules, Spelling, key};
 pub struct RuleFiles {
     /// The lists that can be read.
     pub lists: Vec<RuleList>,
+    /// The names of the files that have no list.
+    pub passed_over: Vec<String>,
     /// The mistakes that were found while reading.
     pub(super) report: Report<Lint>,
 }

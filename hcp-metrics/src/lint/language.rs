@@ -21,14 +21,14 @@ const MOST_STATES: usize = 20_000;
 
 /// The set of all texts that a regex matches.
 #[derive(Clone, Debug)]
-pub(super) struct Language {
+pub(crate) struct Language {
     dfa: dense::DFA<Vec<u32>>,
     start: StateID,
 }
 
 /// The result of a search for a text.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Search {
+pub(crate) enum Search {
     /// The shortest text.
     Found(Vec<u8>),
     /// A proof that the text does not exist.
@@ -40,6 +40,11 @@ pub(super) enum Search {
 impl Language {
     /// Returns the language of a regex, or `None` if the regex is too large or not anchored at both ends.
     pub(super) fn of(pattern: &Pattern) -> Option<Self> {
+        Self::build(pattern, 1)
+    }
+
+    /// `scale` multiplies the limits on the size.
+    fn build(pattern: &Pattern, scale: usize) -> Option<Self> {
         let hir = pattern.hir();
         let properties = hir.properties();
         let spans_the_text = properties.look_set_prefix().contains(Look::Start)
@@ -49,13 +54,13 @@ impl Language {
         }
         let config = thompson::Config::new()
             .which_captures(WhichCaptures::None)
-            .nfa_size_limit(Some(NFA_LIMIT));
+            .nfa_size_limit(Some(scale * NFA_LIMIT));
         let nfa = thompson::Compiler::new().configure(config).build_from_hir(hir).ok()?;
         let config = dense::Config::new()
             .match_kind(MatchKind::All)
             .start_kind(StartKind::Anchored)
-            .dfa_size_limit(Some(DFA_LIMIT))
-            .determinize_size_limit(Some(2 * DFA_LIMIT));
+            .dfa_size_limit(Some(scale * DFA_LIMIT))
+            .determinize_size_limit(Some(2 * scale * DFA_LIMIT));
         let dfa = dense::Builder::new().configure(config).build_from_nfa(&nfa).ok()?;
         let start = dfa.start_state(&start::Config::new().anchored(Anchored::Yes)).ok()?;
         Some(Self { dfa, start })
@@ -66,14 +71,17 @@ impl Language {
         Self::of(&Pattern::anchored(text).ok()?)
     }
 
-    fn accepts(&self, state: StateID) -> bool {
+    pub(crate) fn accepts(&self, state: StateID) -> bool {
         self.dfa.is_match_state(self.dfa.next_eoi_state(state))
     }
 
     /// Returns `true` if the language contains the text that leads to `state`, followed by `bytes`.
     pub(super) fn accepts_after(&self, state: StateID, bytes: &[u8]) -> bool {
-        let step = |state, byte: &u8| self.dfa.next_state(state, *byte);
-        self.accepts(bytes.iter().fold(state, step))
+        self.accepts(self.after(state, bytes))
+    }
+
+    pub(crate) fn after(&self, state: StateID, bytes: &[u8]) -> StateID {
+        bytes.iter().fold(state, |state, byte| self.dfa.next_state(state, *byte))
     }
 
     /// Returns the states after all texts of `prefixes`, or `None` if there are too many.
@@ -89,21 +97,59 @@ impl Language {
     }
 }
 
+#[cfg(feature = "usage")]
+impl Language {
+    /// Does the same as [`Self::of`], with room for a regex that lists thousands of names.
+    pub(crate) fn of_large(pattern: &Pattern) -> Option<Self> {
+        Self::build(pattern, 64)
+    }
+
+    pub(crate) const fn start(&self) -> StateID {
+        self.start
+    }
+
+    /// Returns the states to which the texts in all of `in_all` and in none of `in_none` lead from
+    /// `from`, each with its shortest text. Returns `None` if there are too many.
+    pub(crate) fn texts_after(
+        &self,
+        from: StateID,
+        in_all: &[&Self],
+        in_none: &[&Self],
+    ) -> Option<Vec<(StateID, String)>> {
+        let languages: Vec<_> = in_all.iter().chain(in_none).copied().chain([self]).collect();
+        let others = in_all.iter().chain(in_none).map(|language| language.start);
+        let mut seen = HashSet::new();
+        let mut texts = Vec::new();
+        let end = walk_from(&languages, others.chain([from]).collect(), |at, text| {
+            let visit = judge(in_all, in_none, at);
+            let own = at[at.len() - 1];
+            if matches!(visit, Visit::Stop) && seen.insert(own) {
+                texts.push((own, String::from_utf8_lossy(&text()).into_owned()));
+            }
+            if matches!(visit, Visit::Prune) { visit } else { Visit::Continue }
+        });
+        (end == Search::Nothing).then_some(texts)
+    }
+}
+
 /// Searches for a text in all languages of `in_all` and in none of `in_none`.
-pub(super) fn search(in_all: &[&Language], in_none: &[&Language]) -> Search {
+pub(crate) fn search(in_all: &[&Language], in_none: &[&Language]) -> Search {
     let languages: Vec<_> = in_all.iter().chain(in_none).copied().collect();
-    walk(&languages, |at| {
-        let (all, none) = at.split_at(in_all.len());
-        let dead = in_all.iter().zip(all).any(|(l, state)| l.dfa.is_dead_state(*state));
-        let has = |(l, state): (&&Language, &StateID)| l.accepts(*state);
-        if dead {
-            Visit::Prune
-        } else if in_all.iter().zip(all).all(has) && !in_none.iter().zip(none).any(has) {
-            Visit::Stop
-        } else {
-            Visit::Continue
-        }
-    })
+    walk(&languages, |at| judge(in_all, in_none, at))
+}
+
+/// Stops at a text in all of `in_all` and in none of `in_none`. `at` begins with their states.
+fn judge(in_all: &[&Language], in_none: &[&Language], at: &[StateID]) -> Visit {
+    let (all, none) = at.split_at(in_all.len());
+    let dead = in_all.iter().zip(all).any(|(l, state)| l.dfa.is_dead_state(*state));
+    let has = |(l, state): (&&Language, &StateID)| l.accepts(*state);
+    if dead {
+        Visit::Prune
+    } else if in_all.iter().zip(all).all(has) && !in_none.iter().zip(none).any(has) {
+        Visit::Stop
+    } else {
+        Visit::Continue
+    }
 }
 
 /// The next action of [`walk`] after a state.
@@ -115,15 +161,25 @@ enum Visit {
 
 /// Runs the automata of all languages side by side, and visits each combination of states. Shorter texts come first.
 fn walk(languages: &[&Language], mut visit: impl FnMut(&[StateID]) -> Visit) -> Search {
+    let start = languages.iter().map(|language| language.start).collect();
+    walk_from(languages, start, |at, _| visit(at))
+}
+
+/// Does the same as [`walk`] from other states. `visit` can ask for the text that it has reached.
+fn walk_from(
+    languages: &[&Language],
+    start: Vec<StateID>,
+    mut visit: impl FnMut(&[StateID], &dyn Fn() -> Vec<u8>) -> Visit,
+) -> Search {
     let bytes = representatives(languages);
-    let start: Vec<_> = languages.iter().map(|language| language.start).collect();
     let mut seen = HashSet::from([start.clone()]);
     // Each entry has its states, the index of the previous entry, and the byte between the two.
     let mut queue = vec![(start, 0, 0)];
     let mut next = 0;
     while let Some((states, ..)) = queue.get(next) {
         let states = states.clone();
-        match visit(&states) {
+        let action = visit(&states, &|| text_to(&queue, next));
+        match action {
             Visit::Stop => return Search::Found(text_to(&queue, next)),
             Visit::Prune => {}
             Visit::Continue => {

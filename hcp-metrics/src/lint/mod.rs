@@ -30,7 +30,7 @@
 mod alternatives;
 mod checks;
 mod findings;
-mod language;
+pub(crate) mod language;
 mod rule;
 mod subject;
 mod tally;

@@ -153,7 +153,7 @@ impl Step {
     }
 
     /// Returns `true` if the name of the target depends on the sources.
-    pub(super) const fn has_target_template(&self) -> bool {
+    pub(crate) const fn has_target_template(&self) -> bool {
         self.target_template.is_some()
     }
 

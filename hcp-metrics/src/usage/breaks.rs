@@ -1,16 +1,20 @@
 //! The queries that relabel rules break.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use hcp_core::Printable;
 use serde::Serialize;
 
 use super::error::UsageError;
+use super::forecast::{Forecast, Risk};
+use super::graph::Graph;
 use super::harm::{Damage, Harm, Outcome};
-use super::query::{NotUnderstood, Query, Usage, User};
-use super::scrape::{Scrape, as_key, by_component, key};
-use super::selector::Selector;
+use super::passed_over::{self, PassedOver};
+use super::possible::Languages;
+use super::query::{NotUnderstood, Usage, User};
+use super::scrape::{Scrape, as_key, by_component, is_of_prometheus, key};
+use super::undecided::{Doubt, Undecided};
 use crate::relabel::{Rule, Rules};
 use crate::sets::{Component, SreConfig};
 
@@ -24,12 +28,18 @@ pub struct Breaks {
     pub queries: usize,
     /// The harm to queries. Alerts come first.
     pub broken: Vec<Break>,
+    /// The queries for which neither harm nor safety can be shown.
+    pub undecided: Vec<Undecided>,
     /// The queries that could not be checked.
     pub not_understood: Vec<NotUnderstood>,
     /// The names of the lists of rules that could not be checked, because they have no payload.
     pub without_payload: Vec<String>,
     /// The metrics that queries name, but that no payload has and no rule records. Most belong to other exporters.
     pub unseen: BTreeSet<String>,
+    /// Those of [`Self::unseen`] that count as metrics of other exporters, and were not checked.
+    pub foreign: BTreeSet<String>,
+    /// The parts of the input that give no query.
+    pub passed_over: Vec<PassedOver>,
 }
 
 /// A query that needs series which a relabel rule drops or changes.
@@ -53,10 +63,31 @@ pub struct Break {
     pub harmed: usize,
     /// The number of the component's series that the selector matches.
     pub selected: usize,
+    /// Labels of a harmed series that is not in the payload, if the harm depends on them.
+    pub example: Option<String>,
+}
+
+/// The effects of the rules of all components on one selector.
+#[derive(Clone, Default)]
+struct Effects {
+    harms: Vec<Effect>,
+    doubts: Vec<(Component, usize, Doubt)>,
+}
+
+/// A [`Break`] without its user.
+#[derive(Clone)]
+struct Effect {
+    component: Component,
+    rule: usize,
+    harm: Harm,
+    harmed: usize,
+    selected: usize,
+    example: Option<String>,
 }
 
 impl Usage {
     /// Finds the queries that need series which the configuration drops or changes, also through recording rules.
+    /// Series that are not in a payload yet count, too.
     ///
     /// # Errors
     ///
@@ -73,23 +104,39 @@ impl Usage {
         scrapes: &[Scrape],
     ) -> Result<Breaks, UsageError> {
         let groups = by_component(scrapes)?;
-        let is_seen = |name: &str| {
-            scrapes.iter().any(|scrape| scrape.metrics.contains_key(name)) || self.records(name)
-        };
-        let unseen = self
-            .selectors()
-            .filter_map(Selector::name)
-            .filter(|name| !is_seen(name))
-            .map(str::to_owned)
-            .collect();
-        let mut direct = vec![Vec::new(); self.queries.len()];
+        let is_exposed =
+            |name: &str| scrapes.iter().any(|scrape| scrape.metrics.contains_key(name));
+        let graph = Graph::new(&self.queries);
+        let languages = Languages::default();
+        let mut effects = vec![Effects::default(); graph.selectors.len()];
         for (&component, scrapes) in &groups {
             let rules = Rules::compile(lists.remove(key(component)).unwrap_or_default())
                 .map_err(|error| UsageError::Rules(component, error))?;
             let outcomes: Vec<_> =
                 scrapes.iter().map(|scrape| Outcome::new(scrape, &rules)).collect();
-            for (query, found) in self.queries.iter().zip(&mut direct) {
-                found.extend(direct_breaks(query, component, &outcomes, &unseen));
+            let forecast = Forecast::new(&rules, &languages);
+            for (selector, effects) in graph.selectors.iter().zip(&mut effects) {
+                let is_exposed = selector.name().is_some_and(is_exposed);
+                if !is_exposed && selector.name().is_some_and(|name| self.records(name)) {
+                    continue;
+                }
+                let mut damage = Damage::default();
+                for outcome in &outcomes {
+                    outcome.assess(selector, &mut damage);
+                }
+                let risk = |scrape: &&Scrape| forecast.risk(scrape, selector, is_exposed);
+                effects.add(component, damage, || scrapes.iter().filter_map(risk).min());
+            }
+        }
+        let mut unseen = BTreeSet::new();
+        let mut foreign = BTreeSet::new();
+        for selector in &graph.selectors {
+            let name = selector.name().filter(|name| !is_exposed(name) && !self.records(name));
+            let Some(name) = name else { continue };
+            unseen.insert(name.to_owned());
+            if !is_of_prometheus(name) && !scrapes.iter().any(|one| one.may_expose(selector, name))
+            {
+                foreign.insert(name.to_owned());
             }
         }
         lists.retain(|name, rules| {
@@ -98,40 +145,39 @@ impl Usage {
         });
         Ok(Breaks {
             queries: self.queries.len(),
-            broken: self.follow_rules(&direct),
+            broken: self.broken(&graph, &effects),
+            undecided: self.undecided(&graph, &effects),
             not_understood: self.not_understood(),
             without_payload: lists.into_keys().map(str::to_owned).collect(),
             unseen,
+            foreign,
+            passed_over: self.passed_over.clone(),
         })
     }
 
     /// Gives each query its own breaks, and those of the rules that it reads, each by the shortest way.
-    fn follow_rules(&self, direct: &[Vec<Break>]) -> Vec<Break> {
-        let all = 0..self.queries.len();
-        let sources =
-            |query: &Query| all.clone().filter(|rule| query.reads(&self.queries[*rule])).collect();
-        let sources: Vec<Vec<_>> = self.queries.iter().map(sources).collect();
+    fn broken(&self, graph: &Graph<'_>, effects: &[Effects]) -> Vec<Break> {
+        let is_harmed = |selector: usize| !effects[selector].harms.is_empty();
+        let needs: Vec<_> =
+            (0..graph.nodes.len()).map(|node| graph.needs(node, is_harmed)).collect();
         let mut broken = Vec::new();
-        for (start, query) in self.queries.iter().enumerate() {
-            let (mut open, mut visited) =
-                (VecDeque::from([(start, Vec::new())]), BTreeSet::from([start]));
+        for (query, &node) in self.queries.iter().zip(&graph.node_of) {
             let mut found = BTreeMap::new();
-            while let Some((index, through)) = open.pop_front() {
-                for one in &direct[index] {
-                    let inherited = || Break {
+            for (index, through) in &needs[node] {
+                let selector = graph.selectors[*index].to_string();
+                for effect in &effects[*index].harms {
+                    let identity = (effect.component, effect.rule, selector.clone(), &effect.harm);
+                    found.entry(identity).or_insert_with(|| Break {
                         user: query.user.clone(),
                         through: through.clone(),
-                        ..one.clone()
-                    };
-                    found
-                        .entry((one.component, one.rule, &one.selector, &one.harm))
-                        .or_insert_with(inherited);
-                }
-                for &rule in sources[index].iter().filter(|rule| visited.insert(**rule)) {
-                    open.push_back((
-                        rule,
-                        [through.clone(), vec![self.queries[rule].user.name.clone()]].concat(),
-                    ));
+                        selector: selector.clone(),
+                        component: effect.component,
+                        rule: effect.rule,
+                        harm: effect.harm.clone(),
+                        harmed: effect.harmed,
+                        selected: effect.selected,
+                        example: effect.example.clone(),
+                    });
                 }
             }
             broken.extend(found.into_values());
@@ -139,51 +185,65 @@ impl Usage {
         broken.sort_by_key(|one| one.user.kind);
         broken
     }
+
+    fn undecided(&self, graph: &Graph<'_>, effects: &[Effects]) -> Vec<Undecided> {
+        let mut undecided = Vec::new();
+        for (query, &node) in self.queries.iter().zip(&graph.node_of) {
+            for &index in BTreeSet::from_iter(&graph.nodes[node].selectors) {
+                let doubts = effects[index].doubts.iter().cloned();
+                undecided.extend(doubts.map(|(component, rule, doubt)| Undecided {
+                    user: query.user.clone(),
+                    selector: graph.selectors[index].to_string(),
+                    component,
+                    rule,
+                    doubt,
+                }));
+            }
+        }
+        undecided.sort_by_key(|one| one.user.kind);
+        undecided
+    }
 }
 
-fn direct_breaks(
-    query: &Query,
-    component: Component,
-    outcomes: &[Outcome<'_>],
-    unseen: &BTreeSet<String>,
-) -> Vec<Break> {
-    let of = |selector: &Selector| {
-        let mut damage = Damage::default();
-        for outcome in outcomes {
-            outcome.assess(selector, &mut damage);
-        }
-        if damage.selected == 0 {
-            let is_unseen = selector.name().is_some_and(|name| unseen.contains(name));
-            let rules =
-                outcomes.iter().filter_map(|outcome| outcome.would_drop(selector, is_unseen));
-            damage.harmed.extend(rules.map(|rule| ((rule, Harm::Dropped), 0)));
-        }
-        let (selector, selected) = (selector.to_string(), damage.selected);
-        damage.harmed.into_iter().map(move |((rule, harm), harmed)| Break {
-            user: query.user.clone(),
-            through: Vec::new(),
-            selector: selector.clone(),
+impl Effects {
+    /// Adds the harm to the payloads of a component, or else the risk to series that appear later.
+    fn add(&mut self, component: Component, damage: Damage, risk: impl FnOnce() -> Option<Risk>) {
+        let Damage { selected, harmed } = damage;
+        let effect = |rule, harm, harmed, example| Effect {
             component,
             rule,
             harm,
             harmed,
             selected,
-        })
-    };
-    query.selectors.iter().flat_map(of).collect()
+            example,
+        };
+        match harmed.is_empty().then(risk).flatten() {
+            Some(Risk::Harm { rule, harm, example }) => {
+                self.harms.push(effect(rule, harm, 0, example));
+            }
+            Some(Risk::Doubt { rule, doubt }) => self.doubts.push((component, rule, doubt)),
+            None => self.harms.extend(
+                harmed.into_iter().map(|((rule, harm), count)| effect(rule, harm, count, None)),
+            ),
+        }
+    }
 }
 
 impl Breaks {
     /// Returns `true` if all queries and rules were checked, and nothing breaks.
     #[must_use]
     pub const fn is_safe(&self) -> bool {
-        self.broken.is_empty() && self.not_understood.is_empty() && self.without_payload.is_empty()
+        self.broken.is_empty()
+            && self.undecided.is_empty()
+            && self.not_understood.is_empty()
+            && self.without_payload.is_empty()
     }
 }
 
 impl fmt::Display for Breaks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.broken.iter().try_for_each(|one| writeln!(f, "{one}"))?;
+        self.undecided.iter().try_for_each(|one| writeln!(f, "{one}"))?;
         self.not_understood.iter().try_for_each(|query| writeln!(f, "{query}"))?;
         if !self.without_payload.is_empty() {
             writeln!(
@@ -192,12 +252,20 @@ impl fmt::Display for Breaks {
                 Printable::new(&self.without_payload.join(", "))
             )?;
         }
+        if !self.foreign.is_empty() {
+            let names = self.foreign.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
+            let names = Printable::new(&names);
+            writeln!(f, "not checked, because they seem to belong to other exporters: {names}")?;
+        }
+        passed_over::write(f, &self.passed_over)?;
+        let undecided = self.undecided.chunk_by(|one, next| one.user == next.user).count();
         let broken = self.broken.chunk_by(|one, next| one.user == next.user).count();
         let (queries, unclear, unseen) =
             (self.queries, self.not_understood.len(), self.unseen.len());
         writeln!(
             f,
-            "queries: {queries}; affected: {broken}; not understood: {unclear}; metrics in no payload: {unseen}"
+            "queries: {queries}; affected: {broken}; not understood: {unclear}; \
+             metrics in no payload: {unseen}; not decided: {undecided}"
         )
     }
 }
@@ -217,9 +285,12 @@ impl fmt::Display for Break {
             }
             Harm::Merged => write!(f, "{selector}, whose series {rule} makes identical")?,
         }
-        match self.harmed {
-            0 => f.write_str(" (not in the payload yet)"),
-            harmed => write!(f, " ({harmed} of {} series)", self.selected),
+        match (self.harmed, &self.example) {
+            (0, None) => f.write_str(" (not in the payload yet)"),
+            (0, Some(labels)) => {
+                write!(f, " (not in the payload yet, such as {})", Printable::new(labels))
+            }
+            (harmed, _) => write!(f, " ({harmed} of {} series)", self.selected),
         }
     }
 }

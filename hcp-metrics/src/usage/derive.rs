@@ -11,6 +11,7 @@ use serde_json::json;
 
 use super::error::UsageError;
 use super::keep;
+use super::passed_over::{self, PassedOver};
 use super::query::{NotUnderstood, Query, Usage, User};
 use super::scrape::{Scrape, as_key, by_component, key};
 use super::selector::Selector;
@@ -31,6 +32,8 @@ pub struct DerivedSet {
     pub components: Vec<ComponentSet>,
     /// The queries whose needs are only [guessed](Usage::with_guesses).
     pub guessed: Vec<NotUnderstood>,
+    /// The parts of the input that give no query.
+    pub passed_over: Vec<PassedOver>,
 }
 
 /// The rules for one component, and their effect on its payloads.
@@ -79,7 +82,11 @@ impl Usage {
         }
         let groups = by_component(scrapes)?.into_iter();
         let components = groups.map(|(component, scrapes)| self.derive(component, &scrapes));
-        Ok(DerivedSet { components: components.collect::<Result<_, _>>()?, guessed })
+        Ok(DerivedSet {
+            components: components.collect::<Result<_, _>>()?,
+            guessed,
+            passed_over: self.passed_over.clone(),
+        })
     }
 
     fn derive(
@@ -178,6 +185,7 @@ impl DerivedSet {
 impl fmt::Display for DerivedSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.components.iter().try_for_each(|set| set.fmt(f))?;
+        passed_over::write(f, &self.passed_over)?;
         self.guessed.iter().try_for_each(|query| writeln!(f, "{query}; its needs are guessed"))
     }
 }

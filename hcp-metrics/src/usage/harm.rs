@@ -8,7 +8,6 @@ use super::scrape::{Metric, Scrape};
 use super::selector::Selector;
 use crate::label::{Labels, METRIC_NAME};
 use crate::relabel::{Rules, Scratch, Verdict};
-use crate::sets::Component;
 
 /// The effect of a relabel rule on series that a query needs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -36,8 +35,8 @@ pub(super) struct Damage {
 pub(super) struct Outcome<'a> {
     scrape: &'a Scrape,
     rules: &'a Rules,
-    /// The fate of each series, in the order of the payload's metrics.
-    fates: Vec<Vec<Fate>>,
+    /// The fate of each series, by the name of its metric.
+    fates: BTreeMap<&'a str, Vec<Fate>>,
 }
 
 enum Fate {
@@ -51,20 +50,23 @@ impl<'a> Outcome<'a> {
         Self {
             scrape,
             rules,
-            fates: scrape.metrics.values().map(|metric| fates(metric, rules)).collect(),
+            fates: scrape
+                .metrics
+                .iter()
+                .map(|(name, metric)| (&**name, fates(metric, rules)))
+                .collect(),
         }
     }
 
     /// Adds the harm to a selector.
     pub(super) fn assess(&self, selector: &Selector, damage: &mut Damage) {
-        let metrics = self.scrape.metrics.iter().zip(&self.fates);
-        for ((_, metric), fates) in metrics.filter(|((name, _), _)| selector.admits_name(name)) {
-            for (before, fate) in metric.series.iter().zip(fates) {
+        for (name, metric) in self.scrape.metrics_of(selector) {
+            for (before, fate) in metric.series.iter().zip(&self.fates[&**name]) {
                 let is_selected = metric.selects(selector, before);
                 let harm = match fate {
                     Fate::Lost(rule, harm) if is_selected => Some((*rule, harm.clone())),
                     Fate::Changed(after) if is_selected || metric.selects(selector, after) => {
-                        self.change(selector, before, after)
+                        change(self.rules, selector, before, after)
                     }
                     _ => None,
                 };
@@ -75,53 +77,25 @@ impl<'a> Outcome<'a> {
             }
         }
     }
+}
 
-    /// Returns the rule that would drop the series of a selector once they appear, as counters of errors do. A metric that no payload
-    /// has counts as one of this component if the payload has a name with the same first word.
-    pub(super) fn would_drop(&self, selector: &Selector, is_unseen: bool) -> Option<usize> {
-        let (name, metrics) = (selector.name()?, &self.scrape.metrics);
-        let has_same_word = |known: &String| known.split('_').next() == name.split('_').next();
-        // API servers also have names with `etcd_`, for their client.
-        let is_foreign = name.starts_with("etcd_") && self.scrape.component != Component::Etcd;
-        let is_own = metrics.contains_key(name)
-            || (is_unseen && !is_foreign && metrics.keys().any(has_same_word));
-        let fixed = selector
-            .matchers
-            .iter()
-            .filter(|matcher| !matcher.is_negated && matcher.pattern.is_none());
-        let labels: Labels = fixed
-            .map(|matcher| (&*matcher.label, &*matcher.value))
-            .chain(self.scrape.target.iter())
-            .collect();
-        if !is_own || !selector.admits(|label| labels.get(label)) {
-            return None;
-        }
-        let steps = self.rules.steps();
-        self.rules.applier().plan(name.as_bytes()).drops(steps).or_else(|| {
-            let Verdict::Drop(rule) = self.rules.apply(&mut labels.clone()) else { return None };
-            // The other labels of the series are not known.
-            steps[rule].sources.iter().all(|source| labels.get(source).is_some()).then_some(rule)
-        })
-    }
-
-    /// Finds a label of the series that the query reads, and the rule that changes it. New labels do no harm.
-    fn change(
-        &self,
-        selector: &Selector,
-        before: &Labels,
-        after: &Labels,
-    ) -> Option<(usize, Harm)> {
-        let (label, value) = before.iter().find(|&(label, old)| {
-            let new = after.get(label).unwrap_or_default();
-            let mut matchers = selector.matchers.iter().filter(|matcher| matcher.label == label);
-            old != new
-                && (selector.labels.contains(label)
-                    || matchers.any(|matcher| matcher.matches(old) != matcher.matches(new)))
-        })?;
-        let rule =
-            stages(self.rules, before).position(|labels| labels.get(label) != Some(value))?;
-        Some((rule, Harm::Changed(label.to_owned())))
-    }
+/// Finds a label of the series that the query reads, and the rule that changes it.
+/// New labels do no harm.
+pub(super) fn change(
+    rules: &Rules,
+    selector: &Selector,
+    before: &Labels,
+    after: &Labels,
+) -> Option<(usize, Harm)> {
+    let (label, value) = before.iter().find(|&(label, old)| {
+        let new = after.get(label).unwrap_or_default();
+        let mut matchers = selector.matchers.iter().filter(|matcher| matcher.label == label);
+        old != new
+            && (selector.labels.contains(label)
+                || matchers.any(|matcher| matcher.matches(old) != matcher.matches(new)))
+    })?;
+    let rule = stages(rules, before).position(|labels| labels.get(label) != Some(value))?;
+    Some((rule, Harm::Changed(label.to_owned())))
 }
 
 fn fates(metric: &Metric, rules: &Rules) -> Vec<Fate> {

@@ -1,6 +1,6 @@
 //! Queries, and the alerts, recording rules and dashboards that have them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use hcp_core::Printable;
@@ -8,6 +8,7 @@ use hcp_core::input::Place;
 use serde::Serialize;
 
 use super::obstacle::Obstacle;
+use super::passed_over::PassedOver;
 use super::promql;
 use super::selector::Selector;
 
@@ -15,6 +16,9 @@ use super::selector::Selector;
 #[derive(Clone, Debug)]
 pub struct Usage {
     pub(super) queries: Vec<Query>,
+    pub(super) passed_over: Vec<PassedOver>,
+    /// The names of the recording rules.
+    pub(super) recorded: BTreeSet<String>,
     pub(super) guesses: bool,
 }
 
@@ -56,6 +60,10 @@ pub enum UserKind {
     Panel,
     /// A variable of a dashboard.
     Variable,
+    /// A selector in `match[]` of a federation.
+    Federation,
+    /// A query in another object, such as an objective of Pyrra.
+    Other,
 }
 
 /// A query whose series are not known.
@@ -73,6 +81,12 @@ impl Usage {
     #[must_use]
     pub fn queries(&self) -> &[Query] {
         &self.queries
+    }
+
+    /// Returns the files and the parts of files that give no query, each with the reason.
+    #[must_use]
+    pub fn passed_over(&self) -> &[PassedOver] {
+        &self.passed_over
     }
 
     /// Returns the queries whose series are not known.
@@ -100,9 +114,7 @@ impl Usage {
 
     /// Returns `true` if a rule writes series with this name.
     pub(super) fn records(&self, name: &str) -> bool {
-        self.queries
-            .iter()
-            .any(|query| query.user.kind == UserKind::RecordingRule && query.user.name == name)
+        self.recorded.contains(name)
     }
 }
 
@@ -117,12 +129,6 @@ impl Query {
             writes: BTreeMap::new(),
         }
     }
-
-    /// Returns `true` if this query can read series that `rule` writes.
-    pub(super) fn reads(&self, rule: &Self) -> bool {
-        let value = |label: &str| rule.writes.get(label).map(String::as_str);
-        !rule.writes.is_empty() && self.selectors.iter().any(|selector| selector.admits(value))
-    }
 }
 
 impl fmt::Display for User {
@@ -133,6 +139,8 @@ impl fmt::Display for User {
             UserKind::RecordingRule => write!(f, "recording rule {name} ({place})"),
             UserKind::Panel => write!(f, "panel \"{name}\" ({place})"),
             UserKind::Variable => write!(f, "variable \"{name}\" ({place})"),
+            UserKind::Federation => write!(f, "federation {name} ({place})"),
+            UserKind::Other => write!(f, "query of {name} ({place})"),
         }
     }
 }

@@ -1,18 +1,31 @@
 //! The series that a component exposes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
 
 use serde::Serializer;
 
 use super::error::UsageError;
 use super::selector::Selector;
-use crate::exposition::{ExpositionError, Format, SampleStream, StreamedSample};
+use crate::exposition::{ExpositionError, Format, SampleStream, StreamedSample, samples};
 use crate::label::{LabelCompat, Labels, METRIC_NAME};
 use crate::sets::Component;
 
 /// The labels that prometheus-operator and HyperShift set, whatever the target exposes.
-const TARGET_LABELS: [&str; 8] =
+pub(super) const TARGET_LABELS: [&str; 8] =
     ["job", "instance", "namespace", "service", "pod", "container", "endpoint", "_id"];
+
+/// The beginnings of the names that only etcd has. Its clients also have names with `etcd_`.
+const ETCD_PREFIXES: [&str; 8] = [
+    "etcd_cluster_",
+    "etcd_debugging_",
+    "etcd_disk_",
+    "etcd_grpc_",
+    "etcd_mvcc_",
+    "etcd_network_",
+    "etcd_server_",
+    "etcd_snap_",
+];
 
 /// The series of one scrape of a component, before any rule.
 ///
@@ -31,6 +44,8 @@ pub(super) struct Metric {
     pub(super) family: String,
     /// The labels whose values are known.
     pub(super) known: BTreeSet<String>,
+    /// The labels that the component writes, also with empty values.
+    pub(super) exposed: BTreeSet<String>,
     pub(super) series: Vec<Labels>,
 }
 
@@ -57,10 +72,11 @@ impl Scrape {
         let mut scrape = Self { component, metrics: BTreeMap::new(), target: Labels::new() };
         let mut add = |sample: &StreamedSample<'_>| scrape.add(sample, compat);
         let has_eof = text.trim_ascii_end().ends_with(b"\n# EOF");
-        let mut stream =
-            SampleStream::new(if has_eof { Format::OpenMetrics } else { Format::Text });
+        let format = if has_eof { Format::OpenMetrics } else { Format::Text };
+        let mut stream = SampleStream::new(format);
         text.chunks(64 << 10).try_for_each(|chunk| stream.push(chunk, &mut add))?;
         stream.finish(&mut add)?;
+        scrape.add_label_names(&String::from_utf8_lossy(text), format);
         Ok(scrape)
     }
 
@@ -73,6 +89,7 @@ impl Scrape {
             for series in &mut metric.series {
                 if let Some(exposed) = series.get(name).map(str::to_owned) {
                     series.set(&format!("exported_{name}"), &exposed);
+                    metric.exposed.insert(format!("exported_{name}"));
                 }
                 series.set(name, value);
             }
@@ -96,6 +113,54 @@ impl Scrape {
         metric.series.push(labels);
     }
 
+    /// Includes empty labels, because they can have a value after an error.
+    fn add_label_names(&mut self, text: &str, format: Format) {
+        for sample in samples(text, format).flatten() {
+            let Some(metric) = self.metrics.get_mut(sample.name()) else { continue };
+            for (label, _) in sample.labels() {
+                if !metric.exposed.contains(&*label) {
+                    let is_taken = TARGET_LABELS.contains(&&*label);
+                    metric.exposed.extend(is_taken.then(|| format!("exported_{label}")));
+                    metric.exposed.insert(label.into_owned());
+                }
+            }
+        }
+    }
+
+    /// Returns the metrics whose names the selector can match.
+    pub(super) fn metrics_of<'a>(
+        &'a self,
+        selector: &'a Selector,
+    ) -> impl Iterator<Item = (&'a String, &'a Metric)> {
+        let bound = selector.name().map_or(Bound::Unbounded, Bound::Included);
+        self.metrics.range::<str, _>((bound, bound)).filter(|(name, _)| selector.admits_name(name))
+    }
+
+    /// Returns `true` if a metric that the payload lacks can appear in it later.
+    pub(super) fn may_expose(&self, selector: &Selector, name: &str) -> bool {
+        if is_of_prometheus(name) {
+            return false;
+        }
+        let word = first_word(name);
+        let prefix = format!("{word}_");
+        let mut later = self.metrics.range::<str, _>((Bound::Included(&*prefix), Bound::Unbounded));
+        let has_word = self.metrics.contains_key(word)
+            || later.next().is_some_and(|(known, _)| known.starts_with(&prefix));
+        let is_foreign = self.foreign_prefixes().iter().any(|prefix| name.starts_with(prefix));
+        self.is_named_by(selector) || (has_word && !is_foreign)
+    }
+
+    pub(super) fn foreign_prefixes(&self) -> &'static [&'static str] {
+        if self.component == Component::Etcd { &[] } else { &ETCD_PREFIXES }
+    }
+
+    /// Returns `true` if the selector asks for the job of this target.
+    pub(super) fn is_named_by(&self, selector: &Selector) -> bool {
+        self.target.get("job").is_some()
+            && selector.requirements("job").next().is_some()
+            && self.is_meant_by(selector)
+    }
+
     /// Returns `false` if the selector asks for other targets.
     pub(super) fn is_meant_by(&self, selector: &Selector) -> bool {
         selector.admits(|label| self.target.get(label))
@@ -109,6 +174,15 @@ impl Metric {
             self.known.contains(label).then(|| series.get(label).unwrap_or_default())
         })
     }
+}
+
+/// Returns `true` for a metric that Prometheus writes itself. No rule applies to it.
+pub(super) fn is_of_prometheus(name: &str) -> bool {
+    ["up", "ALERTS", "ALERTS_FOR_STATE"].contains(&name) || name.starts_with("scrape_")
+}
+
+pub(super) fn first_word(name: &str) -> &str {
+    name.split_once('_').map_or(name, |(word, _)| word)
 }
 
 /// Checks the payloads, and groups them by their component.

@@ -31,13 +31,22 @@ impl Selector {
     /// Returns the metric name if the selector has exactly one.
     pub(super) fn name(&self) -> Option<&str> {
         self.requirements(METRIC_NAME)
-            .find(|matcher| matcher.pattern.is_none())
+            .find(|matcher| matcher.is_equality())
             .map(|matcher| matcher.value.as_str())
     }
 
     /// Returns the matchers `=` and `=~` for a label.
     pub(super) fn requirements(&self, label: &str) -> impl Iterator<Item = &Matcher> {
         self.matchers.iter().filter(move |matcher| matcher.label == label && !matcher.is_negated)
+    }
+
+    pub(super) fn matchers_of(&self, label: &str) -> Vec<&Matcher> {
+        self.matchers.iter().filter(|matcher| matcher.label == label).collect()
+    }
+
+    /// Returns `true` if the query names the label anywhere.
+    pub(super) fn reads(&self, label: &str) -> bool {
+        self.labels.contains(label) || self.matchers.iter().any(|matcher| matcher.label == label)
     }
 
     /// Returns `true` if a series can match. `value` returns `None` for a label whose value is not known.
@@ -60,6 +69,10 @@ impl Matcher {
             pattern: None,
             is_negated: false,
         }
+    }
+
+    pub(super) const fn is_equality(&self) -> bool {
+        !self.is_negated && self.pattern.is_none()
     }
 
     pub(super) fn matches(&self, value: &str) -> bool {

@@ -2,10 +2,13 @@
 //!
 //! Source: Grafana, "Variable syntax": `$name`, `${name}`, `${name:format}` and `[[name]]`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The word that stands for a variable whose value is not known.
 pub(super) const PLACEHOLDER: &str = "__grafana_variable__";
+
+/// The most queries that the listed values of variables may turn one query into.
+const MAX_EXPANSIONS: usize = 256;
 
 /// The numbers and durations that Grafana defines.
 const BUILT_IN: [&str; 9] = [
@@ -70,6 +73,64 @@ pub(super) fn replace(query: &str, numbers: &BTreeSet<String>) -> String {
         rest = after;
     }
     out
+}
+
+/// Returns the query once for each combination of the listed values of its variables, or `None` if
+/// there are too many. A variable in a string stays, unless the string is a metric name.
+pub(super) fn expand(query: &str, listed: &BTreeMap<String, Vec<String>>) -> Option<Vec<String>> {
+    let mut queries = vec![query.to_owned()];
+    for (name, values) in listed {
+        if substitute(query, name, "") != query {
+            if queries.len() * values.len() > MAX_EXPANSIONS {
+                return None;
+            }
+            let pairs =
+                queries.iter().flat_map(|query| values.iter().map(move |value| (query, value)));
+            queries = pairs.map(|(query, value)| substitute(query, name, value)).collect();
+        }
+    }
+    Some(queries)
+}
+
+fn substitute(query: &str, wanted: &str, value: &str) -> String {
+    let mut out = String::new();
+    let mut rest = query;
+    let mut strings = Strings::default();
+    let mut is_name = false;
+    while let Some(next) = rest.chars().next() {
+        let is_code = strings.end.is_none();
+        if let Some((name, after)) = variable(rest)
+            && name == wanted
+            && (is_code || is_name)
+        {
+            out.push_str(value);
+            rest = after;
+            continue;
+        }
+        if !strings.is_code(next) && is_code {
+            is_name = out.trim_end_matches([' ', '=', '~']).ends_with("__name__");
+        }
+        out.push(next);
+        rest = &rest[next.len_utf8()..];
+    }
+    out
+}
+
+/// Turns the actions of Go's templates into variables, as in the objects of Sloth, Argo and
+/// prometheus-adapter. Otherwise, one in a matcher would count as the value of a label.
+pub(super) fn from_template(query: &str) -> String {
+    let mut query = query.replace("<<.LabelMatchers>>", "job=~\"$template\"");
+    for (open, close) in [("{{", "}}"), ("<<", ">>")] {
+        let mut pieces = query.split(open);
+        let mut out = pieces.next().unwrap_or_default().to_owned();
+        for piece in pieces {
+            out.extend(
+                piece.split_once(close).map_or([open, piece], |(_, rest)| ["${template}", rest]),
+            );
+        }
+        query = out;
+    }
+    query
 }
 
 /// Returns the name of the variable at the start of the text, and the text after it.

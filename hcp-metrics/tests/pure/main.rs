@@ -21,3 +21,7 @@ mod rule_files;
 mod sre_config;
 #[cfg(feature = "usage")]
 mod usage;
+#[cfg(feature = "usage")]
+mod usage_forecast;
+#[cfg(feature = "usage")]
+mod usage_readers;

@@ -109,7 +109,7 @@ fn a_break_names_the_selector_and_the_rule() {
         ),
         (r#"e_total{code=~"4.."}"#, "action: keep, sourceLabels: [code], regex: '4..'", ""),
         ("node_total", by_name, ""),
-        ("sum(e_total)", no_verb, ""),
+        ("sum(e_h_count)", no_verb, ""),
         (
             "sum by (verb) (e_total)",
             no_verb,

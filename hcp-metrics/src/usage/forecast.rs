@@ -1,0 +1,182 @@
+//! The effect of relabel rules on series that are not in the payload yet, such as those of errors.
+
+use std::collections::BTreeSet;
+
+use regex_syntax::escape;
+
+use super::harm::{Harm, change};
+use super::possible::{Languages, Origin, Possible};
+use super::scrape::{Metric, Scrape, first_word};
+use super::selector::Selector;
+use super::trace::{Suspicion, Trace, Tracer};
+use super::undecided::Doubt;
+use super::values::Values;
+use crate::label::{METRIC_NAME, Quoted};
+use crate::relabel::{Rules, Verdict};
+
+/// Decides from the rules of one component and a selector.
+pub(super) struct Forecast<'a> {
+    rules: &'a Rules,
+    tracer: Tracer<'a>,
+    languages: &'a Languages,
+}
+
+/// A rule that is not known to be harmless. Certain harm sorts first.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Risk {
+    Harm { rule: usize, harm: Harm, example: Option<String> },
+    Doubt { rule: usize, doubt: Doubt },
+}
+
+impl<'a> Forecast<'a> {
+    pub(super) fn new(rules: &'a Rules, languages: &'a Languages) -> Self {
+        Self { rules, tracer: Tracer::new(rules), languages }
+    }
+
+    /// Returns the worst risk to a selector. `is_elsewhere` is `true` if any payload has its name.
+    pub(super) fn risk(
+        &self,
+        scrape: &Scrape,
+        selector: &Selector,
+        is_elsewhere: bool,
+    ) -> Option<Risk> {
+        if self.rules.steps().is_empty() || !scrape.is_meant_by(selector) {
+            return None;
+        }
+        let languages = self.languages;
+        let judge =
+            |names, metric| self.judge(&Possible { scrape, selector, languages, names, metric });
+        let present: Vec<_> = scrape.metrics_of(selector).collect();
+        let known =
+            present.iter().filter_map(|&(name, metric)| judge(Values::one(name), Some(metric)));
+        let later = match selector.name() {
+            Some(name) if present.is_empty() && scrape.may_expose(selector, name) => {
+                judge(Values::one(name), None).map(|risk| match risk {
+                    Risk::Harm { rule, .. } if is_elsewhere && !scrape.is_named_by(selector) => {
+                        Risk::Doubt { rule, doubt: Doubt::OtherComponent }
+                    }
+                    risk => risk,
+                })
+            }
+            Some(_) => None,
+            None => judge(self.later_names(scrape, selector), None),
+        };
+        known.chain(later).min()
+    }
+
+    /// Returns the names that a selector without a fixed name can match, apart from the payload's.
+    fn later_names(&self, scrape: &Scrape, selector: &Selector) -> Values {
+        let any_of =
+            |names: BTreeSet<&str>| names.into_iter().map(escape).collect::<Vec<_>>().join("|");
+        let mut names = self.languages.values(&selector.matchers_of(METRIC_NAME));
+        let present = any_of(scrape.metrics_of(selector).map(|(name, _)| &**name).collect());
+        names.in_none.extend(self.languages.of(&present));
+        if !scrape.is_named_by(selector) {
+            let words = any_of(scrape.metrics.keys().map(|name| first_word(name)).collect());
+            names.in_all.extend(self.languages.of(&format!("({words})(_.*)?")));
+            let foreign = scrape.foreign_prefixes();
+            if !foreign.is_empty() {
+                names.in_none.extend(self.languages.of(&format!("({}).*", foreign.join("|"))));
+            }
+        }
+        names
+    }
+
+    fn judge(&self, series: &Possible<'_>) -> Option<Risk> {
+        if series.is_empty() {
+            return None;
+        }
+        let trace = self.tracer.trace(series);
+        let drops = trace.drops.iter().map(|suspicion| self.dropping(series, suspicion));
+        let changes = trace.changes.keys().filter_map(|label| self.changing(series, &trace, label));
+        let opaque = trace.opaque.map(|rule| Risk::Doubt { rule, doubt: Doubt::NotFollowed });
+        drops.chain(changes).min().or(opaque).or_else(|| self.intruding(series))
+    }
+
+    fn dropping(&self, series: &Possible<'_>, suspicion: &Suspicion) -> Risk {
+        let rule = suspicion.rule;
+        let step = &self.rules.steps()[rule];
+        let mut read = step.sources.iter().chain([&step.target]).filter(|label| !label.is_empty());
+        if !suspicion.is_certain
+            && let Some(label) = read.find(|label| series.is_guessed(label))
+        {
+            return Risk::Doubt { rule, doubt: Doubt::UnknownLabel(label.to_string()) };
+        }
+        let example = series.example(&suspicion.labels);
+        match example.map(|mut labels| self.rules.apply(&mut labels)) {
+            Some(Verdict::Drop(actual)) if actual == rule => {
+                Risk::Harm { rule, harm: Harm::Dropped, example: describe(series, suspicion) }
+            }
+            _ => Risk::Doubt { rule, doubt: Doubt::NotFollowed },
+        }
+    }
+
+    fn changing(&self, series: &Possible<'_>, trace: &Trace, label: &str) -> Option<Risk> {
+        let suspicion = &trace.changes[label];
+        let doubt = |doubt| Some(Risk::Doubt { rule: suspicion.rule, doubt });
+        let origin = series.origin(label);
+        let is_removed = trace.written[label].only() == Some("");
+        if !series.selector.reads(label) && label != METRIC_NAME {
+            let has_it = |metric: &Metric| metric.exposed.contains(label);
+            let tells_apart = match origin {
+                Origin::Exposed => true,
+                Origin::Unknown => series.scrape.metrics.values().any(has_it),
+                // The replicas of a component differ in these two labels.
+                Origin::Target => {
+                    let replica = ["instance", "pod"];
+                    series.metric.is_some_and(has_it)
+                        || (replica.contains(&label)
+                            && replica.iter().all(|label| trace.changes.contains_key(*label)))
+                }
+                Origin::Absent => false,
+            };
+            return doubt(Doubt::MayMerge(label.to_owned())).filter(|_| tells_apart);
+        }
+        if origin == Origin::Unknown {
+            // A new label does no harm, unless the query selects series without it.
+            let matchers = series.selector.matchers_of(label);
+            let may_be_missing = !matchers.is_empty() && matchers.iter().all(|one| one.matches(""));
+            let is_new = series.metric.is_some() && !is_removed && !may_be_missing;
+            return doubt(Doubt::MayChange(label.to_owned())).filter(|_| !is_new);
+        }
+        let confirmed = series.example(&suspicion.labels).and_then(|before| {
+            let mut after = before.clone();
+            (self.rules.apply(&mut after) == Verdict::Keep).then_some(())?;
+            change(self.rules, series.selector, &before, &after)
+        });
+        let is_guessed =
+            !suspicion.is_certain && suspicion.labels.keys().any(|label| series.is_guessed(label));
+        match confirmed {
+            Some((rule, harm)) if !is_guessed && harm == Harm::Changed(label.to_owned()) => {
+                Some(Risk::Harm { rule, harm, example: describe(series, suspicion) })
+            }
+            _ => doubt(Doubt::MayChange(label.to_owned())),
+        }
+    }
+
+    /// Finds a rule that may change other series of the metric, so that the selector matches them.
+    fn intruding(&self, series: &Possible<'_>) -> Option<Risk> {
+        if self.rules.is_filter() {
+            return None;
+        }
+        let mut whole_metric = series.selector.clone();
+        whole_metric.matchers.retain(|matcher| matcher.label == METRIC_NAME);
+        let trace = self.tracer.trace(&Possible { selector: &whole_metric, ..series.clone() });
+        let changed = trace.changes.into_iter().find(|(label, _)| {
+            series.origin(label) == Origin::Exposed
+                && !series.selector.matchers_of(label).is_empty()
+        });
+        let opaque = trace.opaque.map(|rule| Risk::Doubt { rule, doubt: Doubt::NotFollowed });
+        changed
+            .map(|(label, by)| Risk::Doubt { rule: by.rule, doubt: Doubt::MayChange(label) })
+            .or(opaque)
+    }
+}
+
+/// Writes the labels of an example that the selector does not show.
+fn describe(series: &Possible<'_>, suspicion: &Suspicion) -> Option<String> {
+    let chosen = suspicion.labels.iter().filter(|(label, _)| series.values(label).only().is_none());
+    let labels: Vec<_> =
+        chosen.map(|(label, value)| format!("{label}={}", Quoted(value))).collect();
+    (!suspicion.is_certain && !labels.is_empty()).then(|| format!("{{{}}}", labels.join(",")))
+}

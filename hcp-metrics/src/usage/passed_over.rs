@@ -1,0 +1,55 @@
+//! The parts of an input that give no query.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use hcp_core::input::Place;
+use serde::Serialize;
+
+/// A file, or a part of one, that gives no query.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct PassedOver {
+    /// The place.
+    pub place: Place,
+    /// The reason.
+    pub reason: PassReason,
+}
+
+/// The reason why something is [`PassedOver`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum PassReason {
+    /// It is a test for `promtool`.
+    RuleTest,
+    /// It asks a data source that does not use PromQL, such as Loki.
+    OtherSource,
+    /// A text in an object mentions a query, but is neither YAML nor JSON.
+    OtherFormat,
+    /// No query was found in a file of a directory.
+    NoQuery,
+}
+
+impl fmt::Display for PassReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::RuleTest => "it is a test for promtool",
+            Self::OtherSource => "it does not ask Prometheus",
+            Self::OtherFormat => "the text is neither YAML nor JSON",
+            Self::NoQuery => "no query was found",
+        })
+    }
+}
+
+/// Writes one line for each reason.
+pub(super) fn write(f: &mut fmt::Formatter<'_>, all: &[PassedOver]) -> fmt::Result {
+    let mut places: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for one in all {
+        places.entry(one.reason).or_default().push(one.place.to_string());
+    }
+    places.into_iter().try_for_each(|(reason, mut places)| {
+        places.dedup();
+        writeln!(f, "passed over, because {reason}: {}", places.join("; "))
+    })
+}

@@ -1,0 +1,70 @@
+//! The cases in which neither harm nor safety can be shown.
+
+use std::fmt;
+
+use hcp_core::Printable;
+use serde::Serialize;
+
+use super::query::User;
+use super::scrape::{as_key, key};
+use crate::sets::Component;
+
+/// A query that a relabel rule may harm.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Undecided {
+    /// The user of the query.
+    pub user: User,
+    /// The selector, without matchers that have variables.
+    pub selector: String,
+    /// The component that has the relabel rule.
+    #[serde(serialize_with = "as_key")]
+    pub component: Component,
+    /// The index of the relabel rule, counted from 0.
+    pub rule: usize,
+    /// The open question.
+    pub doubt: Doubt,
+}
+
+/// The reason why the effect of a rule on a query is [`Undecided`].
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case", tag = "kind", content = "label")]
+#[non_exhaustive]
+pub enum Doubt {
+    /// The rule drops by this label, whose values are not known.
+    UnknownLabel(String),
+    /// The rule may change this label, which the query reads.
+    MayChange(String),
+    /// The rule changes this label, which may be all that tells two series apart.
+    MayMerge(String),
+    /// The rule would harm the metric, but only the payload of another component has it.
+    OtherComponent,
+    /// The rule cannot be followed for series that are not in the payload.
+    NotFollowed,
+}
+
+impl fmt::Display for Undecided {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { user, selector, rule, .. } = self;
+        let component = key(self.component);
+        write!(f, "not decided: {user} needs {selector}, and rule {rule} of {component} ")?;
+        match &self.doubt {
+            Doubt::UnknownLabel(label) => write!(
+                f,
+                "drops by the label {}, whose values are not known; \
+                 give the labels of the target, or a payload that has the metric",
+                Printable::new(label)
+            ),
+            Doubt::MayChange(label) => write!(f, "may change its label {}", Printable::new(label)),
+            Doubt::MayMerge(label) => write!(
+                f,
+                "changes its label {}, which can make two series identical",
+                Printable::new(label)
+            ),
+            Doubt::OtherComponent => f.write_str(
+                "harms it if this component has it, too; give the label job of the target",
+            ),
+            Doubt::NotFollowed => f.write_str("cannot be checked for series that appear later"),
+        }
+    }
+}
