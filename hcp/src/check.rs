@@ -27,7 +27,21 @@ pub struct Checks {
     pub findings: Vec<FindingRow>,
     /// The parts that could not be checked, each with its place and the cause.
     pub unreadable: Vec<String>,
+    /// The names of the files that have nothing to check.
+    pub passed_over: Vec<String>,
 }
+
+/// The kinds that a check reads, apart from those with metric rules.
+const KINDS: [&str; 8] = [
+    "HostedCluster",
+    "HostedControlPlane",
+    "OAuth",
+    "NodePool",
+    "ConfigMap",
+    "Secret",
+    "ExternalSecret",
+    "SealedSecret",
+];
 
 type Outcome = Result<(), Box<dyn Error>>;
 
@@ -50,7 +64,17 @@ pub fn check_all(input: &Input) -> Result<Checks, InputError> {
     if checks.checked.is_empty() && checks.unreadable.is_empty() {
         return Err(input.lacks("HostedCluster, OAuth, NodePool or list of metric rules"));
     }
+    checks.passed_over =
+        input.files().filter(has_nothing).map(|file| file.name().to_owned()).collect();
     Ok(checks)
+}
+
+fn has_nothing(file: &Input) -> bool {
+    file.objects().all(|object| object.is_ok_and(|object| !KINDS.contains(&object.kind())))
+        && matches!(
+            RuleFiles::find(file),
+            Err(FileError::Input(error)) if matches!(error.rule, InputRule::Nothing { .. })
+        )
 }
 
 impl Checks {

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use hcp::check::check_all;
+use hcp::core::Printable;
 use hcp::core::input::Input;
 
 use crate::exit::{Exit, Strictness};
@@ -18,10 +19,18 @@ pub(crate) struct Check {
     strictness: Strictness,
 }
 
+/// Names the files that a command has not used.
+pub(crate) fn note_passed_over(reason: &str, files: &[String]) {
+    if !files.is_empty() {
+        note(format!("passed over, because {reason}: {}", Printable::new(&files.join("; "))));
+    }
+}
+
 impl Check {
     pub(crate) fn run(self, output: Output) -> Result<Exit> {
         let results = check_all(&Input::read(&self.filename)?)?;
         output.show(&results)?;
+        note_passed_over("there is nothing to check", &results.passed_over);
         if !results.unreadable.is_empty() {
             return Err(Exit::Failed.because(lines(&results.unreadable)));
         }

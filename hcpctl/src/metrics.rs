@@ -1,5 +1,6 @@
 //! `hcpctl metrics`
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::Result;
@@ -7,10 +8,11 @@ use hcp::core::OPERATOR_NAMESPACE;
 use hcp::core::input::Input;
 use hcp_metrics::LabelCompat;
 use hcp_metrics::exposition::FilterOptions;
-use hcp_metrics::files::{Payload, RuleFiles};
+use hcp_metrics::files::{FileError, Payload, RuleFiles};
 use hcp_metrics::sets::Component;
 use hcp_metrics::usage::{Scrape, Usage};
 
+use crate::check::note_passed_over;
 use crate::exit::{Exit, Strictness};
 use crate::output::{Output, note};
 
@@ -73,6 +75,9 @@ pub(crate) struct Needs {
     /// The unfiltered /metrics of a component; can be repeated
     #[arg(long, required = true, value_name = "COMPONENT=FILE", value_parser = component_file)]
     payload: Vec<(Component, PathBuf)>,
+    /// A label that Prometheus gives the target of a payload, such as job; can be repeated
+    #[arg(long, value_name = "[COMPONENT:]NAME=VALUE", value_parser = target_label)]
+    target_label: Vec<TargetLabel>,
     /// Take each word of a query that is not understood as a metric name (`with_guesses`)
     #[arg(long)]
     guess: bool,
@@ -80,11 +85,19 @@ pub(crate) struct Needs {
     labels: Labels,
 }
 
+#[derive(Clone)]
+struct TargetLabel {
+    /// `None` stands for all payloads.
+    component: Option<Component>,
+    name: String,
+    value: String,
+}
+
 impl Command {
     pub(crate) fn run(self, output: Output) -> Result<Exit> {
         match self {
             Self::Filter { rules, payload, out, list, labels } => {
-                let rules = RuleFiles::find(&Input::read(rules.filename)?)?;
+                let rules = rules.read(RuleFiles::find)?;
                 let options = FilterOptions::default().with_compat(labels.compat());
                 output.show(&rules.select(list.as_deref())?.filter_to_file(
                     &Payload::open(payload)?,
@@ -94,7 +107,7 @@ impl Command {
                 Ok(Exit::Done)
             }
             Self::Lint { rules, payload, strictness } => {
-                let rules = RuleFiles::find_sre(&Input::read(rules.filename)?)?;
+                let rules = rules.read(RuleFiles::find_sre)?;
                 let mut opened = Vec::new();
                 for text in &payload {
                     let (list, file) = text.split_once('=').unzip();
@@ -108,7 +121,7 @@ impl Command {
                 Ok(strictness.judge(report.worst()))
             }
             Self::Breaks { rules, needs } => {
-                let rules = RuleFiles::find(&Input::read(rules.filename)?)?;
+                let rules = rules.read(RuleFiles::find)?;
                 let (usage, scrapes) = needs.read()?;
                 let breaks = usage.breaks_in(&rules, &scrapes)?;
                 output.show(&breaks)?;
@@ -125,6 +138,14 @@ impl Command {
     }
 }
 
+impl Rules {
+    fn read(self, find: fn(&Input) -> Result<RuleFiles, FileError>) -> Result<RuleFiles> {
+        let rules = find(&Input::read(self.filename)?)?;
+        note_passed_over("there are no relabel rules", &rules.passed_over);
+        Ok(rules)
+    }
+}
+
 impl Labels {
     const fn compat(&self) -> LabelCompat {
         if self.prometheus2 { LabelCompat::Raw } else { LabelCompat::Prometheus3 }
@@ -133,10 +154,26 @@ impl Labels {
 
 impl Needs {
     fn read(&self) -> Result<(Usage, Vec<Scrape>)> {
+        let has_payload = |wanted| self.payload.iter().any(|(component, _)| *component == wanted);
+        let mut labelled = self.target_label.iter().filter_map(|label| label.component);
+        if let Some(component) = labelled.find(|component| !has_payload(*component)) {
+            let message = format!("--target-label names {component}; give its --payload, too");
+            return Err(Exit::Usage.because(message));
+        }
         let usage = Usage::read(&Input::read(&self.queries)?)?;
         let mut scrapes = Vec::new();
         for (component, file) in &self.payload {
-            scrapes.push(Scrape::read(*component, &Payload::open(file)?, self.labels.compat())?);
+            let scrape = Scrape::read(*component, &Payload::open(file)?, self.labels.compat())?;
+            // The label of a component overrides that of all payloads.
+            let of =
+                |wanted| self.target_label.iter().filter(move |label| label.component == wanted);
+            let labels = of(None).chain(of(Some(*component)));
+            let labels: BTreeMap<_, _> = labels.map(|label| (&label.name, &label.value)).collect();
+            scrapes.push(
+                labels
+                    .into_iter()
+                    .fold(scrape, |scrape, (name, value)| scrape.with_label(name, value)),
+            );
         }
         Ok((if self.guess { usage.with_guesses() } else { usage }, scrapes))
     }
@@ -146,8 +183,25 @@ fn component_file(text: &str) -> Result<(Component, PathBuf), String> {
     let parts = text
         .split_once('=')
         .and_then(|(key, file)| Some((Component::from_config_key(key)?, file.into())));
-    parts.ok_or_else(|| {
-        let keys: Vec<_> = Component::ALL.into_iter().filter_map(Component::config_key).collect();
-        format!("write COMPONENT=FILE, with one of {}", keys.join(", "))
+    parts.ok_or_else(|| format!("write COMPONENT=FILE, with one of {}", component_keys()))
+}
+
+fn target_label(text: &str) -> Result<TargetLabel, String> {
+    let parse = || {
+        let (left, value) = text.split_once('=')?;
+        let (component, name) = match left.split_once(':') {
+            Some((key, name)) => (Some(Component::from_config_key(key)?), name),
+            None => (None, left),
+        };
+        let is_valid = !name.is_empty() && !name.starts_with("__") && !value.is_empty();
+        is_valid.then(|| TargetLabel { component, name: name.to_owned(), value: value.to_owned() })
+    };
+    parse().ok_or_else(|| {
+        format!("write NAME=VALUE, or COMPONENT:NAME=VALUE with one of {}", component_keys())
     })
+}
+
+fn component_keys() -> String {
+    let keys: Vec<_> = Component::ALL.into_iter().filter_map(Component::config_key).collect();
+    keys.join(", ")
 }

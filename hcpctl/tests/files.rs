@@ -4,6 +4,7 @@
 #[cfg(target_os = "linux")]
 mod etcd;
 mod help;
+mod inputs;
 mod reference;
 mod released;
 

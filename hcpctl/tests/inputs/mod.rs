@@ -1,0 +1,74 @@
+//! Every input is read, passed over for a stated reason, or refused.
+
+use super::{ends, hcpctl};
+
+/// Writes the files, and checks the exit code and some words of each command.
+fn run(files: &[(&str, &str)], commands: &[(&str, i32, &str)]) {
+    let directory = tempfile::tempdir().unwrap();
+    for (name, text) in files {
+        let path = directory.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+    }
+    for (line, code, words) in commands {
+        let (out, err) = ends(hcpctl(line).current_dir(&directory), *code);
+        assert!(out.contains(words) || err.contains(words), "{line}\n{out}{err}");
+    }
+}
+
+#[test]
+fn metrics_account_for_each_file_and_take_the_labels_of_targets() {
+    let breaks = |rest| format!("metrics breaks -f drop.yaml --payload etcd=all.prom {rest}");
+    run(
+        &[
+            ("all.prom", "go_threads 9\n"),
+            ("drop.yaml", "etcd: [{action: drop, sourceLabels: [__name__], regex: go_.*}]"),
+            ("q/alerts.yaml", "rules: [{alert: Busy, expr: 'go_threads{job=\"web\"} > 99'}]"),
+            ("q/service.yaml", "kind: Service"),
+        ],
+        &[
+            (&breaks("--queries q"), 1, "because no query was found: q/service.yaml"),
+            (
+                &breaks("--queries q/alerts.yaml q/service.yaml"),
+                3,
+                "service.yaml: there is no query",
+            ),
+            (&breaks("--queries q -f q/service.yaml"), 1, "no relabel rules: q/service.yaml"),
+            (&breaks("--queries q --target-label job=etcd"), 0, "affected: 0"),
+            (&breaks("--queries q --target-label etcd:job=web --target-label job=a"), 1, "Busy"),
+            (&breaks("--queries q --target-label cvo:job=etcd"), 2, "give its --payload"),
+            (&breaks("--queries q --target-label job"), 2, "NAME=VALUE"),
+            ("metrics derive --queries q --payload etcd=all.prom", 0, "q/service.yaml"),
+            ("check -f drop.yaml q/service.yaml", 0, "nothing to check: q/service.yaml"),
+        ],
+    );
+}
+
+#[test]
+fn wrapped_pools_are_previewed_and_checked() {
+    let template = |image: &str, kind: &str| {
+        format!(
+            "kind: Template\nparameters: [{{name: IMAGE, value: {image}}}, {{name: N, value: '7'}}]\n\
+             objects:\n- {{apiVersion: hypershift.openshift.io/v1beta1, kind: NodePool, \
+             metadata: {{name: blue, namespace: lab}}, spec: {{clusterName: lab, \
+             replicas: '${{{{N}}}}', release: {{image: '${{IMAGE}}'}}, platform: {{type: None}}, \
+             management: {{upgradeType: {kind}}}}}}}"
+        )
+    };
+    let old = template("one", "Replace");
+    run(
+        &[
+            ("old.yaml", &old),
+            ("new.yaml", &template("two", "Replace")),
+            ("in-place.yaml", &template("two", "InPlace")),
+            ("box.yaml", &old.replace("Template", "Box")),
+        ],
+        &[
+            ("pool preview old.yaml new.yaml", 0, "rolls 7 nodes of lab/blue"),
+            ("pool preview old.yaml in-place.yaml", 1, "refuses to change 7 nodes"),
+            ("pool preview old.yaml box.yaml", 3, "this part of Box"),
+            ("check -f old.yaml", 0, "tuning"),
+            ("check -f box.yaml", 3, "this part of Box"),
+        ],
+    );
+}
