@@ -19,11 +19,12 @@ pub struct Document {
     file: Arc<str>,
     number: usize,
     node: Node,
+    is_wrapped: bool,
 }
 
 impl Document {
     pub(super) fn new(start: &Place, node: Node) -> Self {
-        Self { file: start.file.clone(), number: start.document, node }
+        Self { file: start.file.clone(), number: start.document, node, is_wrapped: false }
     }
 
     /// Returns the place where the value begins.
@@ -166,6 +167,12 @@ impl Document {
         found
     }
 
+    /// Returns `true` for an object that [`Self::objects`] took out of a wrapper.
+    #[must_use]
+    pub const fn is_wrapped(&self) -> bool {
+        self.is_wrapped
+    }
+
     /// Returns the items of a list of objects or of an array, or else the document itself.
     ///
     /// A `Template`, `Policy`, `ManifestWork` or `SyncSet` stands for the objects that it carries.
@@ -182,7 +189,8 @@ impl Document {
             return vec![Err(self.part(key).error(InputRule::NoSeparator))];
         }
         if let Some(contents) = wrappers::contents(self) {
-            return contents;
+            let mark = |object| Self { is_wrapped: true, ..object };
+            return contents.into_iter().map(|object| object.map(mark)).collect();
         }
         // Go writes `null` for an empty list.
         let items = self.get("items").filter(|items| items.is_list() || items.is_null());
@@ -213,7 +221,7 @@ impl Document {
     }
 
     pub(super) fn part(&self, node: &Node) -> Self {
-        Self { file: self.file.clone(), number: self.number, node: node.clone() }
+        Self { file: self.file.clone(), node: node.clone(), ..*self }
     }
 
     /// Adds the type to an item of a list such as `NodePoolList`. The API server does not repeat it there.

@@ -130,12 +130,29 @@ impl Manifests {
     }
 }
 
-/// The file and a hash of the content of each object that a preview may use.
+/// The last copy of each object that a preview may use.
 #[derive(Default)]
-struct Versions(BTreeMap<String, (Place, u64)>);
+struct Versions(BTreeMap<String, Version>);
+
+#[derive(Clone)]
+struct Version {
+    place: Place,
+    is_wrapped: bool,
+    hash: u64,
+}
+
+impl Version {
+    /// The names of two files do not say which copy counts. Two wrappers may be meant for two
+    /// management clusters.
+    fn conflicts_with(&self, other: &Self) -> bool {
+        let has_no_order =
+            self.place.file != other.place.file || (self.is_wrapped && other.is_wrapped);
+        has_no_order && self.hash != other.hash
+    }
+}
 
 impl Versions {
-    /// Refuses another version from another file. The names of two files do not say which one counts.
+    /// Refuses a copy that conflicts with the one before.
     fn add(&mut self, document: &input::Document) -> Result<(), ConfigError> {
         let is_config =
             |data: &input::Document| data.get("config").or_else(|| data.get("tuning")).is_some();
@@ -144,9 +161,11 @@ impl Versions {
             return Ok(());
         };
         let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(content.to_json_lossy());
-        match self.0.insert(document.object_name(), (document.place(), hash)) {
-            Some((first, other)) if other != hash && first.file != document.place().file => {
-                let cause = format!("{first} has another version of {}", document.object_name());
+        let version = Version { place: document.place(), is_wrapped: document.is_wrapped(), hash };
+        match self.0.insert(document.object_name(), version.clone()) {
+            Some(first) if first.conflicts_with(&version) => {
+                let cause =
+                    format!("{} has another version of {}", first.place, document.object_name());
                 Err(ConfigError::Read(document.error(InputRule::Value { cause }).into()))
             }
             _ => Ok(()),

@@ -128,3 +128,20 @@ fn a_stale_copy_in_another_file_does_not_hide_a_change() {
     with_copy(CONFIG).unwrap();
     assert!(with_copy("").unwrap_err().to_string().contains("a.yaml, line 1 has another version"));
 }
+
+#[test]
+fn a_copy_in_another_wrapper_does_not_hide_a_change() {
+    let wrapped = |cluster: &str, fields| {
+        let pool = pool("a", fields).replace("\n---\n", "");
+        format!(
+            "{{apiVersion: work.open-cluster-management.io/v1, kind: ManifestWork, \
+             metadata: {{name: w, namespace: {cluster}}}, spec: {{workload: {{manifests: [{pool}]}}}}}}\n---\n"
+        )
+    };
+    let after_east = |text: String| Manifests::from_yaml(&(wrapped("east", CONFIG) + &text));
+    after_east(wrapped("west", CONFIG)).unwrap();
+    let error = after_east(wrapped("west", "")).unwrap_err().to_string();
+    assert!(error.contains("has another version of NodePool"), "{error}");
+    // A change that is appended by hand still counts.
+    assert_eq!(after_east(pool("a", "")).unwrap(), Manifests::from_yaml(&pool("a", "")).unwrap());
+}
