@@ -26,7 +26,7 @@ pub struct RunStatus {
     pub message: String,
     /// The number of steps that are done.
     pub steps_done: i32,
-    /// The number of steps, or 0 if there is no plan.
+    /// The number of steps, or 0 before the plan and after the end.
     pub steps: i32,
     /// The id of the backup, once it is known.
     pub backup: Option<String>,
@@ -99,14 +99,15 @@ impl RunStatus {
         self.steps = count(progress.of);
         self.steps_done = count(progress.number - usize::from(progress.missing.is_some()));
         self.reasons = progress.reason.into_iter().map(StatusReason::of).collect();
-        self.message = format!("{progress:#}");
+        // The message is often a column of `kubectl get`. The reasons have the details.
+        format!("{progress:#}").lines().next().unwrap_or_default().clone_into(&mut self.message);
     }
 
     pub(super) fn note_stop(&mut self, phase: RunPhase, stopped: &Stopped) {
         self.phase = phase;
         self.reasons = stopped.reasons.iter().map(StatusReason::of).collect();
-        self.message =
-            if self.reasons.is_empty() { causes(stopped) } else { format!("{stopped:#}") };
+        let text = if self.reasons.is_empty() { causes(stopped) } else { format!("{stopped:#}") };
+        text.trim_end().clone_into(&mut self.message);
     }
 
     /// Returns the same status in each turn and process, so it has no numbers of steps.

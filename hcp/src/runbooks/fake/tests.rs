@@ -249,6 +249,23 @@ async fn a_clean_stop_gives_the_lease_back_and_leaves_that_of_another_process() 
     assert_eq!(holder(&fake).await, None);
 }
 
+#[tokio::test]
+async fn a_running_message_is_one_line_and_names_its_pods() {
+    let fake = fake();
+    let runs = fake.runs();
+    let mut messages = BTreeSet::new();
+    loop {
+        let status = request(&fake).once("a").turn(&runs, TIME).await.unwrap().status(None);
+        if status.phase != Running {
+            break;
+        }
+        messages.insert(status.message);
+    }
+    assert!(messages.iter().all(|message| !message.contains('\n')), "{messages:#?}");
+    let names_pods = |message: &String| message.contains("etcd-0, etcd-1, etcd-2 must end");
+    assert!(messages.iter().any(names_pods), "{messages:#?}");
+}
+
 /// The name and the record were written by the first version with keys. Never change them.
 #[tokio::test]
 async fn a_key_of_format_1_stays_used() {
@@ -257,13 +274,15 @@ async fn a_key_of_format_1_stays_used() {
     let mut lease: Lease = from_str(&text).unwrap();
     let keys = Api::<Lease>::namespaced(fake.client(), "clusters");
     keys.create(&PostParams::default(), &lease).await.unwrap();
-    let status = end(&fake, || request(&fake).once("job-1")).await;
-    assert_eq!((status.phase, status.backup.as_deref(), fake.restores()), (Finished, Some("a"), 0));
+    let again = || request(&fake).once("95ada965-aa63-404b-8ae8-e2ad9df1579d");
+    let status = end(&fake, again).await;
+    assert_eq!((status.phase, fake.restores()), (Finished, 0));
+    assert_eq!(status.backup.as_deref(), Some("20261229T134336.420Z-4fb779777e362a1b"));
 
     let record = lease.annotations_mut().get_mut("hcp/once").unwrap();
     let mut newer: Value = from_str(record).unwrap();
     newer["format"] = 2.into();
     *record = newer.to_string();
     keys.replace(&lease.name_any(), &PostParams::default(), &lease).await.unwrap();
-    assert_eq!(ids(&end(&fake, || request(&fake).once("job-1")).await), ["key-unreadable"]);
+    assert_eq!(ids(&end(&fake, again).await), ["key-unreadable"]);
 }

@@ -98,6 +98,16 @@ fn every_record_of_format_9_continues_at_its_step() {
 }
 
 #[test]
+fn a_record_of_format_10_keeps_its_step_and_its_key() {
+    let text = fs::read_to_string("tests/data/formats/journal-10.json").unwrap();
+    let entry = decode::<RestoreState>(&text).unwrap();
+    assert_eq!(entry.state.rows()[entry.state.done()].name, "stop the API servers");
+    assert_eq!(entry.key.as_deref(), Some("95ada965-aa63-404b-8ae8-e2ad9df1579d"));
+    let written = encode(&entry.state, entry.key.as_deref()).unwrap();
+    assert_eq!(from_str::<Value>(&written).unwrap(), from_str::<Value>(&text).unwrap());
+}
+
+#[test]
 fn every_record_of_a_recovery_resumes_and_undoes() {
     for (name, too_late) in [("recover", 3), ("recover-undo", 0)] {
         let mut found = 0;

@@ -218,5 +218,10 @@ impl Workload {
         let pod = PodView { is_ready: true, script: Script::Succeeded, ..PodView::default() };
         self.pods.retain(|pod| pod.script != Script::Running);
         self.pods.resize(self.replicas.try_into().unwrap(), pod);
+        for (index, pod) in self.pods.iter_mut().enumerate() {
+            if pod.name.is_empty() {
+                pod.name = format!("{}-{index}", self.name);
+            }
+        }
     }
 }
