@@ -235,9 +235,12 @@ async fn each_stored(
     output: Output,
     work: impl AsyncFn(&str) -> Result<Answer>,
 ) -> Result<Exit> {
-    if let Some(name) = clusters.name().filter(|name| is_bare(name, kube))
-        && !store.list(name).await?.is_empty()
-    {
+    if let Some(name) = clusters.name().filter(|name| is_bare(name, kube)) {
+        if store.list(name).await?.is_empty() {
+            return Err(Exit::Usage.because(format!(
+                "the store has no backup of {name:?}; for a hosted cluster, write NAMESPACE/NAME, or add -n"
+            )));
+        }
         return Box::pin(work(name)).await?.show(output);
     }
     let by_name = async |cluster: &Id| work(&cluster.to_string()).await;

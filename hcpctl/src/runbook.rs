@@ -293,7 +293,9 @@ impl Shared {
 
 fn reporter(cluster: &str, is_continued: bool) -> impl FnMut(&Progress<'_>) + Send + use<> {
     if is_continued {
-        note("taking over the unfinished run; after a kill, its Lease delays this by 30 seconds");
+        note(
+            "taking over the unfinished run; if its process was killed, this takes up to 30 seconds",
+        );
     }
     let mut bar = Bar::new(cluster);
     move |progress| {

@@ -65,7 +65,8 @@ async fn any_etcd_is_diagnosed_backed_up_and_freed_of_nospace() {
     }
     let programs = cluster.assets().etcd.parent().unwrap().display();
     assert!(run(&format!("backup drill main --programs {programs}"), 0).contains("accepts writes"));
-    assert!(run("backup list other", 2).contains("NAMESPACE/NAME"));
+    let unknown = run("backup list other", 2);
+    assert!(unknown.contains("no backup of \"other\"") && unknown.contains("NAMESPACE/NAME"));
 
     cluster.fill_quota().await.unwrap();
     assert!(
