@@ -9,7 +9,7 @@ use hcp::core::pause::{
 };
 use hcp::core::upgrade::{Fleet, Release, UpgradePolicy};
 use hcp::dump::Dump;
-use hcp::etcd::backup::{BackupStore, Identities, Recipients, S3Config, Schedule};
+use hcp::etcd::backup::{BackupStore, Recipients, S3Config, Schedule};
 use hcp::etcd::kube::HostedEtcd;
 use hcp::etcd::recovery::Depth;
 use hcp::etcd::{DiagnosisPolicy, EtcdMetrics, History, Monitor, diagnose};
@@ -191,7 +191,7 @@ pub fn dashboard() -> Result {
     Ok(())
 }
 
-#[allow(dead_code)]
+#[expect(dead_code, reason = "the example is only compiled")]
 mod restore_operator {
     use std::sync::Arc;
     use std::time::Duration;
@@ -270,7 +270,7 @@ mod restore_operator {
     }
 }
 
-#[allow(dead_code)]
+#[expect(dead_code, reason = "the example is only compiled")]
 mod upgrade_operator {
     use std::sync::Arc;
     use std::time::Duration;
