@@ -75,7 +75,7 @@ mod tests {
     fn code(text: &str) -> String {
         let lines = text.lines().map(|line| line.split("//").next().unwrap_or_default());
         let code: String = lines.flat_map(str::split_whitespace).collect();
-        code.replace(",)", ")")
+        code.replace(",)", ")").replace(",}", "}")
     }
 
     #[test]
