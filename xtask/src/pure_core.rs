@@ -21,7 +21,8 @@ const ROUNDS: &[&[&str]] = &[
     &["hcp-etcd/age", "hcp-metrics/usage"],
     &["hcp-etcd/compression", "hcp/objects"],
     &["hcp-etcd/azure", "hcp/upgrade"],
-    &["hcp-etcd/gcs"],
+    &["hcp-etcd/gcs", "hcp-metrics/layer", "hcp/fake"],
+    &["hcp-etcd/schemars", "hcp/schemars"],
 ];
 
 /// The crates on which a pure core must not depend.
