@@ -194,10 +194,15 @@ async fn wiped(who: Who) -> Result<Shown, Failure> {
 async fn wiped_and_restarted() -> Result<Shown, Failure> {
     let arena = Arena::new().await?;
     let member = arena.cluster.follower().await?;
-    arena.cluster.wipe_data(member).await?;
-    arena.cluster.start_joining(member).await?;
-    arena.cluster.wait_ended(member, PATIENCE).await?;
-    ends(arena, End::Replaced(1)).await
+    // The member crashes at the leader's first heartbeat. Rarely, it gets the log before that, and catches up.
+    for _ in 0..10 {
+        arena.cluster.wipe_data(member).await?;
+        arena.cluster.start_joining(member).await?;
+        if arena.cluster.wait_ended(member, std::time::Duration::from_secs(20)).await.is_ok() {
+            return ends(arena, End::Replaced(1)).await;
+        }
+    }
+    Err("the wiped member does not crash".into())
 }
 
 /// The member continues to serve with files that were deleted from all directories.
