@@ -138,8 +138,9 @@ fn of_fleet(fleet: &FleetStatus) -> Vec<Check> {
         checks.push(Check::failed(problem.reason.name(), &problem.message));
     }
     for cluster in &fleet.clusters {
+        let has_no_members = cluster.etcd.as_ref().is_none_or(|etcd| etcd.members.is_empty());
         for problem in &cluster.problems {
-            let is_not_found = problem.reason == Reason::EtcdBlocked && cluster.etcd.is_none();
+            let is_not_found = problem.reason == Reason::EtcdBlocked && has_no_members;
             if is_not_found || matches!(problem.reason, Reason::EtcdUnknown | Reason::TaskFailed) {
                 checks.push(Check::failed(&cluster.cluster, &problem.message));
             }
