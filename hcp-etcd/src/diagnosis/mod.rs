@@ -342,8 +342,8 @@ impl Diagnosis {
 }
 
 impl MemberDiagnosis {
-    /// Returns `false` if nothing is known about the member, because the address that it advertises
-    /// does not work from here. It is then neither known to be healthy, nor to be down.
+    /// Returns `false` if this client cannot reach the address that the member advertises. The
+    /// health of the member is then unknown.
     #[must_use]
     pub fn is_checked(&self) -> bool {
         !self.evidence.iter().any(|evidence| matches!(evidence, Evidence::NotChecked { .. }))

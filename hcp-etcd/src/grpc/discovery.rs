@@ -176,7 +176,7 @@ async fn link(
     // An endpoint may be a load balancer, so the member's own URL is better.
     let reached = answers.iter().filter(|answer| answer.is(listed, cluster));
     if let Some(answer) = reached.min_by_key(|answer| !own.contains(&answer.url)) {
-        // Behind a load balancer, only the same connection leads to the same member.
+        // Reuse the connection. A load balancer may send a new one to another member.
         return Ok(at(answer.url.clone())?.with_session_of(&answer.client.inner.links[0]).await);
     }
     let is_free = |url: &&EtcdUrl| {

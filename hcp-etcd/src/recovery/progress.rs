@@ -182,8 +182,8 @@ impl RecoveryError {
         }
     }
 
-    /// Returns `true` if a run goes on until its deadline. It soon reports a supervisor or a
-    /// logbook that is down, although a later run may succeed.
+    /// Returns `true` if a run retries this error until its deadline. A run reports a supervisor
+    /// or a logbook that is down sooner, although a later run may succeed.
     pub(super) const fn is_waited_for(&self) -> bool {
         match self {
             Self::Control(error) => error.is_stale() || error.is_busy(),

@@ -1,4 +1,4 @@
-//! An etcd of which the caller knows only endpoints.
+//! Tests the discovery of an etcd cluster from its endpoints.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

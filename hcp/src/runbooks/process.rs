@@ -49,7 +49,7 @@ impl Process {
         usual
     }
 
-    /// Waits before the next look at the cluster. Nothing is due meanwhile.
+    /// Waits until the next poll of the cluster. The run has no work until then.
     pub(crate) async fn rest(&self) {
         self.has_begun_rest.store(true, Ordering::Relaxed);
         match self.delay(POLL_INTERVAL) {

@@ -63,7 +63,7 @@ impl Turn {
 
     /// Returns the time until the next turn, or `None` if all clusters are finished.
     ///
-    /// A failed upgrade also asks for turns, because it goes on once the cause is removed.
+    /// A failed upgrade also asks for turns, because it continues when the cause is removed.
     #[must_use]
     pub const fn again_after(&self) -> Option<Duration> {
         self.again_after

@@ -57,7 +57,7 @@ async fn supervised(etcd: &HostedEtcd, subject: &Subject) -> Result<Answer> {
 async fn unsupervised(client: &Client, subject: &Subject) -> Result<Answer> {
     let diagnosis = client.diagnose().await;
     let mut reasons = plan(&diagnosis, None, &RecoveryPolicy::default(), diagnosis.made_at).reasons;
-    // Nothing is repaired here, so only the reasons with advice for a person remain.
+    // This command does not repair, so keep only the reasons that advise a person.
     reasons.retain(|reason| {
         !matches!(
             reason,
