@@ -2,6 +2,7 @@
 
 mod error;
 mod observe;
+mod provider;
 mod resources;
 mod unpause;
 mod wait;
@@ -13,6 +14,7 @@ use jiff::Timestamp;
 
 pub use error::{PauseError, WaitError};
 pub use observe::observe;
+pub use provider::stop_provider;
 pub use unpause::{Unpaused, unpause};
 pub use wait::{WaitOptions, wait_paused, wait_unpaused};
 
@@ -90,6 +92,8 @@ const ROUNDS: usize = 4;
 ///
 /// If another owner has paused one of the objects, or if one of them is being deleted, the function changes nothing. A node pool
 /// whose deletion began during the owner's pause is left out: its machines cannot go before the pause ends.
+///
+/// On Agent and `KubeVirt`, also call [`stop_provider`].
 ///
 /// You can stop these functions at any time and call them again. They find their progress in the objects.
 ///

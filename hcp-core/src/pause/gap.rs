@@ -136,5 +136,9 @@ crate::rules! {
             /// The end of the pause.
             end: Timestamp,
         } = "pause-ends", "the pause ends at {end}", "finish earlier, or pause for longer";
+        /// The provider for Agent or `KubeVirt` ignores the pause.
+        ProviderRuns = "pause-provider-runs",
+            "the machine provider ignores the pause, and may bind hosts or create virtual machines",
+            "scale it to zero, which needs the permissions to read and patch it and to list pods; the operator starts it again after the pause";
     }
 }

@@ -18,15 +18,19 @@ pub mod upstream;
 
 #[cfg(feature = "kube")]
 pub use crate::client::pause::{
-    PauseError, Paused, Target, Unpaused, WaitError, WaitOptions, observe, pause, unpause,
-    wait_paused, wait_unpaused,
+    PauseError, Paused, Target, Unpaused, WaitError, WaitOptions, observe, pause, stop_provider,
+    unpause, wait_paused, wait_unpaused,
 };
 pub use effective::{EffectiveState, PausedKind, effective_state};
 pub use gap::{PauseGap, PauseWarning};
 pub use leaks::{LeakPolicy, PauseLeak, leaks};
 pub use marker::{MARKER_ANNOTATION, Marker, MarkerError, PauseOwner, PauseOwnerError};
 pub use object::Pausable;
-pub use observed::{Observed, ObservedCluster, ObservedMachines, ObservedNodePool, ObservedObject};
+#[cfg(feature = "kube")]
+pub(crate) use observed::PROVIDER;
+pub use observed::{
+    Observed, ObservedCluster, ObservedMachines, ObservedNodePool, ObservedObject, ProviderState,
+};
 pub use patch::{PausePlan, PauseRefusal, PauseRequest, UnpausePlan, plan_pause, plan_unpause};
 pub use paused_until::{PausedUntil, PausedUntilError};
 pub use proof::{NotProven, PauseEvidence, PauseExpectation, PauseProof, prove};

@@ -17,6 +17,9 @@ use crate::conditions::names::reasons::{BLOCKED, RECONCILIATION_PAUSED};
 use crate::conditions::{Condition, ConditionStatus, Round, find};
 use crate::names::{CAPI_PAUSED, NODE_POOL};
 
+/// The Deployment of the machine provider, in the control-plane namespace.
+pub(crate) const PROVIDER: &str = "capi-provider";
+
 /// The conditions that the operator requires before it writes the control plane.
 const GATES: [&str; 4] = [
     VALID_CONFIGURATION,
@@ -45,6 +48,25 @@ pub struct Observed {
     pub machines: Vec<ObservedMachines>,
     /// The operator, if its `ConfigMap` is readable.
     pub operator: Option<Operator>,
+    /// The state of the machine provider, on the platforms where it ignores a pause.
+    pub provider: Option<ProviderState>,
+}
+
+/// The state of the Deployment `capi-provider` on the platforms Agent and `KubeVirt`.
+///
+/// These providers do not look at the pause of the `Cluster`. They go on binding hosts and creating
+/// virtual machines.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ProviderState {
+    /// The Deployment asks for pods.
+    Running,
+    /// The Deployment asks for no pod, but has one.
+    Stopping,
+    /// The Deployment has no pod.
+    Stopped,
+    /// The client must not read the Deployment or its pods.
+    Hidden,
 }
 
 /// An object with its conditions.
@@ -112,6 +134,7 @@ impl Observed {
             node_pools: Vec::new(),
             machines: Vec::new(),
             operator: None,
+            provider: None,
         }
     }
 
@@ -161,6 +184,9 @@ impl Observed {
             {
                 return Some(left(cluster.object.describe(), cause));
             }
+            if matches!(self.provider, Some(ProviderState::Stopping | ProviderState::Stopped)) {
+                return Some(left(format!("Deployment {PROVIDER}"), cause));
+            }
         }
         let pools = self.node_pools.iter().map(|pool| &pool.observed);
         // A pool without machines can be deleted during a pause.
@@ -204,7 +230,8 @@ impl ObservedObject {
     }
 
     /// Returns the condition at which the operator of a `HostedCluster` stops or fails.
-    pub(crate) fn obstacle(&self) -> Option<&Condition> {
+    #[must_use]
+    pub fn obstacle(&self) -> Option<&Condition> {
         let failure = find(&self.conditions, RECONCILIATION_SUCCEEDED);
         self.gate().or_else(|| failure.filter(|it| it.status == ConditionStatus::False))
     }

@@ -9,7 +9,7 @@ use super::effective::PausedKind;
 use super::gap::{PauseGap, PauseWarning};
 use super::marker::{Marker, PauseOwner};
 use super::object::{Pausable, quoted};
-use super::observed::{Observed, ObservedNodePool, ObservedObject};
+use super::observed::{Observed, ObservedNodePool, ObservedObject, PROVIDER, ProviderState};
 use super::upstream::{self, UpstreamMeaning};
 use crate::Operator;
 use crate::conditions::names::hosted_cluster_conditions::{
@@ -145,6 +145,13 @@ impl PauseProof {
     pub fn warnings(&self) -> &[Finding<PauseWarning>] {
         &self.warnings
     }
+
+    /// Returns `true` if the machine provider still works, as it does on Agent and `KubeVirt` until
+    /// `stop_provider` has stopped it. Do not call such a cluster paused.
+    #[must_use]
+    pub fn provider_runs(&self) -> bool {
+        self.warnings.iter().any(|warning| warning.rule == PauseWarning::ProviderRuns)
+    }
 }
 
 impl fmt::Display for NotProven {
@@ -188,6 +195,7 @@ pub fn prove(
     }
     audit.control_plane(observed);
     audit.cluster(observed);
+    audit.provider(observed.provider);
     for pool in observed.node_pools.iter().filter(|pool| pool.cluster_name == cluster.name) {
         audit.node_pool(pool, observed);
     }
@@ -336,6 +344,18 @@ impl<'a> Audit<'a> {
             }
             Some(false) => self.gap(&name, path, PauseGap::ClusterActive),
             None => self.gap(&name, JsonPath::root(), PauseGap::Missing),
+        }
+    }
+
+    fn provider(&mut self, state: Option<ProviderState>) {
+        let name = format!("Deployment {PROVIDER}");
+        match state {
+            None => {}
+            Some(ProviderState::Stopped) => self.says(&name, "it has no pod"),
+            Some(ProviderState::Running | ProviderState::Stopping | ProviderState::Hidden) => {
+                let path = JsonPath::fields("spec.replicas");
+                self.warnings.push(Finding::warning(path, PauseWarning::ProviderRuns).of(name));
+            }
         }
     }
 

@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use hcp_core::pause::{
     Pausable, PauseExpectation, PausePlan, PauseProof, PausedKind, Target, observe, pause,
-    plan_pause, prove, unpause, upstream, wait_paused, wait_unpaused,
+    plan_pause, prove, stop_provider, unpause, upstream, wait_paused, wait_unpaused,
 };
 use hcp_testkit::KubeEnv;
+use k8s_openapi::api::apps::v1::Deployment;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 
@@ -30,6 +31,10 @@ fn the_futures_can_be_sent_to_another_thread() {
 
 /// A server with a hosted cluster of two pools; none where its binaries are missing.
 async fn real() -> Option<(KubeEnv, PlayedOperator)> {
+    real_with(&Specs::full()).await
+}
+
+async fn real_with(specs: &Specs) -> Option<(KubeEnv, PlayedOperator)> {
     let env = match KubeEnv::builder().start().await {
         Ok(env) => env,
         Err(error) => {
@@ -43,7 +48,7 @@ async fn real() -> Option<(KubeEnv, PlayedOperator)> {
         env.create_namespace(namespace).await.unwrap();
     }
     let operator = PlayedOperator::new(env.client(), CLUSTER.0, CLUSTER.1, now());
-    operator.create_cluster(&Specs::full(), &["a", "b"]).await.unwrap();
+    operator.create_cluster(specs, &["a", "b"]).await.unwrap();
     operator.reconcile().await.unwrap();
     Some((env, operator))
 }
@@ -192,4 +197,37 @@ async fn the_server_refuses_what_was_planned_for_another_version_and_what_its_cr
     let kube::Error::Api(status) = error else { panic!("{error:?}") };
     assert!(status.is_conflict(), "{status:?}");
     drop(env);
+}
+
+#[tokio::test]
+async fn the_provider_of_bare_metal_is_stopped_or_named() {
+    let mut specs = Specs::full();
+    specs.hosted_cluster["platform"] =
+        json!({ "type": "Agent", "agent": { "agentNamespace": "hosts" } });
+    let Some((env, operator)) = real_with(&specs).await else { return };
+    let client = env.client();
+    let labels = json!({ "app": "provider" });
+    let pod = json!({ "metadata": { "labels": labels }, "spec": { "containers": [{ "name": "a", "image": "a" }] } });
+    let provider = json!({
+        "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": "capi-provider" },
+        "spec": { "replicas": 1, "selector": { "matchLabels": labels }, "template": pod },
+    });
+    let deployments = kube::Api::<Deployment>::namespaced(client.clone(), "clusters-one");
+    deployments
+        .patch("capi-provider", &PatchParams::apply("test"), &Patch::Apply(provider))
+        .await
+        .unwrap();
+
+    let expected = pause(&client, &target(), &request(), now).await.unwrap().expectation();
+    operator.reconcile().await.unwrap();
+    assert!(
+        wait_paused(&client, &target(), &expected, &options(), now).await.unwrap().provider_runs()
+    );
+    assert!(
+        !stop_provider(&client, &target(), &expected, &options(), now)
+            .await
+            .unwrap()
+            .provider_runs()
+    );
+    assert_eq!(deployments.get("capi-provider").await.unwrap().spec.unwrap().replicas, Some(0));
 }

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use super::Target;
 use super::error::PauseError;
 use super::resources::{CAPI_VERSIONS, Resources, get, list};
+use super::{Target, provider};
 use crate::client::fleet::read_operator;
 use crate::pause::{
     Observed, ObservedCluster, ObservedMachines, ObservedNodePool, ObservedObject, PausedKind,
@@ -56,6 +56,9 @@ pub(super) async fn read(resources: &Resources, target: &Target) -> Result<Obser
         for object in capi(resources, kind).await? {
             observed.machines.push(ObservedMachines::from_json(kind, &object)?);
         }
+    }
+    if platform["type"] == "Agent" || platform["type"] == "KubeVirt" {
+        observed.provider = provider::state(resources).await?;
     }
     observed.operator = operator;
     Ok(observed)

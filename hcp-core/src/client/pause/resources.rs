@@ -49,7 +49,7 @@ impl Resources {
         self.resource("cluster.x-k8s.io", version, kind, &plural, &self.control_plane_namespace)
     }
 
-    fn resource(
+    pub(super) fn resource(
         &self,
         group: &str,
         version: &str,
