@@ -65,6 +65,13 @@ pub(crate) fn node_name(machine: &DynamicObject) -> Option<&str> {
     machine.data["status"]["nodeRef"]["name"].as_str()
 }
 
+/// Returns `true` if the manager of this machine reads the label `cluster.x-k8s.io/drain` of pods.
+///
+/// The label came with the conditions of `v1beta2`: in Cluster API 1.9, and so in OpenShift 4.19.
+pub(crate) fn reads_drain_label(machine: &DynamicObject) -> bool {
+    condition(machine, "Deleting").is_some()
+}
+
 /// Returns `true` if a `MachineDeployment` replaces only the machines that somebody deletes.
 pub(crate) fn is_on_delete(deployment: &DynamicObject) -> bool {
     let spec = &deployment.data["spec"];

@@ -123,6 +123,8 @@ pub enum Cause {
         /// The state of the rollout.
         message: String,
     },
+    /// A machine on bare metal has no host, because no free Agent fits.
+    NoHost,
 }
 
 impl Rule for Cause {
@@ -152,6 +154,7 @@ impl Rule for Cause {
             Self::Updating => "updating",
             Self::UpdateFailed { .. } => "update-failed",
             Self::Unexplained { .. } => "unexplained",
+            Self::NoHost => "no-host",
         }
     }
 
@@ -208,6 +211,9 @@ impl Rule for Cause {
             Self::UpdateFailed { .. } => {
                 "read the log of the node's machine-config-daemon pod; repair the node, or delete its machine"
             }
+            Self::NoHost => {
+                "boot and approve another host, or scale the pool down; a free Agent must be connected and validated, and match the pool's agentLabelSelector"
+            }
             Self::Unexplained { .. } => {
                 "read the logs of the HyperShift operator, and of cluster-api in the control-plane namespace"
             }
@@ -255,6 +261,7 @@ impl fmt::Display for Cause {
             Self::Updating => "the node is being updated in place".to_owned(),
             Self::UpdateFailed { message } => format!("the update in place has failed: {message}"),
             Self::Unexplained { message } => format!("the pool reports: {message}"),
+            Self::NoHost => "no host is free for this machine".to_owned(),
         };
         let words: Vec<_> = text.split_whitespace().filter(|word| *word != "*").collect();
         write!(f, "{}", Printable::new(&words.join(" ")))

@@ -38,6 +38,9 @@ pub(crate) fn hold(machine: &DynamicObject, instances: &[DynamicObject]) -> Opti
     let has_joined = capi::node_name(machine).is_some();
     let created = machine.creation_timestamp().map(|time| time.0);
     let since = if has_joined { problem.as_ref().and_then(Condition::since) } else { created };
+    if !has_joined && instance.is_some_and(lacks_host) {
+        return Some(Hold::new(Cause::NoHost, since));
+    }
     let failure = capi::failure(machine);
     let cause = match failure.map(str::to_owned).or_else(|| problem.as_ref().map(capi::cause)) {
         Some(message) if names_quota(&message) => Cause::Quota { message },
@@ -54,6 +57,17 @@ pub(crate) fn hold(machine: &DynamicObject, instances: &[DynamicObject]) -> Opti
         None => Cause::ClusterApiBehind { object: format!("Machine {}", machine.name_any()) },
     };
     Some(Hold::new(cause, since))
+}
+
+/// Returns `true` for an `AgentMachine` that its provider has seen, and has found no Agent for.
+///
+/// HyperShift's copy of the CRD rejects the provider's conditions, so they may be missing.
+fn lacks_host(instance: &DynamicObject) -> bool {
+    let is_seen = instance.finalizers().iter().any(|name| name.starts_with("agentmachine."));
+    let reserved = capi::condition(instance, "AgentReserved");
+    is_seen
+        && instance.data["spec"]["providerID"].is_null()
+        && reserved.is_none_or(|reserved| reserved.reason() == "NoSuitableAgents")
 }
 
 /// Returns the condition that says most about an instance that is not ready. The provider for AWS passes only a counter on.

@@ -2,17 +2,19 @@
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Node, Pod};
-use kube_core::ResourceExt as _;
+use kube_core::{DynamicObject, ResourceExt as _};
 
 use super::cause::Cause;
 use super::observation::Observation;
 use super::report::Hold;
-use crate::drain::{self, Step};
+use crate::capi;
+use crate::drain::{self, DRAIN_LABEL, Step};
 use crate::node::{daemon, is_cordoned, is_ready, ready};
 
 /// Returns the holds of a machine with this node. `reported` is the hold that Cluster API knows.
 pub(super) fn holds(
     reported: Option<Hold>,
+    machine: &DynamicObject,
     node: &Node,
     seen: &Observation,
     now: Timestamp,
@@ -26,7 +28,10 @@ pub(super) fn holds(
     let Some(mut hold) = hold else { return Vec::new() };
     match &mut hold.cause {
         Cause::Drain { .. } => {
-            let causes = blockers(node, seen, now);
+            // For an update in place, HyperShift drains the node itself, and ignores the label.
+            let reads_label =
+                machine.metadata.deletion_timestamp.is_some() && capi::reads_drain_label(machine);
+            let causes = blockers(node, reads_label, seen, now);
             if !causes.is_empty() {
                 return causes.into_iter().map(|cause| Hold::new(cause, hold.since)).collect();
             }
@@ -71,13 +76,17 @@ fn outage(node: &Node) -> Option<Hold> {
     ))
 }
 
-fn blockers(node: &Node, seen: &Observation, now: Timestamp) -> Vec<Cause> {
+fn blockers(node: &Node, reads_label: bool, seen: &Observation, now: Timestamp) -> Vec<Cause> {
     let responds = ready(node).is_none_or(|ready| ready.status != "Unknown");
     let is_here =
         |pod: &&Pod| pod.spec.as_ref().is_some_and(|spec| spec.node_name == node.metadata.name);
     // Each pod is judged alone. A budget does not block the drain if it allows one eviction at a time.
     let cause = |object: &Pod| {
-        let step = drain::plan([object], &seen.budgets, responds, now, None, now).pods.pop()?;
+        let mut object = object.clone();
+        if !reads_label {
+            object.labels_mut().remove(DRAIN_LABEL);
+        }
+        let step = drain::plan([&object], &seen.budgets, responds, now, None, now).pods.pop()?;
         let pod = format!("{}/{}", step.namespace, step.name);
         match step.step {
             Step::Blocked(budgets) => Some(Cause::Budget { pod, budgets }),

@@ -77,6 +77,8 @@ fn patience(cause: &Cause, pool: &NodePool) -> Option<SignedDuration> {
         | Cause::InstanceFailed { .. }
         | Cause::UpdateFailed { .. } => 0,
         Cause::Budget { budgets, .. } if budgets.len() > 1 => 0,
+        // The provider takes a free host within seconds.
+        Cause::NoHost => 1,
         // After 20 minutes, a health check replaces the machine, and the time begins again.
         Cause::Instance { .. } | Cause::Ignition | Cause::NotJoined | Cause::Updating => {
             if is_metal { 60 } else { 15 }
@@ -104,7 +106,7 @@ fn of_machine(
     }
     let name = capi::node_name(object);
     let holds = match seen.nodes.iter().find(|node| node.metadata.name.as_deref() == name) {
-        Some(node) => node::holds(reported, node, seen, now),
+        Some(node) => node::holds(reported, object, node, seen, now),
         None => Vec::from_iter(reported),
     };
     let named =

@@ -166,6 +166,25 @@ impl ClusterApi {
         let revision = revision(&spec["template"]);
         Ok(Template { object, revision, kept: (!is_ours).then_some(kept) })
     }
+
+    fn refuse_other_cluster(
+        &self,
+        machines: &[DynamicObject],
+        nodes: &[KubeNode],
+    ) -> Result<(), ControllerError> {
+        let has_joined = |it: &DynamicObject| {
+            it.metadata.deletion_timestamp.is_none() && it.data["status"]["nodeRef"].is_object()
+        };
+        if machines.iter().any(has_joined) && machines.iter().all(|it| node_of(it, nodes).is_none())
+        {
+            // Machines without a node are deleted without a drain.
+            return Err(ControllerError::Refused(format!(
+                "the hosted cluster has no node of any machine in {}; connect the controller to the cluster of these machines, or delete the machines if their nodes are gone",
+                self.namespace
+            )));
+        }
+        Ok(())
+    }
 }
 
 impl MachineProvider for ClusterApi {
@@ -192,18 +211,7 @@ impl MachineProvider for ClusterApi {
         let (machines, sets) = (self.all("Machine").await?, self.all("MachineSet").await?);
         let nodes = self.nodes.list(&ListParams::default()).await;
         let nodes = nodes.map_err(ControllerError::api("list the nodes"))?.items;
-        let has_joined = |it: &DynamicObject| {
-            it.metadata.deletion_timestamp.is_none() && it.data["status"]["nodeRef"].is_object()
-        };
-        if machines.iter().any(has_joined)
-            && machines.iter().all(|it| node_of(it, &nodes).is_none())
-        {
-            // Machines without a node are deleted without a drain.
-            return Err(ControllerError::Refused(format!(
-                "the hosted cluster has no node of any machine in {}; connect the controller to the cluster of these machines, or delete the machines if their nodes are gone",
-                self.namespace
-            )));
-        }
+        self.refuse_other_cluster(&machines, &nodes)?;
         let of_set =
             sets.iter().map(|set| (set.uid(), self::revision(&set.data["spec"]["template"])));
         let of_set: BTreeMap<_, _> = of_set.collect();
@@ -223,6 +231,8 @@ impl MachineProvider for ClusterApi {
         ours.iter().try_for_each(|it| refuse_hook(it))?;
         let mut writes =
             if kept.is_none() { self.new_timeouts(&object, &ours) } else { Vec::new() };
+        let evicts_skipped_pods =
+            !in_place && !ours.iter().any(|machine| capi::reads_drain_label(machine));
         let (mut all, mut without_daemon) = (Vec::new(), Vec::new());
         for object in ours {
             let set =
@@ -267,7 +277,16 @@ impl MachineProvider for ClusterApi {
             all.push(machine);
         }
         let revision = if in_place { Revision(&revision).node_part().to_owned() } else { revision };
-        Ok(Machines { revision, all, paused, kept, leaving, without_daemon, writes })
+        Ok(Machines {
+            revision,
+            all,
+            paused,
+            kept,
+            leaving,
+            without_daemon,
+            writes,
+            evicts_skipped_pods,
+        })
     }
 
     async fn create(

@@ -391,7 +391,9 @@ impl Controller {
         let timeout = pool.spec.node_drain_timeout.as_ref();
         let timeout = timeout.map(|timeout| SignedDuration::from_nanos(timeout.nanoseconds()));
         let has_limit = strategy.max_drains.or(strategy.max_drains_per_zone).is_some();
-        let nodes = Nodes::read(&self.hosted, None, timeout, is_ours, has_limit, now).await?;
+        let evicts_all = machines.evicts_skipped_pods;
+        let nodes =
+            Nodes::read(&self.hosted, None, timeout, is_ours, has_limit, evicts_all, now).await?;
         // This read comes last, so that a pause takes effect as soon as possible.
         let clusters = Api::<HostedCluster>::namespaced(self.management.clone(), &self.namespace);
         let cluster = clusters.get_opt(&self.cluster).await;

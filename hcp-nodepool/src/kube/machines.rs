@@ -92,6 +92,9 @@ pub struct Machines {
     /// The changes that are due. Unless the pool is paused, the controller sends them with its own
     /// clients, and lists the machines again.
     pub writes: Vec<PendingWrite>,
+    /// `true` if the deletion of a machine also evicts the pods that are labelled to stay, as Cluster
+    /// API does before OpenShift 4.19. The drain then evicts them, within its limits and windows.
+    pub evicts_skipped_pods: bool,
 }
 
 /// A machine.

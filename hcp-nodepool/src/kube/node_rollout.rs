@@ -260,7 +260,8 @@ impl NodeRollout {
         let is_ours = |node: &KubeNode| DrainRecord(node).is_of(Some(&owner));
         let has_limit = max_drains.or(max_drains_per_zone).is_some();
         let limit = self.drain_timeout;
-        let nodes = Nodes::read(&self.client, Some(&owner), limit, is_ours, has_limit, now).await?;
+        let nodes =
+            Nodes::read(&self.client, Some(&owner), limit, is_ours, has_limit, false, now).await?;
 
         // A node that is no longer selected must not keep our cordon.
         let is_wanted = |node: &KubeNode| (self.selects)(node) || updates.has(&node.name_any());

@@ -50,6 +50,7 @@ impl Nodes {
         timeout: Option<SignedDuration>,
         is_ours: impl Fn(&KubeNode) -> bool,
         has_limit: bool,
+        evicts_skipped_pods: bool,
         now: Timestamp,
     ) -> Result<Self, ControllerError> {
         let mut nodes = Self::list(client, &ListParams::default()).await?;
@@ -90,6 +91,12 @@ impl Nodes {
             let drain = match pods {
                 Ok(mut pods) => {
                     pods.items.retain(|pod| !is_late_job(pod, ended));
+                    if evicts_skipped_pods {
+                        for pod in &mut pods.items {
+                            pod.labels_mut()
+                                .retain(|key, value| key != drain::DRAIN_LABEL || value != "skip");
+                        }
+                    }
                     let responds = ready(node).is_none_or(|ready| ready.status != "Unknown");
                     let plan = |started| {
                         drain::plan(&pods.items, &budgets, responds, started, timeout, now)

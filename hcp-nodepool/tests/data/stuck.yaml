@@ -1,4 +1,5 @@
 # Each row takes a pool of stuck.jsonl, changes its objects by kind with merge patches, and expects one cause.
+# `older` is the cause with a Cluster API before 1.9, if that differs.
 # `alone` is the cause without the hosted cluster, if that differs. `early` is the state right after the recording.
 - {pool: healthy, cause: "", early: settled}
 - {pool: quota, cause: quota, early: stuck, says: VcpuLimitExceeded}
@@ -19,7 +20,18 @@
   alone: drain
   says: example.com/backup
   change: {Pod: {metadata: {deletionTimestamp: "2026-12-28T21:27:00Z", finalizers: [example.com/backup]}}}
-- {pool: budget, cause: pod-completing, alone: drain, change: {Pod: {metadata: {labels: {cluster.x-k8s.io/drain: wait-completed}}}}}
+- {pool: budget, cause: pod-completing, older: budget, alone: drain, change: {Pod: {metadata: {labels: {cluster.x-k8s.io/drain: wait-completed}}}}}
+- {pool: budget, cause: drain, older: budget, alone: drain, change: {Pod: {metadata: {labels: {cluster.x-k8s.io/drain: skip}}}}}
+# The provider for Agent gives a machine its finalizer at once, and its providerID with a host.
+- pool: quota
+  cause: no-host
+  early: stuck
+  says: no host is free
+  change: {AWSMachine: {metadata: {finalizers: [agentmachine.agent-install.openshift.io/deprovision]}, spec: {providerID: null}, status: null}}
+- pool: quota
+  cause: quota
+  early: stuck
+  change: {AWSMachine: {metadata: {finalizers: [agentmachine.agent-install.openshift.io/deprovision]}, spec: {providerID: "agent://a"}}}
 - {pool: budget, cause: paused, early: stuck, change: {Machine: {metadata: {annotations: {cluster.x-k8s.io/paused: ""}}}}}
 - {pool: volume, cause: volumes, says: vol-01}
 - {pool: hook, cause: hook, says: cluster.x-k8s.io/storage}

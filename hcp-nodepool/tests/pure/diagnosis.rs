@@ -19,6 +19,7 @@ struct Row {
     change: BTreeMap<String, Value>,
     conditions: BTreeMap<String, String>,
     cause: String,
+    older: Option<String>,
     alone: Option<String>,
     early: Option<State>,
     says: String,
@@ -78,10 +79,11 @@ fn each_stuck_pool_gets_its_cause_in_every_version() {
             let found = diagnose(&pool, &seen, late);
             let (text, json) = (found.to_string(), json!(found));
             let case = format!("without {left_out} {status}: {row:?}\n{text}");
-            assert_eq!(causes(&found), row.cause, "{case}");
-            assert_eq!(found.is_stuck(), !row.cause.is_empty(), "{case}");
+            let expected = row.older.as_ref().filter(|_| status != json!({})).unwrap_or(&row.cause);
+            assert_eq!(&causes(&found), expected, "{case}");
+            assert_eq!(found.is_stuck(), !expected.is_empty(), "{case}");
             assert!(text.contains(&row.says) && !text.contains("of 2 completed"), "{case}");
-            assert_eq!(json["holds"][0]["cause"].as_str().unwrap_or_default(), row.cause);
+            assert_eq!(json["holds"][0]["cause"].as_str().unwrap_or_default(), expected);
             assert_eq!(Diagnosis::deserialize(json).unwrap(), found);
             assert_eq!(
                 diagnose(&pool, &seen, early).state,

@@ -43,7 +43,7 @@ async fn pools_roll_on_a_real_api_server() -> Result {
     for pool in [
         "large", "killed", "bad", "paused", "drained", "kept", "empty", "sized", "vanished",
         "shared", "opened", "lost", "silent", "foreign", "mixed", "pruned", "late", "behind",
-        "moved", "left", "own", "timed", "beating", "garbled", "held", "visited",
+        "moved", "left", "own", "timed", "beating", "garbled", "held", "visited", "older", "newer",
     ] {
         env.create_namespace(&machines_of(pool)).await?;
     }
@@ -55,6 +55,7 @@ async fn pools_roll_on_a_real_api_server() -> Result {
         nothing_changes_during_a_pause(&client).await?;
         a_drain_ends_when_it_should(&env).await?;
         a_new_timeout_leaves_system_pods_their_turn(&client).await?;
+        only_a_newer_cluster_api_skips_a_pod(&client).await?;
         a_person_may_take_a_node_back(&client).await?;
         a_clock_that_is_behind_leaves_no_cordon(&client).await?;
         a_node_that_is_taken_back_at_the_last_moment_stays(&env).await?;
@@ -293,6 +294,39 @@ async fn a_late_pod_does_not_restart_the_soak(client: &Client) -> Result {
             pool.nodes.tick().await?;
         }
         assert_eq!(deletes, hour == 5, "{seen:#?}");
+    }
+    Ok(())
+}
+
+async fn only_a_newer_cluster_api_skips_a_pod(client: &Client) -> Result {
+    let pods = Api::<Pod>::default_namespaced(client.clone());
+    for (name, is_evicted) in [("older", true), ("newer", false)] {
+        let pool = Pool::create(client, name, 1, None).await?;
+        let node = pool.all_nodes().await?[0].name_any();
+        let mut pod = pod_on(&node, name);
+        pod["metadata"]["labels"] = json!({ hcp_nodepool::drain::DRAIN_LABEL: "skip" });
+        pods.create(&PostParams::default(), &typed(&pod)?).await?;
+        if !is_evicted {
+            let machines = objects(client, "cluster.x-k8s.io", "Machine", &machines_of(name));
+            let deleting = json!({ "type": "Deleting", "status": "False", "reason": "NotDeleting", "message": "", "lastTransitionTime": now() });
+            let status =
+                Patch::Merge(json!({ "status": { "v1beta2": { "conditions": [deleting] } } }));
+            for machine in machines.list(&ListParams::default()).await? {
+                machines
+                    .patch_status(&machine.name_any(), &PatchParams::default(), &status)
+                    .await?;
+            }
+        }
+        pool.start(&rolling(0, 1), "4.16.2").await?;
+        let start = now();
+        for minute in 0..4 {
+            pool.pass(start + SignedDuration::from_mins(minute)).await?;
+        }
+        assert_eq!(
+            pods.get(name).await?.metadata.deletion_timestamp.is_some(),
+            is_evicted,
+            "{name}"
+        );
     }
     Ok(())
 }
