@@ -1,9 +1,7 @@
 //! Management clusters with the real HyperShift operator, control-plane-operator and Cluster API.
 //!
-//! The hosted cluster `clusters/prod` has real etcd members and real kube-apiservers. Stand-ins replace the kubelet, the
-//! cloud, the registry, and the statuses that other pods would write. The pods report addresses at which nothing listens.
-//!
-//! `HYPERSHIFT_ASSETS` names a folder with `hypershift-operator`, `control-plane-operator` and `crds/`.
+//! The hosted cluster `clusters/prod` has real etcd members and real kube-apiservers. `HYPERSHIFT.md` of this crate lists
+//! the programs that the folder `HYPERSHIFT_ASSETS` must have, and all that the stand-ins drop or invent.
 //!
 //! ```no_run
 //! # async fn example() -> Result<(), hcp_testkit::TestkitError> {
@@ -18,17 +16,26 @@
 
 mod assets;
 mod cloud;
+mod hosts;
 mod images;
 mod install;
+mod instances;
 mod isolation;
+mod kubevirt;
 mod machines;
 mod management;
+mod network;
+mod nodes;
 mod objects;
+mod platform;
 mod registry;
+mod releases;
+mod stand_ins;
 mod statuses;
 
 pub use cloud::Cloud;
 pub use isolation::{Isolated, isolate};
 pub use management::ManagementCluster;
 pub use objects::{CONTROL_PLANE, condition};
+pub use platform::Platform;
 pub use registry::release_image;

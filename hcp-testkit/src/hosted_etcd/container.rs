@@ -151,7 +151,14 @@ impl Container {
         let waiting = |reason: &str, message: String| json!({ "waiting": { "reason": reason, "message": message } });
         let has_ended = self.has_succeeded() || runs_once(pod);
         let pod = pod.name_any();
-        let state = match (&self.process, self.started, &self.last_exit) {
+        let mut last_exit = self.last_exit.clone();
+        // Only the other policy gives the end of the log as the message. HyperShift sets it from 4.19 on.
+        if spec.termination_message_policy.as_deref() == Some("File")
+            && let Some(Value::Object(exit)) = &mut last_exit
+        {
+            exit.remove("message");
+        }
+        let state = match (&self.process, self.started, &last_exit) {
             (Some(_), Some((started, _)), _) => json!({ "running": { "startedAt": started } }),
             (_, _, Some(exit)) if has_ended => json!({ "terminated": exit }),
             (_, _, Some(_)) => {
@@ -163,7 +170,7 @@ impl Container {
             }
             _ => waiting("PodInitializing", String::new()),
         };
-        let last = self.last_exit.as_ref().filter(|_| !has_ended);
+        let last = last_exit.as_ref().filter(|_| !has_ended);
         let process = self.process.as_ref().map(|process| format!("process://{}", process.id()));
         json!({
             "name": spec.name,

@@ -1,6 +1,7 @@
 //! [`Images`]: the programs of this machine that stand for the images of pods.
 
 use std::fmt;
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Pod;
@@ -10,6 +11,11 @@ pub(crate) trait Images: fmt::Debug + Send + Sync {
     /// Returns the pod with commands that can run on this machine.
     fn adapt(&self, pod: Pod) -> Pod {
         pod
+    }
+
+    /// Returns the address on which a pod listens, if it is no member of etcd and has one of its own.
+    fn address(&self, _: &Pod) -> Option<Ipv4Addr> {
+        None
     }
 
     /// Returns more lines for `/etc/hosts`.

@@ -42,7 +42,9 @@ impl PodRun {
         let name = pod.name_any();
         let member = node.network.address(&name).ok();
         Self {
-            address: member.unwrap_or_else(|| node.network.host(1)),
+            address: member
+                .or_else(|| node.images.address(pod))
+                .unwrap_or_else(|| node.network.host(1)),
             is_member: member.is_some(),
             name,
             containers: specs(pod).map(|_| Container::default()).collect(),

@@ -1,10 +1,9 @@
-//! [`Cloud`]: everything outside of the management clusters. It plays AWS, the registry and the load balancers.
+//! [`Cloud`]: everything outside of the management clusters. It plays AWS, the registry and the site of the nodes.
 
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{fs, io};
 
 use bytes::Bytes;
@@ -21,17 +20,24 @@ use tokio_rustls::TlsAcceptor;
 use tower::BoxError;
 
 use super::assets::Assets;
+use super::instances::SharedWorld;
 use super::isolation::Isolated;
+use super::kubevirt::InfraCluster;
+use super::network;
+use super::platform::Platform;
 use super::registry::{MANIFEST_TYPE, Registry, digest};
 use crate::hosted_etcd::temporary_directory;
 use crate::s3::acceptor;
 use crate::{Pki, TestkitError, find_asset};
 
 /// The names under which pods reach the cloud, on port 443.
-pub(super) const HOSTS: [&str; 5] = [
+pub(super) const HOSTS: [&str; 7] = [
     "registry.lab.test",
     "mirror.lab.test",
     "aws.lab.test",
+    // Older operators ignore `AWS_ENDPOINT_URL`.
+    "ec2.us-east-1.amazonaws.com",
+    "oidc.s3.amazonaws.com",
     "router.lab.test",
     "apiserver-prod.lab.test",
 ];
@@ -40,29 +46,29 @@ pub(super) const HOSTS: [&str; 5] = [
 #[derive(Debug)]
 pub struct Cloud {
     pub(super) assets: Assets,
-    pub(super) instances: SharedInstances,
+    pub(super) platform: Platform,
+    pub(super) world: SharedWorld,
+    pub(super) infra: Option<InfraCluster>,
     clusters: AtomicU8,
     _server: JoinSet<()>,
     dir: TempDir,
 }
 
-#[derive(Debug, Clone, Default)]
-pub(super) struct SharedInstances(Arc<Mutex<Instances>>);
-
-/// The instances that run, and everything that was done to them.
-#[derive(Debug, Default)]
-pub(super) struct Instances {
-    /// The version of the kubelet on each instance.
-    pub(super) running: BTreeMap<String, String>,
-    log: Vec<String>,
-}
-
 impl Cloud {
-    /// Starts the services. They need a Tokio runtime with several threads.
+    /// Starts the services for a cluster on AWS. They need a Tokio runtime with several threads.
     ///
     /// # Errors
     /// [`TestkitError`] if a program is missing.
-    pub async fn start(_: Isolated) -> Result<Self, TestkitError> {
+    pub async fn start(network: Isolated) -> Result<Self, TestkitError> {
+        Self::start_for(network, Platform::Aws).await
+    }
+
+    /// Starts the services for a cluster on this platform.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub async fn start_for(_: Isolated, platform: Platform) -> Result<Self, TestkitError> {
+        let assets = Assets::find(platform)?;
         let dir = temporary_directory()?;
         let failed = || TestkitError::io("prepare the cloud in", dir.path());
         let names: Vec<_> = HOSTS.into_iter().chain(["127.0.0.1"]).map(str::to_owned).collect();
@@ -73,19 +79,32 @@ impl Cloud {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 443)).await.map_err(failed())?;
         let mut server = JoinSet::new();
         server.spawn(serve(listener, acceptor(&serving)?, registry));
+        let world = SharedWorld::default();
+        server.spawn(network::forward(world.clone()));
+        let infra = match platform {
+            Platform::KubeVirtExternal => Some(InfraCluster::start(world.clone()).await?),
+            Platform::Aws | Platform::Agent | Platform::KubeVirt => None,
+        };
         Ok(Self {
-            assets: Assets::find()?,
-            instances: SharedInstances::default(),
+            assets,
+            platform,
+            world,
+            infra,
             clusters: AtomicU8::new(0),
             _server: server,
             dir,
         })
     }
 
-    /// Returns a line for each instance that was started or terminated, such as `started i-0`.
+    /// Returns a line for each computer that was started or terminated and each image that was imported, such as `started i-0`.
     #[must_use]
     pub fn log(&self) -> Vec<String> {
-        self.instances.lock().log.clone()
+        self.world.lock().log.clone()
+    }
+
+    /// Leads the cluster's names to the management cluster with this [API address](super::ManagementCluster::api_address).
+    pub fn lead_names_to(&self, api_address: Ipv4Addr) {
+        self.world.lock().network.named = Some(api_address);
     }
 
     /// Returns the directory with `ca.crt`, `tls.crt`, `tls.key`, `credentials` and `awk`.
@@ -96,26 +115,6 @@ impl Cloud {
     /// Returns the number of a new management cluster, from 0.
     pub(super) fn next_cluster(&self) -> u8 {
         self.clusters.fetch_add(1, Ordering::Relaxed)
-    }
-}
-
-impl SharedInstances {
-    pub(super) fn lock(&self) -> MutexGuard<'_, Instances> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Instances {
-    pub(super) fn start(&mut self, id: &str, kubelet: String) {
-        if self.running.insert(id.to_owned(), kubelet).is_none() {
-            self.log.push(format!("started {id}"));
-        }
-    }
-
-    pub(super) fn terminate(&mut self, id: &str) {
-        if self.running.remove(id).is_some() {
-            self.log.push(format!("terminated {id}"));
-        }
     }
 }
 

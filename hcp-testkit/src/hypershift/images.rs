@@ -1,7 +1,7 @@
 //! [`RealImages`]: the pods of a management cluster that run real programs, and their commands on this machine.
 
 use std::net::Ipv4Addr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
@@ -13,6 +13,8 @@ use kube::api::ObjectMeta;
 use super::assets::Assets;
 use super::cloud::HOSTS;
 use super::objects::CONTROL_PLANE;
+use super::registry::release_of_component;
+use super::releases::Release;
 use crate::hosted_etcd::images::Images;
 
 /// The longest time in which a pod may end, in seconds. No load balancer has to drain here.
@@ -21,7 +23,7 @@ const LONGEST_GRACE: i64 = 15;
 const API_SERVER_ARGUMENTS: &str = "
     --etcd-prefix=kubernetes.io --etcd-cafile=/etc/etcd-ca/ca.crt
     --etcd-certfile=/etc/etcd-client-tls/etcd-client.crt --etcd-keyfile=/etc/etcd-client-tls/etcd-client.key
-    --tls-cert-file=/etc/kas-server-private-crt/tls.crt --tls-private-key-file=/etc/kas-server-private-crt/tls.key
+    --tls-cert-file=/etc/kas-server-crt/tls.crt --tls-private-key-file=/etc/kas-server-crt/tls.key
     --client-ca-file=/etc/client-ca/ca.crt --authorization-mode=RBAC
     --service-account-issuer=https://oidc.lab.test/prod
     --service-account-key-file=/etc/sa-signing-key/service-account.pub
@@ -30,6 +32,9 @@ const API_SERVER_ARGUMENTS: &str = "
     --service-cluster-ip-range=172.31.0.0/16 --advertise-address=127.0.0.1 --endpoint-reconciler-type=none
     --disable-admission-plugins=TaintNodesByCondition --enable-priority-and-fairness=false
     --permit-port-sharing --permit-address-sharing --shutdown-send-retry-after";
+
+/// The Secret with the certificate for the API's internal names. Before 4.17, one certificate has all names.
+const PRIVATE_CERTIFICATE: &str = "kas-server-private-crt";
 
 /// A program that a pod really runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,6 +45,8 @@ pub(super) enum Program {
     HyperShiftOperator,
     ControlPlaneOperator,
     ClusterApi,
+    AgentProvider,
+    KubeVirtProvider,
     ApiServer,
 }
 
@@ -57,12 +64,22 @@ impl Program {
     /// Returns the program of a pod and the name of its container, or `None` if the pod only has to look ready.
     pub(super) fn of(pod: &Pod) -> Option<(Self, &'static str)> {
         let labels = pod.metadata.labels.as_ref()?;
+        let runs = |name: &str| {
+            let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
+            containers.flat_map(|container| &container.image).any(|image| image.contains(name))
+        };
         Some(match labels.get("app").or_else(|| labels.get("job-name"))?.as_str() {
             "etcd" | "hcp-trial" | "hcp-reader" => (Self::Etcd, "etcd"),
             "etcd-recovery" => (Self::EtcdRecovery, "etcd-recovery"),
             "operator" => (Self::HyperShiftOperator, "operator"),
             "control-plane-operator" => (Self::ControlPlaneOperator, "control-plane-operator"),
             "cluster-api" => (Self::ClusterApi, "manager"),
+            "capi-provider-controller-manager" if runs("agent-provider") => {
+                (Self::AgentProvider, "manager")
+            }
+            "capi-provider-controller-manager" if runs("kubevirt-provider") => {
+                (Self::KubeVirtProvider, "manager")
+            }
             "kube-apiserver" => (Self::ApiServer, "kube-apiserver"),
             _ => return None,
         })
@@ -76,48 +93,75 @@ impl RealImages {
     }
 
     /// Returns the file of a program, and the arguments that it needs besides those of its pod.
-    fn command(&self, program: Program, pod: &ObjectMeta) -> Option<(&Path, Vec<String>)> {
-        let words = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+    fn command(
+        &self,
+        program: Program,
+        release: Release,
+        pod: &ObjectMeta,
+    ) -> Option<(PathBuf, Vec<String>)> {
         let files = self.files.display();
+        let assets = &self.assets;
         Some(match program {
             Program::Etcd => return None,
-            Program::EtcdRecovery => (&self.assets.hypershift_operator, Vec::new()),
+            Program::EtcdRecovery => (assets.hypershift_operator.clone(), Vec::new()),
             Program::HyperShiftOperator => {
                 let mut arguments =
                     vec![format!("--oidc-storage-provider-s3-credentials={files}/credentials")];
                 arguments.extend((self.number == 0).then(|| format!("--cert-dir={files}")));
-                (&self.assets.hypershift_operator, arguments)
+                (assets.hypershift_operator.clone(), arguments)
             }
             Program::ControlPlaneOperator => (
-                &self.assets.control_plane_operator,
+                assets.control_plane_operator(release),
                 words("--metrics-addr=0 --health-probe-addr=0"),
             ),
             Program::ClusterApi => {
-                let mut arguments =
-                    words("--leader-elect=false --diagnostics-address=0 --health-addr=0 --v=1");
-                // The unused webhook server listens on all addresses. Pods overlap in a rollout, so each needs its own port.
-                let offset = u16::from_str_radix(pod.uid.as_ref()?.get(..3)?, 16).ok()?;
-                arguments.push(format!("--webhook-port={}", 10_000 + offset));
-                arguments.push(format!("--webhook-cert-dir={files}"));
-                (&self.assets.cluster_api, arguments)
+                let metrics =
+                    if release.minor() < 16 { "metrics-bind-addr" } else { "diagnostics-address" };
+                (assets.cluster_api(release), self.manager_arguments(metrics, pod)?)
             }
-            Program::ApiServer => {
-                let member = |ordinal| {
-                    format!("https://etcd-{ordinal}.etcd-discovery.{CONTROL_PLANE}.svc:2379")
-                };
-                let mut arguments = words(API_SERVER_ARGUMENTS);
-                arguments.push(format!("--etcd-servers={}", [0, 1, 2].map(member).join(",")));
-                arguments.push(format!("--bind-address={}", self.api_address()));
-                (&self.assets.kube_apiserver, arguments)
+            Program::AgentProvider => (
+                assets.provider.clone()?,
+                words(
+                    "--leader-elect=false --metrics-bind-address=0 --health-probe-bind-address=0",
+                ),
+            ),
+            Program::KubeVirtProvider => {
+                (assets.provider.clone()?, self.manager_arguments("diagnostics-address", pod)?)
             }
+            Program::ApiServer => (assets.kube_apiserver.clone(), self.api_arguments(release)),
         })
     }
 
+    /// Returns the arguments of a manager of Cluster API, given its flag for the metrics.
+    fn manager_arguments(&self, metrics: &str, pod: &ObjectMeta) -> Option<Vec<String>> {
+        let mut arguments =
+            words(&format!("--leader-elect=false --{metrics}=0 --health-addr=0 --v=1"));
+        // The unused webhook server listens on all addresses. Pods overlap in a rollout, so each needs its own port.
+        let offset = u16::from_str_radix(pod.uid.as_ref()?.get(..4)?, 16).ok()? % 10_000;
+        arguments.push(format!("--webhook-port={}", 10_000 + offset));
+        arguments.push(format!("--webhook-cert-dir={}", self.files.display()));
+        Some(arguments)
+    }
+
+    fn api_arguments(&self, release: Release) -> Vec<String> {
+        let member =
+            |ordinal| format!("https://etcd-{ordinal}.etcd-discovery.{CONTROL_PLANE}.svc:2379");
+        let mut arguments = words(API_SERVER_ARGUMENTS);
+        arguments.push(format!("--etcd-servers={}", [0, 1, 2].map(member).join(",")));
+        arguments.push(format!("--bind-address={}", self.api_address()));
+        if release.minor() >= 17 {
+            let folder = format!("/etc/{PRIVATE_CERTIFICATE}");
+            arguments.push(format!("--tls-sni-cert-key={folder}/tls.crt,{folder}/tls.key"));
+        }
+        arguments
+    }
+
     /// Returns the variables that lead a program to this machine's servers. They replace those of the pod.
-    fn variables(&self) -> impl Iterator<Item = EnvVar> {
+    fn variables(&self, release: Release) -> impl Iterator<Item = EnvVar> {
         let files = self.files.display();
+        let own = self.assets.folder_of(release).map(|own| format!("{}:", own.display()));
         let variables = [
-            ("PATH", format!("{files}:$(PATH)")),
+            ("PATH", format!("{}{files}:$(PATH)", own.unwrap_or_default())),
             ("HOME", files.to_string()),
             ("KUBECONFIG", self.kubeconfig.display().to_string()),
             ("SSL_CERT_FILE", format!("{files}/ca.crt")),
@@ -137,15 +181,23 @@ impl RealImages {
     }
 
     fn adapt_container(&self, container: &mut Container, program: Program, pod: &ObjectMeta) {
-        container.env.get_or_insert_default().extend(self.variables());
+        let release = release_of_component(container.image.as_deref().unwrap_or_default());
+        container.env.get_or_insert_default().extend(self.variables(release));
         let command = container.command.get_or_insert_default();
-        if let Some((file, arguments)) = self.command(program, pod) {
+        if let Some((file, arguments)) = self.command(program, release, pod) {
             command.splice(..command.len().min(1), [file.display().to_string()]);
             container.args.get_or_insert_default().extend(arguments);
         } else {
             for word in command {
                 // A container runtime would also end the children of the shell.
                 *word = word.replace(" /usr/bin/etcd", " exec etcd");
+                // Before 4.20, a script gives the settings as flags. It needs the `sh` of RHEL, which is bash.
+                if word.contains("\n/usr/bin/etcd") {
+                    *word = word.replace("\n/usr/bin/etcd", "\nexec etcd");
+                    *word = word.replace("--listen-metrics-urls=https://0.0.0.0:2382", "");
+                } else if word == "/bin/sh" && release.folder().is_some() {
+                    "/bin/bash".clone_into(word);
+                }
             }
         }
         let mounts = container.volume_mounts.get_or_insert_default();
@@ -182,8 +234,14 @@ impl Images for RealImages {
         pod
     }
 
+    fn address(&self, pod: &Pod) -> Option<Ipv4Addr> {
+        (Program::of(pod)?.0 == Program::ApiServer).then(|| self.api_address())
+    }
+
     fn hosts(&self) -> String {
-        format!("127.0.0.1 {}\n{} kube-apiserver\n", HOSTS.join(" "), self.api_address())
+        // The HyperShift operator reads the certificate of an older release under the long name.
+        let api = format!("kube-apiserver kube-apiserver.{CONTROL_PLANE}.svc");
+        format!("127.0.0.1 {}\n{} {api}\n", HOSTS.join(" "), self.api_address())
     }
 
     fn is_ready(&self, pod: &Pod) -> bool {
@@ -200,18 +258,28 @@ impl Images for RealImages {
     }
 }
 
+fn words(text: &str) -> Vec<String> {
+    text.split_whitespace().map(str::to_owned).collect()
+}
+
 /// Removes OpenShift's settings from the container. Returns the volumes with the operator's certificates and keys.
 fn plain_api_server(server: &mut Container) -> Vec<Volume> {
+    let release = release_of_component(server.image.as_deref().unwrap_or_default());
     let named = |name: &str| Volume { name: name.to_owned(), ..Volume::default() };
     let secrets = [
         "etcd-client-tls",
-        "kas-server-private-crt",
+        "kas-server-crt",
+        PRIVATE_CERTIFICATE,
         "sa-signing-key",
         "kas-secret-encryption-config",
     ];
     let secrets = secrets.map(|name| {
-        let source =
-            SecretVolumeSource { secret_name: Some(name.to_owned()), ..Default::default() };
+        let is_unused = name == PRIVATE_CERTIFICATE && release.minor() < 17;
+        let source = SecretVolumeSource {
+            secret_name: Some(name.to_owned()),
+            optional: Some(is_unused),
+            ..Default::default()
+        };
         Volume { secret: Some(source), ..named(name) }
     });
     let maps = ["etcd-ca", "client-ca"].map(|name| {

@@ -2,31 +2,65 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use kube::ResourceExt as _;
 use kube::api::ListParams;
+use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use super::cloud::Cloud;
+use super::kubevirt;
 use super::objects::{api, apply, merge, open_crd};
-use crate::{KubeEnv, TestkitError};
+use super::platform::{OpenKind, Platform};
+use crate::{KubeEnv, TestkitError, eventually};
 
 /// The label with which Cluster API finds the version of a provider's objects.
 const CONTRACT: &str = "cluster.x-k8s.io/v1beta1";
+
+/// The kinds of OpenShift that the operators ask for. The control-plane-operator of 4.15 fails without image streams.
+const OF_OPENSHIFT: [OpenKind; 5] = [
+    ("monitoring.coreos.com/v1", "ServiceMonitor", "Namespaced"),
+    ("monitoring.coreos.com/v1", "PodMonitor", "Namespaced"),
+    ("monitoring.coreos.com/v1", "PrometheusRule", "Namespaced"),
+    ("image.openshift.io/v1", "ImageStream", "Namespaced"),
+    ("route.openshift.io/v1", "Route", "Namespaced"),
+];
 
 pub(super) async fn install(env: &KubeEnv, cloud: &Cloud) -> Result<(), TestkitError> {
     apply_files(env, &cloud.assets.crds)?;
     let ca = cloud.files().join("ca.crt");
     let ca = fs::read(&ca).map_err(TestkitError::io("read", &ca))?;
-    complete_crds(env, &ca).await.map_err(TestkitError::kube("complete the CRDs"))?;
-    apply_text(env, include_str!("management.yaml"))
+    let (client, platform) = (env.client(), cloud.platform);
+    complete_crds(&client, platform, &ca).await.map_err(TestkitError::kube("complete the CRDs"))?;
+    add_kinds(&client, &[&OF_OPENSHIFT, platform.open_kinds()].concat()).await?;
+    if platform.name() == Platform::KubeVirt.name() {
+        kubevirt::prepare_management(&client)
+            .await
+            .map_err(TestkitError::kube("prepare for KubeVirt"))?;
+    }
+    apply_text(
+        env,
+        &include_str!("management.yaml").replace("PLATFORM_OF_THE_BED", platform.name()),
+    )
 }
 
-/// Adds what HyperShift's installer and OpenShift would add.
-async fn complete_crds(env: &KubeEnv, ca: &[u8]) -> kube::Result<()> {
-    let client = env.client();
-    let crds = api(&client, "", "apiextensions.k8s.io/v1", "CustomResourceDefinition");
+/// Adds CRDs, and waits until the API serves them.
+pub(super) async fn add_kinds(client: &Client, kinds: &[OpenKind]) -> Result<(), TestkitError> {
+    for kind in kinds {
+        apply(client, &open_crd(*kind)).await.map_err(TestkitError::kube("create a CRD"))?;
+    }
+    for (api_version, kind, _) in kinds {
+        let objects = api(client, "", api_version, kind);
+        let is_served = async || objects.list(&ListParams::default()).await.ok();
+        eventually(kind, Duration::from_secs(60), is_served).await?;
+    }
+    Ok(())
+}
+
+/// Adds what HyperShift's installer would add.
+async fn complete_crds(client: &Client, platform: Platform, ca: &[u8]) -> kube::Result<()> {
+    let crds = api(client, "", "apiextensions.k8s.io/v1", "CustomResourceDefinition");
     let webhook = json!({
         "conversionReviewVersions": ["v1"],
         "clientConfig": { "url": "https://127.0.0.1:9443/convert", "caBundle": BASE64_STANDARD.encode(ca) },
@@ -35,8 +69,8 @@ async fn complete_crds(env: &KubeEnv, ca: &[u8]) -> kube::Result<()> {
         let name = crd.name_any();
         let patch = if name.starts_with("hostedcontrolplanes.") {
             json!({ "metadata": { "labels": { CONTRACT: "v1beta1" } } })
-        } else if name.ends_with(".infrastructure.cluster.x-k8s.io") {
-            json!({ "metadata": { "labels": { CONTRACT: "v1beta2" } } })
+        } else if name.contains(".infrastructure.cluster.") || name.contains(".capi-provider.") {
+            json!({ "metadata": { "labels": { CONTRACT: platform.contract() } } })
         } else if name.ends_with(".cluster.x-k8s.io") {
             json!({ "spec": { "conversion": { "strategy": "Webhook", "webhook": webhook } } })
         } else {
@@ -44,10 +78,7 @@ async fn complete_crds(env: &KubeEnv, ca: &[u8]) -> kube::Result<()> {
         };
         merge(&crds, &name, patch).await?;
     }
-    for kind in ["ServiceMonitor", "PodMonitor", "PrometheusRule"] {
-        apply(&client, &open_crd("monitoring.coreos.com", kind, "Namespaced")).await?;
-    }
-    apply(&client, &open_crd("route.openshift.io", "Route", "Namespaced")).await
+    Ok(())
 }
 
 pub(super) fn apply_text(env: &KubeEnv, yaml: &str) -> Result<(), TestkitError> {

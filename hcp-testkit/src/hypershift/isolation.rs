@@ -5,6 +5,7 @@ use std::process::Command;
 use std::{env, fs, thread};
 
 use super::assets::Assets;
+use super::platform::Platform;
 use crate::TestkitError;
 
 /// The variable that marks the process inside the namespace.
@@ -24,7 +25,7 @@ pub fn isolate() -> Result<Option<Isolated>, TestkitError> {
     if env::var_os(INSIDE).is_some() {
         return check_routes().map(Some);
     }
-    Assets::find()?;
+    Assets::find(Platform::Aws)?;
     let program = env::current_exe().map_err(TestkitError::io("find", Path::new("this test")))?;
     let thread = thread::current();
     let test = thread.name().filter(|name| *name != "main");

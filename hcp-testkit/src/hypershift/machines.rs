@@ -1,17 +1,22 @@
-//! Stand-ins for the AWS provider of Cluster API, and for the kubelets of its instances.
+//! The stand-in for the AWS provider of Cluster API.
+
+use std::net::Ipv4Addr;
 
 use kube::api::{DynamicObject, ListParams};
 use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
-use super::cloud::SharedInstances;
-use super::objects::{CONTROL_PLANE, api, apply, merge, set_status};
-use crate::hosted_etcd::node::now;
+use super::instances::{Instance, SharedWorld};
+use super::objects::{CONTROL_PLANE, api, merge, set_status};
 
 const FINALIZER: &str = "awsmachine.infrastructure.cluster.x-k8s.io";
 
 /// Starts an instance for each new `AWSMachine`, and terminates those of deleted ones. Works only while the provider has a pod.
-pub(super) async fn provide(client: &Client, instances: &SharedInstances) -> kube::Result<()> {
+pub(super) async fn provide(
+    client: &Client,
+    side: Ipv4Addr,
+    world: &SharedWorld,
+) -> kube::Result<()> {
     let provider =
         api(client, CONTROL_PLANE, "apps/v1", "Deployment").get_opt("capi-provider").await?;
     if provider.is_none_or(|provider| provider.data["status"]["readyReplicas"].is_null()) {
@@ -29,11 +34,13 @@ pub(super) async fn provide(client: &Client, instances: &SharedInstances) -> kub
         let id = known
             .map_or_else(|| format!("i-{:.8}", machine.uid().unwrap_or_default()), str::to_owned);
         if machine.metadata.deletion_timestamp.is_some() {
-            instances.lock().terminate(&id);
+            world.lock().terminate(&id);
             merge(&machines, &name, json!({ "metadata": { "finalizers": null } })).await?;
         } else if machine.data["status"]["ready"] != true {
-            instances.lock().start(&id, kubelet_version(&machine));
-            let spec = json!({ "instanceID": id, "providerID": provider_id(&id) });
+            let Some(instance) = world.lock().network.instance_for(side) else { continue };
+            let (kubelet, provider_id) = (kubelet_version(&machine), Some(provider_id(&id)));
+            let spec = json!({ "instanceID": id, "providerID": provider_id });
+            world.lock().start(&id, Instance { kubelet, provider_id, ..instance });
             merge(
                 &machines,
                 &name,
@@ -43,35 +50,6 @@ pub(super) async fn provide(client: &Client, instances: &SharedInstances) -> kub
             set_status(&machines, &name, json!({ "ready": true, "instanceState": "running" }))
                 .await?;
         }
-    }
-    Ok(())
-}
-
-/// Registers the node of each instance in the hosted cluster, and renews its Lease.
-pub(super) async fn heartbeat(hosted: &Client, instances: &SharedInstances) -> kube::Result<()> {
-    let nodes = api(hosted, "", "v1", "Node").list_metadata(&ListParams::default()).await?;
-    let running = instances.lock().running.clone();
-    for (id, kubelet) in running {
-        if nodes.iter().all(|node| node.name_any() != id) {
-            let conditions = [
-                ("Ready", "True"),
-                ("MemoryPressure", "False"),
-                ("DiskPressure", "False"),
-                ("PIDPressure", "False"),
-            ];
-            let conditions = conditions.map(|(kind, status)| json!({ "type": kind, "status": status, "lastTransitionTime": now() }));
-            let node = json!({
-                "apiVersion": "v1", "kind": "Node", "metadata": { "name": id }, "spec": { "providerID": provider_id(&id) },
-                "status": { "conditions": conditions, "nodeInfo": { "kubeletVersion": kubelet } },
-            });
-            apply(hosted, &node).await?;
-        }
-        let lease = json!({
-            "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
-            "metadata": { "name": id, "namespace": "kube-node-lease" },
-            "spec": { "holderIdentity": id, "renewTime": format!("{:.6}", now()) },
-        });
-        apply(hosted, &lease).await?;
     }
     Ok(())
 }

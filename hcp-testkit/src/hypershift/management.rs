@@ -4,29 +4,27 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::FutureExt as _;
-use futures_util::future::BoxFuture;
-use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use kube::Client;
 use kube::api::{Api, DynamicObject, ListParams, Patch, PatchParams};
-use kube::config::{KubeConfigOptions, Kubeconfig};
-use kube::{Client, Config};
 use serde_json::json;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
-use tower::BoxError;
+use tokio::time::sleep;
 
-use super::cloud::{Cloud, SharedInstances};
+use super::assets::Assets;
+use super::cloud::Cloud;
 use super::images::RealImages;
 use super::install::{apply_text, install};
+use super::kubevirt::InfraCluster;
 use super::objects::{CONTROL_PLANE, HYPERSHIFT, api, apply, condition, open_crd};
-use super::{machines, statuses};
+use super::platform::Platform;
+use super::releases::RELEASES;
+use super::stand_ins::{self, Surroundings, hosted_client};
 use crate::hosted_etcd::objects::write_node;
 use crate::hosted_etcd::temporary_directory;
 use crate::{ClientTls, HostedEtcd, KubeEnv, KubeletServer, TestkitError, eventually};
 
 /// The time in which the operators must finish a change on a busy machine.
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(20 * 60);
-const ROUND_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A management cluster with a default installation of HyperShift. Dropping it stops all its processes.
 #[derive(Debug)]
@@ -37,6 +35,10 @@ pub struct ManagementCluster {
     pods: HostedEtcd,
     _operator: HostedEtcd,
     api_address: Ipv4Addr,
+    assets: Assets,
+    platform: Platform,
+    /// The kubeconfig of the cluster with the virtual machines, if that is a third one.
+    infra_kubeconfig: Option<String>,
     env: KubeEnv,
 }
 
@@ -48,6 +50,8 @@ impl ManagementCluster {
     pub async fn start(cloud: &Cloud) -> Result<Self, TestkitError> {
         let env = KubeEnv::builder()
             .with_controller_manager()
+            // The servers of this crate take lower ports.
+            .apiserver_arg("--service-node-port-range=32000-32767")
             // The first two would retry for ever, because an endpoint must not be on loopback.
             .controller_manager_arg(
                 "--controllers=-endpoint,-endpointslice,-resourcequota,-cronjob,*",
@@ -76,13 +80,17 @@ impl ManagementCluster {
             )
         };
         let pods = kubelet(CONTROL_PLANE)?;
-        let api_address = images.api_address();
+        let (world, side) = (cloud.world.clone(), images.api_address());
+        let around = Surroundings { client: env.client(), world, side, etcd_tls: tls.clone() };
         let cluster = Self {
             _kubelet_server: pods.hide_pods().await?,
             _operator: kubelet("hypershift")?,
-            _stand_ins: stand_ins(&env.client(), &cloud.instances, api_address, tls),
+            _stand_ins: stand_ins::start(around, cloud.platform),
             pods,
-            api_address,
+            api_address: side,
+            assets: cloud.assets.clone(),
+            platform: cloud.platform,
+            infra_kubeconfig: cloud.infra.as_ref().map(InfraCluster::kubeconfig).transpose()?,
             env,
         };
         let maps = cluster.objects("hypershift", "v1", "ConfigMap");
@@ -91,7 +99,7 @@ impl ManagementCluster {
         Ok(cluster)
     }
 
-    /// Creates `clusters/prod` with the pools `workers` (Replace, two nodes) and `inplace` (one node), and waits until all is ready.
+    /// Creates `clusters/prod` of release 4.21.5, as its [`Platform`] describes it, and waits until all is ready.
     ///
     /// # Errors
     /// [`TestkitError`] if the operators do not finish.
@@ -100,22 +108,28 @@ impl ManagementCluster {
     }
 
     /// Does the same as [`Self::create_cluster`], after replacing texts in its manifests.
+    /// The other releases are 4.15.40, 4.18.20, 4.20.8 and 4.22.1.
     ///
     /// # Errors
     /// [`TestkitError`] if the operators do not finish.
     pub async fn create_cluster_with(&self, changes: &[(&str, &str)]) -> Result<(), TestkitError> {
-        let yaml = include_str!("cluster.yaml").to_owned();
-        apply_text(
-            &self.env,
-            &changes.iter().fold(yaml, |yaml, (old, new)| yaml.replace(old, new)),
-        )?;
+        let yaml = self.platform.manifests();
+        let yaml = changes.iter().fold(yaml, |yaml, (old, new)| yaml.replace(old, new));
+        let mut used = RELEASES.into_iter().filter(|release| yaml.contains(release.0));
+        used.try_for_each(|release| self.assets.require(release))?;
+        if let Some(kubeconfig) = &self.infra_kubeconfig {
+            let metadata = json!({ "name": "prod-infra", "namespace": "clusters" });
+            let secret = json!({ "apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": { "kubeconfig": kubeconfig } });
+            apply_text(&self.env, &secret.to_string())?;
+        }
+        apply_text(&self.env, &yaml)?;
         let cluster = self.wait_settled().await?;
         let hosted = self.hosted_client().await?;
         let version = json!({
             "apiVersion": "config.openshift.io/v1", "kind": "ClusterVersion", "metadata": { "name": "version" },
             "spec": { "clusterID": cluster.data["spec"]["clusterID"] },
         });
-        for object in [open_crd("config.openshift.io", "ClusterVersion", "Cluster"), version] {
+        for object in [open_crd(("config.openshift.io/v1", "ClusterVersion", "Cluster")), version] {
             eventually("the ClusterVersion", OPERATOR_TIMEOUT, async || {
                 apply(&hosted, &object).await.ok()
             })
@@ -231,99 +245,4 @@ impl ManagementCluster {
             TestkitError::Unexpected(format!("the kubeconfig of clusters/prod: {error}"))
         })
     }
-}
-
-async fn hosted_client(management: &Client, address: Ipv4Addr) -> Result<Client, BoxError> {
-    let secret = Api::<Secret>::namespaced(management.clone(), CONTROL_PLANE)
-        .get("prod-x1-kubeconfig")
-        .await?;
-    let text = secret.data.unwrap_or_default().remove("value").unwrap_or_default();
-    let kubeconfig = Kubeconfig::from_yaml(str::from_utf8(&text.0)?)?;
-    let mut config =
-        Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
-    config.cluster_url = format!("https://{address}:6443").parse()?;
-    config.tls_server_name = Some("kube-apiserver".to_owned());
-    config.proxy_url = None;
-    Ok(Client::try_from(config)?)
-}
-
-/// Saves the operator's certificates for etcd, with which the kubelet probes the members.
-async fn save_etcd_certificates(client: &Client, files: &ClientTls) -> Result<(), BoxError> {
-    if files.key.exists() {
-        return Ok(());
-    }
-    let ca = Api::<ConfigMap>::namespaced(client.clone(), CONTROL_PLANE).get("etcd-ca").await?;
-    let secret =
-        Api::<Secret>::namespaced(client.clone(), CONTROL_PLANE).get("etcd-client-tls").await?;
-    let mut secret = secret.data.unwrap_or_default();
-    std::fs::write(&files.ca, ca.data.unwrap_or_default().remove("ca.crt").ok_or("no CA")?)?;
-    for (file, key) in [(&files.cert, "etcd-client.crt"), (&files.key, "etcd-client.key")] {
-        crate::pki::write(file, &secret.remove(key).ok_or(key)?.0, 0o600)?;
-    }
-    Ok(())
-}
-
-/// Everything that a stand-in needs.
-struct Surroundings {
-    client: Client,
-    instances: SharedInstances,
-    api_address: Ipv4Addr,
-    etcd_tls: ClientTls,
-}
-
-type Round = fn(&Surroundings) -> BoxFuture<'_, Result<(), BoxError>>;
-
-/// Starts the stand-ins. Each repeats its round after some seconds, because objects come and go meanwhile.
-fn stand_ins(
-    client: &Client,
-    instances: &SharedInstances,
-    api_address: Ipv4Addr,
-    etcd_tls: ClientTls,
-) -> JoinSet<()> {
-    let rounds: [(&str, u64, Round); 7] = [
-        ("scheduler", 1, |around| async { Ok(statuses::schedule(&around.client).await?) }.boxed()),
-        ("certificates", 1, |around| {
-            save_etcd_certificates(&around.client, &around.etcd_tls).boxed()
-        }),
-        ("load balancers", 2, |around| {
-            async { Ok(statuses::load_balancers(&around.client).await?) }.boxed()
-        }),
-        ("ignition", 5, |around| async { Ok(statuses::ignition(&around.client).await?) }.boxed()),
-        ("installation", 3, |around| {
-            async { Ok(statuses::installation(&around.client).await?) }.boxed()
-        }),
-        ("provider", 2, |around| {
-            async { Ok(machines::provide(&around.client, &around.instances).await?) }.boxed()
-        }),
-        ("nodes", 5, |around| {
-            async {
-                let hosted = hosted_client(&around.client, around.api_address).await?;
-                Ok(machines::heartbeat(&hosted, &around.instances).await?)
-            }
-            .boxed()
-        }),
-    ];
-    let around = Arc::new(Surroundings {
-        client: client.clone(),
-        instances: instances.clone(),
-        api_address,
-        etcd_tls,
-    });
-    let mut tasks = JoinSet::new();
-    for (name, pause, round) in rounds {
-        let around = Arc::clone(&around);
-        tasks.spawn(async move {
-            loop {
-                // A missing object or a stopped API is normal. A request that the API finds invalid is a fault of the stand-in.
-                if let Ok(Err(error)) = timeout(ROUND_TIMEOUT, round(&around)).await
-                    && let Some(kube::Error::Api(status)) = error.downcast_ref()
-                    && matches!(status.code, 400 | 422)
-                {
-                    eprintln!("stand-in for the {name}: {}", status.message);
-                }
-                sleep(Duration::from_secs(pause)).await;
-            }
-        });
-    }
-    tasks
 }

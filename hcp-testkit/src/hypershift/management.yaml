@@ -4,6 +4,7 @@ kind: List
 items:
   - { apiVersion: v1, kind: Namespace, metadata: { name: hypershift } }
   - { apiVersion: v1, kind: Namespace, metadata: { name: clusters } }
+  - { apiVersion: v1, kind: Namespace, metadata: { name: hosts } }
   - { apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: { name: hypershift-control-plane }, value: 1 }
   - { apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: { name: hypershift-api-critical }, value: 2 }
   - { apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: { name: hypershift-etcd }, value: 3 }
@@ -43,5 +44,7 @@ items:
               env:
                 - { name: MY_NAMESPACE, value: hypershift }
                 - { name: MY_NAME, value: operator }
-                - { name: PLATFORMS_INSTALLED, value: AWS }
+                - { name: PLATFORMS_INSTALLED, value: PLATFORM_OF_THE_BED }
+                - { name: IMAGE_AGENT_CAPI_PROVIDER, value: "registry.lab.test/mce/agent-provider:latest" }
+                - { name: IMAGE_KUBEVIRT_CAPI_PROVIDER, value: "registry.lab.test/mce/kubevirt-provider:latest" }
                 - { name: ENABLE_ETCD_RECOVERY, value: "1" }

@@ -1,9 +1,13 @@
 //! Reads and writes the objects of a management cluster as JSON.
 
-use kube::Client;
 use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, Patch, PatchParams};
+use kube::{Client, ResourceExt as _};
 use serde_json::{Value, json};
 
+use super::platform::OpenKind;
+use crate::hosted_etcd::node::now;
+
+const FINALIZER: &str = "testkit.example/stand-in";
 /// The namespace of the control plane of `clusters/prod`.
 pub const CONTROL_PLANE: &str = "clusters-prod";
 pub(super) const HYPERSHIFT: &str = "hypershift.openshift.io/v1beta1";
@@ -55,8 +59,36 @@ pub(super) async fn set_status(
     objects.patch_status(name, &PatchParams::default(), &patch).await.map(drop)
 }
 
-/// Returns a CRD of version `v1` that accepts every field.
-pub(super) fn open_crd(group: &str, kind: &str, scope: &str) -> Value {
+/// Adds the finalizer of a stand-in to an object, or takes it from one that is being deleted.
+pub(super) async fn hold(
+    client: &Client,
+    api_version: &str,
+    kind: &str,
+    object: &DynamicObject,
+) -> kube::Result<()> {
+    let mut finalizers = object.finalizers().to_vec();
+    finalizers.retain(|name| name != FINALIZER);
+    finalizers.extend(object.metadata.deletion_timestamp.is_none().then(|| FINALIZER.to_owned()));
+    if finalizers.len() == object.finalizers().len() {
+        return Ok(());
+    }
+    let objects = api(client, &object.namespace().unwrap_or_default(), api_version, kind);
+    let metadata =
+        json!({ "finalizers": finalizers, "resourceVersion": object.resource_version() });
+    merge(&objects, &object.name_any(), json!({ "metadata": metadata })).await
+}
+
+/// Returns conditions without a reason of their own.
+pub(super) fn conditions<const N: usize>(states: [(&str, bool); N]) -> [Value; N] {
+    states.map(|(kind, holds)| {
+        let truth = if holds { "True" } else { "False" };
+        json!({ "type": kind, "status": truth, "reason": kind, "message": "played", "lastTransitionTime": now() })
+    })
+}
+
+/// Returns a CRD that accepts every field.
+pub(super) fn open_crd((api_version, kind, scope): OpenKind) -> Value {
+    let (group, version) = api_version.split_once('/').unwrap_or_default();
     let plural = format!("{}s", kind.to_lowercase());
     let schema = json!({ "type": "object", "x-kubernetes-preserve-unknown-fields": true });
     json!({
@@ -66,7 +98,7 @@ pub(super) fn open_crd(group: &str, kind: &str, scope: &str) -> Value {
         "spec": {
             "group": group, "scope": scope, "names": { "kind": kind, "plural": plural },
             "versions": [{
-                "name": "v1", "served": true, "storage": true,
+                "name": version, "served": true, "storage": true,
                 "schema": { "openAPIV3Schema": schema }, "subresources": { "status": {} },
             }],
         },

@@ -10,26 +10,11 @@ use flate2::write::GzEncoder;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
+use super::releases::{RELEASES, Release};
+
 pub(super) const MANIFEST_TYPE: &str = "application/vnd.docker.distribution.manifest.v2+json";
-/// The versions of the releases. Each has the tag `VERSION-x86_64`.
-const RELEASES: [&str; 3] = ["4.20.8", "4.21.5", "4.22.1"];
-/// The abilities of the control-plane-operator. The HyperShift operator reads them from the labels of its image.
-const ABILITIES: [&str; 14] = [
-    "control-plane-operator-applies-management-kas-network-policy-label",
-    "control-plane-operator-creates-aws-sg",
-    "control-plane-operator-manages-ignition-server",
-    "control-plane-operator-manages.cluster-autoscaler",
-    "control-plane-operator-manages.cluster-machine-approver",
-    "control-plane-operator-manages.decompress-decode-config",
-    "control-plane-operator-skips-haproxy",
-    "control-plane-operator-subcommands",
-    "control-plane-operator-supports-kas-custom-kubeconfig",
-    "control-plane-operator.v2-isdefault",
-    "control-plane-pki-operator-signs-csrs",
-    "hosted-cluster-config-operator-reports-node-count",
-    "ignition-server-healthz-handler",
-    "restricted-psa",
-];
+
+static REGISTRY: LazyLock<io::Result<Registry>> = LazyLock::new(Registry::new);
 
 /// Manifests and blobs by tag and digest. All repositories have the same contents.
 #[derive(Debug, Default)]
@@ -38,11 +23,11 @@ pub(super) struct Registry(BTreeMap<String, Vec<u8>>);
 impl Registry {
     pub(super) fn new() -> io::Result<Self> {
         let mut registry = Self::default();
-        let labels = ABILITIES.map(|name| (format!("io.openshift.hypershift.{name}"), "true"));
-        let component = registry.add_image("latest", &Value::from_iter(labels), &[])?;
-        for version in RELEASES {
+        registry.add_image("latest", &Release::NEWEST.labels(), &[])?;
+        for release @ Release(version) in RELEASES {
+            let component = registry.add_image(version, &release.labels(), &[])?;
             let files = [
-                ("release-manifests/image-references", image_stream(version, &component)),
+                ("release-manifests/image-references", image_stream(release, &component)),
                 ("release-manifests/0000_50_installer_coreos-bootimages.yaml", boot_images()),
             ];
             let labels = json!({ "io.openshift.release": version });
@@ -99,16 +84,24 @@ impl Registry {
 /// Returns the image of a release by its digest, as an update graph names it. Returns `None` if the registry lacks the release.
 #[must_use]
 pub fn release_image(version: &str) -> Option<String> {
-    static REGISTRY: LazyLock<io::Result<Registry>> = LazyLock::new(Registry::new);
     let manifest = REGISTRY.as_ref().ok()?.get(&format!("{version}-x86_64"))?;
     Some(format!("registry.lab.test/ocp/release@{}", digest(manifest)))
 }
 
-/// Returns the version of a release, by its tag or its digest.
-pub(super) fn version_of(image: &str) -> Option<&'static str> {
-    RELEASES.into_iter().find(|version| {
+/// Returns the release with this image, by its tag or its digest.
+pub(super) fn release_of(image: &str) -> Option<Release> {
+    RELEASES.into_iter().find(|Release(version)| {
         image.contains(version) || release_image(version).is_some_and(|it| it == image)
     })
+}
+
+/// Returns the release to which the image of a container belongs. The current ones share their components.
+pub(super) fn release_of_component(image: &str) -> Release {
+    let has = |Release(version): &Release| {
+        let manifest = REGISTRY.as_ref().ok().and_then(|registry| registry.get(version));
+        manifest.is_some_and(|manifest| image.ends_with(&digest(manifest)))
+    };
+    RELEASES.into_iter().rfind(has).unwrap_or(Release::NEWEST)
 }
 
 pub(super) fn digest(content: &[u8]) -> String {
@@ -118,9 +111,9 @@ pub(super) fn digest(content: &[u8]) -> String {
     })
 }
 
-fn image_stream(version: &str, digest: &str) -> Value {
+fn image_stream(release: Release, digest: &str) -> Value {
     let tag = |name: &str| {
-        let versions = json!({ "io.openshift.build.versions": "kubernetes=1.34.0" });
+        let versions = json!({ "io.openshift.build.versions": format!("kubernetes={}", release.kubernetes()) });
         json!({
             "name": name,
             "annotations": (name == "hyperkube").then_some(versions),
@@ -130,12 +123,14 @@ fn image_stream(version: &str, digest: &str) -> Value {
     let tags: Vec<_> = include_str!("components.txt").lines().map(tag).collect();
     json!({
         "apiVersion": "image.openshift.io/v1", "kind": "ImageStream",
-        "metadata": { "name": version }, "spec": { "tags": tags },
+        "metadata": { "name": release.0 }, "spec": { "tags": tags },
     })
 }
 
 fn boot_images() -> Value {
     let aws = json!({ "regions": { "us-east-1": { "release": "9.6", "image": "ami-01" } } });
-    let stream = json!({ "architectures": { "x86_64": { "images": { "aws": aws } } } });
+    let disk = format!("registry.lab.test/ocp/disk@{}", digest(b"disk"));
+    let images = json!({ "aws": aws, "kubevirt": { "release": "9.6", "digest-ref": disk } });
+    let stream = json!({ "architectures": { "x86_64": { "images": images } } });
     json!({ "apiVersion": "v1", "kind": "ConfigMap", "data": { "stream": stream.to_string() } })
 }

@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 use super::images::Program;
 use super::objects::{CONTROL_PLANE, HYPERSHIFT, api, apply, condition, merge, set_status};
-use super::registry::version_of;
+use super::registry::release_of;
+use super::releases::Release;
 use crate::hosted_etcd::node::now;
 use crate::hosted_etcd::objects::NODE;
 
@@ -72,18 +73,6 @@ fn feature_gates() -> Value {
     })
 }
 
-/// Gives each load balancer its host name.
-pub(super) async fn load_balancers(client: &Client) -> kube::Result<()> {
-    let services = api(client, CONTROL_PLANE, "v1", "Service");
-    let status = json!({ "loadBalancer": { "ingress": [{ "hostname": "router.lab.test" }] } });
-    for service in services.list(&ListParams::default().fields("spec.type=LoadBalancer")).await? {
-        if service.data["status"] != status {
-            set_status(&services, &service.name_any(), status.clone()).await?;
-        }
-    }
-    Ok(())
-}
-
 /// Plays the ignition server, which reports in the token of each pool.
 pub(super) async fn ignition(client: &Client) -> kube::Result<()> {
     let secrets = api(client, CONTROL_PLANE, "v1", "Secret");
@@ -109,7 +98,8 @@ pub(super) async fn installation(client: &Client) -> kube::Result<()> {
     {
         return Ok(());
     }
-    if plane.data["status"]["platform"].is_null() {
+    let is_aws = plane.data["spec"]["platform"]["type"] == "AWS";
+    if is_aws && plane.data["status"]["platform"].is_null() {
         hasten_identity_check(client, &plane).await?;
     }
     if plane.data["status"]["versionStatus"]["history"][0]["image"]
@@ -118,18 +108,20 @@ pub(super) async fn installation(client: &Client) -> kube::Result<()> {
         return Ok(());
     }
     let image = plane.data["spec"]["releaseImage"].as_str().unwrap_or_default();
-    let Some(version) = version_of(image) else { return Ok(()) };
+    let Some(release @ Release(version)) = release_of(image) else { return Ok(()) };
     // In an upgrade, the cluster version operator learns the release when its own pod is replaced.
-    if plane.data["status"]["versionStatus"]["history"][0]["state"] == "Completed" {
+    if plane.data["status"]["versionStatus"]["history"][0]["state"] == "Completed"
+        && release.minor() >= 20
+    {
         let components = api(client, CONTROL_PLANE, HYPERSHIFT, "ControlPlaneComponent");
         if components.get("cluster-version-operator").await?.data["status"]["version"] != version {
             return Ok(());
         }
     }
-    for name in OPERANDS {
+    for name in OPERANDS.into_iter().filter(|name| is_aws || !name.starts_with("aws-")) {
         apply(client, &operand(name, version)).await?;
     }
-    let patch = json!({ "metadata": { "resourceVersion": plane.resource_version() }, "status": installed(&plane, image, version) });
+    let patch = json!({ "metadata": { "resourceVersion": plane.resource_version() }, "status": installed(&plane, image, release) });
     planes.patch_status("prod", &PatchParams::default(), &Patch::Merge(patch)).await.map(drop)
 }
 
@@ -165,7 +157,8 @@ fn operand(name: &str, version: &str) -> Value {
 }
 
 /// Returns the status that the config operator copies from the `ClusterVersion`.
-fn installed(plane: &DynamicObject, image: &str, version: &str) -> Value {
+fn installed(plane: &DynamicObject, image: &str, release: Release) -> Value {
+    let Release(version) = release;
     let mut conditions = plane.data["status"]["conditions"].as_array().cloned().unwrap_or_default();
     for (kind, status) in [
         ("ClusterVersionAvailable", "True"),
@@ -175,6 +168,9 @@ fn installed(plane: &DynamicObject, image: &str, version: &str) -> Value {
         ("ClusterVersionRetrievedUpdates", "True"),
         ("ClusterVersionUpgradeable", "True"),
     ] {
+        if kind == "ClusterVersionRetrievedUpdates" && release.minor() < 18 {
+            continue;
+        }
         conditions.retain(|condition| condition["type"] != kind);
         conditions.push(json!({
             "type": kind, "status": status, "reason": "FromClusterVersion", "message": "",

@@ -115,6 +115,8 @@ async fn a_stateful_set_with_other_names_is_refused_repaired_and_accepted() {
     assert!(run("maintain clusters/prod --yes", 0).contains("nothing to do"));
 
     install(&env).await;
+    // Without a termination message, only the log says why a member has ended.
+    let _logs = kubelet.hide_pods().await.unwrap();
     let certificates =
         Certificates::Secret { client: "etcd-client-tls".into(), ca: Some("etcd-ca".into()) };
     let config = StatefulSetConfig::new(NAMESPACE, "kv", certificates);

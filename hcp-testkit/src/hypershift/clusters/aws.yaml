@@ -1,37 +1,4 @@
-# A public, highly available cluster on AWS, with a Replace pool and an InPlace pool. All keys are made up.
-apiVersion: v1
-kind: Secret
-metadata: { name: prod-pull, namespace: clusters }
-stringData: { .dockerconfigjson: '{"auths": {"registry.lab.test": {"auth": "bWFkZTp1cC1mb3ItdGVzdHM="}}}' }
----
-apiVersion: v1
-kind: Secret
-metadata: { name: prod-etcd-key, namespace: clusters }
-stringData: { key: made-up-key-of-thirty-two-bytes! }
----
-apiVersion: v1
-kind: ConfigMap
-metadata: { name: kargs, namespace: clusters }
-data:
-  config: |
-    apiVersion: machineconfiguration.openshift.io/v1
-    kind: MachineConfig
-    metadata: { name: kargs, labels: { machineconfiguration.openshift.io/role: worker } }
-    spec: { kernelArguments: [quiet] }
----
-apiVersion: hypershift.openshift.io/v1beta1
-kind: HostedCluster
-metadata:
-  name: prod
-  namespace: clusters
-  annotations:
-    # Without OpenShift's security context constraints, no pod would be admitted.
-    hypershift.openshift.io/pod-security-admission-label-override: baseline
-    # Without these, the operator would ask a public registry.
-    hypershift.openshift.io/certified-operators-catalog-image: &catalog registry.lab.test/catalog/index@sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
-    hypershift.openshift.io/community-operators-catalog-image: *catalog
-    hypershift.openshift.io/redhat-marketplace-catalog-image: *catalog
-    hypershift.openshift.io/redhat-operators-catalog-image: *catalog
+# A public, highly available cluster on AWS, with a Replace pool and an InPlace pool.
 spec:
   release: { image: "registry.lab.test/ocp/release:4.21.5-x86_64" }
   infraID: prod-x1
@@ -88,3 +55,13 @@ spec:
   management: { upgradeType: InPlace }
   release: { image: "registry.lab.test/ocp/release:4.21.5-x86_64" }
   platform: { type: AWS, aws: { instanceProfile: prod-worker, instanceType: m5.large, subnet: { id: subnet-01 } } }
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: { name: kargs, namespace: clusters }
+data:
+  config: |
+    apiVersion: machineconfiguration.openshift.io/v1
+    kind: MachineConfig
+    metadata: { name: kargs, labels: { machineconfiguration.openshift.io/role: worker } }
+    spec: { kernelArguments: [quiet] }

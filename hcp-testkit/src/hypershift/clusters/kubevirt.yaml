@@ -1,0 +1,38 @@
+# A cluster whose virtual machines run on the management cluster, with the defaults of HyperShift's command line.
+    # Without this, the operator would ask KubeVirt's own API server for its version.
+    hypershift.openshift.io/allow-unsupported-kubevirt-rhcos-variants: "true"
+spec:
+  release: { image: "registry.lab.test/ocp/release:4.21.5-x86_64" }
+  infraID: prod-x1
+  controllerAvailabilityPolicy: SingleReplica
+  pullSecret: { name: prod-pull }
+  secretEncryption: { type: aescbc, aescbc: { activeKey: { name: prod-etcd-key } } }
+  etcd:
+    managementType: Managed
+    managed: { storage: { type: PersistentVolume, persistentVolume: { size: 8Gi, storageClassName: gp3-csi } } }
+  networking:
+    networkType: OVNKubernetes
+    clusterNetwork: [{ cidr: 10.132.0.0/14 }]
+    serviceNetwork: [{ cidr: 172.31.0.0/16 }]
+  # The operator would read this from a new Route, whose host only a real OpenShift keeps.
+  dns: { baseDomain: apps.lab.test }
+  platform: { type: KubeVirt, kubevirt: { baseDomainPassthrough: true } }
+  services:
+    - { service: APIServer, servicePublishingStrategy: { type: LoadBalancer } }
+    - { service: Ignition, servicePublishingStrategy: { type: Route } }
+    - { service: Konnectivity, servicePublishingStrategy: { type: Route } }
+    - { service: OAuthServer, servicePublishingStrategy: { type: Route } }
+---
+apiVersion: hypershift.openshift.io/v1beta1
+kind: NodePool
+metadata: { name: workers, namespace: clusters }
+spec:
+  clusterName: prod
+  replicas: 2
+  release: { image: "registry.lab.test/ocp/release:4.21.5-x86_64" }
+  management: { upgradeType: Replace }
+  platform:
+    type: KubeVirt
+    kubevirt:
+      compute: { cores: 2, memory: 8Gi }
+      rootVolume: { type: Persistent, persistent: { size: 32Gi } }
