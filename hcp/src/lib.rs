@@ -56,6 +56,8 @@ pub mod permissions;
 
 #[cfg(feature = "runbooks")]
 pub use backup::back_up_etcd;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+pub use backup_gap::BackupGap;
 #[cfg(feature = "runbooks")]
 pub use error::Error;
 pub use hcp_core as core;
@@ -86,6 +88,8 @@ pub mod upgrade;
 #[cfg(feature = "runbooks")]
 mod backup;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
+mod backup_gap;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod causes;
 #[cfg(feature = "runbooks")]
 mod conditions;
@@ -93,6 +97,8 @@ mod conditions;
 mod error;
 #[cfg(any(feature = "dump", feature = "runtime"))]
 mod html;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+mod kubeconfig;
 mod next_action;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 mod pool_diagnosis;

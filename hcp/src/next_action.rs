@@ -80,6 +80,12 @@ pub enum NextAction {
     CollectDump,
     /// Check the connection and the permissions.
     RunDoctor,
+    /// State that you lead the names and addresses of a cluster to the destination yourself.
+    MoveAddressesByHand,
+    /// Leave out the restart of the OVN pods.
+    SkipNetworkRestart,
+    /// Give the client of the hub of MCE or ACM.
+    GiveHub,
 }
 
 impl fmt::Display for NextAction {
@@ -118,6 +124,9 @@ impl fmt::Display for NextAction {
             Self::InspectPool => "`PoolStatus::diagnose`",
             Self::CollectDump => "`Dump`",
             Self::RunDoctor => "`Doctor`",
+            Self::MoveAddressesByHand => "`MoveChoices::addresses_by_hand`",
+            Self::SkipNetworkRestart => "`MoveChoices::skip_network_restart`",
+            Self::GiveHub => "`Request::hub`",
         })
     }
 }

@@ -15,3 +15,6 @@ pub(crate) fn run_of(owner: &str) -> Option<&str> {
     let run = owner.strip_prefix(OWNER_PREFIX)?;
     (run.len() == 8 && run.bytes().all(|digit| digit.is_ascii_hexdigit())).then_some(run)
 }
+
+/// The annotation with the run that has created an object.
+pub(crate) const RUN: &str = "hcp/run";

@@ -28,6 +28,7 @@
 //!
 //! [`move_cluster()`] and [`recover()`] work in the same way, and [`Salvage`] makes a backup of the last member of an
 //! etcd. [`RestoreInPlace`], [`MoveCluster`] and [`RecoverCluster`] are the same runbooks without keys and turns.
+//! After a recovery, [`CleanUp`] removes the old control plane from a management cluster that has come back.
 //!
 //! A runbook is a table of steps. Each step compares the cluster with its goal and changes it, until
 //! the goal is reached, so a process can repeat a step at any time. The Lease `hcp-runbook` of the
@@ -46,6 +47,7 @@
 mod adapter;
 mod archive;
 mod bundle;
+mod clean_up;
 mod decision;
 mod delivery;
 mod driver;
@@ -61,6 +63,7 @@ mod location;
 #[cfg(any(test, feature = "fake"))]
 mod model;
 mod move_cluster;
+mod notice;
 mod options;
 mod order;
 mod permissions;
@@ -82,6 +85,7 @@ mod whole_backup;
 
 pub use crate::run_id::is_runbook;
 pub use bundle::Bundle;
+pub use clean_up::CleanUp;
 pub use delivery::Delivery;
 pub use error::{RunbookError, Stopped};
 #[cfg(feature = "fake")]
@@ -100,4 +104,4 @@ pub use salvage::Salvage;
 pub use status::{RunPhase, RunStatus, StatusReason};
 pub use steps::{PlannedStep, Progress, Steps};
 pub use view::survivors::{MemberData, Survivor, Survivors};
-pub use whole_backup::{back_up_cluster, cluster_objects};
+pub use whole_backup::{back_up_cluster, backup_gaps, cluster_objects};

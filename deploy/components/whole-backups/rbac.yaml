@@ -8,6 +8,8 @@ rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [hcp-runbook], verbs: [get]}
   - {apiGroups: [hypershift.openshift.io], resources: [hostedclusters, hostedcontrolplanes, nodepools], verbs: [get, list]}
   - {apiGroups: [cluster.x-k8s.io, infrastructure.cluster.x-k8s.io, capi-provider.agent-install.openshift.io], resources: ["*"], verbs: [get, list]}
+  - {apiGroups: [agent-install.openshift.io], resources: [agents, infraenvs, nmstateconfigs], verbs: [get, list]}
+  - {apiGroups: [metal3.io], resources: [baremetalhosts], verbs: [get, list]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -1,5 +1,6 @@
 //! Reads parts and applies effects on real servers. Nothing here decides.
 
+mod addresses;
 pub(crate) mod apply;
 pub(crate) mod capture;
 pub(crate) mod connection;
@@ -7,6 +8,9 @@ mod copy;
 mod disks;
 mod etcd;
 mod exec;
+mod hosts;
+mod hub;
+mod network;
 mod objects;
 pub(crate) mod observe;
 mod pausing;
@@ -22,3 +26,4 @@ pub(crate) mod survivor;
 #[cfg(test)]
 mod tests;
 mod trial;
+mod trial_cluster;

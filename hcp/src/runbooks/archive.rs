@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use hcp_core::control_plane_namespace;
 use hcp_core::input::Input;
 use http::{Method, Request, Response};
 use k8s_openapi::ByteString;
@@ -16,6 +17,7 @@ use serde_json::{Value, json};
 use super::reason::Refusal;
 use super::view::object::{Collection, items};
 use super::view::roots::references;
+use super::view::workloads::API_SERVER;
 
 const FORMAT: u32 = 1;
 
@@ -37,7 +39,20 @@ impl Archive {
         serde_json::from_slice::<Self>(json)
             .ok()
             .filter(|archive| archive.format == FORMAT)
+            .map(Self::with_api_port)
             .ok_or(Refusal::ArchiveUnreadable)
+    }
+
+    /// Adds the Service of an API on a node port, which 0.1.0 has not saved. The status has its number.
+    fn with_api_port(mut self) -> Self {
+        let is_saved = |object: &Value| {
+            object["kind"] == "Service" && object["metadata"]["name"] == API_SERVER
+        };
+        if !self.objects.iter().any(is_saved) {
+            let service = self.objects.iter().find_map(api_service);
+            self.objects.extend(service);
+        }
+        self
     }
 
     pub(crate) fn to_json(&self) -> Vec<u8> {
@@ -108,6 +123,25 @@ impl Archive {
     }
 }
 
+/// Returns the Service of the API, if `cluster` is a `HostedCluster` that publishes it on a node port.
+fn api_service(cluster: &Value) -> Option<Value> {
+    let is_api = |service: &&Value| service["service"] == "APIServer";
+    let published = items(&cluster["spec"]["services"]).iter().find(is_api)?;
+    let node_port = cluster["status"]["controlPlaneEndpoint"]["port"].as_u64()?;
+    let metadata = &cluster["metadata"];
+    let namespace =
+        control_plane_namespace(metadata["namespace"].as_str()?, metadata["name"].as_str()?)
+            .ok()?;
+    // The operator completes the Service, and keeps the number.
+    (published["servicePublishingStrategy"]["type"] == "NodePort").then(|| {
+        json!({
+            "apiVersion": "v1", "kind": "Service",
+            "metadata": { "name": API_SERVER, "namespace": namespace },
+            "spec": { "type": "NodePort", "ports": [{ "port": 6443, "nodePort": node_port }] },
+        })
+    })
+}
+
 fn collection_of(object: &Value) -> Arc<Collection> {
     let [namespace, api_version, kind] = ["/metadata/namespace", "/apiVersion", "/kind"]
         .map(|field| object.pointer(field).and_then(Value::as_str).unwrap_or_default());
@@ -153,6 +187,20 @@ mod tests {
     #[test]
     fn a_key_is_saved_only_if_the_spec_names_its_secret() {
         assert_eq!(frozen().saved_keys(), ["key-1"]);
+    }
+
+    #[test]
+    fn an_archive_without_node_ports_gets_that_of_the_api() {
+        for (kind, expected) in [("NodePort", json!(30494)), ("Route", Value::Null)] {
+            let published =
+                json!({ "service": "APIServer", "servicePublishingStrategy": { "type": kind } });
+            let cluster = json!({
+                "metadata": { "namespace": "clusters", "name": "prod" }, "spec": { "services": [published] },
+                "status": { "controlPlaneEndpoint": { "port": 30494 } },
+            });
+            let archive = Archive::parse(&Archive::new(vec![cluster]).to_json()).unwrap();
+            assert_eq!(json!(archive.objects)[1]["spec"]["ports"][0]["nodePort"], expected);
+        }
     }
 
     #[test]

@@ -15,8 +15,12 @@ use hcp_etcd::snapshot::Sha256Digest;
 use super::effect::{Effect, Outcome};
 use super::location::{Location, Side};
 use super::reason::{Refusal, Wait};
+use super::view::addresses::ExternalDns;
 use super::view::etcd::{Etcd, Repairs};
+use super::view::hosts::{ClusterDeployment, Hosts};
+use super::view::hub::Attachment;
 use super::view::machines::CapiObject;
+use super::view::network::Network;
 use super::view::object::{Collection, Meta, Namespace, ObjectId};
 use super::view::roots::{Cluster, Reconciliation, Root, Roots};
 use super::view::settings::Setting;
@@ -67,6 +71,7 @@ pub(crate) enum Probe {
     Permissions(Vec<Arc<Collection>>),
     ServesKind(Arc<Collection>),
     HasStorageClass(String),
+    HasNamespace(String),
     /// The API server of the hosted cluster has the encryption key of this name.
     HasEncryptionKey(String),
     /// Admission accepts copies of these objects of the other side, with all their fields.
@@ -89,6 +94,7 @@ macro_rules! parts {
         #[derive(Clone, Debug, PartialEq)]
         pub(crate) enum Part {
             $($variant,)*
+            Hosts(String),
             Key(String),
             WriteAfter(u64),
             Probe(Probe),
@@ -98,6 +104,7 @@ macro_rules! parts {
         #[derive(Clone, Debug, Default)]
         pub(crate) struct SiteView {
             $($(#[$meta])* pub(crate) $field: Seen<$type>,)*
+            pub(crate) hosts: Seen<Hosts>,
             pub(crate) keys: Vec<(String, Seen<Option<Sha256Digest>>)>,
             pub(crate) writes: Vec<(u64, Seen<Option<String>>)>,
         }
@@ -111,11 +118,13 @@ macro_rules! parts {
         #[cfg(any(test, feature = "fake"))]
         impl SiteView {
             pub(crate) fn empty() -> Self {
-                Self { $($field: Seen::Known(<$type>::default()),)* ..Self::default() }
+                let hosts = Seen::Known(Hosts::default());
+                Self { $($field: Seen::Known(<$type>::default()),)* hosts, ..Self::default() }
             }
 
             pub(crate) fn unreachable() -> Self {
-                Self { $($field: Seen::Unreachable(Failure::default()),)* ..Self::default() }
+                let hosts = Seen::Unreachable(Failure::default());
+                Self { $($field: Seen::Unreachable(Failure::default()),)* hosts, ..Self::default() }
             }
         }
     };
@@ -151,6 +160,17 @@ parts! {
     Machines machines: Vec<CapiObject>,
     LoadBalancers load_balancers: Vec<Meta>,
     Routes routes: Vec<Meta>,
+    /// The node ports that are taken in any namespace, each with its Service.
+    NodePorts node_ports: BTreeMap<i64, ObjectId>,
+    /// The addresses of the management cluster's nodes, if the client may read them.
+    NodeAddresses node_addresses: Option<BTreeSet<String>>,
+    ExternalDns external_dns: ExternalDns,
+    ClusterDeployments cluster_deployments: Vec<ClusterDeployment>,
+    /// The hub's view of the cluster. It is the same for both sides.
+    Attachment attachment: Attachment,
+    /// The claims that KubeVirt's CSI driver has made for the users of the hosted cluster.
+    UserVolumes user_volumes: Vec<String>,
+    Network network: Network,
     Workloads workloads: Workloads,
     Claims claims: Vec<Claim>,
     /// The volumes that could be measured.
@@ -164,6 +184,8 @@ parts! {
     LastWrite last_write: Option<u64>,
     /// The nodes that have lately renewed their Leases in the etcd of this side.
     LiveNodes live_nodes: BTreeSet<String>,
+    /// The nodes that had a Lease when this process last read `live_nodes`.
+    KnownNodes known_nodes: BTreeSet<String>,
     /// The time at which this process has first read `live_nodes`.
     ListeningSince listening_since: Option<Timestamp>,
     /// `true` if this process has lately written the URL. An earlier one may have had wrong settings.
@@ -230,6 +252,11 @@ impl<'a> Site<'a> {
 
     pub(crate) fn cluster(self) -> Decision<Option<&'a Cluster>> {
         Ok(self.roots()?.cluster.as_ref())
+    }
+
+    /// Returns the objects in the namespace of the Agents. It is the same for the whole run.
+    pub(crate) fn hosts(self, namespace: &str) -> Decision<&'a Hosts> {
+        self.view.hosts.get(|| Next::Read(self.side, Part::Hosts(namespace.to_owned())))
     }
 
     /// Returns the hash of the encryption key in this Secret, or `None` if the Secret is missing.

@@ -3,11 +3,13 @@
 //! To add a runbook, give it a table of steps, a [`Stored`] state, and an `impl` of [`Runbook`].
 
 use std::fmt::Display;
+use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use hcp_core::jiff::Timestamp;
 use serde::Serialize;
+use tokio::time::timeout;
 use tracing::{Instrument as _, info_span, warn};
 
 use super::adapter::connection::Connections;
@@ -18,7 +20,7 @@ use super::error::{Fault, Stopped};
 use super::journal::record::Stored;
 use super::journal::{Claim, Journal};
 use super::key::Key;
-use super::reason::Refusal;
+use super::reason::{Refusal, Wait};
 use super::result::RunResult;
 use super::steps::{Direction, Progress, RunState, Steps};
 use crate::NextAction;
@@ -79,6 +81,16 @@ pub(super) trait Runbook: Display + Serialize + Send + Sync + 'static {
         views: &Views,
         now: Timestamp,
     ) -> Decision<<Self::State as RunState>::Event>;
+
+    /// Returns the time after which an attempt is cut short, with the reason that it then fails with.
+    fn time_left(&self, _state: &Self::State) -> Option<(Duration, Refusal)> {
+        None
+    }
+
+    /// Returns the state and the cause with which the run goes back by itself after this fault.
+    fn retreat(&self, _state: &Self::State, _fault: &Fault) -> Option<(Self::State, String)> {
+        None
+    }
 
     /// Completes the result after the last step.
     fn conclude(&self, _state: Self::State, result: RunResult) -> Work<'_, RunResult> {
@@ -175,7 +187,7 @@ async fn work<R: Runbook>(
     let planned = shell.state.clone();
     let mut journal = Journal::take(claim(&shell.connections), planned, shell.is_continued).await?;
     let ended = match open(runbook, direction, &mut journal).await {
-        Ok(None) => run(runbook, &mut journal, progress).await,
+        Ok(None) => run_or_retreat(runbook, &mut journal, progress).await,
         Ok(Some(over)) => return close(shell, journal, over).await,
         // No process has touched the cluster, so nothing is left to continue or to undo.
         Err(fault) if !shell.is_continued && !journal.state.has_begun() => {
@@ -184,6 +196,11 @@ async fn work<R: Runbook>(
         Err(fault) => Err(fault),
     };
     match ended {
+        // The caller has not asked for this undo, so it is no success.
+        Ok(result) if result.is_undone && direction == Direction::Run => {
+            runbook.end(journal, prepared).await?;
+            Err(Refusal::WentBack { cause: result.notes.join("; ") }.into())
+        }
         Ok(result) => runbook.end(journal, prepared).await.map(|()| result),
         Err(fault) => {
             journal.release().await;
@@ -228,14 +245,51 @@ async fn open<R: Runbook>(
     Ok(None)
 }
 
+/// Runs the steps. If the runbook gives up, runs those of its undo.
+async fn run_or_retreat<R: Runbook>(
+    runbook: &R,
+    journal: &mut Journal<R::State>,
+    progress: Listener<'_>,
+) -> Result<RunResult, Fault> {
+    let fault = match run(runbook, journal, progress).await {
+        Err(fault) => fault,
+        ended => return ended,
+    };
+    let Some((state, cause)) = runbook.retreat(&journal.state, &fault) else { return Err(fault) };
+    let turned = journal.hold(runbook.open(Direction::Undo, state)).await?;
+    let state = match (turned, fault) {
+        (Ok(Opening::Go(state)), _) => state,
+        (Err(Fault::Refused(obstacles)), Fault::Refused(refusals)) => {
+            return Err(Fault::Refused([refusals, obstacles].concat()));
+        }
+        (Err(obstacle), _) => return Err(obstacle),
+        (Ok(Opening::Over(_)), fault) => return Err(fault),
+    };
+    let reason = Wait::GoingBack { cause }.describe(&runbook.shell().connections.location);
+    progress(&Progress {
+        step: journal.state.row().map_or("", |row| row.name),
+        number: journal.state.done() + 1,
+        of: journal.state.rows().len(),
+        missing: Some(&reason.to_string()),
+        reason: Some(&reason),
+    });
+    journal.state = state;
+    journal.save().await?;
+    run(runbook, journal, progress).await
+}
+
 async fn run<R: Runbook>(
     runbook: &R,
     journal: &mut Journal<R::State>,
     progress: Listener<'_>,
 ) -> Result<RunResult, Fault> {
     let shell = runbook.shell();
-    let attempt =
-        |state| shell.attempt(state, |state, views, now| runbook.decide(state, views, now));
+    let attempt = |state| {
+        let limit = runbook.time_left(&state);
+        let work = shell.attempt(state, |state, views, now| runbook.decide(state, views, now));
+        let Some((time, late)) = limit else { return work };
+        timeout(time, work).map(|ended| ended.unwrap_or_else(|_| Err(late.into()))).boxed()
+    };
     engine::run_steps(&shell.connections.location, journal, attempt, progress).await?;
     let concluded = runbook.conclude(journal.state.clone(), result_of(&journal.state));
     let result = journal.hold(concluded).await??;
@@ -292,5 +346,5 @@ async fn result_of_other_process<S: Stored>(
 
 fn result_of<S: Stored>(state: &S) -> RunResult {
     let backup = state.backup().map(|backup| backup.id().to_owned());
-    RunResult { is_undone: state.is_undo(), backup, recovered: None }
+    RunResult { is_undone: state.is_undo(), backup, ..RunResult::default() }
 }

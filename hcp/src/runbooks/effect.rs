@@ -7,6 +7,7 @@ use hcp_etcd::History;
 use hcp_etcd::backup::Backup;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 
+use super::view::hub::{HubChange, ManagedCluster};
 use super::view::object::ObjectId;
 
 /// A change on one side. An effect that copies names the originals on the other side.
@@ -37,6 +38,8 @@ pub(crate) enum Effect {
     BackUpWhole(Vec<ObjectId>),
     WriteBundle(Arc<Backup>, Vec<ObjectId>),
     RunTrial(Arc<Backup>),
+    /// Lets the operator judge a paused copy of this `HostedCluster`, under another name.
+    TryCluster(ObjectId),
     /// Tells the script its URL, or that it must wait for [`Self::SendBackup`].
     WriteUrl(Arc<Backup>),
     /// Sends these pods the part of the backup that they lack.
@@ -57,6 +60,8 @@ pub(crate) enum Effect {
     CopyMissing(Vec<ObjectId>),
     /// Creates paused copies. Owners come first.
     CopyMachines(Vec<ObjectId>),
+    /// Creates Agents and what they need, and leaves existing objects alone.
+    CopyHosts(Vec<ObjectId>),
     /// Creates the paused copy of a root.
     CopyRoot(Origin, ObjectId),
     CopyPoolStatus(Origin, ObjectId),
@@ -68,7 +73,14 @@ pub(crate) enum Effect {
     /// Gives a `HostedControlPlane` the label with the name of its `Cluster`.
     LabelPlane(ObjectId, String),
     SetOwners(ObjectId, Vec<OwnerReference>),
+    /// Deletes these pods of OVN in the hosted cluster.
+    RestartNetwork(Vec<String>),
+    ChangeHub(Box<ManagedCluster>, HubChange),
 
+    /// Marks objects so that their deletion leaves the hosts running.
+    ProtectHosts(Vec<ObjectId>),
+    /// Removes `BareMetalHost`s, so quickly that Metal3 does not wipe them.
+    ForgetHosts(Removal),
     SaveRoots(Vec<ObjectId>),
     DeleteSavedRoots,
     /// Deletes objects in the ordinary way, with what they stand for.
@@ -146,7 +158,11 @@ impl Effect {
             | Self::CopySettings(objects)
             | Self::CopyMissing(objects)
             | Self::CopyMachines(objects)
+            | Self::CopyHosts(objects)
+            | Self::ProtectHosts(objects)
+            | Self::ForgetHosts(Removal { objects, .. })
             | Self::Delete(objects) => objects.is_empty(),
+            Self::RestartNetwork(pods) => pods.is_empty(),
             Self::Scale(workloads) => workloads.is_empty(),
             _ => false,
         }
@@ -167,6 +183,7 @@ impl Effect {
                 | Self::BackUpWhole(_)
                 | Self::WriteBundle(..)
                 | Self::RunTrial(_)
+                | Self::TryCluster(_)
                 | Self::WriteUrl(_)
                 | Self::SendBackup(..)
                 | Self::DeleteUrl
@@ -216,6 +233,7 @@ impl fmt::Display for Effect {
             Self::CopyEtcd => f.write_str("copy StatefulSet etcd"),
             Self::CopySettings(objects)
             | Self::CopyMissing(objects)
+            | Self::CopyHosts(objects)
             | Self::CopyMachines(objects) => write!(f, "copy {}", joined(objects)),
             Self::CopyRoot(_, root) => write!(f, "copy {root}"),
             Self::CopyPoolStatus(_, pool) => write!(f, "copy the status of {pool}"),
@@ -224,10 +242,22 @@ impl fmt::Display for Effect {
             Self::ForgetAvailability(cluster) => write!(f, "mark {cluster} as not yet available"),
             Self::LabelPlane(plane, _) => write!(f, "label {plane} for Cluster API"),
             Self::SetOwners(object, _) => write!(f, "set the owners of {object}"),
+            Self::TryCluster(cluster) => write!(f, "let the operator judge a copy of {cluster}"),
+            Self::RestartNetwork(pods) => write!(f, "delete the OVN pods {}", joined(pods)),
+            Self::ChangeHub(cluster, change) => {
+                let verb = match change {
+                    HubChange::Shield => "shield",
+                    HubChange::Rehost => "name the destination in",
+                    HubChange::NoteRemoval(_) => "note the time in",
+                    HubChange::Unshield => "take the shield from",
+                };
+                write!(f, "{verb} ManagedCluster {}", cluster.name)
+            }
+            Self::ProtectHosts(objects) => write!(f, "protect the hosts of {}", joined(objects)),
             Self::SaveRoots(roots) => write!(f, "save {}", joined(roots)),
             Self::DeleteSavedRoots => f.write_str("delete the saved cluster and pools"),
             Self::Delete(objects) => write!(f, "delete {}", joined(objects)),
-            Self::RemoveRoots(removal) | Self::RemoveSide(removal) => {
+            Self::RemoveRoots(removal) | Self::RemoveSide(removal) | Self::ForgetHosts(removal) => {
                 write!(f, "remove without finalizers: {}", joined(&removal.objects))
             }
             Self::DeleteLease(lease) => write!(f, "delete {lease}"),

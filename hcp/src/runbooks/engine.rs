@@ -6,6 +6,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::{Clock as _, SystemClock};
+use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
 use tracing::{Instrument as _, debug, info, info_span, warn};
 
@@ -109,77 +110,124 @@ pub(crate) async fn run_steps<'f, S: Stored>(
     progress: Listener<'_>,
 ) -> Result<(), Fault> {
     journal.state.reopen();
-    let mut runner = Runner { location, journal, progress, slowest: Duration::ZERO };
-    while let Some(row) = runner.journal.state.row() {
-        let state = &runner.journal.state;
+    let mut runner = Runner { location, progress, slowest: Duration::ZERO };
+    while let Some(row) = journal.state.row() {
+        let state = &journal.state;
         let span =
             info_span!("step", step = row.name, number = state.done() + 1, undo = state.is_undo());
-        runner.step(row, &attempt).instrument(span).await?;
+        runner.step(journal, row, &attempt).instrument(span).await?;
     }
     Ok(())
 }
 
-struct Runner<'a, S> {
+/// Runs all steps of a runbook that needs no journal.
+pub(crate) async fn run_rows<'f, Step: Copy>(
+    connections: &Connections,
+    rows: &[Row<Step, ()>],
+    attempt: impl Fn(Step) -> BoxFuture<'f, Result<(), Fault>>,
+    progress: Listener<'_>,
+) -> Result<(), Fault> {
+    let mut runner = Runner { location: &connections.location, progress, slowest: Duration::ZERO };
+    for (index, row) in rows.iter().enumerate() {
+        let mut waits = Waits::new(row.name, index, rows.len());
+        while runner
+            .judge(timeout(runner.limit(row), attempt(row.step)).await, row, &mut waits)?
+            .is_none()
+        {
+            connections.process.rest().await;
+        }
+        (runner.progress)(&waits.done);
+    }
+    Ok(())
+}
+
+struct Runner<'a> {
     location: &'a Location,
-    journal: &'a mut Journal<S>,
     progress: Listener<'a>,
     /// The time that attempts get since one has needed more than its row allows.
     slowest: Duration,
 }
 
-impl<S: Stored> Runner<'_, S> {
+/// The waits of one step so far.
+struct Waits {
+    /// The report for the end of the step.
+    done: Progress<'static>,
+    begun: Instant,
+    last_news: Instant,
+    last: Option<Wait>,
+}
+
+impl Waits {
+    fn new(step: &'static str, index: usize, of: usize) -> Self {
+        let done = Progress { step, number: index + 1, of, missing: None, reason: None };
+        let begun = Instant::now();
+        Self { done, begun, last_news: begun, last: None }
+    }
+}
+
+impl Runner<'_> {
     /// Repeats attempts until the step is done, and saves that.
-    async fn step<'f>(
+    async fn step<'f, S: Stored>(
         &mut self,
+        journal: &mut Journal<S>,
         row: &Row<S::Step, S::Guard>,
         attempt: &impl Fn(S) -> BoxFuture<'f, Result<S::Event, Fault>>,
     ) -> Result<(), Fault> {
-        let state = self.journal.state.clone();
-        let done = Progress {
-            step: row.name,
-            number: state.done() + 1,
-            of: state.rows().len(),
-            missing: None,
-            reason: None,
-        };
-        let begun = Instant::now();
-        let mut last_news = begun;
-        let mut last_wait = None;
+        let state = journal.state.clone();
+        let mut waits = Waits::new(row.name, state.done(), state.rows().len());
         let event = loop {
-            let limit = row.timeout.max(self.slowest);
-            let wait = match self.journal.hold(timeout(limit, attempt(state.clone()))).await? {
-                Ok(Ok(event)) => break event,
-                Ok(Err(Fault::Waiting(wait))) => wait,
-                Ok(Err(ref fault @ Fault::Failed(ref error, _))) if !fault.is_final() => {
-                    Wait::RequestFailed { cause: causes(&**error) }
-                }
-                Ok(Err(fault)) => return Err(fault),
-                Err(_elapsed) => {
-                    self.slowest = (2 * limit).min(STALL_TIMEOUT);
-                    Wait::SlowAnswers
-                }
-            };
-            let is_news = last_wait.as_ref() != Some(&wait);
-            if begun.elapsed() > STEP_TIMEOUT || (!is_news && last_news.elapsed() > STALL_TIMEOUT) {
-                return Err(Fault::Stuck(row.name, wait));
+            let ended = journal.hold(timeout(self.limit(row), attempt(state.clone()))).await?;
+            if let Some(event) = self.judge(ended, row, &mut waits)? {
+                break event;
             }
-            if is_news {
-                let reason = wait.describe(self.location);
-                debug!(reason = reason.id, place = reason.place, "waiting");
-                (self.progress)(&Progress {
-                    missing: Some(&reason.to_string()),
-                    reason: Some(&reason),
-                    ..done
-                });
-                last_news = Instant::now();
-                last_wait = Some(wait);
-            }
-            self.journal.rest().await?;
+            journal.rest().await?;
         };
-        self.journal.state.finish_step(event);
-        self.journal.save().await?;
+        journal.state.finish_step(event);
+        journal.save().await?;
         info!("done");
-        (self.progress)(&done);
+        (self.progress)(&waits.done);
         Ok(())
+    }
+
+    fn limit<Step, Guard>(&self, row: &Row<Step, Guard>) -> Duration {
+        row.timeout.max(self.slowest)
+    }
+
+    /// Returns the result of an attempt, or `None` if the step waits. Reports each new wait.
+    fn judge<T, Step, Guard>(
+        &mut self,
+        ended: Result<Result<T, Fault>, Elapsed>,
+        row: &Row<Step, Guard>,
+        waits: &mut Waits,
+    ) -> Result<Option<T>, Fault> {
+        let wait = match ended {
+            Ok(Ok(done)) => return Ok(Some(done)),
+            Ok(Err(Fault::Waiting(wait))) => wait,
+            Ok(Err(ref fault @ Fault::Failed(ref error, _))) if !fault.is_final() => {
+                Wait::RequestFailed { cause: causes(&**error) }
+            }
+            Ok(Err(fault)) => return Err(fault),
+            Err(_elapsed) => {
+                self.slowest = (2 * self.limit(row)).min(STALL_TIMEOUT);
+                Wait::SlowAnswers
+            }
+        };
+        let is_news = waits.last.as_ref() != Some(&wait);
+        let has_stalled = !is_news && waits.last_news.elapsed() > STALL_TIMEOUT;
+        if has_stalled || waits.begun.elapsed() > STEP_TIMEOUT {
+            return Err(Fault::Stuck(row.name, wait));
+        }
+        if is_news {
+            let reason = wait.describe(self.location);
+            debug!(reason = reason.id, place = reason.place, "waiting");
+            (self.progress)(&Progress {
+                missing: Some(&reason.to_string()),
+                reason: Some(&reason),
+                ..waits.done
+            });
+            waits.last_news = Instant::now();
+            waits.last = Some(wait);
+        }
+        Ok(None)
     }
 }

@@ -5,6 +5,8 @@
 #![expect(clippy::unwrap_used, reason = "a model that is wrong must fail loudly")]
 
 pub(super) mod attempt;
+#[cfg(test)]
+mod bare_metal;
 mod controllers;
 mod effects;
 #[cfg(test)]
@@ -22,4 +24,5 @@ mod scenarios;
 pub(super) mod shared;
 #[cfg(test)]
 mod shared_rules;
+mod surroundings;
 pub(super) mod world;

@@ -7,7 +7,9 @@ pub(super) mod forward;
 mod guards;
 pub(super) mod look;
 mod machines;
+pub(super) mod network;
 mod obstacles;
+pub(super) mod outage;
 pub(super) mod phase;
 pub(super) mod plan;
 pub(super) mod state;
@@ -17,12 +19,14 @@ mod undo;
 
 use std::fmt;
 use std::future::ready;
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, TryFutureExt as _};
-use hcp_core::jiff::Timestamp;
+use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_etcd::backup::BackupStore;
 use hcp_etcd::kube::Access;
+use hcp_etcd::{Clock as _, SystemClock};
 use kube::Client;
 use serde::{Serialize, Serializer};
 use serde_json::json;
@@ -40,10 +44,13 @@ use super::engine;
 use super::error::{Fault, RunbookError, Stopped};
 use super::journal::{Journal, new_run};
 use super::location::Location;
+use super::notice::Notice;
 use super::options::MoveChoices;
 use super::reason::Refusal;
+use super::result::RunResult;
 use super::steps::{Direction, Progress, RunState as _, Steps};
 use super::view::object::Namespace;
+use crate::NextAction;
 
 /// Moves the control plane of a hosted cluster to another management cluster. The machines stay as
 /// they are, and go on running.
@@ -58,6 +65,9 @@ pub struct MoveCluster {
     choices: MoveChoices,
     /// `true` if the store has recipients, so that the backups of the move are whole.
     backs_up_whole: bool,
+    /// `true` if step 12 restarts the OVN pods, unless the caller leaves that out.
+    uses_ovn: bool,
+    notices: Vec<Notice>,
 }
 
 /// The result of [`MoveCluster::try_plan`].
@@ -104,26 +114,42 @@ impl MoveCluster {
     ) -> Result<MovePlan, Stopped> {
         let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
         let connections = Connections::new(&[source, destination], location.clone(), store);
-        Self::find(connections, MoveChoices::default())
-            .boxed()
-            .await
-            .map_err(|fault| fault.describe(&location))
+        Self::find(connections, None).boxed().await.map_err(|fault| fault.describe(&location))
     }
 
+    /// Without `choices`, the caller may still make them. Step 1 then checks what depends on them.
     pub(super) async fn find(
         mut connections: Connections,
-        choices: MoveChoices,
+        choices: Option<MoveChoices>,
     ) -> Result<MovePlan, Fault> {
         let begun = claim(&connections).unfinished::<MoveState>().await?.map(|entry| entry.state);
         let run = begun.as_ref().map_or_else(new_run, |begun| begun.run.clone());
+        let lenient = MoveChoices { addresses_by_hand: true, ..MoveChoices::default() };
         let planned = engine::attempt(&connections, &run, |views, now| {
-            plan::plan(begun.as_ref(), &run, views, now)
+            let choices = choices.as_ref().unwrap_or(&lenient);
+            let Some(state) = plan::plan(begun.as_ref(), choices, &run, views, now)? else {
+                return Ok(None);
+            };
+            let look = Look::new(&state, choices, views, now);
+            let notices = plan::notices(look)?;
+            let uses_ovn = look.source.cluster()?.is_some_and(|cluster| cluster.uses_ovn);
+            Ok(Some((state, notices, uses_ovn)))
         });
-        let Some(state) = planned.await? else { return Ok(MovePlan::Finished) };
+        let Some((state, notices, uses_ovn)) = planned.await? else {
+            return Ok(MovePlan::Finished);
+        };
         connections.location.target.uid = Some(state.uid.clone());
         let backs_up_whole = connections.store.has_recipients();
         let shell = Shell::new(connections, state, begun.is_some());
-        Ok(MovePlan::Ready(Box::new(Self { shell, choices, backs_up_whole })))
+        let choices = choices.unwrap_or_default();
+        Ok(MovePlan::Ready(Box::new(Self { shell, choices, backs_up_whole, uses_ovn, notices })))
+    }
+
+    /// Sets all choices of the move, such as a limit for the outage. This replaces earlier ones.
+    #[must_use]
+    pub fn with_choices(mut self, choices: MoveChoices) -> Self {
+        self.choices = choices;
+        self
     }
 
     /// Chooses the way of the backup to the members. The default is [`Delivery::Auto`].
@@ -147,7 +173,7 @@ impl MoveCluster {
         self
     }
 
-    /// Leaves out the [trial pod](super), for example if a policy forbids it. A fault on the way of the data then shows only when the API is down.
+    /// Leaves out the [trial pod](super) and the trial cluster, for example if a policy forbids them. A fault then shows only when the API is down.
     #[must_use]
     pub const fn skipping_trial(mut self) -> Self {
         self.shell.connections.options.skip_trial = true;
@@ -285,6 +311,32 @@ impl MoveCluster {
         drive(self, Direction::Undo, progress).map_ok(drop).boxed()
     }
 
+    /// Writes what the choices mean for the steps that are still to come.
+    fn write_choices(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let state = &self.shell.state;
+        if state.is_undo() || state.phase.has_reached(Step::RemoveSource) {
+            return Ok(());
+        }
+        if self.uses_ovn && self.choices.skip_network_restart {
+            writeln!(f, "The OVN pods are not restarted, so new workloads may not start.")?;
+        } else if self.uses_ovn {
+            let step = Step::StartPools.number();
+            writeln!(f, "Step {step} restarts all OVN pods of the hosted cluster.")?;
+        }
+        match self.choices.max_outage_seconds {
+            _ if state.phase.has_reached(Step::Unpublish) => Ok(()),
+            Some(seconds) => writeln!(
+                f,
+                "If the destination has not served after {:#}, the move goes back by itself.",
+                SignedDuration::from_secs(seconds.into())
+            ),
+            None => writeln!(
+                f,
+                "The outage has no limit: if the destination does not start, the API stays down until you undo the move."
+            ),
+        }
+    }
+
     fn attempt<'a, T: Send + 'a>(
         &'a self,
         state: MoveState,
@@ -307,6 +359,10 @@ impl Runbook for MoveCluster {
 
     fn shell_mut(&mut self) -> &mut Shell<MoveState> {
         &mut self.shell
+    }
+
+    fn advice(&self) -> Vec<NextAction> {
+        Vec::from_iter(self.notices.contains(&Notice::HubOutOfReach).then_some(NextAction::GiveHub))
     }
 
     fn turned_back(&self, begun: MoveState) -> Work<'_, MoveState> {
@@ -339,8 +395,25 @@ impl Runbook for MoveCluster {
         decide::decide(Look::new(state, &self.choices, views, now))
     }
 
+    fn time_left(&self, state: &MoveState) -> Option<(Duration, Refusal)> {
+        outage::time_left(state, &self.choices, SystemClock.now())
+    }
+
+    fn retreat(&self, state: &MoveState, fault: &Fault) -> Option<(MoveState, String)> {
+        outage::retreat(state, &self.choices, fault, &self.shell.connections.location)
+    }
+
+    fn conclude(&self, state: MoveState, mut result: RunResult) -> Work<'_, RunResult> {
+        let note = if state.is_undo() { state.went_back_for } else { state.network_left };
+        result.notes.extend(note.inspect(|note| tracing::warn!("{note}")));
+        ready(Ok(result)).boxed()
+    }
+
     fn end(&self, journal: Journal<MoveState>, old: Option<Namespace>) -> Work<'_, ()> {
-        let Some(old) = old else { return journal.close().boxed() };
+        // A move that has gone back by itself was prepared as one that ends on the destination.
+        let Some(old) = old.filter(|_| !journal.state.is_undo()) else {
+            return journal.close().boxed();
+        };
         self.attempt(journal.state, move |look| forward::remove_namespace(look.source, &old.uid))
     }
 }
@@ -353,6 +426,9 @@ impl Serialize for MoveCluster {
             "gives_up_source": self.choices.give_up_source,
             "gives_up_destination": self.choices.give_up_destination || state.stays_given_up(),
             "backs_up_whole": self.backs_up_whole,
+            "restarts_network": self.uses_ovn && !self.choices.skip_network_restart,
+            "max_outage_seconds": self.choices.max_outage_seconds,
+            "notices": self.notices,
         });
         state.planned(&connections.location, *is_continued, details).serialize(to)
     }
@@ -360,7 +436,7 @@ impl Serialize for MoveCluster {
 
 impl fmt::Display for MoveCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { shell: Shell { connections, state, .. }, choices, backs_up_whole } = self;
+        let Self { shell: Shell { connections, state, .. }, choices, backs_up_whole, .. } = self;
         let trial = Step::TryStore.number();
         let backup = Step::BackUp.number();
         let what = if state.is_undo() { "undo the move of" } else { "move" };
@@ -385,6 +461,8 @@ impl fmt::Display for MoveCluster {
                 )?;
             }
         }
+        self.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
+        self.write_choices(f)?;
         for (pool, nodes) in
             wanted_nodes(choices, state).into_iter().filter(|(_, nodes)| *nodes > 0)
         {

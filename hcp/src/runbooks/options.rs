@@ -19,7 +19,7 @@ pub struct RunOptions {
     pub store_ca: Option<String>,
     /// The way of this program to the members of etcd.
     pub access: Access,
-    /// Leaves out the trial pod. A fault on the way of the data then shows only when the API is down.
+    /// Leaves out the trial pod, and the trial cluster of a move. A fault then shows only when the API is down.
     pub skip_trial: bool,
 }
 
@@ -48,11 +48,12 @@ pub struct RecoverChoices {
     pub leave_silent_nodes: bool,
 }
 
-/// The choices of a move. Make one only when a refusal asks for it.
+/// The choices of a move. Give up a side only when a refusal asks for it.
 #[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default, rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a choice of its own")]
 pub struct MoveChoices {
     /// Continues although the source has got writes since its last backup. They are lost.
     pub give_up_source: bool,
@@ -62,4 +63,11 @@ pub struct MoveChoices {
     pub abandon_undo: bool,
     /// The number of ready nodes that is enough for a pool, if some have died during the move.
     pub expected_nodes: BTreeMap<String, u32>,
+    /// The longest time for which the API may be down, in seconds, from the end of its pods on the
+    /// source. If the destination has not served by then, or if the move stops before, it goes back by itself.
+    pub max_outage_seconds: Option<u32>,
+    /// States that you lead the cluster's names and addresses to the destination yourself.
+    pub addresses_by_hand: bool,
+    /// Leaves the OVN pods of the hosted cluster alone. New workloads may then not start.
+    pub skip_network_restart: bool,
 }

@@ -36,6 +36,7 @@ pub(super) struct Order {
     pub(super) store: BackupStore,
     pub(super) key: Option<String>,
     pub(super) bundle: Option<Bundle>,
+    pub(super) hub: Option<Client>,
     pub(super) wish: Wish,
 }
 
@@ -75,6 +76,7 @@ impl Order {
         connections.options = self.wish.options.clone();
         connections.process = process.clone();
         connections.bundle.clone_from(&self.bundle);
+        connections.set_hub(self.hub.as_ref());
         Ok(connections)
     }
 
@@ -131,7 +133,10 @@ impl Order {
                     .await
             }
             Task::Move(choices) => {
-                match MoveCluster::find(connections, choices.clone()).await.map_err(describe)? {
+                match MoveCluster::find(connections, Some(choices.clone()))
+                    .await
+                    .map_err(describe)?
+                {
                     MovePlan::Ready(plan) => self.ready(*plan).await,
                     MovePlan::Finished => Ok(Planned::Ended(Box::<RunResult>::default())),
                 }

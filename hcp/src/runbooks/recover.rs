@@ -9,8 +9,8 @@ pub(super) mod plan;
 pub(super) mod report;
 pub(super) mod state;
 pub(super) mod table;
+pub(super) mod undo;
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use futures_util::future::BoxFuture;
@@ -23,7 +23,7 @@ use serde::{Serialize, Serializer};
 use serde_json::json;
 
 use self::look::{Look, SilentNodes};
-use self::report::{Notice, Recovered};
+use self::report::Recovered;
 use self::state::{Event, RecoverState};
 use self::table::Step;
 use super::adapter::connection::Connections;
@@ -34,9 +34,11 @@ use super::engine;
 use super::error::{Fault, Stopped};
 use super::journal::{Journal, new_run};
 use super::location::{Location, Side};
+use super::notice::Notice;
 use super::reason::Refusal;
 use super::result::RunResult;
 use super::steps::{Direction, Progress, RunState as _, Steps};
+use super::view::addresses::Addresses;
 
 /// Your statement that the old control plane is off, and cannot start again.
 ///
@@ -63,7 +65,7 @@ pub struct RecoverCluster {
     shell: Shell<RecoverState>,
     silent_nodes: SilentNodes,
     notices: Vec<Notice>,
-    host_names: BTreeSet<String>,
+    addresses: Addresses,
 }
 
 impl RecoverCluster {
@@ -100,13 +102,13 @@ impl RecoverCluster {
             shell: Shell::new(connections, state.clone(), begun.is_some()),
             silent_nodes: SilentNodes::Await,
             notices: Vec::new(),
-            host_names: BTreeSet::new(),
+            addresses: Addresses::default(),
         };
         if begun.is_none() {
             planned.attempt(state.clone(), plan::has_no_obstacle).await?;
         }
         planned.notices = planned.attempt(state.clone(), plan::notices).await?;
-        planned.host_names = planned.attempt(state, plan::host_names).await?;
+        planned.addresses = planned.attempt(state, plan::addresses).await?;
         Ok(planned)
     }
 
@@ -166,7 +168,8 @@ impl RecoverCluster {
         driver::undo_steps(self).await
     }
 
-    /// Rebuilds the cluster. If the process is killed, plan and run again to continue.
+    /// Rebuilds the cluster. If the process is killed, plan and run again to continue. After
+    /// [`leaving_silent_nodes`](Self::leaving_silent_nodes), check [`Recovered::has_no_node`].
     ///
     /// # Errors
     /// [`Stopped`] with the step and what it lacks. The cluster stays as it is then.
@@ -179,7 +182,7 @@ impl RecoverCluster {
         drive(self, Direction::Run, progress).map_ok(recovered).boxed()
     }
 
-    /// Removes all that the recovery has created. This is possible until step 6 creates the `HostedCluster`.
+    /// Removes all that the recovery has created. This is possible until the API has started, and so written to etcd.
     ///
     /// # Errors
     /// As [`run`](Self::run).
@@ -212,7 +215,7 @@ impl Runbook for RecoverCluster {
     }
 
     fn turned_back(&self, begun: RecoverState) -> Work<'_, RecoverState> {
-        self.attempt(begun, plan::back)
+        self.attempt(begun, undo::back)
     }
 
     fn prepare(&self, direction: Direction) -> Work<'_, ()> {
@@ -232,8 +235,8 @@ impl Runbook for RecoverCluster {
 
     fn open(&self, direction: Direction, state: RecoverState) -> Work<'_, Opening<RecoverState>> {
         let turn = match direction {
-            Direction::Run => plan::forward,
-            Direction::Undo => plan::back,
+            Direction::Run => undo::forward,
+            Direction::Undo => undo::back,
         };
         self.attempt(state, turn).map_ok(Opening::Go).boxed()
     }
@@ -254,7 +257,7 @@ impl Runbook for RecoverCluster {
 
     fn end(&self, journal: Journal<RecoverState>, (): ()) -> Work<'_, ()> {
         if journal.state.is_undo {
-            self.attempt(journal.state, decide::remove_namespace)
+            self.attempt(journal.state, undo::remove_namespace)
         } else {
             journal.close().boxed()
         }
@@ -266,7 +269,7 @@ impl Serialize for RecoverCluster {
         let Shell { connections, state, is_continued, .. } = &self.shell;
         let details = json!({
             "backup": *state.backup,
-            "host_names": self.host_names,
+            "host_names": self.addresses.host_names,
             "notices": self.notices,
         });
         state.planned(&connections.location, *is_continued, details).serialize(to)
@@ -287,10 +290,10 @@ impl fmt::Display for RecoverCluster {
             state.backup.time
         )?;
         self.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
-        let hosts = report::hosts(&self.host_names);
+        let hosts = report::hosts(&self.addresses);
         let step = Step::StartCluster.number();
-        writeln!(f, "In step {step}, DNS must lead {hosts} to the destination.")?;
-        f.write_str("Before that step, `undo` removes everything.")
+        writeln!(f, "From step {step} on, {hosts} must lead to the destination.")?;
+        f.write_str("Until the API has started there, `undo` removes everything.")
     }
 }
 

@@ -70,6 +70,7 @@ impl<C> Request<C> {
             store: store.clone(),
             key: None,
             bundle: None,
+            hub: None,
             wish: Wish { task, direction: Direction::Run, options: RunOptions::default() },
         };
         Self { order, choices: PhantomData }
@@ -126,6 +127,13 @@ impl Request<MoveChoices> {
     /// Sets the choices of this move.
     pub fn choices(self, choices: MoveChoices) -> Self {
         self.with_task(Task::Move(choices))
+    }
+
+    /// Names the hub of MCE or ACM, if it is neither the source nor the destination. The move then
+    /// keeps the cluster attached to it. Give the same hub to each process.
+    pub fn hub(mut self, hub: &Client) -> Self {
+        self.order.hub = Some(hub.clone());
+        self
     }
 
     /// Also writes bundles; see [`MoveCluster::with_bundle`](super::MoveCluster::with_bundle).

@@ -35,10 +35,11 @@ use super::journal::new_run;
 use super::location::{Location, Side};
 use super::reason::{Refusal, Remedy, rust_names};
 use super::result::RunResult;
+use super::rules::contents;
 use super::rules::space::needed_space;
 use super::steps::{Direction, Progress, RunState as _, Steps};
 use super::view::survivors::{MemberData, Survivors};
-use crate::NextAction;
+use crate::{BackupGap, NextAction};
 
 /// Replaces the data of a hosted cluster's etcd by those of a backup, in all members at once.
 ///
@@ -61,6 +62,8 @@ pub struct RestoreInPlace {
     hindrances: Vec<Hindrance>,
     /// The data of the members, if they are not all healthy.
     survivors: Option<Box<Survivors>>,
+    /// The data that do not go back with etcd.
+    unsaved: Option<BackupGap>,
 }
 
 impl RestoreInPlace {
@@ -137,9 +140,11 @@ impl RestoreInPlace {
         // The generation is read before the journal, so that a restore that ends meanwhile changes it.
         let surroundings = engine::attempt(&connections, &run, |views, now| {
             let site = views.site(Side::Only, now);
-            Ok((hindrance::all(site)?, etcd_generation(site)?, plan::survivors(site)?))
+            let unsaved = contents::user_volumes(site)?;
+            Ok((hindrance::all(site)?, etcd_generation(site)?, plan::survivors(site)?, unsaved))
         });
-        let (hindrances, etcd_generation, survivors) = surroundings.await.map_err(describe)?;
+        let (hindrances, etcd_generation, survivors, unsaved) =
+            surroundings.await.map_err(describe)?;
         let found = claim(&connections).unfinished::<RestoreState>().await.map_err(describe)?;
         let found = found.map(|entry| entry.state);
         let is_continued = found.is_some();
@@ -157,7 +162,7 @@ impl RestoreInPlace {
         connections.location.target.uid = Some(state.uid.clone());
         let survivors = survivors.filter(|_| !state.has_begun()).map(Box::new);
         let shell = Shell { obstacle, ..Shell::new(connections, state, is_continued) };
-        Ok(Self { shell, etcd_generation, hindrances, survivors })
+        Ok(Self { shell, etcd_generation, hindrances, survivors, unsaved })
     }
 
     /// Chooses the way of the backup to the members. The default is [`Delivery::Auto`].
@@ -371,6 +376,7 @@ impl Serialize for RestoreInPlace {
             "needed_space": needed_space(&state.backup),
             "hindrances": self.hindrances,
             "survivors": self.survivors,
+            "unsaved": self.unsaved,
             "obstacle": self.shell.obstacle.as_ref().map(ToString::to_string),
         });
         state.planned(&connections.location, *is_continued, details).serialize(to)
@@ -412,6 +418,7 @@ impl fmt::Display for RestoreInPlace {
                 backup.time
             )?;
         }
+        self.unsaved.iter().try_for_each(|gap| writeln!(f, "{gap}"))?;
         let space = needed_space(backup).div_ceil(1_000_000);
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;
         let stop = Step::StopServers.number();

@@ -16,4 +16,7 @@ pub struct RunResult {
     pub backup: Option<String>,
     /// The report of a recovery. It says what is left for a person to do.
     pub recovered: Option<Recovered>,
+    /// Sentences that a person must read: the work that a move has left, or the reason why it has gone back.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }

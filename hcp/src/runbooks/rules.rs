@@ -1,12 +1,16 @@
 //! The pure decisions that all runbooks share.
 
+pub(crate) mod addresses;
 pub(crate) mod backups;
 pub(crate) mod configuration;
 pub(crate) mod contents;
 pub(crate) mod destination;
 pub(crate) mod fitness;
+pub(crate) mod hosts;
+pub(crate) mod hub;
 pub(crate) mod machines;
 pub(crate) mod refill;
+pub(crate) mod removal;
 pub(crate) mod repairs;
 pub(crate) mod sides;
 pub(crate) mod space;

@@ -117,9 +117,15 @@ impl RunStatus {
         } else {
             (RunPhase::Finished, "finished")
         };
+        let has_no_node = result.recovered.as_ref().is_some_and(Recovered::has_no_node);
+        let ended = if has_no_node {
+            "the control plane runs, but no node has reported".to_owned()
+        } else {
+            format!("the {runbook} is {end}")
+        };
         Self {
             phase,
-            message: format!("the {runbook} is {end}"),
+            message: [vec![ended], result.notes].concat().join("; "),
             backup: result.backup,
             recovered: result.recovered,
             ..Self::default()
@@ -137,6 +143,11 @@ impl RunStatus {
             (RunPhase::Waiting, _) => (Standing::Progressing, "waiting"),
             (RunPhase::Refused, _) => (Standing::Failed, "refused"),
             (RunPhase::Stuck, _) => (Standing::Failed, "stuck"),
+            (RunPhase::Finished, _)
+                if self.recovered.as_ref().is_some_and(Recovered::has_no_node) =>
+            {
+                (Standing::Failed, "no-node-reports")
+            }
             (RunPhase::Finished, _) => (Standing::Complete, "finished"),
             (RunPhase::Undone, Direction::Undo) => (Standing::Complete, "undone"),
             (RunPhase::Undone, Direction::Run) => (Standing::Failed, "undone"),

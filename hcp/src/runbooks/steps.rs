@@ -90,14 +90,7 @@ pub(crate) trait RunState: Clone + Send + Sync + 'static {
     }
 
     fn listing(&self) -> Steps {
-        let done = self.done();
-        let steps = self.rows().iter().enumerate().map(|(index, row)| PlannedStep {
-            number: index + 1,
-            name: row.name,
-            goal: row.goal,
-            is_done: index < done,
-        });
-        Steps { steps: steps.collect() }
+        Steps::of(self.rows(), self.done())
     }
 
     fn planned(&self, location: &Location, is_continued: bool, details: Value) -> Planned {
@@ -155,6 +148,19 @@ pub struct PlannedStep {
     pub goal: Option<&'static str>,
     /// `true` if the run is past this step.
     pub is_done: bool,
+}
+
+impl Steps {
+    /// Lists a table, of which `done` steps are done.
+    pub(crate) fn of<Step, Guard>(rows: &[Row<Step, Guard>], done: usize) -> Self {
+        let steps = rows.iter().enumerate().map(|(index, row)| PlannedStep {
+            number: index + 1,
+            name: row.name,
+            goal: row.goal,
+            is_done: index < done,
+        });
+        Self { steps: steps.collect() }
+    }
 }
 
 impl fmt::Display for Steps {

@@ -10,10 +10,12 @@ use super::engine;
 use super::error::{Fault, Stopped};
 use super::location::{Location, Side};
 use super::rules::contents;
+use crate::BackupGap;
 
 /// Takes a backup from which [`RecoverCluster`](super::RecoverCluster) can rebuild `cluster`, such as `clusters/prod`.
 ///
 /// The objects include Secrets, so the store must have `age` recipients. It needs no private key.
+/// [`backup_gaps`] names what the backup lacks.
 ///
 /// # Errors
 /// [`Stopped`] as for [`cluster_objects`], or if etcd or the store fails.
@@ -47,10 +49,27 @@ pub async fn cluster_objects(
     attachment(&connections).boxed().await.map_err(|fault| fault.describe(&connections.location))
 }
 
+/// Returns the parts of `cluster` that even a whole backup lacks. Changes nothing.
+///
+/// # Errors
+/// [`Stopped`] if the `HostedCluster` cannot be read.
+pub async fn backup_gaps(client: &Client, cluster: &str) -> Result<Vec<BackupGap>, Stopped> {
+    let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
+    let connections = Connections::without_store(&[client], location);
+    engine::attempt(&connections, "", |views, now| contents::gaps(views.site(Side::Only, now)))
+        .await
+        .map_err(|fault| fault.describe(&connections.location))
+}
+
 async fn attachment(connections: &Connections) -> Result<Attachment, Fault> {
-    let ids = engine::attempt(connections, "", |views, now| {
-        contents::of_cluster(views.site(Side::Only, now))
+    let (ids, gaps) = engine::attempt(connections, "", |views, now| {
+        let site = views.site(Side::Only, now);
+        Ok((contents::of_cluster(site)?, contents::gaps(site)?))
     })
     .await?;
+    // A role from before hosts were saved must not stop the backups.
+    for gap in gaps.iter().filter(|gap| matches!(gap, BackupGap::Hosts { .. })) {
+        tracing::warn!(hosted_cluster = %connections.location.target, "{gap}");
+    }
     capture::attachment(connections.to(Side::Only, ""), &ids).await
 }

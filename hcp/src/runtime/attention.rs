@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hcp_core::api::{HostedCluster, NodePool, UpdateHistory};
-use hcp_core::conditions::names::hosted_cluster_conditions::{AVAILABLE, RECONCILIATION_ACTIVE};
+use hcp_core::conditions::names::hosted_cluster_conditions::{
+    AVAILABLE, RECONCILIATION_ACTIVE, RECONCILIATION_SUCCEEDED,
+};
 use hcp_core::conditions::names::node_pool_conditions::ALL_NODES_HEALTHY;
 use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::jiff::{SignedDuration, Timestamp};
@@ -26,12 +28,16 @@ use hcp_nodepool::rollout::{Strategy, Update};
 use super::problem::{Problem, Scope};
 use super::reason::Reason;
 use super::words::{UNKNOWN_AGE, age};
+use crate::run_id::RUN;
 
 /// The time after which a backup is missing, unless the next one is due before. If a replica is killed, the others wait for an hour.
 const BACKUP_GRACE: SignedDuration = SignedDuration::from_hours(2);
 
 /// The time after which a bad condition needs attention. Many end by themselves.
 const CONDITION_GRACE: Duration = Duration::from_secs(10 * 60);
+
+/// The same for an operator that fails before the first version. A single conflict also sets that condition.
+const START_GRACE: Duration = Duration::from_secs(60);
 
 /// A hosted cluster and its node pools, with the states of their rollouts.
 pub(super) struct ClusterView<'a> {
@@ -74,6 +80,14 @@ impl<'a> ClusterView<'a> {
             let problem = Problem::condition(Scope::Whole, available, available.to_string());
             problems.push(problem.because(Reason::Unavailable));
         }
+        if let Some(failure) = self.failed_start() {
+            problems.retain(|problem| !problem.shows(failure));
+            let text = format!("the operator cannot start the control plane: {failure}");
+            let problem = Problem::condition(Scope::Whole, failure, text);
+            // A move or a recovery has created such a cluster, so its users wait for it.
+            let has_users = self.cluster.annotations().contains_key(RUN);
+            problems.push(if has_users { problem.because(Reason::Unavailable) } else { problem });
+        }
         for condition in self.lasting_conditions() {
             if !problems.iter().any(|problem| problem.shows(condition)) {
                 problems.extend(of_condition(condition));
@@ -112,6 +126,20 @@ impl<'a> ClusterView<'a> {
         let should_serve =
             self.version.is_some() && self.cluster.metadata.deletion_timestamp.is_none();
         (should_serve && available.status != ConditionStatus::True).then_some(available)
+    }
+
+    /// Returns the error of an operator that has never made the cluster available.
+    fn failed_start(&self) -> Option<&Condition> {
+        let conditions = self.cluster.conditions();
+        let is_available = find(conditions, AVAILABLE)
+            .is_some_and(|available| available.status == ConditionStatus::True);
+        if self.version.is_some() || is_available {
+            return None;
+        }
+        find(conditions, RECONCILIATION_SUCCEEDED).filter(|reconciled| {
+            reconciled.status == ConditionStatus::False
+                && reconciled.may_have_lasted(START_GRACE, self.now)
+        })
     }
 
     /// Returns the conditions of the cluster that should be good by now.

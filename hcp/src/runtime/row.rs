@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::jiff::Timestamp;
+use hcp_core::platform::PlatformType;
 use hcp_core::upgrade::rollout::RolloutPolicy;
 use hcp_core::upgrade::{UpgradeProgress, UpgradeRecord};
 use hcp_etcd::backup::{Backup, Schedule};
@@ -26,8 +27,8 @@ use super::status::{
     BackupStatus, ClusterStatus, EtcdStatus, MemberStatus, PoolStatus, ProblemStatus,
 };
 use super::words::{age, rollout_word};
-use crate::NextAction;
 use crate::dump::redact;
+use crate::{BackupGap, NextAction};
 
 /// The time that a probe or a step may take, before the last report counts as stale.
 const PROBE_GRACE: Duration = Duration::from_secs(3 * 60);
@@ -62,6 +63,14 @@ pub(super) struct EtcdWatch {
     pub(super) repairs: bool,
 }
 
+/// Returns `true` for KubeVirt without external infrastructure.
+fn hosts_its_volumes(cluster: &HostedCluster) -> bool {
+    let platform = &cluster.spec.platform;
+    let credentials = platform.kubevirt.as_ref().and_then(|found| found.other.get("credentials"));
+    platform.kind == PlatformType::KubeVirt
+        && credentials.is_none_or(|found| !found["infraKubeConfigSecret"].is_object())
+}
+
 impl Row {
     pub(super) fn new(cluster: &HostedCluster, pools: &[Arc<NodePool>], now: Timestamp) -> Self {
         let view = ClusterView::new(cluster, pools, now);
@@ -83,8 +92,10 @@ impl Row {
             }
             progress
         });
+        let volumes = BackupGap::UserVolumes { namespace: control_plane.clone() };
         let status = ClusterStatus {
             cluster: id,
+            backup_gaps: Vec::from_iter(hosts_its_volumes(cluster).then_some(volumes)),
             control_plane_namespace: control_plane,
             severity: Severity::Unknown,
             version: view.version.map(str::to_owned),

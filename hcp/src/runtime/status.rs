@@ -11,7 +11,7 @@ use hcp_etcd::{ClusterState, MemberState};
 use serde::{Deserialize, Serialize};
 
 use super::reason::{Reason, Severity};
-use crate::NextAction;
+use crate::{BackupGap, NextAction};
 
 /// The status of hosted clusters. `Display` prints a table, and then the problems.
 #[non_exhaustive]
@@ -51,6 +51,9 @@ pub struct ClusterStatus {
     pub etcd: Option<EtcdStatus>,
     /// The backups, if they are watched.
     pub backups: Option<BackupStatus>,
+    /// The data that no backup has on this cluster's platform.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub backup_gaps: Vec<BackupGap>,
     /// The node pools, by name.
     pub node_pools: Vec<PoolStatus>,
     /// The last actions of the runtime, newest first. Only the status of a single cluster has those of other processes.
@@ -182,7 +185,7 @@ impl ClusterStatus {
     pub(super) fn summaries(&self) -> [String; 5] {
         let finished = self.node_pools.iter().filter(|pool| pool.is_up_to_date).count();
         [
-            self.version.as_deref().unwrap_or("not installed").to_owned(),
+            self.version.as_deref().unwrap_or("none yet").to_owned(),
             match &self.upgrade {
                 Some(it) => {
                     format!("to {}, {} of {} parts done", it.record.to, it.done(), it.parts.len())

@@ -153,12 +153,30 @@ impl Side {
         while changes.next().await.is_some() {
             // Objects come and go meanwhile. The next round sees the new state.
             let _ = self.operator.reconcile().await;
+            let _ = self.accept_trial_cluster().await;
             let _ = self.delete_orphaned_tokens().await;
             let _ = self.start_control_plane().await;
             let _ = self.look_after_machines().await;
             // One round takes a whole burst of changes.
             tokio::time::sleep(Duration::from_millis(300)).await;
         }
+    }
+
+    /// Reports that the paused copy with which a move tries this operator is valid.
+    async fn accept_trial_cluster(&self) -> kube::Result<()> {
+        let clusters = self.operator.api("HostedCluster");
+        let conditions = ["ValidConfiguration", "SupportedHostedCluster", "ValidReleaseImage"].map(|kind| {
+            json!({ "type": kind, "status": "True", "reason": "AsExpected", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z" })
+        });
+        let status = Patch::Merge(json!({ "status": { "conditions": conditions } }));
+        for cluster in clusters.list_metadata(&ListParams::default()).await? {
+            if cluster.name_any().starts_with("hcp-trial-") {
+                clusters
+                    .patch_status(&cluster.name_any(), &PatchParams::default(), &status)
+                    .await?;
+            }
+        }
+        Ok(())
     }
 
     /// Deletes the Secret for ignition while its pool is missing, as the real operator does on the destination of a move.

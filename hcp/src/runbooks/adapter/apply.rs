@@ -5,9 +5,13 @@ use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::connection::{Connection, boxed};
-use super::{capture, copy, etcd, pausing, remove, saved_roots, script, send, trial};
+use super::{
+    capture, copy, etcd, hub, network, pausing, remove, saved_roots, script, send, trial,
+    trial_cluster,
+};
 use crate::runbooks::effect::{Effect, Outcome, Scale};
 use crate::runbooks::error::Fault;
+use crate::runbooks::view::hosts::protection;
 use crate::runbooks::view::machines::PAUSED;
 use crate::runbooks::view::object::{CAPI_CLUSTER, HAS_BEEN_AVAILABLE, ObjectId, RUN};
 use crate::runbooks::view::workloads::{RECOVERY_JOB, RESTORE, STOPPED_REPLICAS};
@@ -23,7 +27,10 @@ pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome
         Effect::BackUp => return boxed(|| etcd::back_up(at)).await,
         Effect::BackUpWhole(objects) => return boxed(|| capture::back_up(at, objects)).await,
         Effect::SendBackup(backup, pods) => return boxed(|| send::to_pods(at, backup, pods)).await,
-        Effect::RunTrial(_) if at.all.options.skip_trial => return Ok(Outcome::Unchanged),
+        Effect::RunTrial(_) | Effect::TryCluster(_) if at.all.options.skip_trial => {
+            return Ok(Outcome::Unchanged);
+        }
+        Effect::TryCluster(cluster) => boxed(|| trial_cluster::run(at, cluster)),
         Effect::RunTrial(backup) => boxed(|| trial::run(at, backup)),
         Effect::SetPausedUntil(root, until) => {
             boxed(|| patch(at, root, json!({ "spec": { "pausedUntil": until } })))
@@ -47,7 +54,9 @@ pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome
         Effect::CopyLease => boxed(|| copy::lease(at)),
         Effect::CopyEtcd => boxed(|| copy::etcd(at)),
         Effect::CopySettings(originals) => boxed(|| copy::settings(at, originals)),
-        Effect::CopyMissing(originals) => boxed(|| copy::missing(at, originals)),
+        Effect::CopyMissing(originals) | Effect::CopyHosts(originals) => {
+            boxed(|| copy::missing(at, originals))
+        }
         Effect::CopyMachines(originals) => boxed(|| copy::machines(at, originals)),
         Effect::CopyRoot(origin, root) => boxed(|| copy::root(at, *origin, root)),
         Effect::CopyPoolStatus(origin, pool) => boxed(|| copy::pool_status(at, *origin, pool)),
@@ -65,11 +74,16 @@ pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome
         Effect::SetOwners(object, owners) => {
             boxed(|| patch(at, object, json!({ "metadata": { "ownerReferences": owners } })))
         }
+        Effect::RestartNetwork(pods) => boxed(|| network::delete(at, pods)),
+        Effect::ChangeHub(cluster, change) => boxed(|| hub::change(at, cluster, change)),
+        Effect::ProtectHosts(objects) => boxed(|| protect(at, objects)),
         Effect::SaveRoots(roots) => boxed(|| saved_roots::save(at, roots)),
         Effect::DeleteSavedRoots => boxed(|| saved_roots::delete(at)),
         Effect::Delete(objects) => boxed(|| delete(at, objects)),
         Effect::DeleteLease(lease) => boxed(|| delete(at, std::slice::from_ref(lease))),
-        Effect::RemoveRoots(removal) => boxed(|| remove::objects(at, removal)),
+        Effect::RemoveRoots(removal) | Effect::ForgetHosts(removal) => {
+            boxed(|| remove::objects(at, removal))
+        }
         Effect::RemoveSide(removal) => boxed(|| remove::side(at, removal)),
         Effect::DeleteNamespace(uid) => boxed(|| remove::namespace(at, uid)),
     };
@@ -89,6 +103,13 @@ async fn set_machine_pause(
 ) -> Result<(), Fault> {
     for object in objects {
         patch(at, object, json!({ "metadata": { "annotations": { PAUSED: value } } })).await?;
+    }
+    Ok(())
+}
+
+async fn protect(at: Connection<'_>, objects: &[ObjectId]) -> Result<(), Fault> {
+    for object in objects {
+        patch(at, object, protection(object.kind())).await?;
     }
     Ok(())
 }

@@ -11,6 +11,7 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::api::DynamicObject;
 use kube::discovery::{ApiGroup, Discovery, Scope, verbs};
 use kube::{Api, Client, Resource};
+use object_store::memory::InMemory;
 use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 
@@ -41,6 +42,8 @@ pub(crate) struct Connections {
     pub(crate) options: RunOptions,
     pub(crate) process: Process,
     pub(crate) bundle: Option<Bundle>,
+    /// The hub of MCE or ACM, if it is neither of the sides.
+    pub(super) hub: Option<Client>,
     /// The side that has the journal.
     pub(crate) home: Side,
     sides: Vec<(Client, Memory)>,
@@ -80,8 +83,14 @@ impl Connections {
             process: Process::new(),
             home: if clients.len() == 1 { Side::Only } else { Side::Source },
             bundle: None,
+            hub: None,
             sides: sides.collect(),
         }
+    }
+
+    /// Does the same for work that neither reads nor writes a backup.
+    pub(crate) fn without_store(clients: &[&Client], location: Location) -> Self {
+        Self::new(clients, location, &BackupStore::new(Arc::new(InMemory::new())))
     }
 
     /// Takes the client of a recovery. Its source is empty until [`open`](Self::open).
@@ -92,6 +101,10 @@ impl Connections {
     ) -> Self {
         let closed = Archive::new(Vec::new()).into_client();
         Self { home: Side::Destination, ..Self::new(&[&closed, destination], location, store) }
+    }
+
+    pub(crate) fn set_hub(&mut self, hub: Option<&Client>) {
+        self.hub = hub.map(|client| with_time_limit(client, REQUEST_TIMEOUT));
     }
 
     /// Takes the objects in a whole backup for the source.
@@ -215,6 +228,14 @@ impl<'a> Connection<'a> {
                 .collect())
         };
         self.memory.machine_kinds.get_or_try_init(discover).await
+    }
+}
+
+/// Returns `None` if the client lacks the permission. Each caller names what it has not checked.
+pub(super) fn unless_forbidden<T>(result: Result<T, Fault>) -> Result<Option<T>, Fault> {
+    match result {
+        Err(Fault::Failed(error, _)) if error.is_forbidden() => Ok(None),
+        other => other.map(Some),
     }
 }
 

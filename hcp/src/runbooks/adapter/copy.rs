@@ -16,6 +16,7 @@ use super::saved_roots;
 use crate::runbooks::effect::Origin;
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::JOURNAL_LEASE;
+use crate::runbooks::view::hosts::{self, ASSISTED, METAL};
 use crate::runbooks::view::machines::{COPY_PAUSE, PAUSED};
 use crate::runbooks::view::object::{HYPERSHIFT, MANAGER, ObjectId, RUN, copy};
 use crate::runbooks::view::roots::COPY_PAUSED_UNTIL;
@@ -63,7 +64,7 @@ pub(super) async fn etcd(at: Connection<'_>) -> Result<(), Fault> {
 
 pub(super) async fn settings(at: Connection<'_>, originals: &[ObjectId]) -> Result<(), Fault> {
     for (id, original) in fetch(at.other(), originals).await? {
-        at.collection_of(id).create(at.run, copy(&original)).await?;
+        at.collection_of(id).create(at.run, paused_copy(id, &original)).await?;
     }
     Ok(())
 }
@@ -178,6 +179,7 @@ pub(super) async fn fetch<'a>(
 fn paused_copy(id: &ObjectId, original: &DynamicObject) -> DynamicObject {
     match id.collection.resource.api_version.as_str() {
         "v1" => copy(original),
+        ASSISTED | METAL => hosts::copy(id.kind(), original),
         HYPERSHIFT => {
             let mut root = copy_root(original);
             root.data["spec"]["pausedUntil"] = COPY_PAUSED_UNTIL.into();

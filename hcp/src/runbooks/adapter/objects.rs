@@ -18,7 +18,7 @@ use crate::runbooks::view::object::{Collection, MANAGER, Object, RUN};
 /// The number of attempts to delete an object before its controller changes it again.
 const DELETE_ATTEMPTS: usize = 100;
 
-/// The objects of one kind in one namespace of one side.
+/// The objects of one kind in one namespace of one side. An empty name stands for the whole cluster.
 pub(super) struct Objects {
     pub(super) collection: Arc<Collection>,
     pub(super) api: Api<DynamicObject>,
@@ -30,7 +30,10 @@ impl Objects {
     }
 
     pub(super) fn of(client: &Client, collection: &Arc<Collection>) -> Self {
-        let api = Api::namespaced_with(client.clone(), &collection.namespace, &collection.resource);
+        let api = match collection.namespace.as_str() {
+            "" => Api::all_with(client.clone(), &collection.resource),
+            namespace => Api::namespaced_with(client.clone(), namespace, &collection.resource),
+        };
         Self { collection: collection.clone(), api }
     }
 
@@ -38,14 +41,26 @@ impl Objects {
     pub(super) async fn list(&self) -> Result<Vec<DynamicObject>, Fault> {
         match self.api.list(&ListParams::default()).await {
             Err(kube::Error::Api(status)) if status.code == 404 => Ok(Vec::new()),
-            listed => Ok(listed
-                .map_err(self.failed("list", &format!("in {}", self.collection.namespace)))?
-                .items),
+            listed => {
+                let place = match self.collection.namespace.as_str() {
+                    "" => "in the whole cluster".to_owned(),
+                    namespace => format!("in {namespace}"),
+                };
+                Ok(listed.map_err(self.failed("list", &place))?.items)
+            }
         }
     }
 
     pub(super) async fn get(&self, name: &str) -> Result<Option<DynamicObject>, Fault> {
         self.api.get_opt(name).await.map_err(self.failed("read", name))
+    }
+
+    /// Does the same for a kind that a server need not know. Its answer then names no reason.
+    pub(super) async fn get_if_served(&self, name: &str) -> Result<Option<DynamicObject>, Fault> {
+        match self.api.get(name).await {
+            Err(kube::Error::Api(status)) if status.code == 404 => Ok(None),
+            read => read.map(Some).map_err(self.failed("read", name)),
+        }
     }
 
     /// Reads an object that must exist.

@@ -13,12 +13,15 @@ use kube::api::{Api, ApiResource, ListParams};
 
 use super::connection::{Connection, boxed};
 use super::objects::Objects;
-use super::{copy, disks, etcd, pausing, permissions, saved_roots, script};
+use super::{
+    addresses, copy, disks, etcd, hosts, hub, network, pausing, permissions, saved_roots, script,
+};
 use crate::runbooks::decision::{Part, Probe, Seen, Views};
 use crate::runbooks::error::Fault;
 use crate::runbooks::failures::Failures;
 use crate::runbooks::location::JOURNAL_LEASE;
 use crate::runbooks::permissions::Permissions;
+use crate::runbooks::view::hosts::HIVE;
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::{
     CAPI_CLUSTER, HYPERSHIFT, Meta, Namespace, Object, REMOVED, RUN, is_true, items, text,
@@ -77,6 +80,19 @@ pub(crate) async fn read(
                 seen!(at.in_plane("v1", "Service").views_with("type", "LoadBalancer"));
         }
         Part::Routes => view.routes = seen!(at.in_plane("route.openshift.io/v1", "Route").views()),
+        Part::NodePorts => view.node_ports = seen!(addresses::node_ports(at)),
+        Part::NodeAddresses => view.node_addresses = seen!(addresses::of_nodes(at)),
+        Part::ExternalDns => view.external_dns = seen!(addresses::external_dns(at)),
+        Part::Hosts(namespace) => view.hosts = seen!(hosts::view(at, &namespace)),
+        Part::ClusterDeployments => {
+            view.cluster_deployments = seen!(at.in_plane(HIVE, "ClusterDeployment").views());
+        }
+        Part::Attachment => view.attachment = seen!(hub::attachment(at)),
+        Part::UserVolumes => view.user_volumes = seen!(user_volumes(at)),
+        Part::Network => view.network = seen!(network::view(at)),
+        Part::KnownNodes => {
+            view.known_nodes = Seen::Known(at.memory.heartbeats.lock().await.known());
+        }
         Part::Workloads => view.workloads = seen!(workloads(at)),
         Part::Claims => view.claims = seen!(claims(at)),
         Part::Disks => view.disks = seen!(disks::measure(at)),
@@ -115,6 +131,11 @@ async fn probe(at: Connection<'_>, probe: &Probe) -> Result<bool, Fault> {
         Probe::HasStorageClass(class) => {
             let found = Api::<StorageClass>::all(at.client.clone()).get_opt(class).await;
             return Ok(found.map_err(Fault::api(format!("read StorageClass {class}")))?.is_some());
+        }
+        Probe::HasNamespace(name) => {
+            let found = at.namespaces().get_opt(name).await;
+            let found = found.map_err(Fault::api(format!("read namespace {name}")))?;
+            return Ok(found.is_some_and(|found| found.metadata.deletion_timestamp.is_none()));
         }
         Probe::Permissions(moved) => permissions::require(at, moved).await?,
         Probe::ServesKind(kind) => {
@@ -250,6 +271,13 @@ async fn claims(at: Connection<'_>) -> Result<Vec<Claim>, Fault> {
         capacity: text(&claim.data["status"]["capacity"]["storage"]),
     });
     Ok(claims.filter(|claim| claim.name.starts_with("data-etcd-")).collect())
+}
+
+/// The driver names each claim after the volume in the hosted cluster.
+async fn user_volumes(at: Connection<'_>) -> Result<Vec<String>, Fault> {
+    let claims = at.in_plane("v1", "PersistentVolumeClaim").list().await?;
+    let names = claims.iter().map(kube::ResourceExt::name_any);
+    Ok(names.filter(|name| name.starts_with("pvc-")).collect())
 }
 
 async fn recovery_job(at: Connection<'_>) -> Result<RecoveryJob, Fault> {

@@ -1,21 +1,15 @@
 //! The part of a node pool's status that its operator reads back. The API server drops the status of a new object.
 //!
-//! | field | without it, the operator |
-//! | --- | --- |
-//! | `version` | takes the pool for a new one, which may replace its machines; cannot write the status of an InPlace pool |
-//! | `osImageStream` | may choose another boot image |
-//! | `platform` | forgets the image cache of KubeVirt |
-//! | condition `ReachedIgnitionEndpoint` | stops updating the health check of an InPlace pool |
-//!
-//! The operators derive all other fields again, also those of the `HostedCluster`.
+//! `view/marks.tsv` names the fields. Without the condition `ReachedIgnitionEndpoint`, the operator
+//! stops updating the health check of an InPlace pool.
 
 use kube::ResourceExt as _;
 use kube::api::{DynamicObject, Patch, PatchParams};
-use serde_json::{Map, json};
+use serde_json::json;
 
 use super::objects::Objects;
 use crate::runbooks::error::Fault;
-use crate::runbooks::view::object;
+use crate::runbooks::view::{marks, object};
 
 /// The annotation that the operator gives to a pool without a version. It changes the hash of the pool if images are mirrored.
 const CANONICAL_IMAGES: &str = "hypershift.openshift.io/canonical-data-plane-images";
@@ -26,9 +20,8 @@ pub(crate) fn copy_root(root: &DynamicObject) -> DynamicObject {
     let status = &root.data["status"];
     // The version of a `HostedCluster` is an object.
     if status["version"].is_string() {
-        let fields = ["version", "osImageStream", "platform"].into_iter();
-        let mut carried: Map<_, _> =
-            fields.filter_map(|name| Some((name.to_owned(), status.get(name)?.clone()))).collect();
+        let mut carried = status.as_object().cloned().unwrap_or_default();
+        carried.retain(|field, _| marks::is_carried(field));
         let reached = object::condition(root, "ReachedIgnitionEndpoint");
         carried.extend(reached.map(|condition| ("conditions".to_owned(), json!([condition]))));
         copy.data["status"] = carried.into();

@@ -88,6 +88,7 @@ pub(crate) fn decode<S: Stored>(text: &str) -> Result<Entry<S>, Refusal> {
 }
 
 #[derive(Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the fields of a stored format")]
 pub(crate) struct Move {
     uid: String,
     replicas: BTreeMap<String, i32>,
@@ -115,6 +116,14 @@ pub(crate) struct Move {
     keys: BTreeMap<String, Sha256Digest>,
     #[serde(default)]
     signers: BTreeMap<String, Sha256Digest>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_shield: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    down_since: Option<Timestamp>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    went_back_for: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    network_left: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -173,6 +182,9 @@ impl Stored for MoveState {
             stops,
             destination_is_given_up,
             unpaused,
+            down_since,
+            went_back_for,
+            network_left,
         } = self.clone();
         let (way, turned_at) = match phase {
             MovePhase::Forward(_) => (Way::Early, MoveStep::Pause),
@@ -206,6 +218,10 @@ impl Stored for MoveState {
             encryption: before.encryption,
             keys: before.keys,
             signers: copies.signers,
+            has_shield: copies.has_shield,
+            down_since,
+            went_back_for,
+            network_left,
         }
     }
 
@@ -251,6 +267,7 @@ impl Stored for MoveState {
                 namespace: work.namespace,
                 signers: work.signers,
                 machines: work.has_machines.then_some(work.machines),
+                has_shield: work.has_shield,
             },
             backups: Backups {
                 trial: work.trial.map(Arc::new),
@@ -262,6 +279,9 @@ impl Stored for MoveState {
             stops: Stops { source: work.generation, destination: work.generation_back },
             destination_is_given_up: work.is_given_up,
             unpaused: work.unpaused,
+            down_since: work.down_since,
+            went_back_for: work.went_back_for,
+            network_left: work.network_left,
         }
     }
 }

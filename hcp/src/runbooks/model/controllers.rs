@@ -28,6 +28,7 @@ impl World {
         }
         for side in [SOURCE, DESTINATION] {
             self.hidden[side].outage = self.hidden[side].outage.saturating_sub(1);
+            self.addon(side);
             if self.views.sites[side].namespace.is_none() {
                 continue;
             }
@@ -40,6 +41,8 @@ impl World {
                     controller(self, side);
                 }
             }
+            self.agent_provider(side);
+            self.ovn(side);
         }
         let both = |is_active: fn(&Self, usize) -> bool| {
             is_active(self, SOURCE) && is_active(self, DESTINATION)
@@ -54,7 +57,7 @@ impl World {
         view.etcd.health.revision.is_some() && view.workloads.serves_api()
     }
 
-    fn manages_machines(&self, side: usize) -> bool {
+    pub(super) fn manages_machines(&self, side: usize) -> bool {
         let view = &self.views.sites[side];
         !view.reconciliation.is_paused
             && view.workloads.deployment(CLUSTER_API).is_some_and(|manager| manager.ready > 0)
@@ -87,10 +90,11 @@ impl World {
         cluster.has_been_available |= is_available;
         cluster.availability =
             if is_available { Availability::Available } else { Availability::Unreported };
-        for (list, object) in [(&mut view.planes, &PLANE), (&mut view.load_balancers, &ROUTER)] {
-            if list.is_empty() {
-                list.push(Meta::clone(object));
-            }
+        if view.planes.is_empty() {
+            view.planes.push(PLANE.clone());
+        }
+        if view.load_balancers.is_empty() && !cluster.addresses.has_only_node_ports {
+            view.load_balancers.push(ROUTER.clone());
         }
         if view.workloads.others.is_empty() {
             view.workloads.others = DEPLOYMENTS
@@ -155,11 +159,13 @@ impl World {
         true
     }
 
-    /// DNS changes only when the side that it leads to has no load balancer.
+    /// DNS changes only when the side that it leads to has no load balancer. A person leads the
+    /// address of node ports to the side that serves, where nodes call the ports that they know.
     fn nodes(&mut self, side: usize) {
-        if self.views.sites[self.dns].load_balancers.is_empty()
-            && !self.views.sites[side].load_balancers.is_empty()
-        {
+        let view = &self.views.sites[side];
+        let has_ports = view.plane_settings.iter().any(|service| !service.node_ports.is_empty());
+        let is_published = !view.load_balancers.is_empty() || (has_ports && self.serves(side));
+        if is_published && self.views.sites[self.dns].load_balancers.is_empty() {
             self.dns = side;
         }
         let arrive = self.dns == side && self.serves(side);

@@ -3,13 +3,14 @@
 use std::mem::take;
 use std::sync::LazyLock;
 
-use hcp_core::jiff::SignedDuration;
+use hcp_core::jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use super::samples;
+use super::surroundings::protect;
 use super::world::{Broken, Hidden, World};
 use crate::runbooks::decision::{Failure, Seen, SiteView};
-use crate::runbooks::effect::{Effect, Origin, Outcome};
+use crate::runbooks::effect::{Effect, Origin, Outcome, ScriptArguments};
 use crate::runbooks::location::Side;
 use crate::runbooks::reason::Wait;
 use crate::runbooks::view::machines::COPY_PAUSE;
@@ -56,14 +57,8 @@ impl World {
             }
             Effect::SendBackup(backup, _) => hidden.url = Some(backup.clone()),
             Effect::DeleteUrl => hidden.url = None,
-            Effect::AddScript(_) | Effect::RemoveScript => {
-                hidden.script = if let Effect::AddScript(script) = effect {
-                    Some(script.clone())
-                } else {
-                    None
-                };
-                view.etcd_set().has_script = hidden.script.is_some();
-            }
+            Effect::AddScript(script) => set_script(view, hidden, Some(script.clone())),
+            Effect::RemoveScript => set_script(view, hidden, None),
             Effect::CreateNamespaces | Effect::MarkNamespace => {
                 view.namespace.get_or_insert_with(Namespace::default).run = Some(run.to_owned());
             }
@@ -79,7 +74,8 @@ impl World {
                 copy_settings(view, other, ids, run);
             }
             Effect::CopyMachines(ids) => copy_machines(view, other, ids, run),
-            Effect::CopyRoot(origin, id) => copy_root(view, other, *origin, id, run),
+            Effect::CopyHosts(ids) => view.hosts.copy_from(&other.hosts, ids, run),
+            Effect::CopyRoot(origin, id) => copy_root(view, other, *origin, id, run, self.now),
             Effect::CopyPoolStatus(..) => view.roots.pools[0].has_version = true,
             Effect::Mark(_) => mark(&mut view.cluster().root.meta, run),
             Effect::ForgetAvailability(_) => view.cluster().has_been_available = false,
@@ -94,11 +90,16 @@ impl World {
             Effect::Delete(ids) => {
                 view.load_balancers.retain(|service| !ids.contains(&service.id));
                 view.shared_settings.retain(|setting| !ids.contains(setting.id()));
+                self.delete_hosts(index, ids);
             }
-            Effect::RemoveRoots(removal) => remove(view, &removal.objects),
+            Effect::ProtectHosts(ids) => protect(view, ids),
+            Effect::ForgetHosts(removal) => self.delete_hosts(index, &removal.objects),
+            Effect::ChangeHub(_, change) => self.change_hub(change),
+            Effect::RestartNetwork(names) => self.delete_ovn_pods(names),
+            Effect::RemoveRoots(removal) => self.remove(index, &removal.objects),
             Effect::RemoveSide(removal) => {
                 view.namespace.as_mut().unwrap().removed_by = Some(run.to_owned());
-                remove(view, &removal.objects);
+                self.remove(index, &removal.objects);
             }
             Effect::DeleteLease(_) => *view.lease = None,
             Effect::DeleteNamespace(_) => self.delete_namespace(index),
@@ -109,18 +110,42 @@ impl World {
             | Effect::SetRepairHistory(_)
             | Effect::WriteBundle(..)
             | Effect::RunTrial(_)
+            | Effect::TryCluster(_)
             | Effect::DisarmAlarms
             | Effect::SetOwners(..) => {}
         }
         Seen::Known(Outcome::Changed)
     }
 
+    fn remove(&mut self, side: usize, ids: &[ObjectId]) {
+        let view = &mut self.views.sites[side];
+        view.machines.retain(|object| !ids.contains(object.id()));
+        view.planes.retain(|plane| !ids.contains(&plane.id));
+        view.unlabelled_planes.retain(|plane| !ids.contains(&plane.id));
+        view.roots.pools.retain(|pool| !ids.contains(pool.id()));
+        let removed = view.roots.cluster.take_if(|cluster| ids.contains(cluster.id()));
+        self.hidden[side].has_lost_cluster |= removed.is_some();
+        if ids.iter().any(|id| id.kind() == "AgentCluster") {
+            self.delete_cluster_deployment(side);
+        }
+    }
+
     fn delete_namespace(&mut self, side: usize) {
-        let SiteView { identity, roots, shared_settings, keys, machines, .. } =
-            take(&mut self.views.sites[side]);
-        self.views.sites[side] =
-            SiteView { identity, roots, shared_settings, keys, ..SiteView::empty() };
-        self.hidden[side] = Hidden::default();
+        self.delete_cluster_deployment(side);
+        let SiteView {
+            identity, roots, shared_settings, keys, machines, hosts, attachment, ..
+        } = take(&mut self.views.sites[side]);
+        self.views.sites[side] = SiteView {
+            identity,
+            roots,
+            shared_settings,
+            attachment,
+            hosts,
+            keys,
+            ..SiteView::empty()
+        };
+        let has_lost_cluster = self.hidden[side].has_lost_cluster;
+        self.hidden[side] = Hidden { has_lost_cluster, ..Hidden::default() };
         if !machines.is_empty() {
             self.break_promise(Broken::MachineDeleted);
         }
@@ -134,6 +159,8 @@ impl World {
             Effect::SetMachinePause(ids, _)
             | Effect::CopySettings(ids)
             | Effect::CopyMachines(ids)
+            | Effect::CopyHosts(ids)
+            | Effect::ProtectHosts(ids)
             | Effect::Delete(ids) => ids.truncate(count),
             Effect::RemoveRoots(removal) | Effect::RemoveSide(removal) => {
                 removal.objects.truncate(count);
@@ -146,6 +173,11 @@ impl World {
         }
         (self.rng.u8(..3) > 0).then_some(part)
     }
+}
+
+fn set_script(view: &mut SiteView, hidden: &mut Hidden, script: Option<ScriptArguments>) {
+    view.etcd_set().has_script = script.is_some();
+    hidden.script = script;
 }
 
 fn roots(view: &mut SiteView) -> impl Iterator<Item = &mut Root> {
@@ -202,7 +234,14 @@ fn copy_machines(view: &mut SiteView, other: &SiteView, ids: &[ObjectId], run: &
     }
 }
 
-fn copy_root(view: &mut SiteView, other: &SiteView, origin: Origin, id: &ObjectId, run: &str) {
+fn copy_root(
+    view: &mut SiteView,
+    other: &SiteView,
+    origin: Origin,
+    id: &ObjectId,
+    run: &str,
+    now: Timestamp,
+) {
     if view.roots.all().any(|root| root.id().is(id.kind(), &id.name)) {
         return;
     }
@@ -217,18 +256,11 @@ fn copy_root(view: &mut SiteView, other: &SiteView, origin: Origin, id: &ObjectI
         let cluster = view.roots.cluster.insert(originals.cluster.clone().unwrap());
         cluster.availability = Availability::Unreported;
         cluster.has_been_available = false;
+        cluster.created = Some(now);
         &mut cluster.root
     };
     mark(&mut root.meta, run);
     root.meta.is_deleted = false;
     root.paused_until = Some(COPY_PAUSED_UNTIL.to_owned());
     root.run_pause = None;
-}
-
-fn remove(view: &mut SiteView, ids: &[ObjectId]) {
-    view.machines.retain(|object| !ids.contains(object.id()));
-    view.planes.retain(|plane| !ids.contains(&plane.id));
-    view.unlabelled_planes.retain(|plane| !ids.contains(&plane.id));
-    view.roots.pools.retain(|pool| !ids.contains(pool.id()));
-    view.roots.cluster.take_if(|cluster| ids.contains(cluster.id()));
 }

@@ -16,6 +16,8 @@ use crate::runbooks::move_cluster::table::Step::{
     RemoveSource, StartChecks, StartCluster, StartEtcd, StartPools, StartSource, StopEtcd,
     StopSource, TryStore, Unpause, Unpublish,
 };
+use crate::runbooks::options::MoveChoices;
+use crate::runbooks::view::addresses::ExternalDns;
 use crate::runbooks::view::etcd::Member;
 use crate::runbooks::view::object::Namespace;
 use crate::runbooks::view::roots::{Cluster, RunPause};
@@ -60,6 +62,13 @@ fn stop_source_etcd(run: &mut Move) {
 fn lose_backup(run: &mut Move) {
     let probe = Probe::BackupIsIntact(run.state.backups.returned.clone().unwrap());
     run.world.views.probes[SOURCE].insert(0, (probe, Seen::Unreachable(Failure::default())));
+}
+
+/// Only the source has external DNS.
+fn lose_external_dns(run: &mut Move) {
+    run.source().cluster().addresses.host_names.insert("api.test".into());
+    *run.source().external_dns =
+        ExternalDns::Installed { is_ready: true, domains: Vec::new(), owner: None };
 }
 
 fn add_working_deployment(run: &mut Move) {
@@ -112,6 +121,8 @@ const OBSTACLES: &[(&str, Change)] = &[
         let probe = Probe::HasStorageClass("fast".into());
         run.world.views.probes[DESTINATION].push((probe, Seen::Known(false)));
     }),
+    ("user-volumes: such as pvc-1", |run| run.source().user_volumes.push("pvc-1".into())),
+    ("addresses-stay: will delete api.test", lose_external_dns),
     ("key-missing", |run| *run.source().keys[0].1 = None),
     ("key-rotating operator-down pool-rolls-out namespace-taken unchecked", |run| {
         run.source().cluster().is_rotating = true;
@@ -190,6 +201,12 @@ const DURING_MOVE: &[(Step, &str, Change)] = &[
     (RemoveSource, "object-differs: create the pool again",
         |run| run.destination().roots.pools.clear()),
     (RemoveSource, "another-cluster", |run| run.source().roots.cluster = Some(stranger())),
+    (RemoveSource, "user-volumes", |run| run.source().user_volumes.push("pvc-1".into())),
+    (Unpublish, "addresses-cannot-follow: will delete api.test", lose_external_dns),
+    (Unpublish, "", |run| {
+        lose_external_dns(run);
+        run.options.choices.addresses_by_hand = true;
+    }),
     (RemoveSource, "claim-deleted", |run| run.destination().claims[0].is_deleted = true),
     (RemoveSource, "writes-on-both-sides: save what", |run| run.world.write(SOURCE)),
 ];
@@ -312,8 +329,9 @@ fn a_plan_is_outdated_by_a_new_key() {
 
 #[test]
 fn a_move_has_finished_only_when_the_destination_is_released() {
-    let has_finished =
-        |world: &World| matches!(plan(None, "ffffffff", &world.views, world.now), Ok(None));
+    let has_finished = |world: &World| {
+        matches!(plan(None, &MoveChoices::default(), "ffffffff", &world.views, world.now), Ok(None))
+    };
     let mut run = Move::at(RemoveSource);
     let mut without_source = run.clone();
     *without_source.source() = SiteView::empty();
@@ -330,4 +348,25 @@ fn a_control_plane_starts_on_kubevirt_and_after_a_copy_by_an_older_version() {
     run.destination().cluster().has_been_available = true;
     run.finish(Direction::Run).unwrap();
     assert_eq!(run.world.check_end(DESTINATION), Ok(()));
+}
+
+#[test]
+fn a_destination_that_does_not_start_is_quoted_and_ends_the_move_at_the_limit() {
+    let mut run = Move::at(StartCluster);
+    run.step(&mut |_, _, effect| matches!(effect, Effect::SetPausedUntil(..))).unwrap_err();
+    run.world.is_still = true;
+    run.destination().cluster().obstacle = Some("ReconciliationSucceeded is False".into());
+    let mut limited = run.clone();
+    limited.options.choices.max_outage_seconds = Some(600);
+    let exits = [&mut run, &mut limited].map(|run| run.finish(Direction::Run).err());
+    let expected =
+        ["operator-fails: ReconciliationSucceeded", "outage-too-long: ReconciliationSucceeded"];
+    assert_rows(expected.into_iter().zip(exits));
+
+    // The process dies after its turn, and the next one is asked for the move.
+    limited.world.is_still = false;
+    limited.state.went_back_for = Some("a cause".into());
+    limited.start(Undo, &mut |_, _, _| false).unwrap();
+    limited.finish(Direction::Run).unwrap();
+    assert_eq!(limited.world.check_end(SOURCE), Ok(()));
 }

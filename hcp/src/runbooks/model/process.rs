@@ -21,6 +21,7 @@ use crate::runbooks::restore::state::RestoreState;
 use crate::runbooks::restore::{self, resume};
 pub(crate) use crate::runbooks::steps::Direction;
 use crate::runbooks::steps::RunState as _;
+use crate::runbooks::view::hub::Attachment;
 
 /// The number of attempts after which a step is stuck.
 const MAX_ATTEMPTS: usize = 40;
@@ -47,7 +48,12 @@ pub(crate) trait Modelled: Stored {
     const STEPS_AFTER_LATE_UNDO: usize = 2;
 
     fn world() -> World {
-        World::new()
+        Self::prepare(World::new())
+    }
+
+    /// Returns the world in which the run begins.
+    fn prepare(serving: World) -> World {
+        serving
     }
 
     fn plan(views: &Views, now: Timestamp) -> Decision<Self>;
@@ -65,7 +71,7 @@ pub(crate) trait Modelled: Stored {
 
 impl Modelled for MoveState {
     fn plan(views: &Views, now: Timestamp) -> Decision<Self> {
-        moving::plan::plan(None, RUN, views, now).map(Option::unwrap)
+        moving::plan::plan(None, &MoveChoices::default(), RUN, views, now).map(Option::unwrap)
     }
 
     fn turn(
@@ -75,7 +81,8 @@ impl Modelled for MoveState {
         views: &Views,
         now: Timestamp,
     ) -> Decision<Self> {
-        let planned = moving::plan::plan(Some(self), &self.run, views, now)?.unwrap();
+        let planned =
+            moving::plan::plan(Some(self), &options.choices, &self.run, views, now)?.unwrap();
         let look = Look::new(&planned, &options.choices, views, now);
         match direction {
             Direction::Run => moving::turn::forward(look),
@@ -104,7 +111,17 @@ impl Modelled for MoveState {
         if world.hidden[side].data.writes != world.acknowledged {
             return Err(Broken::WriteLost);
         }
-        world.check_end(side)
+        world.check_end(side)?;
+        if let Attachment::Found(found) = &*world.views.sites[SOURCE].attachment
+            && (found.shield.is_some() || (found.hosting == found.destination) == self.is_undo())
+        {
+            return Err(Broken::Detached);
+        }
+        let created = world.views.sites[side].roots.cluster.as_ref().and_then(|it| it.created);
+        let has_old_pod = !self.is_undo() && world.ovn.iter().any(|pod| pod.created < created);
+        let has_old_host =
+            world.views.sites[1 - side].hosts.all().any(|it| it.id.kind() == "Agent");
+        if has_old_pod || has_old_host { Err(Broken::Leftover) } else { Ok(()) }
     }
 }
 

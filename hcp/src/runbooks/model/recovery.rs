@@ -7,6 +7,7 @@ use hcp_core::platform::PlatformType;
 use hcp_etcd::backup::Backup;
 use serde_json::{from_value, json};
 
+use super::bare_metal;
 use super::process::Direction::{self, Undo};
 use super::process::{Modelled, Options, Run, assert_rows};
 use super::samples::{self, MACHINES};
@@ -20,10 +21,12 @@ use crate::runbooks::recover::state::RecoverState;
 use crate::runbooks::recover::table::Step::{
     self, AdoptMachines, AwaitNodes, CopyMachines, End, StartCluster, StartEtcd,
 };
-use crate::runbooks::recover::{adoption, decide, plan};
+use crate::runbooks::recover::{adoption, decide, plan, undo};
 use crate::runbooks::rules::contents;
+use crate::runbooks::view::hub::Attachment;
 use crate::runbooks::view::object::{Namespace, Object as _};
-use crate::runbooks::view::roots::Cluster;
+use crate::runbooks::view::platform::NodeHome;
+use crate::runbooks::view::workloads::{API_SERVER, DEPLOYMENT};
 use crate::runbooks::{Nodes, Recovered};
 
 type Recovery = Run<RecoverState>;
@@ -44,11 +47,12 @@ impl Modelled for RecoverState {
     const TOO_LATE: &str = "recovery-serves";
     const STEPS_AFTER_LATE_UNDO: usize = 3;
 
-    fn world() -> World {
+    fn prepare(mut world: World) -> World {
         static BACKUP: LazyLock<Arc<Backup>> =
             LazyLock::new(|| decode::<RecoverState>(&frozen()[0].1).unwrap().state.backup);
-        let mut world = World::new();
         world.lose_source(&BACKUP);
+        // A recovery does not look after the hub.
+        *world.views.sites[SOURCE].attachment = Attachment::None;
         world
     }
 
@@ -67,7 +71,7 @@ impl Modelled for RecoverState {
     ) -> Decision<Self> {
         let look = Look::new(self, options.silent_nodes, views, now);
         decide::create_namespace(look)?;
-        if direction == Undo { plan::back(look) } else { plan::forward(look) }
+        if direction == Undo { undo::back(look) } else { undo::forward(look) }
     }
 
     fn decide(&self, options: &Options, views: &Views, now: Timestamp) -> Decision<Self::Event> {
@@ -75,7 +79,7 @@ impl Modelled for RecoverState {
     }
 
     fn clean_up(&self, views: &Views, now: Timestamp) -> Decision {
-        decide::remove_namespace(Look::new(self, SilentNodes::Await, views, now))
+        undo::remove_namespace(Look::new(self, SilentNodes::Await, views, now))
     }
 
     fn check_end(&self, world: &World) -> Result<(), Broken> {
@@ -88,7 +92,8 @@ impl Modelled for RecoverState {
         } else if self.is_undo {
             let is_empty = view.namespace.is_none()
                 && view.roots.is_empty()
-                && view.shared_settings.is_empty();
+                && view.shared_settings.is_empty()
+                && view.hosts.all().next().is_none();
             return if is_empty { Ok(()) } else { Err(Broken::Leftover) };
         }
         let mut without_archive = world.clone();
@@ -97,7 +102,7 @@ impl Modelled for RecoverState {
     }
 }
 
-fn result(run: &Recovery) -> Recovered {
+pub(super) fn result(run: &Recovery) -> Recovered {
     adoption::report(Look::new(&run.state, SilentNodes::Await, &run.world.views, run.world.now))
         .unwrap()
 }
@@ -208,17 +213,15 @@ fn nodes_that_have_appeared_or_vanished_are_named_and_left_alone() {
 }
 
 #[test]
-fn on_agent_and_kubevirt_only_the_control_plane_comes_back() {
-    for (platform, nodes) in [("Agent", Nodes::Unmanaged), ("KubeVirt", Nodes::Lost)] {
-        let mut world = RecoverState::world();
-        let read: Cluster = samples::read(
-            "HostedCluster",
-            "prod",
-            json!({ "spec": { "platform": { "type": platform } } }),
-        );
-        let cluster = world.views.sites[SOURCE].cluster();
-        cluster.platform = read.platform;
-        cluster.node_home = read.node_home;
+fn without_agents_and_on_kubevirt_only_the_control_plane_comes_back() {
+    let mut without_agents = bare_metal::world();
+    without_agents.views.sites[SOURCE].hosts.agents.clear();
+    let mut kubevirt = World::new();
+    let cluster = kubevirt.views.sites[SOURCE].cluster();
+    cluster.platform = PlatformType::KubeVirt;
+    cluster.node_home = NodeHome::ManagementCluster;
+    for (world, nodes) in [(without_agents, Nodes::Unmanaged), (kubevirt, Nodes::Lost)] {
+        let world = RecoverState::prepare(world);
         let mut run = Recovery::plan(world).unwrap();
         run.finish(RUN).unwrap();
         run.world.settle();
@@ -241,4 +244,36 @@ fn a_control_plane_starts_on_kubevirt_and_after_a_copy_by_an_older_version() {
     run.destination().cluster().has_been_available = true;
     run.finish(RUN).unwrap();
     assert_eq!(run.state.check_end(&run.world), Ok(()));
+}
+
+#[test]
+fn a_recovery_whose_api_has_not_started_can_be_undone_until_the_first_write() {
+    let mut stuck = Recovery::at(StartCluster);
+    stuck.world.is_still = true;
+    assert_eq!(stuck.finish(RUN).unwrap_err().reasons()[0].id, "cluster-unseen");
+    stuck.destination().workloads.others.push(samples::workload(DEPLOYMENT, API_SERVER, 3));
+    stuck.start(Undo, &mut |_, _, _| false).unwrap();
+    stuck.step(&mut |_, _, effect| matches!(effect, Effect::Scale(_))).unwrap_err();
+    stuck.world.is_still = false;
+
+    let mut undone = stuck.clone();
+    undone.finish(Undo).unwrap();
+    assert_eq!(undone.state.check_end(&undone.world), Ok(()));
+
+    stuck.world.write(DESTINATION);
+    assert_eq!(stuck.finish(Undo).unwrap_err().reasons()[0].id, "recovery-serves");
+}
+
+#[test]
+fn a_recovery_after_which_no_node_reports_has_not_succeeded() {
+    let mut world = World::new();
+    world.views.sites[SOURCE].machines.clear();
+    world.views.sites[SOURCE].roots.pools.clear();
+    let mut run = Recovery::plan(RecoverState::prepare(world)).unwrap().until(RUN, StartCluster);
+    run.world.nodes.clear();
+    run.destination().known_nodes.insert("metal-1".to_owned());
+    assert_eq!(run.finish(RUN).unwrap_err().reasons()[0].id, "no-node-reports");
+    run.options.silent_nodes = SilentNodes::Leave;
+    run.finish(RUN).unwrap();
+    assert!(result(&run).has_no_node());
 }

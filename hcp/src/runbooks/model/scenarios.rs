@@ -5,6 +5,7 @@ use std::mem::{Discriminant, discriminant};
 
 use fastrand::Rng;
 
+use super::bare_metal;
 use super::process::{Direction, Exit, Modelled, Run};
 use super::world::{Broken, DESTINATION, SOURCE, World};
 use crate::runbooks::decision::Next;
@@ -198,6 +199,7 @@ impl<S: Modelled> Schedule<'_, S> {
 /// Plays the scenario of a seed. Fails with the broken promise and what has led to it.
 fn scenario<S: Modelled>(
     start: &Run<S>,
+    direction: Direction,
     seed: u64,
     meddler: Option<Meddler<S>>,
     struck: &mut HashSet<(Point, Fault)>,
@@ -209,7 +211,7 @@ fn scenario<S: Modelled>(
     let faults_left = run.world.rng.u8(1..5);
     let meddler = meddler.filter(|_| run.world.rng.u8(..4) == 0);
     let mut schedule = Schedule {
-        direction: if start.state.is_undo() { Direction::Undo } else { Direction::Run },
+        direction: if start.state.is_undo() { Direction::Undo } else { direction },
         faults_left,
         countdown,
         meddler,
@@ -224,10 +226,11 @@ fn scenario<S: Modelled>(
 }
 
 /// Returns an undisturbed run at the begin of each step, also of those of a late undo.
-fn starts<S: Modelled>() -> Vec<Run<S>> {
-    let planned = Run::<S>::plan(S::world()).unwrap();
+fn starts<S: Modelled>(serving: World) -> Vec<Run<S>> {
+    let planned = Run::<S>::plan(S::prepare(serving)).unwrap();
+    let rows = planned.state.rows().iter();
     let mut starts: Vec<Run<S>> =
-        planned.state.rows().iter().map(|row| Run::at(row.step)).collect();
+        rows.map(|row| planned.clone().until(Direction::Run, row.step)).collect();
     let mut undo = starts[starts.len() - S::STEPS_AFTER_LATE_UNDO].clone();
     undo.world.settle();
     undo.start(Direction::Undo, &mut |_, _, _| false).unwrap();
@@ -238,12 +241,14 @@ fn starts<S: Modelled>() -> Vec<Run<S>> {
     starts
 }
 
-fn assert_promises<S: Modelled>(meddler: Option<Meddler<S>>) {
-    let starts = starts::<S>();
+fn assert_promises<S: Modelled>(serving: World, scenarios: u64, meddler: Option<Meddler<S>>) {
+    let starts = starts::<S>(serving);
     let mut struck = HashSet::new();
-    let scenarios = (0..SCENARIOS).zip(starts.iter().cycle());
-    let mut failures: Vec<_> = scenarios
-        .filter_map(|(seed, start)| Some(scenario(start, seed, meddler, &mut struck).err()?.1))
+    let mut failures: Vec<_> = (0..scenarios)
+        .zip(starts.iter().cycle())
+        .filter_map(|(seed, start)| {
+            Some(scenario(start, Direction::Run, seed, meddler, &mut struck).err()?.1)
+        })
         .collect();
     failures.sort_by_key(String::len);
     assert!(
@@ -264,7 +269,7 @@ fn assert_promises<S: Modelled>(meddler: Option<Meddler<S>>) {
                         if struck.contains(&(point, fault)) {
                             break;
                         }
-                        scenario(start, seed, meddler, &mut struck).unwrap();
+                        scenario(start, direction, seed, meddler, &mut struck).unwrap();
                     }
                     assert!(
                         struck.contains(&(point, fault)),
@@ -280,17 +285,27 @@ fn assert_promises<S: Modelled>(meddler: Option<Meddler<S>>) {
 
 #[test]
 fn a_move_keeps_its_promises_with_faults_at_every_effect() {
-    assert_promises::<MoveState>(Some(meddle_with_move));
+    assert_promises::<MoveState>(World::new(), SCENARIOS, Some(meddle_with_move));
 }
 
 #[test]
 fn a_restore_keeps_its_promises_with_faults_at_every_effect() {
-    assert_promises::<RestoreState>(None);
+    assert_promises::<RestoreState>(World::new(), SCENARIOS, None);
 }
 
 #[test]
 fn a_recovery_keeps_its_promises_with_faults_at_every_effect() {
-    assert_promises::<RecoverState>(None);
+    assert_promises::<RecoverState>(World::new(), SCENARIOS, None);
+}
+
+#[test]
+fn a_move_keeps_hosts_and_hub_with_faults_at_every_effect() {
+    assert_promises::<MoveState>(bare_metal::world(), SCENARIOS / 4, None);
+}
+
+#[test]
+fn a_recovery_keeps_hosts_with_faults_at_every_effect() {
+    assert_promises::<RecoverState>(bare_metal::world(), SCENARIOS / 4, None);
 }
 
 #[test]
@@ -304,12 +319,12 @@ fn the_model_fails_without_any_one_of_these_guards() {
         (Guard::SourcePaused, Broken::Detour),
         (Guard::SourceUnpublished, Broken::Detour),
     ] {
-        let mut starts = starts::<MoveState>();
+        let mut starts = starts::<MoveState>(World::new());
         for start in &mut starts {
             start.options.without = Some(guard);
         }
         let mut failures = (0..SCENARIOS).zip(starts.iter().cycle()).filter_map(|(seed, start)| {
-            scenario(start, seed, Some(meddle_with_move), &mut HashSet::new()).err()
+            scenario(start, Direction::Run, seed, Some(meddle_with_move), &mut HashSet::new()).err()
         });
         let failure = failures.find(|(broken, _)| *broken == promise);
         println!(

@@ -14,6 +14,7 @@ use crate::runbooks::decision::{Decision, Failure, Part, Probe, Seen, SiteView, 
 use crate::runbooks::effect::ScriptArguments;
 use crate::runbooks::location::Side;
 use crate::runbooks::move_cluster::state::Backups;
+use crate::runbooks::view::network::NetworkPod;
 use crate::runbooks::view::roots::Cluster;
 use crate::runbooks::view::workloads::{EtcdSet, Workload};
 
@@ -28,6 +29,10 @@ pub(crate) enum Broken {
     TwoOwners,
     MachineCreated,
     MachineDeleted,
+    /// A host is unbound or wiped, or has lost its Node.
+    HostHarmed,
+    /// The hub has deleted its `ManagedCluster`, or names the wrong side.
+    Detached,
     /// Neither direction ends.
     NoWayOut,
     /// Nobody has meddled, and still the run does not end in the direction that was asked for.
@@ -56,6 +61,8 @@ pub(crate) struct Hidden {
     pub(crate) url: Option<Arc<Backup>>,
     /// The number of ticks until the side answers again.
     pub(crate) outage: u32,
+    /// `true` if a `HostedCluster` has gone, and the addon of MCE has not noticed yet.
+    pub(crate) has_lost_cluster: bool,
 }
 
 #[derive(Clone)]
@@ -68,6 +75,8 @@ pub(crate) struct World {
     pub(crate) dns: usize,
     /// The nodes that run.
     pub(crate) nodes: Vec<&'static str>,
+    /// The pods of OVN on the nodes.
+    pub(crate) ovn: Vec<NetworkPod>,
     /// `false` if backups must go through the API server.
     pub(crate) uses_urls: bool,
     pub(crate) acknowledged: u32,
@@ -128,6 +137,7 @@ impl World {
                 rng: Rng::with_seed(0),
                 dns: SOURCE,
                 nodes: samples::MACHINES.into(),
+                ovn: Vec::new(),
                 uses_urls: true,
                 acknowledged: 0,
                 store: Vec::new(),
@@ -281,6 +291,11 @@ impl World {
             && self.hidden[side].url.is_none();
         let works = view.workloads.serves_api() && self.dns == side;
         let other_is_empty = other.roots.is_empty() && other.namespace.is_none();
+        let has_hosts = view.hosts.agents.len() + view.hosts.metal.len()
+            == 2 * view.machines.iter().filter(|object| object.has_host()).count();
+        if !has_hosts {
+            return Err(Broken::HostHarmed);
+        }
         if is_released && works && other_is_empty { Ok(()) } else { Err(Broken::Leftover) }
     }
 }

@@ -4,13 +4,14 @@ use super::guards::{expected, holds, needs, ownership, signers, writes};
 use super::look::Look;
 use super::state::Event;
 use super::table::{Guard, Step};
-use super::{forward, plan, undo};
+use super::{forward, obstacles, outage, plan, undo};
 use crate::runbooks::decision::Decision;
+use crate::runbooks::rules::addresses;
 use crate::runbooks::steps::RunState as _;
 
 /// Decides what the run does next. This is pure: `look` has the state, the views and the time.
 pub(crate) fn decide(look: Look<'_>) -> Decision<Event> {
-    decide_with(look, look.state.row().map_or(&[], |row| row.guards))
+    outage::limit(look, decide_with(look, look.state.row().map_or(&[], |row| row.guards)))
 }
 
 /// Decides with these guards in place of those in the table.
@@ -38,7 +39,8 @@ pub(crate) fn decide_with(look: Look<'_>, guards: &[Guard]) -> Decision<Event> {
         Step::StartChecks => undo::start_checks(look),
         Step::RemoveDestination => undo::remove_destination(look),
         // The goal of these steps is their last guard, which all later steps keep.
-        Step::StopSource | Step::Unpublish | Step::End => Ok(Event::Done),
+        Step::StopSource => Ok(Event::SourceStopped(look.source.now)),
+        Step::Unpublish | Step::End => Ok(Event::Done),
     }
 }
 
@@ -56,7 +58,8 @@ fn check(guard: Guard, look: Look<'_>) -> Decision {
         Guard::Fit => needs::of_step(look.state, look.state.step()).are_met(look.staying()),
         Guard::SourcePaused => holds::source_paused(look),
         Guard::SourceStopped => holds::source_stopped(look),
-        Guard::SourceUnpublished => holds::unpublished(look.source),
+        Guard::AddressesFollow => obstacles::addresses_still_follow(look),
+        Guard::SourceUnpublished => addresses::unpublish(look.source),
         Guard::SourceEtcdUp => holds::source_etcd_up(look),
         Guard::DestinationDown => holds::destination_down(look),
     }

@@ -6,8 +6,8 @@ use hcp_etcd::backup::Backup;
 
 use super::guards::{expected, nodes, ownership, signers};
 use super::look::Look;
-use super::machines;
 use super::state::Event;
+use super::{machines, network};
 use crate::runbooks::decision::{Decision, Probe, Site, refuse};
 use crate::runbooks::effect::{Effect, Origin};
 use crate::runbooks::reason::{Refusal, Remedy};
@@ -17,7 +17,7 @@ use crate::runbooks::rules::fitness::has_lost;
 use crate::runbooks::rules::machines::{is_held, set_pause};
 use crate::runbooks::rules::refill::{Refill, can_deliver};
 use crate::runbooks::rules::workloads::{no_claim_is_deleted, resume_stopped};
-use crate::runbooks::rules::{contents, repairs, space, start};
+use crate::runbooks::rules::{contents, hosts, hub, removal, repairs, space, start};
 use crate::runbooks::view::machines::COPY_PAUSE;
 use crate::runbooks::view::object::{Object as _, leaves_first};
 use crate::runbooks::view::roots::Pool;
@@ -45,7 +45,11 @@ pub(super) fn copy_configuration(look: Look<'_>) -> Decision<Event> {
     };
     copy_settings(look)?;
     destination.apply(Effect::CopyEtcd)?;
-    destination.probe(Probe::AdmitsCopies(machines_and_roots(source)?))?;
+    let copies = [hosts::missing(look.sides())?, machines_and_roots(source)?].concat();
+    destination.probe(Probe::AdmitsCopies(copies))?;
+    let has_shield = hub::shield(source)?;
+    destination
+        .apply_all(source.cluster()?.map(|cluster| Effect::TryCluster(cluster.id().clone())))?;
     repairs::forbid(destination, "moves the cluster here")?;
     if let Some(backup) = &look.state.backups.trial {
         destination.probe(Probe::AdmitsScript(backup.clone()))?;
@@ -55,6 +59,7 @@ pub(super) fn copy_configuration(look: Look<'_>) -> Decision<Event> {
         namespace: namespace.uid.clone(),
         signers: destination.signers()?.clone(),
         working: source.workloads()?.working(),
+        has_shield,
     })
 }
 
@@ -110,6 +115,7 @@ pub(super) fn copy_machines(look: Look<'_>) -> Decision<Event> {
     // A certificate may have been renewed since the first copy, but no CA.
     signers::can_be_copied(look)?;
     copy_settings(look)?;
+    hosts::copy(look.sides())?;
     let originals = look.source.machines()?;
     look.destination
         .apply(Effect::CopyMachines(leaves_first(originals).into_iter().rev().collect()))?;
@@ -189,6 +195,7 @@ pub(super) fn start_pools(look: Look<'_>) -> Decision<Event> {
     // A person may have copied a stopped Deployment from the source.
     resume_stopped(destination)?;
     machines::copies_are_unchanged(look)?;
+    hosts::have_arrived(destination)?;
     let originals = look.source.machines()?;
     let copies =
         destination.machines()?.iter().filter(|copy| !is_held(copy, originals, look.run()));
@@ -196,8 +203,9 @@ pub(super) fn start_pools(look: Look<'_>) -> Decision<Event> {
     set_pause(destination, others, None)?;
     release_pools(look)?;
     nodes::are_served(look)?;
+    let network_left = network::restart(look)?;
     set_pause(destination, checks, None)?;
-    Ok(Event::Done)
+    Ok(Event::PoolsStarted { network_left })
 }
 
 pub(super) fn remove_source(look: Look<'_>) -> Decision<Event> {
@@ -208,12 +216,17 @@ pub(super) fn remove_source(look: Look<'_>) -> Decision<Event> {
     machines::none_is_left_behind(look)?;
     no_claim_is_deleted(destination)?;
     configuration::rebuild_owners(look.sides())?;
-    source
-        .apply(Effect::RemoveSide(configuration::removal_of_side(source, &roots_of(source)?)?))?;
+    hub::is_in_reach(source, look.state.copies.has_shield)?;
+    if source.cluster()?.is_some() {
+        // An older version may have begun the move.
+        hub::shield(source)?;
+    }
+    removal::side(source, &roots_of(source)?, hosts::namespace(destination)?)?;
     // From now on, other runbooks can work on the cluster.
     if let Some(lease) = destination.lease()?.as_ref().filter(|lease| lease.is_of(look.run())) {
         destination.apply(Effect::DeleteLease(lease.id.clone()))?;
     }
+    hub::unshield(source, hub::Ending::Moved)?;
     Ok(Event::Done)
 }
 
@@ -223,7 +236,7 @@ pub(crate) fn remove_namespace(source: Site<'_>, uid: &str) -> Decision {
         return Ok(());
     }
     ownership::hosts_only(source, None)?;
-    source.apply(Effect::DeleteNamespace(uid.to_owned()))
+    removal::namespace(source, uid)
 }
 
 /// Ends our pause of the pools on the destination.

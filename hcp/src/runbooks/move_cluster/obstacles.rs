@@ -1,11 +1,13 @@
 //! Finds all obstacles to a move.
 
-use super::guards::{holds, ownership};
+use super::guards::ownership;
 use super::look::Look;
-use crate::runbooks::decision::{Decision, Site, all_of, refuse, refuse_each};
-use crate::runbooks::reason::Refusal;
+use crate::runbooks::decision::{Decision, Site, all_of, refuse, refuse_each, wait};
+use crate::runbooks::reason::{Refusal, Wait};
 use crate::runbooks::rules::machines::rolling_pools;
-use crate::runbooks::rules::{configuration, contents, destination, fitness, workloads};
+use crate::runbooks::rules::{
+    addresses, configuration, contents, destination, fitness, hosts, removal, workloads,
+};
 use crate::runbooks::view::object::Object;
 use crate::runbooks::view::platform::NodeHome;
 use crate::runbooks::view::roots::Cluster;
@@ -36,14 +38,38 @@ pub(super) fn can_start_again(look: Look<'_>) -> Decision {
         destination::supports(look.sides(), cluster),
         is_unblocked(source),
         // Step 11 needs the Route API of the source, and the new control plane needs its own.
-        holds::is_published(source).map(drop),
-        holds::is_published(destination).map(drop),
+        addresses::is_published(source).map(drop),
+        addresses::is_published(destination).map(drop),
         destination::operator_is_up(destination),
         workloads::etcd_can_restart(source),
         source.workloads().and_then(|found| workloads::none_rolls_out(source, found.deployments())),
         ownership::hosts_only(source, Some(&cluster.id().uid)),
         machines_are_settled(source),
+        hosts::have_namespace(look.sides()),
+        hosts::can_move(look.sides()),
+        addresses::ports_are_free(look.sides()),
+        address_obstacle(look)
+            .and_then(|found| refuse_each(found.map(|cause| Refusal::AddressesStay { cause }))),
+        // `of_cluster` refuses KubeVirt on the source, and says more.
+        match cluster.node_home {
+            NodeHome::ManagementCluster => Ok(()),
+            NodeHome::Elsewhere | NodeHome::Agents { .. } => removal::has_no_user_volumes(source),
+        },
     ])
+}
+
+/// Waits before the source's routes go, while their names would go with them for good.
+pub(super) fn addresses_still_follow(look: Look<'_>) -> Decision {
+    address_obstacle(look)?.map_or(Ok(()), |cause| wait(Wait::AddressesCannotFollow { cause }))
+}
+
+fn address_obstacle(look: Look<'_>) -> Decision<Option<String>> {
+    match look.source.cluster()? {
+        Some(cluster) if !look.choices.addresses_by_hand => {
+            addresses::obstacle(look.sides(), cluster)
+        }
+        _ => Ok(None),
+    }
 }
 
 /// Returns the cluster on the source.
@@ -85,11 +111,8 @@ fn no_lost_run(look: Look<'_>) -> Decision {
 }
 
 fn of_cluster(cluster: &Cluster) -> Vec<Refusal> {
-    let platform = match &cluster.node_home {
-        NodeHome::Elsewhere => None,
-        NodeHome::Agents { namespace } => {
-            Some(Refusal::AgentsOnSource { agents: namespace.clone() })
-        }
+    let platform = match cluster.node_home {
+        NodeHome::Elsewhere | NodeHome::Agents { .. } => None,
         NodeHome::ManagementCluster => Some(Refusal::NodesOnSource),
     };
     let release = match cluster.history.first().filter(|newest| newest.is_complete) {
@@ -103,6 +126,7 @@ fn of_cluster(cluster: &Cluster) -> Vec<Refusal> {
     // Only the status names the old key then, and the copy has no status.
     let rotation = cluster.is_rotating.then_some(Refusal::KeyRotating);
     let services = cluster
+        .addresses
         .unnamed_services
         .iter()
         .map(|service| Refusal::NoHostName { service: service.clone() });

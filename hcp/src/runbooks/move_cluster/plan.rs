@@ -9,15 +9,17 @@ use super::state::{Baseline, MoveState};
 use super::table::Step;
 use crate::runbooks::decision::{Decision, Next, Site, Views, if_answered, refuse};
 use crate::runbooks::location::Side;
+use crate::runbooks::notice::{self, Notice};
 use crate::runbooks::options::MoveChoices;
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::rules::configuration;
+use crate::runbooks::rules::{addresses, configuration};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::object::Object as _;
 
 /// Returns the state in which the move begins or continues, or `None` if it has finished.
 pub(crate) fn plan(
     begun: Option<&MoveState>,
+    choices: &MoveChoices,
     run: &str,
     views: &Views,
     now: Timestamp,
@@ -39,7 +41,7 @@ pub(crate) fn plan(
         if has_finished(source, destination)? {
             return Ok(None);
         }
-        return survey(&MoveState::new(run.to_owned(), to.clone()), views, now).map(Some);
+        return survey(&MoveState::new(run.to_owned(), to.clone()), choices, views, now).map(Some);
     };
     if begun.copies.management_cluster != *to {
         return refuse(Refusal::OtherSides);
@@ -52,7 +54,7 @@ pub(crate) fn plan(
     if begun.has_begun() {
         return Ok(Some(begun.clone()));
     }
-    match survey(begun, views, now) {
+    match survey(begun, choices, views, now) {
         // `run` stops for the same reason, but `undo` can unpause the cluster.
         Err(Next::Refuse(_) | Next::Unreachable(_)) => Ok(Some(begun.clone())),
         surveyed => surveyed.map(Some),
@@ -71,12 +73,31 @@ fn has_finished(source: Site<'_>, destination: Site<'_>) -> Decision<bool> {
     Ok(source_is_gone && destination.lease()?.as_ref().is_none_or(|lease| !lease.is_of(run)))
 }
 
-fn survey(earlier: &MoveState, views: &Views, now: Timestamp) -> Decision<MoveState> {
-    let choices = MoveChoices::default();
-    let look = Look::new(earlier, &choices, views, now);
+fn survey(
+    earlier: &MoveState,
+    choices: &MoveChoices,
+    views: &Views,
+    now: Timestamp,
+) -> Decision<MoveState> {
+    let look = Look::new(earlier, choices, views, now);
     obstacles::none(look)?;
     let uid = obstacles::original(look)?.id().uid.clone();
     Ok(MoveState { uid, before: baseline(look)?, ..earlier.clone() })
+}
+
+/// Returns what a person must know before the API stops. Later, a plan must not wait for them.
+pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {
+    let Look { state, source, .. } = look;
+    let is_late = state.is_undo() || state.phase.has_reached(Step::StopSource);
+    let Some(cluster) = source.cluster()?.filter(|_| !is_late) else { return Ok(Vec::new()) };
+    let mut notices = notice::of_copy(source, cluster)?;
+    let managed = addresses::managed_names(source, cluster)?;
+    let others = cluster.addresses.routed_names().filter(|name| !managed.contains(name));
+    let others: Vec<_> = others.cloned().collect();
+    notices.extend((!others.is_empty()).then_some(Notice::DnsByHand(others)));
+    // An undo must not depend on the destination or the hub.
+    notices.extend(if_answered(notice::of_hub(source))?.unwrap_or(Some(Notice::HubOutOfReach)));
+    Ok(notices)
 }
 
 /// Returns the cluster as it is now.

@@ -32,6 +32,12 @@ pub(crate) struct MoveState {
     pub(crate) destination_is_given_up: bool,
     /// The time at which the undo unpaused the source. An older status says nothing about the nodes.
     pub(crate) unpaused: Option<Timestamp>,
+    /// The time at which the API had stopped on the source.
+    pub(crate) down_since: Option<Timestamp>,
+    /// The cause for which the move has begun its undo by itself.
+    pub(crate) went_back_for: Option<String>,
+    /// The note for a person who must restart the OVN pods.
+    pub(crate) network_left: Option<String>,
 }
 
 /// The cluster before its stop on the source.
@@ -63,6 +69,8 @@ pub(crate) struct Copies {
     pub(crate) signers: Hashes,
     /// The names of the Machines. Once they are there, the cluster may start on the destination.
     pub(crate) machines: Option<Vec<String>>,
+    /// `true` if the run has shielded the `ManagedCluster` on a hub.
+    pub(crate) has_shield: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -99,7 +107,9 @@ pub(crate) enum Event {
         namespace: String,
         signers: Hashes,
         working: Vec<String>,
+        has_shield: bool,
     },
+    SourceStopped(Timestamp),
     SourceBackedUp {
         backup: Arc<Backup>,
         before: Baseline,
@@ -109,6 +119,9 @@ pub(crate) enum Event {
     MachinesCopied {
         machines: Vec<String>,
         signers: Hashes,
+    },
+    PoolsStarted {
+        network_left: Option<String>,
     },
     /// The destination may have got its first write during its stop, so the route can change.
     DestinationStopped {
@@ -134,6 +147,9 @@ impl MoveState {
             stops: Stops::default(),
             destination_is_given_up: false,
             unpaused: None,
+            down_since: None,
+            went_back_for: None,
+            network_left: None,
         }
     }
 
@@ -218,13 +234,16 @@ impl RunState for MoveState {
             Event::Done => {}
             Event::Paused(before) => self.before = before,
             Event::StoreTried(backup) => self.backups.trial = Some(backup),
-            Event::ConfigurationCopied { namespace, signers, mut working } => {
+            Event::ConfigurationCopied { namespace, signers, mut working, has_shield } => {
+                self.copies.has_shield = has_shield;
                 self.copies.namespace = Some(namespace);
                 self.copies.signers = signers;
                 // A Deployment may have been restarting in step 1.
                 working.retain(|name| !self.before.working.contains(name));
                 self.before.working.extend(working);
             }
+            Event::SourceStopped(time) => self.down_since = Some(time),
+            Event::PoolsStarted { network_left } => self.network_left = network_left,
             Event::SourceBackedUp { backup, before, generation } => {
                 self.backups.moved = Some(backup);
                 self.before = before;

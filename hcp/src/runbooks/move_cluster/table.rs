@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use self::Guard::{
-    AsExpected, DestinationDown, Fit, Movable, NoLateWrites, NoOtherCluster, NoTakeover, PlanHolds,
-    RouteHolds, SameDestination, SignersKept, SourceEtcdUp, SourcePaused, SourceStopped,
-    SourceUnpublished,
+    AddressesFollow, AsExpected, DestinationDown, Fit, Movable, NoLateWrites, NoOtherCluster,
+    NoTakeover, PlanHolds, RouteHolds, SameDestination, SignersKept, SourceEtcdUp, SourcePaused,
+    SourceStopped, SourceUnpublished,
 };
 use crate::runbooks::steps::{self, row};
 
@@ -69,6 +69,8 @@ pub(crate) enum Guard {
     RouteHolds,
     /// The side that stays has the data, and works as far as the step needs.
     Fit,
+    /// External DNS on the destination can take over the names that the source gives up.
+    AddressesFollow,
     /// The source is paused. This guard and the next ones act until their condition holds.
     SourcePaused,
     /// Only etcd runs on the source, unless an undo leaves the data there as they are.
@@ -110,7 +112,7 @@ pub(crate) const FORWARD: &[Row] = &[
     row(Step::TryStore, "back up etcd, to try the store", PREPARING).until(BACKUP_VERIFIED).slow(),
     row(Step::CopyConfiguration,
         "copy Secrets, ConfigMaps and the definition of etcd to the destination", PREPARING)
-        .until("a trial pod there gets data, and answers this program").slow(),
+        .until("the operator there accepts a paused trial cluster, and a trial pod gets data").slow(),
     row(Step::StopSource, "stop the control plane on the source, except for etcd", STOPPING)
         .until(PODS_ENDED),
     row(Step::BackUp, "back up etcd", STOPPING).until(BACKUP_VERIFIED).slow(),
@@ -124,7 +126,7 @@ pub(crate) const FORWARD: &[Row] = &[
         .until(API_AVAILABLE),
     row(Step::Unpublish, "remove the routes and load balancers of the source",
         &[SameDestination, NoTakeover, NoLateWrites, SourcePaused, SourceStopped, AsExpected,
-          SignersKept, Fit, SourceUnpublished]),
+          SignersKept, Fit, AddressesFollow, SourceUnpublished]),
     row(Step::StartPools, "let the destination look after the machines",
         &[SameDestination, NoTakeover, NoLateWrites, SourcePaused, SourceStopped, AsExpected,
           SignersKept, SourceUnpublished, Fit])

@@ -1,6 +1,6 @@
 //! The turns between the two directions. Each refuses before anything is stopped.
 
-use super::guards::{expected, holds, ownership, writes};
+use super::guards::{expected, ownership, writes};
 use super::look::Look;
 use super::obstacles;
 use super::phase::{DataChoice, Phase, Route};
@@ -10,11 +10,10 @@ use super::undo::source_can_read_data;
 use crate::runbooks::decision::{Decision, Next, Probe, if_answered, refuse, without_waiting};
 use crate::runbooks::effect::Effect;
 use crate::runbooks::reason::{Refusal, Remedy};
-use crate::runbooks::rules::configuration;
 use crate::runbooks::rules::destination::operator_is_up;
 use crate::runbooks::rules::fitness::{Needs, health};
 use crate::runbooks::rules::refill::can_deliver;
-use crate::runbooks::rules::{space, workloads};
+use crate::runbooks::rules::{addresses, configuration, space, workloads};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::object::Object as _;
 use crate::runbooks::view::roots::Availability;
@@ -24,6 +23,10 @@ use crate::runbooks::view::workloads::ETCD;
 pub(crate) fn forward(look: Look<'_>) -> Decision<MoveState> {
     let mut state = look.state.clone();
     let Phase::Undo { route, turned_at, .. } = state.phase else { return Ok(state) };
+    if state.went_back_for.is_some() && !look.choices.abandon_undo {
+        // The process that has turned may have died, and nobody else knows of the undo.
+        return back(look);
+    }
     let copy_is_foreign = route != Route::Early && state.copies.machines.is_none();
     if copy_is_foreign || state.phase.has_undone(Step::StartSource) {
         return refuse(Refusal::MustFinishUndo);
@@ -38,6 +41,8 @@ pub(crate) fn forward(look: Look<'_>) -> Decision<MoveState> {
     });
     state.stops.destination = None;
     state.destination_is_given_up = false;
+    state.went_back_for = None;
+    state.down_since = state.down_since.and(Some(look.source.now));
     Ok(state)
 }
 
@@ -146,9 +151,9 @@ fn source_has_operator(look: Look<'_>) -> Decision {
     }
     let is_published = if phase.has_reached(Step::StartPools) {
         // Step 11 has deleted the routes, so their API must work.
-        holds::is_published(look.source)?
+        addresses::is_published(look.source)?
     } else {
-        if_answered(holds::is_published(look.source))? == Some(true)
+        if_answered(addresses::is_published(look.source))? == Some(true)
     };
     if is_published && phase.route() != Some(Route::Refill) {
         return Ok(());

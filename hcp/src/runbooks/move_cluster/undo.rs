@@ -9,12 +9,14 @@ use super::phase::Route;
 use super::state::{Event, Stops};
 use super::table::Step;
 use crate::runbooks::decision::{Decision, Next, refuse, wait};
-use crate::runbooks::effect::Effect;
+use crate::runbooks::effect::{Effect, Removal};
 use crate::runbooks::reason::{Refusal, Remedy, Wait};
 use crate::runbooks::rules::configuration::{self, roots_of};
 use crate::runbooks::rules::machines::set_pause;
-use crate::runbooks::rules::{repairs, workloads};
+use crate::runbooks::rules::{addresses, hosts, hub, removal, repairs, workloads};
+use crate::runbooks::view::object::{Object as _, ids};
 use crate::runbooks::view::roots::Cluster;
+use crate::runbooks::view::settings::trial_cluster;
 use crate::runbooks::view::workloads::API_SERVER;
 
 /// The time after which the pools of the source show the state of their nodes again. A health check
@@ -108,7 +110,7 @@ pub(super) fn unpause(look: Look<'_>) -> Decision<Event> {
 /// Releases the health checks that the undo has paused, when the source sees its nodes again.
 pub(super) fn start_checks(look: Look<'_>) -> Decision<Event> {
     let Look { state, source, .. } = look;
-    if !holds::is_published(source)? {
+    if !addresses::is_published(source)? {
         return wait(Wait::RoutesMissing);
     }
     let checks: Vec<_> = machines::health_checks(source)?
@@ -128,26 +130,46 @@ pub(super) fn start_checks(look: Look<'_>) -> Decision<Event> {
 }
 
 pub(super) fn remove_destination(look: Look<'_>) -> Decision<Event> {
-    let Look { source, destination, .. } = look;
-    if !look.state.phase.is_early_undo() {
+    let Look { state, source, destination, .. } = look;
+    let is_early = state.phase.is_early_undo();
+    if !is_early {
         // This step may come days later, if the destination was down.
         nodes::are_served(look)?;
     }
     source.apply(configuration::lost_by_roots(look.sides(), &roots_of(source)?)?)?;
+    // A process may have died while the operator judged the trial cluster.
+    let trial = trial_cluster(look.run());
+    let trials = destination.all_roots()?.iter().filter(|root| root.id().name == trial);
+    let objects = ids(trials);
+    if !objects.is_empty() {
+        destination.enforce(&Effect::RemoveRoots(Removal { objects, kept: Vec::new() }))?;
+    }
+    remove_copies(look)?;
+    if state.phase.has_reached(Step::CopyConfiguration) {
+        hub::is_in_reach(source, state.copies.has_shield)?;
+        hub::unshield(
+            source,
+            if is_early { hub::Ending::NeverLeft } else { hub::Ending::Returned },
+        )?;
+    }
+    Ok(Event::Done)
+}
+
+fn remove_copies(look: Look<'_>) -> Decision {
+    let Look { source, destination, .. } = look;
     let Some(namespace) = ownership::own_namespace(look)? else {
-        destination.apply(Effect::Delete(configuration::needless_copies(look.sides(), &[])?))?;
-        return Ok(Event::Done);
+        return destination
+            .apply(Effect::Delete(configuration::needless_copies(look.sides(), &[])?));
     };
     machines::none_is_left_behind(look)?;
     signers::are_on_source(look)?;
     workloads::no_claim_is_deleted(source)?;
     let roots = ownership::own_roots(look)?;
-    destination.apply_all([
-        Effect::RemoveSide(configuration::removal_of_side(destination, &roots)?),
-        Effect::Delete(configuration::needless_copies(look.sides(), &roots)?),
-        Effect::DeleteNamespace(namespace.uid.clone()),
-    ])?;
-    Ok(Event::Done)
+    let agents = hosts::namespace(source)?;
+    removal::side(destination, &roots, agents)?;
+    hosts::remove_copies(destination, agents, look.run())?;
+    destination.apply(Effect::Delete(configuration::needless_copies(look.sides(), &roots)?))?;
+    removal::namespace(destination, &namespace.uid)
 }
 
 /// Refuses if a side has changed a setting on which the data of etcd depend.

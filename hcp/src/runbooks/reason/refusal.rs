@@ -5,8 +5,9 @@ use hcp_core::jiff::Timestamp;
 use super::remedy::{ANEW, BY_HAND, Change, GIVE_UP, Remedy, TOUCH_NOTHING};
 use super::text::reasons;
 use crate::NextAction::{
-    self, AbandonUndo, DeliverThroughApiServer, ExpectNodes, GiveStoreCa, GiveUpDestination,
-    LeaveSilentNodes, NameBackup, RestoreAnew, SkipTrial, Undo, Wait,
+    self, AbandonUndo, DeliverThroughApiServer, ExpectNodes, GiveHub, GiveStoreCa,
+    GiveUpDestination, LeaveSilentNodes, MoveAddressesByHand, NameBackup, RestoreAnew, SkipTrial,
+    Undo, Wait,
 };
 use crate::runbooks::location::Side;
 
@@ -235,15 +236,51 @@ reasons! {
     }
     NodesOnSource = "nodes-on-source" {
         place: "HostedCluster {cluster} on the source",
-        problem: "{cluster} cannot move: its nodes are virtual machines on the source, and would \
-            be deleted with the old control plane",
-        remedy: "create a new cluster on the destination instead",
+        problem: "{cluster} cannot move: its nodes are virtual machines on the source; their \
+            disks and the persistent volumes of its users are in namespace {namespace} there",
+        remedy: "create a new cluster on the destination instead, and bring the workloads and \
+            their volumes over with OADP (Velero)",
     }
-    AgentsOnSource { agents: String } = "agents-on-source" {
+    AgentUnlabelled { machine: String } = "agents-on-source" {
+        place: "AgentMachine {namespace}/{machine} on the source",
+        problem: "{cluster} cannot move: no Agent has the label agentMachineRef={machine}, so the \
+            destination would install another host",
+        remedy: "update MCE to 2.9 or newer, whose provider writes the name there",
+    }
+    HostAttached { host: String } = "host-attached" {
+        place: "{host} on the source",
+        problem: "{cluster} cannot move: Metal3 controls {host}, and would do so from both sides",
+        remedy: "give it the annotation baremetalhost.metal3.io/detached until the move has ended",
+    }
+    HostTaken { host: String } = "host-taken" {
+        place: "{host} on the destination",
+        problem: "the destination has {host} already",
+        remedy: "find out who has put it there; do not delete it before you have protected the \
+            host, as docs/PLATFORMS.md says",
+    }
+    NoAgentNamespace { agents: String } = "no-agent-namespace" {
+        place: "Namespace {agents} on the destination",
+        problem: "the destination has no namespace {agents}, which the Agents of {cluster} need",
+        remedy: "create it",
+    }
+    PortTaken { port: i64, service: String } = "port-taken" {
+        place: "{service} on the destination",
+        problem: "the nodes of {cluster} call port {port}, which {service} has on the destination",
+        remedy: "give that Service another node port, or choose another destination",
+    }
+    AddressesStay { cause: String } = "addresses-stay" {
         place: "HostedCluster {cluster} on the source",
-        problem: "{cluster} cannot move: its nodes belong to Agents on the source (namespace \
-            {agents}); the destination would install other hosts",
-        remedy: "create a new cluster on the destination instead",
+        problem: "nodes and users would not find {cluster} after the move: {cause}",
+        remedy: "repair this, or state that you lead them to the destination yourself",
+        next: [MoveAddressesByHand],
+    }
+    DestinationRefuses { problem: String } = "destination-refuses" {
+        place: "the HyperShift operator on the destination",
+        problem: "the operator of the destination would not start {cluster}: {problem}; no API \
+            was stopped for this",
+        remedy: "repair the cause and try again, or undo the move; leave out the trial if only \
+            its copy is affected",
+        next: [Undo, SkipTrial],
     }
     ReleaseInstalling = "release-installing" {
         place: "HostedCluster {cluster} on the source",
@@ -484,6 +521,31 @@ reasons! {
         place: "ConfigMap {namespace}/{map} on the destination",
         problem: "{key} in ConfigMap {namespace}/{map} on the destination is damaged ({error})",
         remedy: "repair or remove this key",
+    }
+
+    UserVolumes { side: Side, count: usize, claim: String } = "user-volumes" {
+        place: "Namespace {namespace} on the {side}",
+        problem: "namespace {namespace} on the {side} has persistent volumes of the cluster's \
+            users ({count}, such as {claim}), which no backup of hcp has",
+        remedy: "save them with OADP (Velero), delete these claims yourself, and try again",
+    }
+    HubMissing = "hub-missing" {
+        place: "the hub of MCE or ACM",
+        problem: "this move has marked the ManagedCluster of {cluster}, and does not find it now",
+        remedy: "name the same hub as at its begin",
+        next: [GiveHub],
+    }
+    OutageTooLong { cause: String } = "outage-too-long" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "the destination has not served within the limit for the outage: {cause}",
+        remedy: "undo the move",
+        next: [Undo],
+    }
+    WentBack { cause: String } = "went-back" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "the move of {cluster} has gone back by itself, and the source serves again with \
+            all writes; the reason was: {cause}",
+        remedy: "repair this, and begin a new move",
     }
 
     // The undo of a move
@@ -796,5 +858,13 @@ reasons! {
         problem: "somebody has deleted {machines}, so the pools would create new machines",
         remedy: "if you want that, go on without their nodes",
         next: [LeaveSilentNodes],
+    }
+
+    // A clean-up
+    NotSuperseded { why: &'static str } = "not-superseded" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "nothing proves that the source has only an old copy of {cluster}: {why}",
+        remedy: "check the name and the two clients; the source is the management cluster that \
+            has lost the cluster, and the destination the one that has it now",
     }
 }

@@ -3,7 +3,8 @@
 use super::remedy::{ANEW, GIVE_UP, Remedy};
 use super::text::reasons;
 use crate::NextAction::{
-    ExpectNodes, GiveStoreCa, GiveUpDestination, LeaveSilentNodes, RestoreAnew,
+    ExpectNodes, GiveStoreCa, GiveUpDestination, LeaveSilentNodes, MoveAddressesByHand,
+    RestoreAnew, SkipNetworkRestart,
 };
 use crate::runbooks::location::Side;
 
@@ -54,6 +55,11 @@ reasons! {
         place: "HostedCluster {cluster} on the {side}",
         problem: "the cluster is not available: {message}",
     }
+    OperatorFails { side: Side, condition: String } = "operator-fails" {
+        place: "HostedCluster {cluster} on the {side}",
+        problem: "the operator cannot start the control plane: {condition}",
+        remedy: "if this lasts, remove the cause",
+    }
     ClusterUnseen { side: Side } = "cluster-unseen" {
         place: "HostedCluster {cluster} on the {side}",
         problem: "the operator has not looked at the cluster yet",
@@ -61,6 +67,20 @@ reasons! {
     RoutesMissing = "routes-missing" {
         place: "Namespace {namespace} on the source",
         problem: "the operators have not created the routes and load balancers again",
+    }
+    AddressesCannotFollow { cause: String } = "addresses-cannot-follow" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "the routes of the source cannot go yet: {cause}",
+        remedy: "repair this, or state that you lead nodes and users to the destination yourself",
+        next: [MoveAddressesByHand],
+    }
+    AddonMustPass = "addon-must-pass" {
+        place: "the hub of MCE or ACM",
+        problem: "the ManagedCluster keeps its shield for a minute, so that MCE does not delete it",
+    }
+    GoingBack { cause: String } = "going-back" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "the move goes back now: {cause}",
     }
     NamespaceRemains { side: Side, conditions: String } = "namespace-remains" {
         place: "Namespace {namespace} on the {side}",
@@ -189,6 +209,31 @@ reasons! {
         place: "HostedCluster {cluster} on the source",
         problem: "the nodes need two minutes to report",
     }
+    NetworkRestarts { node: String } = "network-restarts" {
+        place: "Namespace openshift-ovn-kubernetes in the hosted cluster",
+        problem: "the OVN pods of node {node} are starting again",
+        remedy: "if this lasts, look at these pods, or go on without the restart",
+        next: [SkipNetworkRestart],
+    }
+
+    // Hosts
+    AgentsMissing { machines: String } = "agents-missing" {
+        place: "Namespace {namespace} on the destination",
+        problem: "these machines have no Agent on the destination, and would install other hosts: \
+            {machines}",
+        remedy: "read the log of the Assisted Service there; before MCE 2.9, it deletes the Agents \
+            that it does not know",
+    }
+    HostMustDetach { side: Side, host: String } = "host-must-detach" {
+        place: "{host} on the {side}",
+        problem: "Metal3 on the {side} must detach {host}",
+        remedy: "if this lasts, check that the Bare Metal Operator runs",
+    }
+    AgentsRemain { side: Side, agents: String } = "agents-remain" {
+        place: "Namespace {namespace} on the {side}",
+        problem: "the Assisted Service on the {side} must forget the Agents {agents}",
+        remedy: "if this lasts, check that it runs",
+    }
 
     // A recovery
     Listening = "listening" {
@@ -198,9 +243,25 @@ reasons! {
     NodesSilent { machines: String, hosts: String } = "nodes-silent" {
         place: "Namespace {namespace} on the destination",
         problem: "the nodes of these machines have not reported: {machines}",
-        remedy: "check that DNS leads {hosts} to the destination; if the instances are gone, \
+        remedy: "check that they reach the destination at {hosts}; if the instances are gone, \
                  go on without their nodes",
         next: [LeaveSilentNodes],
+    }
+    NoNodeReports { addresses: String } = "no-node-reports" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "no node of {cluster} reaches the destination",
+        remedy: "lead {addresses} to the destination; if all nodes are gone, go on without them",
+        next: [LeaveSilentNodes],
+    }
+    SuccessorHasNoNode { addresses: String } = "successor-has-no-node" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "waiting for a heartbeat of a node on the destination",
+        remedy: "if none comes in a minute, lead {addresses} there",
+    }
+    RunUnfinished = "run-unfinished" {
+        place: "Lease {namespace}/hcp-runbook on the destination",
+        problem: "a move or a recovery on the destination has not ended, and may still need the source",
+        remedy: "finish it first",
     }
     MachineUnadopted { machine: String } = "machine-unadopted" {
         place: "Machine {namespace}/{machine} on the destination",

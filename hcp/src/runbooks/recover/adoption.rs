@@ -9,6 +9,7 @@ use super::report::{Nodes, Recovered, SilentMachine, hosts};
 use crate::runbooks::decision::{Decision, refuse, wait};
 use crate::runbooks::effect::{Effect, joined};
 use crate::runbooks::reason::{Refusal, Wait};
+use crate::runbooks::rules;
 use crate::runbooks::rules::machines::{is_held, set_pause};
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::Object as _;
@@ -36,14 +37,28 @@ pub(super) fn await_nodes(look: Look<'_>) -> Decision<BTreeSet<String>> {
     {
         return wait(Wait::Listening);
     }
-    let silent = silent_machines(look, live)?;
-    if look.silent_nodes == SilentNodes::Await && !silent.is_empty() {
-        return wait(Wait::NodesSilent {
-            hosts: hosts(&look.original()?.host_names),
-            machines: joined(silent.iter().map(|machine| &machine.id().name)),
-        });
+    if look.silent_nodes == SilentNodes::Await {
+        all_report(look, live)?;
     }
     Ok(live.clone())
+}
+
+fn all_report(look: Look<'_>, live: &BTreeSet<String>) -> Decision {
+    let addresses = hosts(&look.original()?.addresses);
+    let mut silent =
+        look.saved_machines()?.iter().filter(|saved| is_silent(saved, live)).peekable();
+    if silent.peek().is_some() {
+        let machines = joined(silent.map(|machine| &machine.id().name));
+        return wait(Wait::NodesSilent { hosts: addresses, machines });
+    }
+    // Nodes without machines have no other witness than their Leases in the restored data.
+    if live.is_empty()
+        && look.nodes()? != Nodes::Lost
+        && !look.destination.known_nodes()?.is_empty()
+    {
+        return wait(Wait::NoNodeReports { addresses });
+    }
+    rules::hosts::have_arrived(look.destination)
 }
 
 /// Releases the machines and the pools, and the health checks when the machines have their nodes.
@@ -108,6 +123,10 @@ pub(crate) fn report(look: Look<'_>) -> Decision<Recovered> {
         })
     };
     let (adopted, without_machine) = look.state.nodes.iter().cloned().partition(has_machine);
+    // This reads the Leases, so that a process that has not waited for the nodes knows them, too.
+    look.destination.live_nodes()?;
+    let unheard = look.destination.known_nodes()?.difference(&look.state.nodes);
+    let unheard = unheard.filter(|node| !has_machine(node)).cloned().collect();
     let paused = look
         .destination
         .roots()?
@@ -120,15 +139,31 @@ pub(crate) fn report(look: Look<'_>) -> Decision<Recovered> {
         adopted,
         silent: silent.collect(),
         without_machine,
+        unheard,
         paused_pools: paused.map(|pool| pool.id().name.clone()).collect(),
     })
 }
 
+/// Returns the machines that must stay paused: their nodes have not reported, or their Agents are missing.
 fn silent_machines<'a>(look: Look<'a>, live: &BTreeSet<String>) -> Decision<Vec<&'a CapiObject>> {
-    let machines = look.saved_machines()?.iter().filter(|object| object.is_machine());
-    Ok(machines
-        .filter(|machine| machine.node.as_ref().is_none_or(|node| !live.contains(node)))
-        .collect())
+    let saved = look.saved_machines()?;
+    let mut hostless = Vec::new();
+    if let Some(namespace) = rules::hosts::namespace(look.archive)? {
+        hostless = rules::hosts::without_agent(look.destination, namespace, saved)?;
+        // A machine that is released has found its Agent. Its pool may have replaced it since.
+        let copies = look.destination.machines()?;
+        hostless
+            .retain(|part| part.counterpart(copies).is_some_and(|copy| copy.paused_by.is_some()));
+    }
+    let lacks_agent = |machine: &CapiObject| {
+        let mut owners = hostless.iter().flat_map(|part| &part.meta.owners);
+        machine.is_machine() && owners.any(|owner| owner.uid == machine.id().uid)
+    };
+    Ok(saved.iter().filter(|machine| is_silent(machine, live) || lacks_agent(machine)).collect())
+}
+
+fn is_silent(object: &CapiObject, live: &BTreeSet<String>) -> bool {
+    object.is_machine() && object.node.as_ref().is_none_or(|node| !live.contains(node))
 }
 
 /// Returns a `Machine`, and the objects that it owns, such as its `AWSMachine`.

@@ -4,13 +4,13 @@ use super::look::Look;
 use super::report::Nodes;
 use super::state::Event;
 use super::table::{Guard, Step};
-use super::{adoption, plan};
+use super::{adoption, undo};
 use crate::runbooks::decision::{Decision, Probe, if_answered, refuse, refuse_each, wait};
 use crate::runbooks::effect::{Effect, Origin, ScriptArguments};
 use crate::runbooks::reason::{Refusal, Remedy, Wait};
 use crate::runbooks::rules::fitness::{Needs, is_available, keys_are_known};
 use crate::runbooks::rules::refill::{Refill, etcd_set};
-use crate::runbooks::rules::{configuration, repairs, start};
+use crate::runbooks::rules::{configuration, hosts, repairs, start, workloads};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::object::{Object as _, ids, leaves_first};
 
@@ -29,9 +29,11 @@ pub(crate) fn decide(look: Look<'_>) -> Decision<Event> {
             destination.apply(Effect::AcceptCluster)?;
             repairs::allow(destination, None)?;
         }
-        Step::CopyMachines => destination.apply(Effect::CopyMachines(
-            leaves_first(look.saved_machines()?).into_iter().rev().collect(),
-        ))?,
+        Step::CopyMachines => {
+            hosts::copy(look.sides())?;
+            let owners_first = leaves_first(look.saved_machines()?).into_iter().rev().collect();
+            destination.apply(Effect::CopyMachines(owners_first))?;
+        }
         Step::StartCluster => start_cluster(look)?,
         Step::AwaitNodes => return adoption::await_nodes(look).map(Event::NodesReported),
         Step::AdoptMachines => {
@@ -39,7 +41,8 @@ pub(crate) fn decide(look: Look<'_>) -> Decision<Event> {
             adoption::adopt(look)?;
             configuration::rebuild_owners(look.sides())?;
         }
-        Step::RemoveCopies => remove_copies(look)?,
+        Step::StopCluster => undo::stop_cluster(look)?,
+        Step::RemoveCopies => undo::remove_copies(look)?,
         Step::End => {}
     }
     Ok(Event::Done)
@@ -74,7 +77,8 @@ fn copy_configuration(look: Look<'_>) -> Decision {
     configuration::copy(look.sides())?;
     destination.apply(Effect::CopyEtcd)?;
     destination.probe(Probe::AdmitsCopies(
-        [ids(look.saved_machines()?), ids(archive.roots()?.all())].concat(),
+        [hosts::missing(look.sides())?, ids(look.saved_machines()?), ids(archive.roots()?.all())]
+            .concat(),
     ))?;
     repairs::forbid(destination, "recovers the cluster")?;
     destination.probe(Probe::AdmitsScript(state.backup.clone()))?;
@@ -115,6 +119,8 @@ fn start_cluster(look: Look<'_>) -> Decision {
     } else if copy.root.is_paused_copy() {
         destination.apply(Effect::SetPausedUntil(copy.id().clone(), None))?;
     }
+    // An undo has stopped the control plane, and then found a write.
+    workloads::resume_stopped(destination)?;
     start::assist(destination, copy)?;
     is_available(destination)
 }
@@ -139,17 +145,6 @@ fn works(look: Look<'_>) -> Decision {
     is_available(destination)
 }
 
-fn remove_copies(look: Look<'_>) -> Decision {
-    plan::back(look)?;
-    let destination = look.destination;
-    let pools: Vec<_> =
-        destination.roots()?.all().filter(|pool| pool.is_of(&look.state.run)).collect();
-    destination.apply_all([
-        Effect::RemoveSide(configuration::removal_of_side(destination, &pools)?),
-        Effect::Delete(configuration::needless_copies(look.sides(), &pools)?),
-    ])
-}
-
 /// Creates the namespace for the journal, before the first step.
 pub(crate) fn create_namespace(look: Look<'_>) -> Decision {
     match look.destination.namespace()? {
@@ -158,14 +153,4 @@ pub(crate) fn create_namespace(look: Look<'_>) -> Decision {
             (found.run.as_ref() != Some(&look.state.run)).then_some(Refusal::NamespaceTaken),
         ),
     }
-}
-
-/// Deletes the namespace after an undo. The journal goes with it.
-pub(crate) fn remove_namespace(look: Look<'_>) -> Decision {
-    let ours = look
-        .destination
-        .namespace()?
-        .as_ref()
-        .filter(|found| found.removed_by.as_ref() == Some(&look.state.run));
-    look.destination.apply_all(ours.map(|found| Effect::DeleteNamespace(found.uid.clone())))
 }

@@ -7,6 +7,7 @@ use super::state::RecoverState;
 use crate::runbooks::decision::{Decision, Site, Views, refuse};
 use crate::runbooks::location::Side;
 use crate::runbooks::reason::Refusal;
+use crate::runbooks::rules::hosts;
 use crate::runbooks::rules::sides::Sides;
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::platform::NodeHome;
@@ -58,9 +59,15 @@ impl<'a> Look<'a> {
     }
 
     pub(super) fn nodes(self) -> Decision<Nodes> {
-        Ok(match self.original()?.node_home {
+        Ok(match &self.original()?.node_home {
             NodeHome::Elsewhere => Nodes::Adopted,
-            NodeHome::Agents { .. } => Nodes::Unmanaged,
+            NodeHome::Agents { namespace } => {
+                // Version 0.1.0 has saved no Agents.
+                let machines = self.archive.machines()?;
+                let lacking = hosts::without_agent(self.archive, namespace, machines)?.len();
+                let with_host = machines.iter().filter(|object| object.has_host()).count();
+                if lacking > 0 && lacking == with_host { Nodes::Unmanaged } else { Nodes::Adopted }
+            }
             NodeHome::ManagementCluster => Nodes::Lost,
         })
     }

@@ -1,17 +1,20 @@
-//! Plans a recovery: chooses the backup, finds the obstacles, and turns in a direction.
+//! Plans a recovery: chooses the backup, and finds the obstacles and the notices.
 
 use std::collections::BTreeSet;
 
 use hcp_etcd::backup::Backup;
 
 use super::look::Look;
-use super::report::Notice;
+use super::report::Nodes;
 use super::state::RecoverState;
-use super::table::Step;
 use crate::runbooks::decision::{Decision, Probe, Site, all_of, if_answered, refuse, refuse_each};
 use crate::runbooks::effect::joined;
+use crate::runbooks::notice::{self, Notice};
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::rules::{backups, configuration, destination, machines, refill, space};
+use crate::runbooks::rules::{
+    addresses, backups, configuration, contents, destination, hosts, machines, refill, space,
+};
+use crate::runbooks::view::addresses::Addresses;
 
 /// Returns the state in which the recovery begins or continues. The archive is not open yet.
 pub(crate) fn choose(
@@ -74,6 +77,8 @@ pub(crate) fn has_no_obstacle(look: Look<'_>) -> Decision {
         destination::has_storage_classes(look.sides()),
         configuration::names_are_free(look.sides()),
         destination::kinds_are_usable(look.sides(), look.saved_machines()?, &[destination]),
+        hosts::have_namespace(look.sides()),
+        addresses::ports_are_free(look.sides()),
         refill::can_deliver(destination, &state.backup),
         refuse_each(lost_keys.map(|key| Refusal::KeyNotInBackup { key: key.name.clone() })),
         space::fits_template(archive, &state.backup),
@@ -91,7 +96,14 @@ pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {
         other.openshift_id == backup.openshift_id && other.revision > backup.revision
     });
     notices.extend(newer.map(|newer| Notice::NewerSnapshot(newer.time)));
-    notices.extend(look.original()?.unnamed_services.iter().cloned().map(Notice::NoHostName));
+    let cluster = look.original()?;
+    notices.extend(contents::user_volumes(look.archive)?.map(Notice::Unsaved));
+    notices.extend(cluster.addresses.unnamed_services.iter().cloned().map(Notice::NoHostName));
+    // With external infrastructure, that router stays where it is.
+    if look.nodes()? == Nodes::Lost {
+        notices.extend(cluster.addresses.router_domain.clone().map(Notice::RouterDomain));
+    }
+    notices.extend(notice::of_copy(look.archive, cluster)?);
     if !look.saved_machines()?.is_empty() {
         let rolling = machines::rolling_pools(&look.archive.roots()?.pools, look.saved_machines()?);
         notices.extend(rolling.into_iter().map(|pool| Notice::PoolRollsOut(pool.to_owned())));
@@ -100,23 +112,7 @@ pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {
     Ok(notices)
 }
 
-/// Returns the state in which `run` begins.
-pub(crate) fn forward(look: Look<'_>) -> Decision<RecoverState> {
-    refuse_each(look.state.is_undo.then_some(Refusal::RecoveryBeingUndone))?;
-    Ok(look.state.clone())
-}
-
-/// Returns the state in which `undo` begins. Refuses if the destination may have the newest writes.
-pub(crate) fn back(look: Look<'_>) -> Decision<RecoverState> {
-    if look.destination.cluster()?.is_some()
-        || look.destination.workloads()?.api_generation().is_some()
-    {
-        return refuse(Refusal::RecoveryServes);
-    }
-    Ok(RecoverState { is_undo: true, step: Step::RemoveCopies, ..look.state.clone() })
-}
-
-/// Returns the names that DNS must lead to the destination.
-pub(crate) fn host_names(look: Look<'_>) -> Decision<BTreeSet<String>> {
-    Ok(look.original()?.host_names.clone())
+/// Returns the names and addresses that must lead to the destination.
+pub(crate) fn addresses(look: Look<'_>) -> Decision<Addresses> {
+    Ok(look.original()?.addresses.clone())
 }

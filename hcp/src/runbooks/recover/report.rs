@@ -1,13 +1,11 @@
-//! The notices of a recovery's plan, and its result.
+//! The result of a recovery.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
-use hcp_core::jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::table::Step;
 use crate::runbooks::effect::joined;
+use crate::runbooks::view::addresses::Addresses;
 
 /// The fate of the nodes in a recovery. It depends on the platform.
 #[non_exhaustive]
@@ -15,9 +13,9 @@ use crate::runbooks::effect::joined;
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Nodes {
-    /// The instances run elsewhere, as on AWS. The new control plane adopts them.
+    /// The instances or hosts run elsewhere. The new control plane adopts them.
     Adopted,
-    /// The hosts of the platform Agent go on running, but their Agents were on the source.
+    /// The hosts of the platform Agent go on running, but the backup lacks their Agents.
     Unmanaged,
     /// The virtual machines of KubeVirt ran on the source.
     Lost,
@@ -38,6 +36,9 @@ pub struct Recovered {
     pub silent: Vec<SilentMachine>,
     /// The nodes that have reported, and have no machine.
     pub without_machine: Vec<String>,
+    /// The nodes that have neither reported nor a machine.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unheard: Vec<String>,
     /// The node pools that stay paused.
     pub paused_pools: Vec<String>,
 }
@@ -55,63 +56,41 @@ pub struct SilentMachine {
     pub objects: Vec<String>,
 }
 
-/// A fact that the caller must know before the recovery. It does not stop the run.
-#[derive(Debug, PartialEq, Serialize)]
-#[serde(tag = "id", content = "value", rename_all = "kebab-case")]
-pub(crate) enum Notice {
-    Nodes(Nodes),
-    NewerSnapshot(Timestamp),
-    NoHostName(String),
-    PoolRollsOut(String),
-    ExternalKey(String),
+/// Returns the words for the names and addresses that must lead to the destination.
+pub(crate) fn hosts(addresses: &Addresses) -> String {
+    let all: Vec<_> = addresses.host_names.union(&addresses.of_node_ports).collect();
+    if all.is_empty() { "the cluster's names".to_owned() } else { joined(all) }
 }
 
-/// Returns the words for the names that DNS must lead to the destination.
-pub(super) fn hosts(names: &BTreeSet<String>) -> String {
-    if names.is_empty() { "the cluster's names".to_owned() } else { joined(names) }
+impl Recovered {
+    /// Returns `true` if nodes should have reported, and none has. **Such a recovery has not succeeded:**
+    /// the control plane runs, but no workload does.
+    #[must_use]
+    pub fn has_no_node(&self) -> bool {
+        let were_expected = self.nodes != Nodes::Lost && self.silent.len() + self.unheard.len() > 0;
+        were_expected && self.adopted.is_empty() && self.without_machine.is_empty()
+    }
 }
 
 impl fmt::Display for Nodes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Adopted => "A node that has joined after the backup has no Machine, and shows only after a restart of its kubelet. \
-                Compare the nodes with the instances in your cloud.",
-            Self::Unmanaged => "The hosts stay nodes if they reach the new API, but no Machine looks after them: their Agents were \
-                on the source. The pools stay paused, because they would install other hosts.",
+                Compare the nodes with your instances or hosts.",
+            Self::Unmanaged => "The hosts stay nodes if they reach the new API, but no Machine looks after them: the backup lacks \
+                their Agents. The pools stay paused, because they would install other hosts.",
             Self::Lost => "The nodes were virtual machines on the source, and are lost with their disks. The pools stay \
                 paused: unpause them for new nodes, and delete the old Nodes.",
         })
     }
 }
 
-impl fmt::Display for Notice {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Nodes(nodes) => nodes.fmt(f),
-            Self::NewerSnapshot(time) => write!(
-                f,
-                "The store has a newer backup, of {time:.0}. You can restore it in place afterwards."
-            ),
-            Self::NoHostName(service) => write!(
-                f,
-                "{service} has no host name of its own. Nodes and users reach it only if you bring its old address here."
-            ),
-            Self::PoolRollsOut(pool) => write!(
-                f,
-                "NodePool {pool} was rolling out a change, and goes on replacing machines in step {}.",
-                Step::AdoptMachines.number()
-            ),
-            Self::ExternalKey(key) => write!(
-                f,
-                "The key {key} is not in the backup. The destination must be able to use the same KMS."
-            ),
-        }
-    }
-}
-
 impl fmt::Display for Recovered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let namespace = &self.namespace;
+        if self.has_no_node() {
+            writeln!(f, "No node has reported, so the cluster runs no workload yet.")?;
+        }
         writeln!(
             f,
             "The control plane runs in {namespace}. Adopted nodes: {}.",
@@ -120,7 +99,7 @@ impl fmt::Display for Recovered {
         for SilentMachine { name, provider_id, objects } in &self.silent {
             writeln!(
                 f,
-                "Machine {name} ({}) stays paused: its node has not reported.",
+                "Machine {name} ({}) stays paused: its node has not reported, or its Agent is missing.",
                 provider_id.as_deref().unwrap_or("no instance")
             )?;
             writeln!(
@@ -135,6 +114,9 @@ impl fmt::Display for Recovered {
         }
         for node in &self.without_machine {
             writeln!(f, "Node {node} runs without a Machine, so no pool updates or removes it.")?;
+        }
+        for node in &self.unheard {
+            writeln!(f, "Node {node} has not reported, and has no Machine.")?;
         }
         for pool in &self.paused_pools {
             writeln!(f, "NodePool {pool} stays paused until you remove its spec.pausedUntil.")?;

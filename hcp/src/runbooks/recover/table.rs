@@ -19,7 +19,8 @@ pub(crate) enum Step {
     StartCluster,
     AwaitNodes,
     AdoptMachines,
-    /// The only step of an undo.
+    /// The first step of an undo.
+    StopCluster,
     RemoveCopies,
     /// All steps are done.
     End,
@@ -63,10 +64,11 @@ pub(crate) const RECOVER: &[Row] = &[
         .until("they have their nodes, and etcd and the Deployments work"),
 ];
 
-pub(super) const UNDO: &[Row] = &[row(
-    Step::RemoveCopies,
-    "remove all that the recovery has created",
-    &[],
-)
-.until("its etcd, machines, pools, Secrets and ConfigMaps are gone; instances and backups stay")
-.slow()];
+#[rustfmt::skip]
+pub(super) const UNDO: &[Row] = &[
+    row(Step::StopCluster, "stop the control plane", &[])
+        .until("all its pods have ended, and etcd has got no write; MCE deletes the hub's ManagedCluster in this step, so save that first"),
+    row(Step::RemoveCopies, "remove all that the recovery has created", &[])
+        .until("its etcd, machines, pools, Secrets and ConfigMaps are gone; instances and backups stay")
+        .slow(),
+];

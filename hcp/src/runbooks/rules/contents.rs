@@ -2,10 +2,12 @@
 
 use super::fitness::ESSENTIAL;
 use super::refill::etcd_set;
-use super::{configuration, workloads};
+use super::{configuration, hosts, workloads};
+use crate::BackupGap;
 use crate::runbooks::decision::{Decision, Site, all_of, refuse, refuse_each};
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::view::object::{Collection, Object as _, ObjectId, ids};
+use crate::runbooks::view::platform::NodeHome;
 use crate::runbooks::view::roots::Cluster;
 
 /// Returns the objects of a whole backup. Refuses if no cluster could be rebuilt from them.
@@ -35,7 +37,24 @@ pub(crate) fn objects(site: Site<'_>) -> Decision<Vec<ObjectId>> {
         name: workload.name.clone(),
         uid: String::new(),
     });
-    Ok([configuration::moving(site)?, machines_and_roots(site)?, workloads.collect()].concat())
+    let parts = [configuration::moving(site)?, hosts::moving(site)?, machines_and_roots(site)?];
+    Ok(parts.into_iter().flatten().chain(workloads).collect())
+}
+
+/// Returns the parts of a cluster that a whole backup would lack.
+pub(crate) fn gaps(site: Site<'_>) -> Decision<Vec<BackupGap>> {
+    let mut gaps = Vec::from_iter(user_volumes(site)?);
+    if let Some(namespace) = hosts::namespace(site)?
+        && site.hosts(namespace)?.are_hidden
+    {
+        gaps.push(BackupGap::Hosts { namespace: namespace.to_owned() });
+    }
+    Ok(gaps)
+}
+
+pub(crate) fn user_volumes(site: Site<'_>) -> Decision<Option<BackupGap>> {
+    let cluster = site.cluster()?.filter(|found| found.node_home == NodeHome::ManagementCluster);
+    Ok(cluster.map(|_| BackupGap::UserVolumes { namespace: site.location().namespace.clone() }))
 }
 
 pub(crate) fn machines_and_roots(site: Site<'_>) -> Decision<Vec<ObjectId>> {

@@ -3,6 +3,7 @@
 use hcp_core::Operator;
 use hcp_core::version::ReleaseVersion;
 
+use super::hosts;
 use super::refill::etcd_set;
 use super::sides::Sides;
 use crate::runbooks::decision::{Decision, Probe, Site, all_of, if_answered, refuse, refuse_each};
@@ -67,13 +68,15 @@ pub(crate) fn has_storage_classes(sides: Sides<'_>) -> Decision {
     }))
 }
 
-/// Refuses unless the destination serves the kinds of the roots and machines, and the caller may write them on each `written` side.
+/// Refuses unless the destination serves the kinds of the roots, machines and hosts, and the caller may write them on each `written` side.
 pub(crate) fn kinds_are_usable(
     Sides { source, destination, .. }: Sides<'_>,
     machines: &[CapiObject],
     written: &[Site<'_>],
 ) -> Decision {
+    let hosts = hosts::moving(source)?;
     let objects = source.roots()?.all().map(Object::id).chain(machines.iter().map(Object::id));
+    let objects = objects.chain(&hosts);
     let mut kinds: Vec<_> = objects.map(|object| object.collection.clone()).collect();
     kinds.dedup();
     let served = kinds.iter().map(|kind| destination.probe(Probe::ServesKind(kind.clone())));

@@ -119,10 +119,14 @@ pub(crate) fn keys_are_known(site: Site<'_>, backup: &Backup) -> Decision {
 
 /// Waits until the operator reports that the API of the hosted cluster serves.
 pub(crate) fn is_available(site: Site<'_>) -> Decision {
-    match site.cluster()?.map(|cluster| &cluster.availability) {
-        Some(Availability::Available) => Ok(()),
-        Some(Availability::Unreported) | None => wait(Wait::ClusterUnseen { side: site.side }),
-        Some(Availability::Unavailable(message)) => {
+    let Some(cluster) = site.cluster()? else {
+        return wait(Wait::ClusterUnseen { side: site.side });
+    };
+    match (&cluster.availability, cluster.obstacle.clone()) {
+        (Availability::Available, _) => Ok(()),
+        (_, Some(condition)) => wait(Wait::OperatorFails { side: site.side, condition }),
+        (Availability::Unreported, None) => wait(Wait::ClusterUnseen { side: site.side }),
+        (Availability::Unavailable(message), None) => {
             let message = if message.is_empty() { "its operator names no reason" } else { message };
             wait(Wait::ClusterUnavailable { side: site.side, message: message.to_owned() })
         }

@@ -19,6 +19,14 @@ pub(crate) struct Heartbeats {
 }
 
 impl Heartbeats {
+    /// Returns the nodes that have a Lease, however old.
+    pub(crate) fn known(&self) -> BTreeSet<String> {
+        self.leases
+            .keys()
+            .filter_map(|key| key.strip_prefix(NODE_LEASES).map(str::to_owned))
+            .collect()
+    }
+
     /// Notes the revision of each Lease. Returns the nodes that have renewed theirs lately.
     pub(crate) fn update(
         &mut self,

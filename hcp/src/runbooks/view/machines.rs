@@ -5,6 +5,7 @@ use std::sync::Arc;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 
+use super::marks::{Remark, remarks};
 use super::object::{Collection, Meta, Object, condition, text};
 
 /// The annotation that pauses an object of Cluster API.
@@ -24,6 +25,7 @@ pub(crate) struct CapiObject {
     /// `true` if a machine has a node, and reports no problem of this node.
     pub(crate) seems_healthy: bool,
     pub(crate) replicas: i64,
+    pub(crate) remarks: Vec<Remark>,
 }
 
 impl CapiObject {
@@ -34,6 +36,11 @@ impl CapiObject {
     /// Returns `true` for a `Machine` and for that of a provider, such as `AWSMachine`.
     pub(crate) fn stands_for_instance(&self) -> bool {
         self.id().kind().ends_with("Machine")
+    }
+
+    /// Returns `true` for an `AgentMachine` that has got a host.
+    pub(crate) fn has_host(&self) -> bool {
+        self.id().kind() == "AgentMachine" && self.provider_id.is_some()
     }
 
     pub(crate) fn is_health_check(&self) -> bool {
@@ -52,6 +59,7 @@ impl Object for CapiObject {
             seems_healthy: node.is_some() && health.is_none_or(|health| health["status"] == "True"),
             node,
             replicas: object.data["spec"]["replicas"].as_i64().unwrap_or(0),
+            remarks: remarks(&collection.resource.kind, object),
         }
     }
 

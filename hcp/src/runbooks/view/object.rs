@@ -9,9 +9,10 @@ use kube::ResourceExt as _;
 use kube::api::{ApiResource, DynamicObject, GroupVersionKind};
 use serde_json::Value;
 
+use super::marks;
+pub(crate) use crate::run_id::RUN;
+
 pub(crate) const HYPERSHIFT: &str = "hypershift.openshift.io/v1beta1";
-/// The annotation with the run that has created an object.
-pub(crate) const RUN: &str = "hcp/run";
 /// The annotation of a namespace whose removal has begun. From then on, its etcd may stop.
 pub(crate) const REMOVED: &str = "hcp/removed-by";
 /// The field manager of the objects that a run creates.
@@ -21,12 +22,9 @@ pub(crate) const MANAGER: &str = "hcp";
 pub(crate) const HAS_BEEN_AVAILABLE: &str = "hypershift.openshift.io/HasBeenAvailable";
 /// The label with the name of the `Cluster` to which an object belongs.
 pub(crate) const CAPI_CLUSTER: &str = "cluster.x-k8s.io/cluster-name";
-/// Annotations that say something about the old place of an object.
-const STALE: [&str; 3] = [
-    "kubectl.kubernetes.io/last-applied-configuration",
-    hcp_core::pause::MARKER_ANNOTATION,
-    HAS_BEEN_AVAILABLE,
-];
+/// The annotations of `kubectl` and of this crate that describe the old place of an object.
+const STALE: [&str; 2] =
+    ["kubectl.kubernetes.io/last-applied-configuration", hcp_core::pause::MARKER_ANNOTATION];
 
 /// The objects of one kind in one namespace, on either side.
 #[derive(Debug, PartialEq, Eq)]
@@ -182,6 +180,7 @@ pub(crate) fn copy(object: &DynamicObject) -> DynamicObject {
         ..kube::api::ObjectMeta::default()
     };
     copy.annotations_mut().retain(|name, _| !STALE.contains(&name.as_str()));
+    marks::drop_stale(&mut copy);
     if let Some(data) = copy.data.as_object_mut() {
         data.remove("status");
         // The Secrets of a service account.

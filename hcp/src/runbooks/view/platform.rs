@@ -25,8 +25,17 @@ impl NodeHome {
                 namespace: text(&platform["agent"]["agentNamespace"]).unwrap_or_default(),
             },
             PlatformType::KubeVirt if !infra.is_object() => Self::ManagementCluster,
-            // The clouds, KubeVirt on a third cluster, and platforms without machines.
+            // The clouds, KubeVirt on a third cluster, and platforms without machines. The plan
+            // names those that have never run.
             _ => Self::Elsewhere,
+        }
+    }
+
+    /// Returns the namespace of the Agents, on bare metal.
+    pub(crate) fn agent_namespace(&self) -> Option<&str> {
+        match self {
+            Self::Agents { namespace } => Some(namespace),
+            Self::Elsewhere | Self::ManagementCluster => None,
         }
     }
 }

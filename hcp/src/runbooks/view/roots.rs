@@ -8,13 +8,15 @@ use hcp_core::conditions::names::node_pool_conditions::{
     UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE, UPDATING_VERSION,
 };
 use hcp_core::jiff::Timestamp;
-use hcp_core::pause::{MARKER_ANNOTATION, Marker, ObservedNodePool};
+use hcp_core::pause::{MARKER_ANNOTATION, Marker, ObservedNodePool, ObservedObject, PausedKind};
 use hcp_core::platform::PlatformType;
 use hcp_core::version::ReleaseVersion;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
+use super::addresses::Addresses;
+use super::marks::{Remark, remarks};
 use super::object::{
     Collection, HAS_BEEN_AVAILABLE, Meta, Object, condition, is_true, items, text,
 };
@@ -54,6 +56,7 @@ pub(crate) struct Root {
     pub(crate) named_in_spec: Vec<(&'static str, String)>,
     /// The same for the status. The operator writes these objects.
     pub(crate) named_in_status: Vec<(&'static str, String)>,
+    pub(crate) remarks: Vec<Remark>,
 }
 
 /// The marker of a runbook's pause.
@@ -73,10 +76,11 @@ pub(crate) struct Cluster {
     pub(crate) openshift_id: Option<String>,
     pub(crate) platform: PlatformType,
     pub(crate) node_home: NodeHome,
-    /// The published services whose address depends on the management cluster.
-    pub(crate) unnamed_services: Vec<String>,
-    /// The names under which nodes and users reach the control plane.
-    pub(crate) host_names: BTreeSet<String>,
+    pub(crate) addresses: Addresses,
+    pub(crate) uses_ovn: bool,
+    pub(crate) created: Option<Timestamp>,
+    /// The condition at which the operator stops or fails.
+    pub(crate) obstacle: Option<String>,
     /// The release images in the spec, joined with ` and `.
     pub(crate) releases: String,
     /// The version in the tag of the release image.
@@ -189,6 +193,7 @@ impl Object for Root {
             run_pause,
             named_in_spec: named_in("spec"),
             named_in_status: named_in("status"),
+            remarks: remarks(&collection.resource.kind, object),
         }
     }
 
@@ -216,8 +221,10 @@ impl Object for Cluster {
             openshift_id: text(&spec["clusterID"]),
             node_home: NodeHome::of(&platform, &spec["platform"]),
             platform,
-            unnamed_services: unnamed_services(spec),
-            host_names: host_names(spec),
+            addresses: Addresses::of(spec),
+            uses_ovn: spec["networking"]["networkType"] == "OVNKubernetes",
+            created: object.creation_timestamp().map(|time| time.0),
+            obstacle: obstacle(object),
             releases: images.into_iter().flatten().collect::<Vec<_>>().join(" and "),
             wanted_version: images[0]
                 .and_then(ReleaseVersion::of_image)
@@ -263,45 +270,10 @@ impl Object for Pool {
     }
 }
 
-fn host_names(spec: &Value) -> BTreeSet<String> {
-    let published = items(&spec["services"])
-        .iter()
-        .filter(|service| !is_ignored(service))
-        .filter_map(|service| {
-            let strategy = &service["servicePublishingStrategy"];
-            match strategy["type"].as_str()? {
-                "Route" => text(&strategy["route"]["hostname"]),
-                "LoadBalancer" => text(&strategy["loadBalancer"]["hostname"]),
-                "NodePort" => text(&strategy["nodePort"]["address"]),
-                _ => None,
-            }
-        });
-    let names = published.chain(text(&spec["kubeAPIServerDNSName"]));
-    names.filter(|name| !name.is_empty() && name.parse::<std::net::IpAddr>().is_err()).collect()
-}
-
-/// Returns `true` if HyperShift ignores a published service. It stays, because `spec.services` cannot be changed.
-fn is_ignored(service: &Value) -> bool {
-    matches!(service["service"].as_str(), Some("OVNSbDb" | "OIDC"))
-}
-
-fn unnamed_services(spec: &Value) -> Vec<String> {
-    let access = spec["platform"]["aws"]["endpointAccess"].as_str();
-    let is_private = matches!(access, Some("Private" | "PublicAndPrivate"));
-    let unnamed = items(&spec["services"]).iter().filter(|service| {
-        let strategy = &service["servicePublishingStrategy"];
-        let is_for_users = matches!(service["service"].as_str(), Some("APIServer" | "OAuthServer"));
-        match strategy["type"].as_str() {
-            _ if is_ignored(service) => false,
-            // Nodes find these routes under `NAME.hypershift.local`, on any management cluster.
-            Some("Route") if is_private && !is_for_users => false,
-            Some("Route") => !strategy["route"]["hostname"].is_string(),
-            Some("LoadBalancer") => !strategy["loadBalancer"]["hostname"].is_string(),
-            Some("NodePort") => true,
-            _ => false,
-        }
-    });
-    unnamed.map(|service| text(&service["service"]).unwrap_or_default()).collect()
+/// Returns the condition at which the operator of a `HostedCluster` stops or fails.
+pub(crate) fn obstacle(cluster: &DynamicObject) -> Option<String> {
+    let observed = ObservedObject::from_json(PausedKind::HostedCluster, &json!(cluster)).ok()?;
+    observed.obstacle().map(ToString::to_string)
 }
 
 /// Returns the names of the Secrets or `ConfigMaps` that a spec may refer to, as in `pullSecret: {name: …}`. An unknown field counts for both kinds.
@@ -320,24 +292,5 @@ pub(crate) fn references(spec: &Value, kind: &str) -> BTreeSet<String> {
         }
         Value::Array(items) => items.iter().flat_map(|item| references(item, kind)).collect(),
         _ => BTreeSet::new(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn host_names_are_those_that_dns_must_know() {
-        let spec = serde_saphyr::from_str(
-            "
-kubeAPIServerDNSName: custom.test
-services:
-- { service: APIServer, servicePublishingStrategy: { type: LoadBalancer, loadBalancer: { hostname: api.test } } }
-- { service: OAuthServer, servicePublishingStrategy: { type: Route, route: { hostname: oauth.test } } }
-- { service: Ignition, servicePublishingStrategy: { type: NodePort, nodePort: { address: node.test } } }
-- { service: Konnectivity, servicePublishingStrategy: { type: NodePort, nodePort: { address: 192.0.2.1 } } }
-- { service: OVNSbDb, servicePublishingStrategy: { type: Route, route: { hostname: ignored.test } } }",
-        );
-        let names = Vec::from_iter(super::host_names(&spec.unwrap()));
-        assert_eq!(names, ["api.test", "custom.test", "node.test", "oauth.test"]);
     }
 }

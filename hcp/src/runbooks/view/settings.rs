@@ -8,6 +8,7 @@ use kube::api::DynamicObject;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
+use super::addresses::node_ports;
 use super::object::{Collection, MANAGER, Meta, Object, copy};
 
 /// The name of the trial pod, and of the Secret with its URL.
@@ -43,6 +44,7 @@ pub(crate) struct Setting {
     pub(crate) has_foreign_data: bool,
     /// `false` if each management cluster makes its own object of this name.
     pub(crate) is_portable: bool,
+    pub(crate) node_ports: Vec<i64>,
 }
 
 impl Object for Setting {
@@ -62,12 +64,18 @@ impl Object for Setting {
             content: hash(&content),
             has_foreign_data,
             is_portable: is_needed(&collection.resource.kind, object),
+            node_ports: node_ports(object),
         }
     }
 
     fn meta(&self) -> &Meta {
         &self.meta
     }
+}
+
+/// Returns the name of the paused `HostedCluster` with which a run tries the destination's operator.
+pub(crate) fn trial_cluster(run: &str) -> String {
+    format!("{TRIAL}-{run}")
 }
 
 /// Returns the hash of a value. Journals keep such hashes of keys.
@@ -79,7 +87,8 @@ pub(crate) fn hash(data: &Value) -> Sha256Digest {
 fn is_needed(kind: &str, object: &DynamicObject) -> bool {
     let name = object.name_any();
     match kind {
-        "Service" => name.starts_with("etcd-"),
+        // The numbers of node ports exist only in their Services, and nodes never learn new ones.
+        "Service" => name.starts_with("etcd-") || object.data["spec"]["type"] == "NodePort",
         "ServiceAccount" => name.starts_with("etcd"),
         "Secret" => {
             name != TRIAL && ISSUED.iter().all(|key| !object.annotations().contains_key(*key))

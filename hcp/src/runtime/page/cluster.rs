@@ -35,6 +35,7 @@ pub(in crate::runtime) fn cluster(fleet: &FleetStatus, status: &ClusterStatus) -
                 td.name { (pool.name) } td { (or_dash(pool.version.as_ref())) } td { (pool.rollout) } td { (picture(pool)) }
             }))
             h2 { "Backups " span.muted { @if !backups.is_empty() { (backups.len()) ", the newest " } (backup) } }
+            @for gap in &status.backup_gaps { p { strong { "Not saved: " } (gap) } }
             (table(&["Taken", "Contents", "Member", "Revision", "Size"], &backups[..backups.len().min(BACKUPS)], "No backup is known.", |backup| html! {
                 @if backup.has_time() { (moment(backup.time, fleet.time)) } @else { td { (UNKNOWN_AGE) } }
                 td { (contents(backup)) } td { (backup.member) } td { (backup.revision) } td { (size(backup.size)) }

@@ -414,3 +414,41 @@ fn the_advice_to_unpause_names_the_owner_safely() {
         assert_eq!(problem.command, Some(format!("hcpctl unpause clusters/prod {flag}")));
     }
 }
+
+/// Returns the sample's cluster with a change.
+fn changed(change: impl FnOnce(&mut serde_json::Value)) -> ClusterStatus {
+    let fleet = Fleet::from_yaml(SAMPLE).unwrap();
+    let mut prod = json!(fleet.clusters().next().unwrap().hosted_cluster.unwrap());
+    change(&mut prod);
+    Row::new(&serde_json::from_value(prod).unwrap(), &[], "2026-03-01T12:00:00Z".parse().unwrap())
+        .finish()
+}
+
+#[test]
+fn a_control_plane_that_never_starts_has_the_words_of_its_operator() {
+    let status = changed(|prod| {
+        let failure = json!({
+            "type": "ReconciliationSucceeded", "status": "False", "reason": "ReconciliationError",
+            "message": "failed to dial", "lastTransitionTime": "2026-03-01T11:58:00Z",
+        });
+        prod["status"] = json!({ "conditions": [failure] });
+        prod["metadata"]["annotations"]["hcp/run"] = "0000abcd".into();
+    });
+    let text = status.to_string();
+    assert!(
+        text.contains("cannot start the control plane") && text.contains("failed to dial"),
+        "{text}"
+    );
+    assert_eq!(status.severity, Severity::Critical);
+}
+
+#[test]
+fn the_volumes_of_kubevirt_on_the_management_cluster_are_named_as_not_saved() {
+    let external = json!({ "credentials": { "infraKubeConfigSecret": { "name": "a" } } });
+    for (kubevirt, is_named) in [(json!({}), true), (external, false)] {
+        let status = changed(|prod| {
+            prod["spec"]["platform"] = json!({ "type": "KubeVirt", "kubevirt": kubevirt });
+        });
+        assert_eq!(status.to_string().contains("OADP"), is_named);
+    }
+}

@@ -46,6 +46,9 @@ impl fmt::Display for ClusterStatus {
         {
             writeln!(f, "  {name:<12}{}", Printable::new(&text))?;
         }
+        for gap in &self.backup_gaps {
+            writeln!(f, "  {:<12}{}", "not saved", Printable::new(&gap.to_string()))?;
+        }
         let members = self.etcd.iter().flat_map(|etcd| &etcd.members);
         table(f, ["MEMBER", "STATE", "VERSION", "REVISION", "SIZE"], members, |member| {
             let state =

@@ -2,15 +2,15 @@
 
 use super::ownership::{is_taken_over, own_copy, own_namespace, own_roots};
 use super::writes::choose;
-use crate::runbooks::decision::{Decision, Site, if_answered, refuse};
+use crate::runbooks::decision::{Decision, if_answered, refuse};
 use crate::runbooks::effect::{Effect, PauseProof};
 use crate::runbooks::move_cluster::look::Look;
 use crate::runbooks::move_cluster::phase::{Phase, Route};
 use crate::runbooks::move_cluster::table::Step;
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::rules::configuration;
 use crate::runbooks::rules::repairs::suspend_recovery_job;
 use crate::runbooks::rules::workloads::{keeps_volumes, scale, stop_control_plane};
+use crate::runbooks::rules::{addresses, configuration};
 use crate::runbooks::view::object::{Object as _, ids};
 use crate::runbooks::view::workloads::ETCD;
 
@@ -53,20 +53,6 @@ pub(crate) fn source_stopped(look: Look<'_>) -> Decision {
     }
     suspend_recovery_job(look.source)?;
     stop_control_plane(look.source)
-}
-
-/// Deletes the load balancers and routes of a side, so that DNS can follow the other one.
-pub(crate) fn unpublished(site: Site<'_>) -> Decision {
-    site.apply(Effect::Delete(ids(site
-        .load_balancers()?
-        .iter()
-        .filter(|service| !service.is_deleted))))?;
-    // Routes come last, because another server serves them, which may be down.
-    site.apply(Effect::Delete(ids(site.routes()?.iter().filter(|route| !route.is_deleted))))
-}
-
-pub(crate) fn is_published(site: Site<'_>) -> Decision<bool> {
-    Ok(site.load_balancers()?.len() + site.routes()?.len() > 0)
 }
 
 pub(crate) fn source_etcd_up(look: Look<'_>) -> Decision {
@@ -119,5 +105,5 @@ pub(crate) fn destination_stopped(look: Look<'_>) -> Decision {
     stop_control_plane(destination)?;
     // The source must not wait for a broken Route API. Each later step tries again, and the last
     // two wait for the nodes.
-    if_answered(unpublished(destination)).map(drop)
+    if_answered(addresses::unpublish(destination)).map(drop)
 }

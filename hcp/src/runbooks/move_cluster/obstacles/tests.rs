@@ -31,6 +31,8 @@ fn only_a_settled_cluster_with_names_of_its_own_can_move() {
     let private = json!({ "type": "AWS", "aws": { "endpointAccess": "Private" } });
     let ignition =
         json!([{ "service": "Ignition", "servicePublishingStrategy": { "type": "Route" } }]);
+    let node_port =
+        json!([{ "service": "APIServer", "servicePublishingStrategy": { "type": "NodePort" } }]);
     let unused =
         json!([{ "service": "OVNSbDb", "servicePublishingStrategy": { "type": "Route" } }]);
     for (services, platform, state, expected) in [
@@ -41,7 +43,8 @@ fn only_a_settled_cluster_with_names_of_its_own_can_move() {
         (named.clone(), of("AWS"), "Completed", None),
         (named.clone(), external, "Completed", None),
         (named.clone(), of("KubeVirt"), "Completed", Some("virtual machines on the source")),
-        (named.clone(), of("Agent"), "Completed", Some("Agents on the source")),
+        (named.clone(), of("Agent"), "Completed", None),
+        (node_port, of("Agent"), "Completed", None),
         (named, of("AWS"), "Partial", Some("wait for the end")),
         (route(Value::Null), of("AWS"), "Completed", Some("APIServer in spec.services")),
     ] {

@@ -1,0 +1,24 @@
+//! Reads the namespace of the Agents.
+
+use futures_util::future::try_join5;
+
+use super::connection::{Connection, unless_forbidden};
+use super::objects::Objects;
+use crate::runbooks::error::Fault;
+use crate::runbooks::view::hosts::{ASSISTED, Hosts, METAL};
+
+pub(super) async fn view(at: Connection<'_>, namespace: &str) -> Result<Hosts, Fault> {
+    let all = |api_version, kind| Objects::new(at.client, namespace, api_version, kind);
+    let lists = try_join5(
+        all(ASSISTED, "Agent").views(),
+        all(METAL, "BareMetalHost").views(),
+        all(ASSISTED, "InfraEnv").views(),
+        all(ASSISTED, "NMStateConfig").views(),
+        all("v1", "Secret").views(),
+    );
+    let Some((agents, metal, environments, networks, secrets)) = unless_forbidden(lists.await)?
+    else {
+        return Ok(Hosts { are_hidden: true, ..Hosts::default() });
+    };
+    Ok(Hosts { agents, metal, environments, networks, secrets, are_hidden: false })
+}

@@ -1,0 +1,69 @@
+//! The limit for the outage: a move whose destination has not served goes back by itself.
+
+use std::time::Duration;
+
+use hcp_core::jiff::{SignedDuration, Timestamp};
+
+use super::look::Look;
+use super::state::{Event, MoveState};
+use super::table::Step;
+use crate::runbooks::decision::{Decision, Next, refuse};
+use crate::runbooks::error::Fault;
+use crate::runbooks::location::Location;
+use crate::runbooks::options::MoveChoices;
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::steps::RunState as _;
+use crate::runbooks::timing::ATTEMPT_TIMEOUT;
+
+/// Returns the end of the caller's patience, while the API is down and the destination has not served.
+fn deadline(state: &MoveState, choices: &MoveChoices) -> Option<Timestamp> {
+    let phase = state.phase;
+    if state.is_undo() || !phase.has_reached(Step::BackUp) || phase.has_reached(Step::Unpublish) {
+        return None;
+    }
+    // An older version has not noted the stop.
+    let since = state.down_since.or_else(|| state.backup().map(|backup| backup.time))?;
+    since.checked_add(SignedDuration::from_secs(choices.max_outage_seconds?.into())).ok()
+}
+
+/// Turns a wait into a refusal when the time is over. A step that can end still does.
+pub(super) fn limit(look: Look<'_>, decision: Decision<Event>) -> Decision<Event> {
+    if deadline(look.state, look.choices).is_none_or(|end| look.source.now < end) {
+        return decision;
+    }
+    let cause = match decision {
+        Err(Next::Wait(wait)) => wait.describe(look.source.location()).problem,
+        Err(Next::Unreachable(failure)) => failure.text,
+        other => return other,
+    };
+    refuse(Refusal::OutageTooLong { cause })
+}
+
+/// Returns the time for one attempt, so that a slow transfer cannot outlast the limit by much.
+pub(super) fn time_left(
+    state: &MoveState,
+    choices: &MoveChoices,
+    now: Timestamp,
+) -> Option<(Duration, Refusal)> {
+    let left =
+        Duration::try_from(deadline(state, choices)?.duration_since(now)).unwrap_or_default();
+    let cause = format!("step {} is still at work", state.step().number());
+    Some((left.max(ATTEMPT_TIMEOUT), Refusal::OutageTooLong { cause }))
+}
+
+/// Returns the state from which the move goes back. With a limit, no stop may leave the API down.
+pub(super) fn retreat(
+    state: &MoveState,
+    choices: &MoveChoices,
+    fault: &Fault,
+    location: &Location,
+) -> Option<(MoveState, String)> {
+    deadline(state, choices)?;
+    let cause = match fault {
+        Fault::Refused(refusals) => refusals.first()?.describe(location).problem,
+        Fault::Stuck(_, wait) => wait.describe(location).problem,
+        // This process has lost its Lease, or cannot write the journal.
+        Fault::Waiting(_) | Fault::Failed(..) => return None,
+    };
+    Some((MoveState { went_back_for: Some(cause.clone()), ..state.clone() }, cause))
+}

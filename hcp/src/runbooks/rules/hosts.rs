@@ -1,0 +1,175 @@
+//! The hosts of the platform Agent: brings them to a side and takes them from one, so that none is
+//! unbound or installed again. On other platforms, these rules read nothing and do nothing.
+
+use super::machines::set_pause;
+use super::sides::Sides;
+use crate::runbooks::decision::{Decision, Probe, Site, all_of, refuse, refuse_each, wait};
+use crate::runbooks::effect::{Effect, Removal, joined};
+use crate::runbooks::reason::{Refusal, Wait};
+use crate::runbooks::view::hosts::{Agent, Hosts};
+use crate::runbooks::view::machines::{COPY_PAUSE, CapiObject};
+use crate::runbooks::view::object::{Object as _, ObjectId, ids};
+
+/// Returns the namespace of the Agents, as the `HostedCluster` on this side names it.
+pub(crate) fn namespace(site: Site<'_>) -> Decision<Option<&str>> {
+    Ok(site.cluster()?.and_then(|cluster| cluster.node_home.agent_namespace()))
+}
+
+fn visible<'a>(site: Site<'a>, namespace: &str) -> Decision<&'a Hosts> {
+    let hosts = site.hosts(namespace)?;
+    if hosts.are_hidden {
+        let denied = "list agents, infraenvs, nmstateconfigs, baremetalhosts, secrets".to_owned();
+        let namespaces = namespace.to_owned();
+        return refuse(Refusal::Permissions { side: site.side, denied, namespaces });
+    }
+    Ok(hosts)
+}
+
+fn bound<'a>(site: Site<'_>, hosts: &'a Hosts) -> Vec<&'a Agent> {
+    let plane = &site.location().namespace;
+    hosts.agents.iter().filter(|agent| agent.bound_to.as_ref() == Some(plane)).collect()
+}
+
+/// Returns the Agents of the cluster, and all that they need. Those that are hidden are left out.
+pub(crate) fn moving(site: Site<'_>) -> Decision<Vec<ObjectId>> {
+    let Some(namespace) = namespace(site)? else { return Ok(Vec::new()) };
+    let hosts = site.hosts(namespace)?;
+    Ok(hosts.with_needs(&bound(site, hosts)))
+}
+
+/// Returns the objects that the destination still lacks. Other clusters may share the rest.
+pub(crate) fn missing(Sides { source, destination, .. }: Sides<'_>) -> Decision<Vec<ObjectId>> {
+    let Some(namespace) = namespace(source)? else { return Ok(Vec::new()) };
+    let present = visible(destination, namespace)?;
+    let mut missing = moving(source)?;
+    missing.retain(|id| !present.all().any(|found| found.id.is(id.kind(), &id.name)));
+    Ok(missing)
+}
+
+pub(crate) fn copy(sides: Sides<'_>) -> Decision {
+    sides.destination.apply(Effect::CopyHosts(missing(sides)?))
+}
+
+/// Refuses if the namespace of the Agents is missing. The operator would refuse the cluster.
+pub(crate) fn have_namespace(Sides { source, destination, .. }: Sides<'_>) -> Decision {
+    let Some(name) = namespace(source)? else { return Ok(()) };
+    if !destination.probe(Probe::HasNamespace(name.to_owned()))? {
+        return refuse(Refusal::NoAgentNamespace { agents: name.to_owned() });
+    }
+    visible(destination, name).map(drop)
+}
+
+/// Refuses if two sides would control a host, or if the destination could not find one again.
+pub(crate) fn can_move(sides: Sides<'_>) -> Decision {
+    let Sides { source, destination, run, .. } = sides;
+    let Some(namespace) = namespace(source)? else { return Ok(()) };
+    let hosts = visible(source, namespace)?;
+    let agents = bound(source, hosts);
+    let metal = hosts.metal_of(&agents);
+    let attached = metal.iter().filter(|host| host.is_attached);
+    let unknown = without_agent(source, namespace, source.machines()?)?;
+    let own = [ids(agents), ids(metal.iter().copied())].concat();
+    let taken = visible(destination, namespace)?
+        .all()
+        .filter(|found| !found.is_of(run) && own.iter().any(|id| found.id.is(id.kind(), &id.name)));
+    all_of([
+        refuse_each(
+            attached.map(|host| Refusal::HostAttached { host: format!("{:#}", host.id()) }),
+        ),
+        refuse_each(
+            unknown
+                .iter()
+                .map(|machine| Refusal::AgentUnlabelled { machine: machine.id().name.clone() }),
+        ),
+        refuse_each(taken.map(|found| Refusal::HostTaken { host: format!("{:#}", found.id) })),
+    ])
+}
+
+/// Returns the `AgentMachine`s that have had a host, and would not find its Agent on this side.
+/// Their provider would take any free Agent, and install it.
+pub(crate) fn without_agent<'a>(
+    site: Site<'_>,
+    namespace: &str,
+    machines: &'a [CapiObject],
+) -> Decision<Vec<&'a CapiObject>> {
+    let agents = bound(site, visible(site, namespace)?);
+    let has_agent = |machine: &CapiObject| {
+        let name = Some(&machine.id().name);
+        agents.iter().any(|agent| agent.machine.as_ref() == name && !agent.meta.is_deleted)
+    };
+    Ok(machines.iter().filter(|machine| machine.has_host() && !has_agent(machine)).collect())
+}
+
+/// Waits until each paused machine on this side has its Agent.
+pub(crate) fn have_arrived(site: Site<'_>) -> Decision {
+    let Some(namespace) = namespace(site)? else { return Ok(()) };
+    let mut lacking = without_agent(site, namespace, site.machines()?)?;
+    lacking.retain(|machine| machine.paused_by.is_some());
+    if lacking.is_empty() {
+        return Ok(());
+    }
+    let machines = joined(lacking.iter().map(|machine| &machine.id().name));
+    wait(Wait::AgentsMissing { machines })
+}
+
+/// Returns `true` if an Agent of the cluster was on this side before the run.
+pub(crate) fn has_foreign_agent(site: Site<'_>, namespace: &str, run: &str) -> Decision<bool> {
+    Ok(bound(site, visible(site, namespace)?).iter().any(|agent| !agent.is_of(run)))
+}
+
+/// Lets no deletion on this side reach the hosts or their Nodes.
+pub(crate) fn protect(site: Site<'_>, namespace: Option<&str>) -> Decision {
+    let Some(namespace) = namespace else { return Ok(()) };
+    let hosts = visible(site, namespace)?;
+    let agents = bound(site, hosts);
+    let open = [
+        ids(site.cluster_deployments()?.iter().filter(|found| !found.is_preserved)),
+        ids(agents.iter().copied().filter(|agent| !agent.is_protected)),
+    ];
+    site.enforce(&Effect::ProtectHosts(open.concat()))?;
+    let attached = hosts.metal_of(&agents).into_iter().filter(|host| host.is_attached);
+    site.apply(Effect::ProtectHosts(ids(attached)))?;
+    // The provider obeys only this annotation, on its own objects.
+    let of_provider = site
+        .machines()?
+        .iter()
+        .filter(|object| matches!(object.id().kind(), "AgentCluster" | "AgentMachine"));
+    set_pause(site, of_provider, Some(COPY_PAUSE))
+}
+
+/// Takes the hosts from a side. They go on running, and keep their Nodes.
+///
+/// The Agents go before their `ClusterDeployment`, so that nothing is left to unbind. They go in the
+/// ordinary way, so that the service forgets the hosts, and can take them back later.
+pub(crate) fn release(site: Site<'_>, namespace: Option<&str>) -> Decision {
+    protect(site, namespace)?;
+    let Some(namespace) = namespace else { return Ok(()) };
+    let hosts = visible(site, namespace)?;
+    let agents = bound(site, hosts);
+    let metal = hosts.metal_of(&agents);
+    if let Some(host) = metal.iter().find(|host| host.is_attached) {
+        return wait(Wait::HostMustDetach { side: site.side, host: format!("{:#}", host.id()) });
+    }
+    let owned = hosts.secrets.iter().filter(|secret| {
+        secret.owners.iter().any(|owner| metal.iter().any(|host| host.id().uid == owner.uid))
+    });
+    let kept = ids(owned);
+    site.enforce(&Effect::ForgetHosts(Removal { objects: ids(metal), kept }))?;
+    site.apply(Effect::Delete(ids(agents.iter().copied().filter(|agent| !agent.meta.is_deleted))))?;
+    if agents.is_empty() {
+        return Ok(());
+    }
+    let agents = joined(agents.iter().map(|agent| &agent.id().name));
+    wait(Wait::AgentsRemain { side: site.side, agents })
+}
+
+/// Deletes what this run has created for the Agents, unless the hosts of another cluster need it.
+pub(crate) fn remove_copies(site: Site<'_>, namespace: Option<&str>, run: &str) -> Decision {
+    let Some(namespace) = namespace else { return Ok(()) };
+    let hosts = visible(site, namespace)?;
+    // The deletion of an InfraEnv takes its Agents with it, and a host may be booting from it.
+    if !hosts.agents.is_empty() || !hosts.metal.is_empty() {
+        return Ok(());
+    }
+    site.apply(Effect::Delete(ids(hosts.all().filter(|copy| copy.is_of(run) && !copy.is_deleted))))
+}
