@@ -10,10 +10,10 @@ use hcp::etcd::Client;
 use hcp::etcd::backup::{Backup, BackupStore, ImportOptions};
 use hcp::etcd::health::ProbeErrorKind;
 use hcp::etcd::recovery::Depth;
-use hcp::runbooks::{Salvage, back_up_cluster};
-use hcp::{NextAction, back_up_etcd};
+use hcp::runbooks::{Salvage, back_up_cluster, backup_gaps};
+use hcp::{BackupGap, NextAction, back_up_etcd};
 
-use crate::cluster::{ClusterArg, Id, Kube, Route};
+use crate::cluster::{ClusterArg, Connection, Id, Kube, Route};
 use crate::consent::Consent;
 use crate::endpoints::{Endpoints, TlsFiles};
 use crate::exit::Exit;
@@ -128,6 +128,7 @@ impl Command {
                         taken
                             .with_context(|| format!("cannot back up {cluster} on {management}"))?
                     };
+                    name_gaps(&management, &name, whole).await;
                     Answer::new(rows(from_ref(&backup)), &backup, Exit::Done)
                 };
                 clusters.each(output, take).await
@@ -202,6 +203,19 @@ impl Save {
             backup.id()
         ));
         Ok(())
+    }
+}
+
+/// Says what a backup that is taken lacks.
+async fn name_gaps(management: &Connection, cluster: &str, is_whole: bool) {
+    match backup_gaps(&management.client, cluster).await {
+        Ok(gaps) => {
+            let counts = |gap: &&BackupGap| is_whole || !matches!(gap, BackupGap::Hosts { .. });
+            gaps.iter().filter(counts).for_each(|gap| note(format!("warning: {cluster}: {gap}")));
+        }
+        Err(error) => {
+            note(format!("warning: {cluster}: not checked for data outside etcd: {error:#}"));
+        }
     }
 }
 

@@ -185,7 +185,7 @@ fn line(progress: &Progress<'_>) -> Option<String> {
     })
 }
 
-fn duration(text: &str) -> Result<Duration, &'static str> {
+pub(crate) fn duration(text: &str) -> Result<Duration, &'static str> {
     let signed =
         text.parse::<SignedDuration>().ok().filter(|it| *it <= SignedDuration::from_hours(24));
     signed.and_then(|it| it.try_into().ok()).ok_or("write a time up to 24h, such as 90s or 5m")

@@ -33,6 +33,11 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::AbandonUndo => "to abandon the undo, replace --undo by --abandon-undo",
         NextAction::ExpectNodes => "to expect fewer nodes, add --expect-nodes POOL=NUMBER",
         NextAction::LeaveSilentNodes => "to go on without them, add --leave-silent-nodes",
+        NextAction::MoveAddressesByHand => "to lead them there yourself, add --addresses-by-hand",
+        NextAction::SkipNetworkRestart => {
+            "to go on without the restart, add --skip-network-restart"
+        }
+        NextAction::GiveHub => "to name the hub, add --hub-context CONTEXT",
         NextAction::GiveRecipients => "to give the public keys, add --recipients-file FILE",
         NextAction::GiveIdentity => "to give the private key, add --identity-file FILE",
         NextAction::NameSavedKey => "to name a saved key, add --saved-key NAME",

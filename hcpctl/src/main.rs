@@ -2,9 +2,11 @@
 
 mod backup;
 mod check;
+mod clean_up;
 mod cluster;
 mod colour;
 mod consent;
+mod destination;
 mod doctor;
 mod dump;
 mod endpoints;
@@ -74,6 +76,8 @@ enum Command {
     Recover(runbook::Recover),
     /// Move a cluster to another management cluster
     Move(runbook::Move),
+    /// Remove the old copy of a recovered cluster; its instances and hosts stay
+    CleanUp(clean_up::CleanUp),
     /// Pause a cluster and its pools, and wait for the proof
     Pause(pause::Pause),
     /// End a pause
@@ -135,6 +139,7 @@ async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
         Command::Restore(it) => Box::pin(it.run(kube, output)).await,
         Command::Recover(it) => Box::pin(it.run(kube, output)).await,
         Command::Move(it) => Box::pin(it.run(kube, output)).await,
+        Command::CleanUp(it) => interruptible(it.run(kube, output), AGAIN).await,
         Command::Pause(it) => interruptible(it.run(kube, output), pause::CONTINUE).await,
         Command::Unpause(it) => interruptible(it.run(kube, output), AGAIN).await,
         Command::Dump(it) => interruptible(it.run(kube, output), ANEW).await,

@@ -7,7 +7,7 @@ use hcp::core::api::HostedCluster;
 use hcp::core::jiff::Timestamp;
 use hcp::core::pause::{
     MARKER_ANNOTATION, Marker, PauseOwner, PauseRequest, PausedUntil, Target, WaitOptions, pause,
-    unpause, wait_paused, wait_unpaused,
+    stop_provider, unpause, wait_unpaused,
 };
 use hcp::etcd::{Clock as _, SystemClock};
 use hcp::runbooks::is_runbook;
@@ -64,12 +64,17 @@ impl Pause {
         let paused = pause(client, target, &request, now).await?;
         note(format!("waiting for the operators of {target}"));
         let (expected, options) = (paused.expectation(), WaitOptions::default());
-        let proof = during("pausing", wait_paused(client, target, &expected, &options, now))
+        let proof = during("pausing", stop_provider(client, target, &expected, &options, now))
             .await
             .context(CONTINUE)?;
         proof.warnings().iter().for_each(note);
         let evidence =
             lines(proof.evidence().iter().map(|row| format!("  {}: {}", row.object, row.says)));
+        if proof.provider_runs() {
+            let text =
+                format!("the machine provider of {target} still runs; these parts stand still:");
+            return Answer::new(format!("{text}\n{evidence}"), &proof, Exit::Refused);
+        }
         Answer::new(format!("{target} is paused:\n{evidence}"), &proof, Exit::Done)
     }
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Context as _, Result};
 use hcp::core::api::NodePool;
 use hcp::core::input::Input;
+use hcp::core::platform::PlatformType;
 use hcp::nodepool::diagnosis::State;
 use hcp::nodepool::{Effect, Manifests, preview_all, scale};
 use hcp::runtime::PoolStatus;
@@ -115,7 +116,16 @@ impl Scale {
             .get(&id.name)
             .await
             .with_context(|| format!("cannot read NodePool {id} on {management}"))?;
+        let is_metal = pool.spec.platform.kind == PlatformType::Agent;
         let (patch, goal) = match self.to {
+            Size::Zero if is_metal => (
+                scale::to_zero(&pool),
+                "zero, which deletes all its nodes and unbinds their hosts. They boot into discovery, \
+                 and any pool can then take and overwrite them",
+            ),
+            Size::Previous if is_metal => {
+                (scale::restore(&pool)?, "its earlier size, which installs free hosts anew")
+            }
             Size::Zero => (scale::to_zero(&pool), "zero, which deletes all its nodes"),
             Size::Previous => (scale::restore(&pool)?, "its earlier size"),
         };
@@ -124,7 +134,7 @@ impl Scale {
             return Ok(Exit::Done);
         };
         let patch = patch.merge_patch();
-        let plan = format!("Scale NodePool {id} to {goal}, with this patch:\n{patch:#}");
+        let plan = format!("Scale NodePool {id} to {goal}. The patch:\n{patch:#}");
         if self.consent.ask(&management, plan, &patch, output).await? {
             let patched =
                 pools.patch(&id.name, &PatchParams::default(), &Patch::Merge(&patch)).await;

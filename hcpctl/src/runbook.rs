@@ -11,11 +11,13 @@ use hcp::runbooks::{
 };
 use serde_json::json;
 
-use crate::cluster::{ClusterArg, Connection, Kube, Route};
+use crate::cluster::{ClusterArg, Kube, Route};
 use crate::consent::Consent;
+use crate::destination::Destination;
+use crate::etcd::duration;
 use crate::exit::Exit;
 use crate::hints::with_hints;
-use crate::output::{Output, note};
+use crate::output::{Output, lines, note};
 use crate::progress::Bar;
 use crate::signal;
 use crate::store::Store;
@@ -53,13 +55,19 @@ pub(crate) struct Recover {
 }
 
 #[derive(clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Move {
-    /// The context of the destination
-    #[arg(long, value_name = "CONTEXT", required_unless_present = "to_kubeconfig")]
-    to_context: Option<String>,
-    /// The kubeconfig of the destination [default: that of the source]
-    #[arg(long, value_name = "FILE")]
-    to_kubeconfig: Option<PathBuf>,
+    #[command(flatten)]
+    destination: Destination,
+    /// Go back if the destination has not served this long after the API's stop, such as 10m
+    #[arg(long, value_name = "DURATION", value_parser = duration, conflicts_with = "undo")]
+    max_outage: Option<Duration>,
+    /// State that you lead the cluster's names and addresses to the destination yourself
+    #[arg(long)]
+    addresses_by_hand: bool,
+    /// Do not restart the OVN pods of the hosted cluster
+    #[arg(long)]
+    skip_network_restart: bool,
     /// Deprecated: with --recipients-file, a move takes whole backups. Save the objects and keys here, with the program age
     #[arg(long, value_name = "DIRECTORY", requires = "bundle_recipient")]
     bundle: Option<PathBuf>,
@@ -98,7 +106,7 @@ struct Shared {
     /// The CA of the store in PEM, for members that download from it
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// Leave out the trial pod
+    /// Leave out the trial pod, and the trial cluster of a move
     #[arg(long)]
     skip_trial: bool,
     #[command(flatten)]
@@ -169,18 +177,23 @@ impl Move {
     async fn prepare(&self, kube: &Kube) -> Result<Prepared> {
         let cluster = self.shared.cluster.id(kube)?.to_string();
         let store = self.shared.store.open()?;
-        let source = kube.connect().await?;
-        let file = self.to_kubeconfig.as_deref().or(kube.kubeconfig.as_deref());
-        let destination = Connection::open(file, self.to_context.as_deref()).await?;
+        let sides = self.destination.connect(kube).await?;
         let mut choices = MoveChoices::default();
         choices.give_up_source = self.give_up_source;
         choices.give_up_destination = self.give_up_destination;
         choices.abandon_undo = self.abandon_undo;
         choices.expected_nodes = self.expect_nodes.iter().cloned().collect();
-        let request = hcp::move_cluster(&source.client, &destination.client, &cluster, &store);
-        let planned = self.shared.plan(self.with_bundle(request.choices(choices))?).await?;
-        let place = format!("source {source}, destination {destination}");
-        Ok(Prepared { planned, runbook: "move", cluster, place })
+        choices.max_outage_seconds =
+            self.max_outage.map(|it| it.as_secs().try_into()).transpose()?;
+        choices.addresses_by_hand = self.addresses_by_hand;
+        choices.skip_network_restart = self.skip_network_restart;
+        let (source, destination) = (&sides.source.client, &sides.destination.client);
+        let mut request = hcp::move_cluster(source, destination, &cluster, &store).choices(choices);
+        if let Some(hub) = &sides.hub {
+            request = request.hub(&hub.client);
+        }
+        let planned = self.shared.plan(self.with_bundle(request)?).await?;
+        Ok(Prepared { planned, runbook: "move", cluster, place: sides.place() })
     }
 
     #[expect(deprecated, reason = "--bundle is a released flag")]
@@ -282,16 +295,21 @@ impl Shared {
         }
         if let Some(recovered) = &result.recovered {
             output.show(recovered)?;
-        } else {
-            let end = if result.is_undone { "undone" } else { "finished" };
-            let json = json!({ "cluster": cluster, "result": end, "backup": result.backup });
-            output.either(format!("the {runbook} of {cluster} is {end}"), &json)?;
+            return Ok(Exit::refused_unless(!recovered.has_no_node()));
         }
+        let end = if result.is_undone { "undone" } else { "finished" };
+        let RunResult { backup, notes, .. } = result;
+        let json = json!({ "cluster": cluster, "result": end, "backup": backup, "notes": notes });
+        let notes = lines(notes.iter().map(|note| format!("note: {note}")));
+        output.either(format!("the {runbook} of {cluster} is {end}\n{notes}"), &json)?;
         Ok(Exit::Done)
     }
 }
 
-fn reporter(cluster: &str, is_continued: bool) -> impl FnMut(&Progress<'_>) + Send + use<> {
+pub(crate) fn reporter(
+    cluster: &str,
+    is_continued: bool,
+) -> impl FnMut(&Progress<'_>) + Send + use<> {
     if is_continued {
         note(
             "taking over the unfinished run; if its process was killed, this takes up to 30 seconds",

@@ -1,0 +1,40 @@
+//! `hcpctl clean-up`
+
+use anyhow::Result;
+use serde_json::json;
+
+use crate::cluster::{ClusterArg, Kube};
+use crate::consent::Consent;
+use crate::destination::Destination;
+use crate::exit::Exit;
+use crate::output::Output;
+use crate::runbook::reporter;
+
+#[derive(clap::Args)]
+pub(crate) struct CleanUp {
+    #[command(flatten)]
+    cluster: ClusterArg,
+    #[command(flatten)]
+    destination: Destination,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+impl CleanUp {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let cluster = self.cluster.id(kube)?.to_string();
+        let sides = self.destination.connect(kube).await?;
+        let (source, destination) = (&sides.source.client, &sides.destination.client);
+        let hub = sides.hub.as_ref().map(|hub| &hub.client);
+        let plan = hcp::runbooks::CleanUp::plan(source, destination, hub, &cluster).await?;
+        if !plan.is_finished() {
+            if !self.consent.ask(sides.place(), &plan, &plan, output).await? {
+                return Ok(Exit::Done);
+            }
+            plan.run(reporter(&cluster, false)).await?;
+        }
+        let json = json!({ "cluster": cluster, "result": "finished" });
+        output.either(format!("the source has nothing of {cluster}"), &json)?;
+        Ok(Exit::Done)
+    }
+}
