@@ -1,15 +1,17 @@
 //! A management cluster with the hosted cluster `clusters/prod`, and a store for its backups.
 
+use std::net::Ipv4Addr;
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::LocalBoxFuture;
 use hcp::etcd::backup::BackupStore;
-use hcp_testkit::hypershift::{Cloud, ManagementCluster, isolate};
+use hcp_testkit::hypershift::{Cloud, ManagementCluster, Platform, isolate};
 use hcp_testkit::{EtcdAssets, S3Server, eventually};
 use kube::api::{Api, DynamicObject, Patch, PatchParams};
 use serde_json::Value;
+use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
 pub(crate) const PROD: &str = "clusters/prod";
@@ -33,7 +35,18 @@ impl Bed {
     }
 
     pub(crate) async fn without_cluster() -> Option<Self> {
-        let cloud = Cloud::start(isolate().unwrap()?).await.unwrap();
+        Self::empty(Platform::Aws).await
+    }
+
+    /// Starts a bed whose cluster has this platform and release.
+    pub(crate) async fn of(platform: Platform, release: &str) -> Option<Self> {
+        let bed = Self::empty(platform).await?;
+        bed.management.create_cluster_with(&[("4.21.5", release)]).await.unwrap();
+        Some(bed)
+    }
+
+    async fn empty(platform: Platform) -> Option<Self> {
+        let cloud = Cloud::start_for(isolate().unwrap()?, platform).await.unwrap();
         let management = ManagementCluster::start(&cloud).await.unwrap();
         let s3 = S3Server::start().await.unwrap();
         let mut config = s3.config().clone();
@@ -63,9 +76,28 @@ impl Bed {
         }
         if std::env::var_os("HYPERSHIFT_HOLD").is_some() {
             eprintln!("HYPERSHIFT_HOLD is set: the servers run until you end this process");
-            std::future::pending::<()>().await;
+            self.lead_names_to_the_api().await;
         }
         assert!(failed.is_empty(), "{failed:?}");
+    }
+
+    /// Plays the person who leads the address of node ports to the side that serves. Never ends.
+    async fn lead_names_to_the_api(&self) {
+        loop {
+            for side in [1, 2].map(|number| Ipv4Addr::new(127, 0, 1, number)) {
+                if TcpStream::connect((side, 6443)).await.is_ok() {
+                    self.cloud.lead_names_to(side);
+                }
+            }
+            sleep(Duration::from_secs(5)).await;
+        }
+    }
+
+    /// Starts another management cluster.
+    pub(crate) async fn add_side(&self) -> ManagementCluster {
+        let side = ManagementCluster::start(&self.cloud).boxed_local().await.unwrap();
+        eprintln!("kubeconfig: {}", side.env().kubeconfig().display());
+        side
     }
 
     pub(crate) fn client(&self) -> kube::Client {

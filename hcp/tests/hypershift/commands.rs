@@ -4,7 +4,7 @@ use std::process::Command;
 
 use futures_util::FutureExt as _;
 use hcp_testkit::EtcdAssets;
-use hcp_testkit::hypershift::{CONTROL_PLANE, ManagementCluster};
+use hcp_testkit::hypershift::CONTROL_PLANE;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Api, PostParams};
 use serde_json::{from_value, json};
@@ -13,7 +13,7 @@ use crate::age_keys::{IDENTITY, RECIPIENT};
 use crate::bed::{Bed, HYPERSHIFT, merge, until};
 use crate::ctl::Ctl;
 use crate::etcd::{end_of_installation, has_recovery_job};
-use crate::moves::assert_is_only_on;
+use crate::moves::assert_rolled_is_only_on;
 use crate::pools::roll_with;
 use crate::writer::Writer;
 
@@ -134,7 +134,9 @@ pub(crate) async fn salvage(bed: &Bed, ctl: &Ctl) {
 }
 
 /// As with a private cluster, only the name of the internal Service leads to the hosted API.
-pub(crate) async fn roll(bed: &Bed, ctl: &Ctl) {
+pub(crate) async fn serve_rolls(bed: &Bed, ctl: &Ctl) {
+    let labels = json!({ "metadata": { "labels": { "tier": "gold" } } });
+    merge(&bed.roots("HostedCluster"), "prod", labels).await;
     let address = bed.management.api_address();
     ctl.write(
         "hosts",
@@ -158,6 +160,10 @@ pub(crate) async fn roll(bed: &Bed, ctl: &Ctl) {
     );
     roll_with(bed, ctl.ends("serve --config config.yaml", 0).map(drop).boxed_local()).await;
     assert_eq!(ctl.json("pool status clusters/workers").await["unchecked"], json!([]));
+}
+
+pub(crate) async fn roll(bed: &Bed, ctl: &Ctl) {
+    serve_rolls(bed, ctl).await;
     // The snapshots lack the key of the Secrets, and a MachineSet has created the machines.
     let status = ctl.ends("status clusters/prod", 1).await.out;
     let counts = ["backup-incomplete", "MachineDeleted", "MachinesCreated"]
@@ -167,7 +173,7 @@ pub(crate) async fn roll(bed: &Bed, ctl: &Ctl) {
 
 /// A move is undone late, and then made. The destination is lost, and the cluster comes back from a whole backup.
 pub(crate) async fn move_and_recover(bed: &Bed, ctl: &Ctl) {
-    let destination = ManagementCluster::start(&bed.cloud).boxed_local().await.unwrap();
+    let destination = bed.add_side().await;
     let kubeconfig = destination.env().kubeconfig().display().to_string();
     let old = bed.management.hosted_client().await.unwrap();
     let new = bed.management.hosted_client_at(&destination).await.unwrap();
@@ -178,9 +184,9 @@ pub(crate) async fn move_and_recover(bed: &Bed, ctl: &Ctl) {
     ctl.interrupt_at(&moving, "[12/").await;
     writer.wait_for_more().await;
     assert_eq!(ctl.json(&format!("{moving} --undo")).await["result"], "undone");
-    assert_is_only_on(&bed.management, &destination).await;
+    assert_rolled_is_only_on(&bed.management, &destination).await;
     ctl.ends(&moving, 0).await;
-    assert_is_only_on(&destination, &bed.management).await;
+    assert_rolled_is_only_on(&destination, &bed.management).await;
 
     ctl.write("recipients", RECIPIENT);
     ctl.write("identity", IDENTITY);

@@ -29,7 +29,9 @@ struct Running(Child);
 
 impl Ctl {
     pub(crate) fn new(kubeconfig: &Path) -> Self {
-        Self { kubeconfig: kubeconfig.to_owned(), directory: tempfile::tempdir().unwrap() }
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::create_dir(directory.path().join("store")).unwrap();
+        Self { kubeconfig: kubeconfig.to_owned(), directory }
     }
 
     pub(crate) fn directory(&self) -> &Path {

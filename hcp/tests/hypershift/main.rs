@@ -5,19 +5,23 @@
 
 #[path = "../age_keys/mod.rs"]
 mod age_keys;
+mod agent;
 mod bed;
 mod commands;
 mod ctl;
 mod disasters;
 mod etcd;
 mod interference;
+mod kubevirt;
 mod moves;
+mod on_premises;
 mod pools;
+mod stalls;
 mod upgrades;
 mod writer;
 
 use futures_util::FutureExt as _;
-use hcp_testkit::hypershift::{Cloud, ManagementCluster, isolate};
+use hcp_testkit::hypershift::{Cloud, ManagementCluster, Platform, isolate};
 
 use bed::Bed;
 
@@ -108,6 +112,71 @@ async fn hcpctl_works_when_hypershift_has_acted_first() {
         ("HyperShift repairs a member", interference::hypershift_repairs(&bed, &ctl).boxed_local()),
         ("a blocked cluster", interference::restore_blocked_cluster(&bed, &ctl).boxed_local()),
         ("a deleted cluster", interference::recover_deleted(&bed, &ctl).boxed_local()),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn bare_metal_with_4_15() {
+    let Some(bed) = Bed::of(Platform::Agent, "4.15.40").boxed_local().await else { return };
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    let other = bed.add_side().await;
+    bed.run([
+        ("a pause", on_premises::pause(&bed, &ctl).boxed_local()),
+        ("a member is repaired", commands::repair(&bed, &ctl).boxed_local()),
+        ("a restore", on_premises::restore(&bed, &ctl).map(drop).boxed_local()),
+        ("a move is undone late", agent::undo_late(&bed, &ctl, &other).boxed_local()),
+        ("a move", agent::move_cluster(&bed, &ctl, &other).boxed_local()),
+        ("a recovery", agent::recover(&bed, &ctl, &other).boxed_local()),
+        ("a scale-up", agent::scale_up(&bed, &ctl).boxed_local()),
+        ("a clean-up", agent::clean_up(&bed, &ctl, &other).boxed_local()),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn kubevirt_on_a_third_cluster_with_4_18() {
+    let Some(bed) = Bed::of(Platform::KubeVirtExternal, "4.18.20").boxed_local().await else {
+        return;
+    };
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    bed.run([
+        ("a pause", on_premises::pause(&bed, &ctl).boxed_local()),
+        ("a pool rolls", commands::serve_rolls(&bed, &ctl).boxed_local()),
+        ("a move and a recovery", kubevirt::move_and_recover(&bed, &ctl).boxed_local()),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn kubevirt_on_the_management_cluster() {
+    let Some(bed) = Bed::of(Platform::KubeVirt, "4.22.1").boxed_local().await else { return };
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    let other = bed.add_side().await;
+    bed.run([
+        ("a restore", kubevirt::restore(&bed, &ctl).boxed_local()),
+        ("a move is refused", kubevirt::refuse_move(&ctl, &other).boxed_local()),
+        ("a recovery", kubevirt::recover(&bed, &ctl, &other).boxed_local()),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn a_destination_does_not_start() {
+    let Some(bed) = Bed::of(Platform::Aws, "4.22.1").boxed_local().await else { return };
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    let other = bed.add_side().await;
+    bed.run([
+        ("the trial fails", stalls::refused_early(&bed, &ctl, &other).boxed_local()),
+        ("the move goes back", stalls::go_back(&bed, &ctl, &other).boxed_local()),
+        (
+            "the next move ends",
+            on_premises::move_cluster(&bed, &ctl, &other, async |_| {}).boxed_local(),
+        ),
     ])
     .await;
 }

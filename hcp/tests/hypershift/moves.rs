@@ -32,7 +32,7 @@ pub(crate) async fn undo_late(bed: &Bed, destination: &ManagementCluster) {
     writer.wait_for_more().await;
     plan(bed, destination).await.undo(|progress| eprintln!("{progress}")).await.unwrap();
     assert_eq!(writer.lost_by(&old).await, [].into());
-    assert_is_only_on(&bed.management, destination).await;
+    assert_rolled_is_only_on(&bed.management, destination).await;
     assert_eq!(bed.cloud.log(), instances);
 }
 
@@ -45,7 +45,7 @@ pub(crate) async fn finish(bed: &Bed, destination: &ManagementCluster) {
     keeper.reconcile().await.unwrap();
     plan(bed, destination).await.run(|progress| eprintln!("{progress}")).await.unwrap();
     assert_eq!(writer.lost_by(&new).await, [].into());
-    assert_is_only_on(destination, &bed.management).await;
+    assert_rolled_is_only_on(destination, &bed.management).await;
     assert_eq!(bed.cloud.log(), instances);
 
     let volumes = bed.management.objects("", "v1", "PersistentVolume");
@@ -63,10 +63,15 @@ async fn plan(bed: &Bed, destination: &ManagementCluster) -> MoveCluster {
     plan.unwrap().with_ca(bed.ca())
 }
 
-pub(crate) async fn assert_is_only_on(side: &ManagementCluster, other: &ManagementCluster) {
-    side.wait_settled().await.unwrap();
+/// Also checks that a pool that has rolled to the mirror keeps its configuration.
+pub(crate) async fn assert_rolled_is_only_on(side: &ManagementCluster, other: &ManagementCluster) {
+    assert_is_only_on(side, other).await;
     let pool = side.objects("clusters", HYPERSHIFT, "NodePool").get("workers").await.unwrap();
     assert_eq!(pool.annotations().get("hypershift.openshift.io/canonical-data-plane-images"), None);
+}
+
+pub(crate) async fn assert_is_only_on(side: &ManagementCluster, other: &ManagementCluster) {
+    side.wait_settled().await.unwrap();
     assert!(
         other
             .objects("clusters", HYPERSHIFT, "HostedCluster")

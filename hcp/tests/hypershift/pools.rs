@@ -24,6 +24,11 @@ pub(crate) async fn roll_with(bed: &Bed, controller: LocalBoxFuture<'_, ()>) {
     let writer = Writer::start(&[&hosted]).await;
     let pools = bed.roots("NodePool");
     let before = bed.cloud.log().len();
+    let in_service = async || {
+        let schedulable = ListParams::default().fields("spec.unschedulable=false");
+        Api::<Node>::all(hosted.clone()).list(&schedulable).await.unwrap().items.len()
+    };
+    let nodes = in_service().await;
     let pool = Api::namespaced(bed.client(), "clusters").get("workers").await.unwrap();
     let Handover { to_controller: mut change, to_hypershift, .. } = Handover::of(&pool).unwrap();
     change["metadata"]["annotations"]["hypershift.openshift.io/canonical-data-plane-images"] =
@@ -31,10 +36,7 @@ pub(crate) async fn roll_with(bed: &Bed, controller: LocalBoxFuture<'_, ()>) {
     merge(&pools, "workers", change).await;
 
     let rolled = until("the rollout", async || {
-        let nodes = Api::<Node>::all(hosted.clone())
-            .list(&ListParams::default().fields("spec.unschedulable=false"))
-            .await;
-        assert!(nodes.unwrap().items.len() >= 2, "two of three nodes are out of service");
+        assert!(in_service().await + 1 >= nodes, "two nodes are out of service");
         let pool = pools.get("workers").await.unwrap();
         bed.cloud.log().len() >= before + 4
             && condition(&pool, PROGRESSING)["message"].to_string().contains("finished")
