@@ -11,6 +11,7 @@ use serde_json::{from_value, json};
 
 use crate::bed::{Bed, merge, until};
 use crate::ctl::Ctl;
+use crate::hub;
 use crate::moves::assert_is_only_on;
 use crate::on_premises::{self, Apis, RECOVER, back_up, kubeconfig, move_to};
 use crate::writer::Writer;
@@ -35,10 +36,13 @@ pub(crate) async fn undo_late(bed: &Bed, ctl: &Ctl, destination: &ManagementClus
 }
 
 pub(crate) async fn move_cluster(bed: &Bed, ctl: &Ctl, destination: &ManagementCluster) {
+    hub::attach(bed, destination).await;
     on_premises::move_cluster(bed, ctl, destination, async |apis| {
         lead(bed, destination, &apis.new).await;
+        hub::assert_is_spared(bed, &bed.management).await;
     })
     .await;
+    hub::assert_is_hosted_on(bed, "second").await;
     // The free host stays.
     assert_eq!([count_agents(&bed.management).await, count_agents(destination).await], [1, 2]);
 }
@@ -97,9 +101,10 @@ pub(crate) async fn clean_up(bed: &Bed, ctl: &Ctl, returned: &ManagementCluster)
             .err
             .contains("nothing proves")
     );
-    for _ in 0..2 {
-        ctl.ends(&format!("{} --yes", line(&old, &new)), 0).await;
-    }
+    let line = format!("{} --yes", line(&old, &new));
+    tokio::join!(ctl.ends(&line, 0), hub::assert_is_spared(bed, returned));
+    hub::assert_is_hosted_on(bed, "first").await;
+    ctl.ends(&line, 0).await;
     assert_is_only_on(&bed.management, returned).await;
     assert_eq!((bed.cloud.log(), count_agents(returned).await), (hosts, 0));
 }

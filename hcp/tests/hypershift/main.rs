@@ -11,6 +11,7 @@ mod commands;
 mod ctl;
 mod disasters;
 mod etcd;
+mod hub;
 mod interference;
 mod kubevirt;
 mod moves;
@@ -173,6 +174,7 @@ async fn a_destination_does_not_start() {
     bed.run([
         ("the trial fails", stalls::refused_early(&bed, &ctl, &other).boxed_local()),
         ("the move goes back", stalls::go_back(&bed, &ctl, &other).boxed_local()),
+        ("a recovery is undone", stalls::undo_recovery(&bed, &ctl, &other).boxed_local()),
         (
             "the next move ends",
             on_premises::move_cluster(&bed, &ctl, &other, async |_| {}).boxed_local(),
