@@ -13,7 +13,7 @@ pub(crate) trait Images: fmt::Debug + Send + Sync {
         pod
     }
 
-    /// Returns the address on which a pod listens, if it is no member of etcd and has one of its own.
+    /// Returns a pod's own address. Members of etcd get theirs from their ordinal.
     fn address(&self, _: &Pod) -> Option<Ipv4Addr> {
         None
     }

@@ -196,7 +196,7 @@ async fn work<R: Runbook>(
         Err(fault) => Err(fault),
     };
     match ended {
-        // The caller has not asked for this undo, so it is no success.
+        // The caller has asked for a move, so an undo is an error.
         Ok(result) if result.is_undone && direction == Direction::Run => {
             runbook.end(journal, prepared).await?;
             Err(Refusal::WentBack { cause: result.notes.join("; ") }.into())

@@ -37,6 +37,7 @@ pub(crate) enum Notice {
     HubDetaches(String),
     HubOutOfReach,
     MachineForgotten(String),
+    VirtualMachinesEnd,
 }
 
 /// Returns the notices that every copy of this cluster to another management cluster needs.
@@ -137,6 +138,9 @@ impl fmt::Display for Notice {
             ),
             Self::HubOutOfReach => f.write_str(
                 "MCE deletes the hub's ManagedCluster when the source's HostedCluster goes, and this run has not found that object. Name the hub. Or, on the hub: set its annotation open-cluster-management/created-via to hive now; a minute after the end, set that back, and write the destination into import.open-cluster-management.io/hosting-cluster-name.",
+            ),
+            Self::VirtualMachinesEnd => f.write_str(
+                "The virtual machines of the old nodes are deleted with their namespace, and so are their disks.",
             ),
             Self::MachineForgotten(machine) => write!(
                 f,

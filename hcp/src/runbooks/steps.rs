@@ -151,7 +151,7 @@ pub struct PlannedStep {
 }
 
 impl Steps {
-    /// Lists a table, of which `done` steps are done.
+    /// Lists a table, and marks the first `done` steps as finished.
     pub(crate) fn of<Step, Guard>(rows: &[Row<Step, Guard>], done: usize) -> Self {
         let steps = rows.iter().enumerate().map(|(index, row)| PlannedStep {
             number: index + 1,

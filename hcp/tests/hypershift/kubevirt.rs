@@ -55,7 +55,8 @@ pub(crate) async fn recover(bed: &Bed, ctl: &Ctl, destination: &ManagementCluste
     );
 
     let clean_up = format!("clean-up clusters/prod --to-kubeconfig {new} --yes");
-    assert!(ctl.ends(&clean_up, 1).await.err.contains("pvc-of-a-user"));
+    let error = ctl.ends(&clean_up, 1).await.err;
+    assert!(error.contains("pvc-of-a-user") && error.contains("deleted with their namespace"));
     assert!(writer.lost_by(&apis.new).await.is_disjoint(&saved));
     assert_eq!(bed.cloud.log(), machines);
 }

@@ -14,6 +14,7 @@ use crate::runbooks::rules::sides::Sides;
 use crate::runbooks::rules::{addresses, contents, hosts, hub, removal, workloads};
 use crate::runbooks::steps::{Row, row};
 use crate::runbooks::view::object::Object as _;
+use crate::runbooks::view::platform::NodeHome;
 use crate::runbooks::view::roots::{COPY_PAUSED_UNTIL, Cluster, Root};
 
 /// The id with which a clean-up marks the namespace.
@@ -47,15 +48,19 @@ pub(crate) const fn sides(views: &Views, now: Timestamp) -> Sides<'_> {
 /// Returns the notices of the plan, or `None` if the source has nothing of the cluster.
 pub(crate) fn plan(sides: Sides<'_>) -> Decision<Option<Vec<Notice>>> {
     let Sides { source, destination, .. } = sides;
-    successor(sides)?;
+    let cluster = successor(sides)?;
     if source.roots()?.is_empty() && source.namespace()?.is_none() {
         return Ok(None);
     }
     let mut notices = Vec::from_iter(contents::user_volumes(source)?.map(Notice::Unsaved));
-    let known = destination.machines()?;
-    let machines = source.machines()?.iter().filter(|object| object.is_machine());
-    let unknown = machines.filter(|machine| machine.counterpart(known).is_none());
-    notices.extend(unknown.map(|machine| Notice::MachineForgotten(machine.id().name.clone())));
+    if cluster.node_home == NodeHome::ManagementCluster {
+        notices.push(Notice::VirtualMachinesEnd);
+    } else {
+        let known = destination.machines()?;
+        let machines = source.machines()?.iter().filter(|object| object.is_machine());
+        let unknown = machines.filter(|machine| machine.counterpart(known).is_none());
+        notices.extend(unknown.map(|machine| Notice::MachineForgotten(machine.id().name.clone())));
+    }
     // The stop is urgent, and must not depend on the hub.
     notices.extend(if_answered(notice::of_hub(source))?.unwrap_or(Some(Notice::HubOutOfReach)));
     Ok(Some(notices))

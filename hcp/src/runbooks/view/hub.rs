@@ -23,7 +23,7 @@ const REMOVED_AT: &str = "hcp/removed-at";
 
 #[derive(Clone, Debug, Default)]
 pub(crate) enum Attachment {
-    /// Nothing shows that a hub looks after the cluster.
+    /// The source has no addon of MCE, and no side has the object.
     #[default]
     None,
     /// The hub that the caller has given has no such object.
