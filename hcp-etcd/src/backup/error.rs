@@ -9,6 +9,7 @@ use crate::snapshot::RestoreError;
 use crate::transient;
 
 use super::imported::ImportProblem;
+use super::listing::Flawed;
 use super::source::can_pass;
 
 // `BackupError::Store` cannot get another field, so the end of its reason has the kind of failure.
@@ -144,6 +145,9 @@ pub enum BackupError {
         /// The problem. Its text has the remedy.
         problem: ImportProblem,
     },
+    /// An entry of the store that cannot be trusted may be the newest backup.
+    #[error("the newest backup is in doubt: {0}; repair or remove that entry, or name a backup")]
+    NewestInDoubt(Box<Flawed>),
 }
 
 impl BackupError {
@@ -167,6 +171,7 @@ impl BackupError {
             | Self::AlreadyTaken { .. }
             | Self::Drill { .. }
             | Self::NewerFormat { .. }
+            | Self::NewestInDoubt(_)
             | Self::Key { .. }
             | Self::Import { .. } => false,
         }

@@ -85,7 +85,7 @@ pub enum ImportProblem {
     BrokenArchive(Archive, io::Error),
     /// A zip file has this number of files, and not exactly one database among them.
     #[error(
-        "it has {0} files, and not exactly one is named db or *.db; unpack the right one, and import that"
+        "it has {0} files, and not exactly one is a database; unpack the right one, and import that"
     )]
     NoSingleDatabase(usize),
     /// The content has more than this number of bytes, which is [`ImportOptions::size_limit`].

@@ -81,6 +81,7 @@ mod http;
 mod imported;
 #[cfg(feature = "age")]
 mod keys;
+mod listing;
 mod manifest;
 #[cfg(feature = "metrics")]
 pub(crate) mod metrics;
@@ -108,6 +109,7 @@ pub use gcs::GcsConfig;
 pub use imported::{Archive, ImportOptions, ImportProblem, Imported, ImportedKind};
 #[cfg(feature = "age")]
 pub use keys::{Identities, Recipients};
+pub use listing::{Flaw, Flawed, Listing};
 pub use manifest::Backup;
 pub use retention::Retention;
 pub use s3::S3Config;

@@ -88,10 +88,12 @@ pub(super) async fn openshift_id(client: &Client) -> Result<Option<String>, ApiE
     Ok(client.value(CLUSTER_VERSION).await?.and_then(|version| openshift_id_in(&version)))
 }
 
-/// Returns the id in the value of [`CLUSTER_VERSION`].
+/// Returns the id in the value of [`CLUSTER_VERSION`]. The tenant writes it, so only a short word counts.
 pub(super) fn openshift_id_in(version: &[u8]) -> Option<String> {
     let version: serde_json::Value = serde_json::from_slice(version).ok()?;
-    Some(version.pointer("/spec/clusterID")?.as_str()?.to_owned())
+    let id = version.pointer("/spec/clusterID")?.as_str()?;
+    let is_word = id.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+    (is_word && id.len() <= 64).then(|| id.to_owned())
 }
 
 #[cfg(test)]
@@ -100,6 +102,15 @@ mod tests {
     use crate::backup::BackupError;
     use crate::health::{HashKv, MemberObservation, ProbeError, ProbeErrorKind as Kind};
     use crate::recovery::look;
+
+    #[test]
+    fn an_id_that_could_harm_a_manifest_or_a_terminal_does_not_count() {
+        let uuid = "5b1f8a52-6a25-4b1c-8a5f-1f6a3a1f7c11";
+        for (id, counts) in [(uuid, true), ("a\u{1b}[2J", false), (&"a".repeat(1_200_000), false)] {
+            let version = serde_json::json!({ "spec": { "clusterID": id } }).to_string();
+            assert_eq!(openshift_id_in(version.as_bytes()).is_some(), counts);
+        }
+    }
 
     fn is_retryable(seen: &Observation) -> bool {
         let diagnosis = diagnose(seen, &History::default(), &DiagnosisPolicy::default(), seen.at);

@@ -2,10 +2,13 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, Write};
+use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use super::imported::{Archive, ImportProblem};
 use super::pipe::PIECE;
+
+const TAR_MAGIC_AT: u64 = 257;
 
 /// The side of the copy that has failed.
 pub(super) enum Failure {
@@ -37,12 +40,19 @@ pub(super) fn unpack(
             let broken = |error: zip::result::ZipError| unreadable(archive)(error.into());
             let mut zip = zip::ZipArchive::new(file).map_err(broken)?;
             let names = zip.file_names().collect::<Result<Vec<_>, _>>().map_err(broken)?;
-            let index = database_among(&names).map_err(Failure::Input)?;
+            let index =
+                database_among(&names).or_else(|problem| by_content(&mut zip).ok_or(problem));
+            let index = index.map_err(Failure::Input)?;
             copy(&mut zip.by_index(index).map_err(broken)?)
         }
         #[cfg(not(feature = "compression"))]
         Some(archive) => Err(Failure::Input(ImportProblem::NeedsCompression(archive))),
     }?;
+    // The search for a second meta page would find the database in a tar file, and call it damaged.
+    let mut magic = [0; 5];
+    if output.read_exact_at(&mut magic, TAR_MAGIC_AT).is_ok() && magic == *b"ustar" {
+        return Err(Failure::Input(ImportProblem::NoDatabase));
+    }
     Ok((archive, size))
 }
 
@@ -70,6 +80,19 @@ fn database_among(names: &[impl AsRef<str>]) -> Result<usize, ImportProblem> {
         [(index, _)] => Ok(index),
         _ => Err(ImportProblem::NoSingleDatabase(count)),
     }
+}
+
+/// Returns the index of the only file that begins with a meta page of bbolt.
+#[cfg(feature = "compression")]
+fn by_content(zip: &mut zip::ZipArchive<File>) -> Option<usize> {
+    const MAGIC: [u8; 4] = 0xED0C_DAED_u32.to_le_bytes();
+    let mut databases = (0..zip.len()).filter(|index| {
+        let mut start = [0; 20];
+        let is_read =
+            zip.by_index(*index).is_ok_and(|mut file| file.read_exact(&mut start).is_ok());
+        is_read && start.ends_with(&MAGIC)
+    });
+    databases.next().filter(|_| databases.next().is_none())
 }
 
 fn copy(

@@ -132,7 +132,8 @@ impl SnapshotError {
             }
             Self::DigestMismatch { .. } => {
                 "do not restore from this file: it changed after the member sent it; fetch it \
-                 again from where it is stored or take a new snapshot from a healthy member"
+                 again from where it is stored or take a new snapshot from a healthy member; \
+                 if it was only padded, import it as a backup"
             }
             Self::Damaged { .. } => {
                 "do not restore from this file; take a new snapshot from another healthy member, \

@@ -1,9 +1,11 @@
 //! Turns the private copy of an imported file into a snapshot. Errors have the name of the original.
 
 use std::fs::File;
+use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use super::bolt::Database;
 use super::digest::{SECTOR, TRAILER, content_length, trailer_and_actual};
 use super::read::read_as;
 use super::{SnapshotContents, SnapshotError, VerifiedSnapshot, verify_source};
@@ -17,6 +19,26 @@ pub(crate) struct Entry {
 /// Returns `true` if a file of this size consists of pages alone, as `member/snap/db` does.
 pub(crate) const fn is_raw(size: u64) -> bool {
     size.is_multiple_of(SECTOR)
+}
+
+/// Cuts off the bytes after the digest of a snapshot, such as the padding of a tape. Returns the new size.
+///
+/// Otherwise, a padded snapshot could pass as a raw database, whose values nothing checks.
+pub(crate) fn cut_padding(copy: &File, size: u64) -> io::Result<u64> {
+    let Ok(pages) = Database::open(copy, size).map(|database| database.size()) else {
+        return Ok(size);
+    };
+    if size <= pages + TRAILER {
+        return Ok(size);
+    }
+    let mut next = [0; 8];
+    copy.read_exact_at(&mut next, pages)?;
+    // A raw database goes on with zeros, or with a page that was never committed and begins with its own number.
+    let number = u64::from_le_bytes(next);
+    if number == 0 || (pages.is_multiple_of(number) && (pages / number).is_power_of_two()) {
+        return Ok(size);
+    }
+    copy.set_len(pages + TRAILER).map(|()| pages + TRAILER)
 }
 
 /// Verifies a snapshot. A raw database first becomes the file that its member would have sent.

@@ -15,7 +15,7 @@ use crate::backup::unpack::{Failure, unpack};
 use crate::backup::{Backup, BackupError, ImportOptions, ImportProblem, Imported, ImportedKind};
 use crate::clock::{Clock, SystemClock};
 use crate::snapshot::SnapshotError;
-use crate::snapshot::import::{complete, entry, is_raw};
+use crate::snapshot::import::{complete, cut_padding, entry, is_raw};
 use crate::topology::{ClusterId, MemberName};
 
 use super::BackupStore;
@@ -69,6 +69,7 @@ fn examine(
     now: Timestamp,
 ) -> Result<(Backup, u32), Failure> {
     let (archive, size) = unpack(path, options.size_limit, copy)?;
+    let size = cut_padding(copy, size).map_err(Failure::Output)?;
     copy.rewind().map_err(Failure::Output)?;
     let kind = if is_raw(size) { ImportedKind::RawDatabase } else { ImportedKind::Snapshot };
     let snapshot = complete(path, copy, size).map_err(failure)?;

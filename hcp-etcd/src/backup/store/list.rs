@@ -8,7 +8,7 @@ use object_store::path::Path;
 use tracing::warn;
 
 use crate::backup::manifest::{StoredFile, id_of, stem_of};
-use crate::backup::{Backup, BackupError};
+use crate::backup::{Backup, BackupError, Flaw, Flawed, Listing};
 use crate::clock::{Clock, SystemClock};
 
 use super::BackupStore;
@@ -20,10 +20,9 @@ pub(in crate::backup) struct Found {
     pub(in crate::backup) backups: Vec<Backup>,
     /// The manifests that cannot be used, or whose snapshot is missing or incomplete.
     unusable: Vec<Path>,
-    /// The reason why a manifest cannot be used.
-    error: Option<BackupError>,
-    /// The manifests of a newer format. They are unusable, too.
-    newer: Vec<String>,
+    flawed: Vec<Flawed>,
+    /// The errors of the manifests that cannot be read.
+    errors: Vec<BackupError>,
 }
 
 impl Found {
@@ -51,24 +50,58 @@ impl Found {
 }
 
 impl BackupStore {
-    /// Returns the backups of a cluster, newest first. A backup with a missing or incomplete snapshot does not count. A
-    /// backup from the future comes last, because a clock was wrong. Backups of a newer format are left out: see
-    /// [`list_newer_formats`](Self::list_newer_formats).
+    /// Returns the backups of a cluster, and each entry that cannot be trusted. One bad file hides no other backup.
+    ///
+    /// ```no_run
+    /// # async fn example(store: hcp_etcd::backup::BackupStore) -> Result<(), hcp_etcd::backup::BackupError> {
+    /// let listing = store.listing("clusters/prod").await?;
+    /// listing.flawed.iter().for_each(|entry| eprintln!("warning: {entry}"));
+    /// let newest = listing.newest()?; // fails if a flawed entry may be newer
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    /// [`BackupError::Store`] if the store cannot list its files, or if another attempt may read a manifest.
+    pub async fn listing(&self, cluster: &str) -> Result<Listing, BackupError> {
+        let Found { backups, flawed, errors, .. } = self.find(cluster).await?;
+        errors
+            .into_iter()
+            .find(BackupError::is_retryable)
+            .map_or(Ok(Listing { backups, flawed }), Err)
+    }
+
+    /// Returns only the backups of a [`listing`](Self::listing). **The first one may not be the newest,** because
+    /// that may have lost its snapshot, have a newer format, or be from the future. [`Listing::newest`] checks this.
     ///
     /// # Errors
     /// [`BackupError::Manifest`] if a manifest is damaged, or belongs to another cluster. It may be that of the newest
     /// backup.
     pub async fn list(&self, cluster: &str) -> Result<Vec<Backup>, BackupError> {
         let found = self.find(cluster).await?;
-        found.error.map_or(Ok(found.backups), Err)
+        let is_fatal = |error: &BackupError| !matches!(error, BackupError::NewerFormat { .. });
+        found.errors.into_iter().find(is_fatal).map_or(Ok(found.backups), Err)
     }
 
-    /// Returns the backup with this [id](Backup::id), or with this name or path of its snapshot.
+    /// Returns the backup with this [id](Backup::id), or with this name or path of its snapshot. Reads no other manifest.
     ///
     /// # Errors
-    /// As [`list`](Self::list).
+    /// [`BackupError`] if the store fails, if this backup's manifest cannot be read, or if its snapshot is missing or cut.
     pub async fn get(&self, cluster: &str, id: &str) -> Result<Option<Backup>, BackupError> {
-        Ok(self.list(cluster).await?.into_iter().find(|backup| backup.id() == id_of(id)))
+        let id = id_of(id);
+        let files = self.files(cluster).await?;
+        let mut paths = manifests(&files);
+        let Some(path) = paths.find(|path| stem_of(path) == id.split('-').next()) else {
+            return Ok(None);
+        };
+        let Some(backup) = self.manifest(path.clone()).await?.filter(|backup| backup.id() == id)
+        else {
+            return Ok(None);
+        };
+        if !is_complete(&backup.snapshot_file(), &files) {
+            let problem = "is missing or cut".to_owned();
+            return Err(BackupError::Damaged { object: backup.path().to_string(), problem });
+        }
+        Ok(Some(self.without_lost_attachment(backup, &files)))
     }
 
     /// Returns the names of the manifests that only a newer version of this crate can read, newest first. If there are any, the
@@ -77,46 +110,55 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError`] if the store fails.
     pub async fn list_newer_formats(&self, cluster: &str) -> Result<Vec<String>, BackupError> {
-        let mut newer = self.find(cluster).await?.newer;
-        newer.sort_by(|a, b| b.cmp(a));
-        Ok(newer)
+        let flawed = self.find(cluster).await?.flawed.into_iter();
+        let newer = flawed.filter(|entry| matches!(entry.flaw, Flaw::NewerFormat { .. }));
+        Ok(newer.map(|entry| entry.manifest).collect())
     }
 
     /// Finds the backups of a cluster, even if some are damaged.
     pub(in crate::backup) async fn find(&self, cluster: &str) -> Result<Found, BackupError> {
         let files = self.files(cluster).await?;
-        let manifests = files.iter().map(|file| &file.location);
-        let manifests = manifests.filter(|f| f.extension() == Some("json") && stem_of(f).is_some());
         let read = |path: &Path| {
             let path = path.clone();
             async move { (self.manifest(path.clone()).await, path) }
         };
         // Collected and boxed, because the compiler otherwise cannot prove that the future is `Send`.
-        let reading: Vec<_> = manifests.map(|path| read(path).boxed()).collect();
+        let reading: Vec<_> = manifests(&files).map(|path| read(path).boxed()).collect();
         let read: Vec<_> = stream::iter(reading).buffer_unordered(8).collect().await;
 
-        let (mut backups, mut unusable, mut problem) = (Vec::new(), Vec::new(), None);
-        let mut newer = Vec::new();
+        let now = SystemClock.now();
+        let (mut backups, mut unusable, mut flawed, mut errors) = (vec![], vec![], vec![], vec![]);
         for (manifest, path) in read {
+            let entry = |time, flaw| Flawed { manifest: path.to_string(), time, flaw };
             match manifest {
                 Ok(Some(backup)) if is_complete(&backup.snapshot_file(), &files) => {
-                    backups.push(self.without_lost_attachment(backup, &files));
+                    let was_whole = backup.has_attachment();
+                    let backup = self.without_lost_attachment(backup, &files);
+                    if backup.is_from_future(now) {
+                        flawed.push(entry(Some(backup.time), Flaw::FromFuture));
+                    } else if was_whole && !backup.has_attachment() {
+                        flawed.push(entry(Some(backup.time), Flaw::AttachmentLost));
+                    }
+                    backups.push(backup);
+                    continue;
                 }
                 // The store may have lost it only for a moment.
-                Ok(_) => unusable.push(path),
+                Ok(Some(backup)) => flawed.push(entry(Some(backup.time), Flaw::SnapshotLost)),
+                // Another process has pruned it since the listing.
+                Ok(None) => {}
                 Err(error) => {
                     warn!(%error, "this backup does not count");
-                    unusable.push(path);
-                    match error {
-                        BackupError::NewerFormat { object, .. } => newer.push(object),
-                        error => problem = Some(error),
-                    }
+                    flawed.push(entry(None, flaw_of(&error)));
+                    errors.push(error);
                 }
             }
+            unusable.push(path);
         }
-        let now = SystemClock.now();
-        backups.sort_by_key(|backup: &Backup| Reverse((!backup.is_from_future(now), backup.time)));
-        Ok(Found { files, backups, unusable, error: problem, newer })
+        // Imports without a time are in the order of their names, which have the time of the import.
+        backups
+            .sort_by_cached_key(|it| Reverse((!it.is_from_future(now), it.time, it.file.clone())));
+        flawed.sort_by(|a, b| b.manifest.cmp(&a.manifest));
+        Ok(Found { files, backups, unusable, flawed, errors })
     }
 
     /// Returns the backup without its attachment if that is lost. The snapshot is still of use.
@@ -126,6 +168,22 @@ impl BackupStore {
             backup.unsaved_keys = self.unsaved(&backup);
         }
         backup
+    }
+}
+
+fn manifests(files: &[ObjectMeta]) -> impl Iterator<Item = &Path> {
+    let paths = files.iter().map(|file| &file.location);
+    paths.filter(|path| path.extension() == Some("json") && stem_of(path).is_some())
+}
+
+fn flaw_of(error: &BackupError) -> Flaw {
+    match error {
+        BackupError::NewerFormat { format, .. } => Flaw::NewerFormat { format: *format },
+        BackupError::Manifest { problem, .. } => Flaw::Unreadable { problem: problem.clone() },
+        BackupError::Store { reason, .. } => {
+            Flaw::Unreadable { problem: format!("cannot be read: {reason}") }
+        }
+        other => Flaw::Unreadable { problem: format!("cannot be read: {other}") },
     }
 }
 

@@ -48,6 +48,14 @@ impl BackupStore {
         let path = backup.manifest_path();
         let json = serde_json::to_vec_pretty(backup);
         let json = json.map_err(|error| BackupError::Config(error.to_string()))?;
+        if json.len() >= MANIFEST {
+            let _ = self.delete_files(backup).await;
+            let keys = backup.encryption_keys.len();
+            let reason = format!(
+                "its manifest would be too large to read; look at the names of its {keys} encryption keys"
+            );
+            return Err(BackupError::Untrusted { cluster: backup.cluster.clone(), reason });
+        }
         let creating = self.objects.put_opts(&path, json.into(), PutMode::Create.into());
         let created = self.ask("write", &path, creating).await;
         // The manifest may exist although the answer was lost, or be missing although the answer was good.

@@ -90,6 +90,34 @@ async fn a_raw_database_becomes_the_snapshot_that_etcd_sends() {
 }
 
 #[tokio::test]
+async fn a_digest_is_checked_whatever_follows_it() {
+    let expected = import(SNAPSHOT).await.unwrap().sha256;
+    let mut changed = SNAPSHOT.to_vec();
+    let value = changed.windows(10).position(|bytes| bytes == b"name-00001").unwrap();
+    changed[value] ^= 1;
+    for padding in [&[0; 480][..], &[0; 512], &[7; 5], b"\n"] {
+        let backup = import(&[SNAPSHOT, padding].concat()).await.unwrap();
+        assert_eq!(
+            (backup.sha256, backup.imported.unwrap().kind),
+            (expected, ImportedKind::Snapshot)
+        );
+        is_refused(&[&changed, padding].concat(), "SHA-256 mismatch").await;
+    }
+    let uncommitted =
+        [DATABASE, &(DATABASE.len() as u64 / 4096).to_le_bytes(), &[7; 4088]].concat();
+    assert_eq!(import(&uncommitted).await.unwrap().sha256, expected);
+}
+
+#[tokio::test]
+async fn a_tar_file_is_not_called_damaged() {
+    // A folder and its file have a header each.
+    let mut header = [0; 512];
+    header[257..262].copy_from_slice(b"ustar");
+    is_refused(&[&header, &header, SNAPSHOT, &[0; 1504]].concat(), "if it is a tar or age file")
+        .await;
+}
+
+#[tokio::test]
 async fn a_cut_or_foreign_file_is_refused() {
     for length in [20_000, 20_480, 20_481, SNAPSHOT.len() - 1] {
         is_refused(&SNAPSHOT[..length], "cut or damaged").await;
@@ -153,6 +181,7 @@ mod archives {
         import(&zipped(&[("member/wal/0.wal", b"log"), ("member/snap/db", DATABASE)]))
             .await
             .unwrap();
+        import(&zipped(&[("state.json", b"{}"), ("snapshot", SNAPSHOT)])).await.unwrap();
         is_refused(&zipped(&[("a.db", SNAPSHOT), ("b.db", SNAPSHOT)]), "it has 2 files").await;
     }
 }

@@ -1,0 +1,103 @@
+//! [`Listing`]: the backups of a cluster, and the entries of its store that cannot be trusted.
+
+use std::fmt;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::{Backup, BackupError};
+use crate::time::whole_seconds;
+
+/// All that a store has of one cluster. [`BackupStore::listing`](super::BackupStore::listing) returns it.
+#[non_exhaustive]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Listing {
+    /// The backups whose snapshots are there, the newest first. Those from the future come last.
+    pub backups: Vec<Backup>,
+    /// The entries with a flaw, the last written first. Show them wherever you show the backups.
+    pub flawed: Vec<Flawed>,
+}
+
+/// An entry of a store that is no backup, or not the whole backup that it should be.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Flawed {
+    /// The path of the manifest in the store.
+    pub manifest: String,
+    /// The time of the backup, if its manifest can be read.
+    pub time: Option<Timestamp>,
+    /// The problem.
+    pub flaw: Flaw,
+}
+
+/// The problem of a [`Flawed`] entry.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "id", rename_all = "kebab-case")]
+pub enum Flaw {
+    /// The manifest is damaged, or the store does not give it out, as from an archive tier.
+    Unreadable {
+        /// The cause.
+        problem: String,
+    },
+    /// A newer version of this crate has written the manifest.
+    NewerFormat {
+        /// Its format.
+        format: u32,
+    },
+    /// The snapshot is missing, or has another length than the manifest says.
+    SnapshotLost,
+    /// The same for the attachment. The snapshot is among the backups.
+    AttachmentLost,
+    /// The time of the backup has not come yet, so a clock was or is wrong. It is among the backups.
+    FromFuture,
+}
+
+impl Listing {
+    /// Returns the newest backup, or `None` if the store has nothing of the cluster.
+    ///
+    /// # Errors
+    /// [`BackupError::NewestInDoubt`] if a flawed entry may be newer. A person must then name a backup.
+    pub fn newest(&self) -> Result<Option<&Backup>, BackupError> {
+        let first = self.backups.first();
+        let mut flawed = self.flawed.iter();
+        match flawed.find(|entry| first.is_none_or(|first| entry.may_be_newer_than(first))) {
+            Some(entry) => Err(BackupError::NewestInDoubt(Box::new(entry.clone()))),
+            None => Ok(first),
+        }
+    }
+}
+
+impl Flawed {
+    /// Returns `true` unless this entry is known to have older data than the backup, or is that backup.
+    #[must_use]
+    pub fn may_be_newer_than(&self, backup: &Backup) -> bool {
+        // The name of a manifest is the time at which it was due, or imported.
+        let theirs = backup.manifest_path();
+        match self.time {
+            Some(time) => (time, &*self.manifest) > (backup.time, theirs.as_ref()),
+            None => backup.imported.is_some() || *self.manifest > *theirs.as_ref(),
+        }
+    }
+}
+
+impl fmt::Display for Flawed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ", self.manifest.escape_debug())?;
+        match &self.flaw {
+            Flaw::Unreadable { problem } => {
+                // The text may come from the store.
+                f.write_str(&problem.replace(char::is_control, " "))
+            }
+            Flaw::NewerFormat { format } => {
+                write!(f, "has format {format}, which only a newer version of this program reads")
+            }
+            Flaw::SnapshotLost => f.write_str("names a snapshot that is missing or cut"),
+            Flaw::AttachmentLost => f.write_str("has lost its attachment, so it holds only etcd"),
+            Flaw::FromFuture => {
+                let time = whole_seconds(self.time.unwrap_or_default());
+                write!(f, "is from the future ({time}), so a clock was or is wrong")
+            }
+        }
+    }
+}
