@@ -22,10 +22,10 @@ async fn main() -> Result<(), Box<dyn Error>> {
             .into_iter();
     if let (Some(directory), Some(cluster)) = (args.next(), args.next()) {
         let store = BackupStore::directory(directory)?;
-        let backups = store.list(&cluster).await?;
+        let backups = store.listing(&cluster).await?;
         println!(
             "{}",
-            store.drill(backups.first().ok_or("there is no backup of that name")?).await?
+            store.drill(backups.newest()?.ok_or("there is no backup of that name")?).await?
         );
         return Ok(());
     }

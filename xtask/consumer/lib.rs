@@ -166,8 +166,8 @@ pub async fn pause_cluster(client: Client) -> Result {
 }
 
 pub async fn print_object(store: BackupStore) -> Result {
-    let backups = store.list("clusters/prod").await?; // the newest first
-    let backup = backups.first().ok_or("no backup")?;
+    let backups = store.listing("clusters/prod").await?;
+    let backup = backups.newest()?.ok_or("no backup")?; // fails if a newer one is damaged
     let objects = Objects::fetch(&store, backup).await?; // or Objects::open("backup.db")?
     let web = objects.get(&Selector::of("deployment").in_namespace("shop").named("web"))?;
     print!("{}", web.for_apply()?.to_yaml()?);

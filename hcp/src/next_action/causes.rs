@@ -101,6 +101,7 @@ fn of_backup_error(error: Cause<'_>) -> Option<Vec<NextAction>> {
         BackupError::Import { problem: ImportProblem::FromFuture(_), .. } => {
             NextAction::CorrectImportTime
         }
+        BackupError::NewestInDoubt(_) => NextAction::NameBackup,
         other if other.needs_recipients() => NextAction::GiveRecipients,
         other if other.needs_programs() => NextAction::NamePrograms,
         other if other.is_retryable() => NextAction::Wait,

@@ -46,6 +46,11 @@ pub enum ObjectsError {
     /// The object cannot be written as YAML.
     #[error(transparent)]
     Yaml(#[from] hcp_core::yaml::YamlError),
+    /// No key is that of an object, so a list or a comparison would say nothing.
+    #[error(
+        "the backup has no object below /registry/, /kubernetes.io/ or /openshift.io/; check that it is the etcd of a Kubernetes API with such a prefix"
+    )]
+    NoObjects,
 }
 
 impl ObjectsError {

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::fs::File;
 use std::io::Read as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use aes::cipher::{Array, BlockCipherDecrypt, BlockModeDecrypt as _, KeyInit, KeyIvInit as _};
 use aes::{Aes128, Aes192, Aes256};
@@ -34,7 +34,7 @@ impl Keys {
         let (path, mut bytes) = (path.as_ref(), Vec::new());
         let size = File::open(path)
             .and_then(|file| file.take(MAX_FILE + 1).read_to_end(&mut bytes))
-            .map_err(|source| KeyError::Io { path: path.to_owned(), source })?;
+            .map_err(|source| KeyError::Io { path: without_key(path), source })?;
         if size as u64 > MAX_FILE {
             return Err(KeyError::UnknownForm);
         }
@@ -142,6 +142,16 @@ fn decrypt<C: BlockCipherDecrypt + KeyInit>(
     let padding = plain.split_off(plain.len().checked_sub(length.into())?);
     ((1..=BLOCK).contains(&padding.len()) && padding.iter().all(|byte| *byte == length))
         .then_some(plain)
+}
+
+/// Returns the path for an error. A person may have given the key itself in the place of its file.
+fn without_key(path: &Path) -> PathBuf {
+    let text = path.as_os_str().as_encoded_bytes();
+    let is_raw_key = text.len() == 32 && !text.contains(&b'/') && !text.contains(&b'.');
+    if is_raw_key || BASE64_STANDARD.decode(text).is_ok_and(|key| is_key(&key)) {
+        return "a file whose name looks like a key".into();
+    }
+    path.to_owned()
 }
 
 fn is_key(bytes: &[u8]) -> bool {

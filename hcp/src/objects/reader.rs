@@ -193,6 +193,9 @@ fn select(backups: &[&Objects], selector: &Selector) -> Result<BTreeSet<ObjectId
         let entries = backups.iter().flat_map(|backup| backup.index.entries());
         entries.filter_map(|(key, _)| ObjectId::of_key(key))
     };
+    if ids().next().is_none() {
+        return Err(ObjectsError::NoObjects);
+    }
     let matcher = selector.matcher();
     match matcher.unknown_resource(ids()) {
         Some(resource) => Err(ObjectsError::UnknownResource(resource)),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use hcp_core::Operator;
 use hcp_core::jiff::Timestamp;
-use hcp_etcd::backup::Backup;
+use hcp_etcd::backup::{Backup, Flawed};
 use hcp_etcd::snapshot::Sha256Digest;
 
 use super::effect::{Effect, Outcome};
@@ -197,7 +197,7 @@ parts! {
     /// The backups of the cluster, the newest first.
     Backups backups: Vec<Backup>,
     /// The manifests in the store that this version cannot read.
-    NewerManifests newer_manifests: Vec<String>,
+    FlawedBackups flawed_backups: Vec<Flawed>,
 }
 
 /// All that one attempt at a step has read and done.
@@ -219,6 +219,16 @@ pub(crate) struct Site<'a> {
 }
 
 impl<T> Seen<T> {
+    pub(crate) fn map<U>(self, change: impl FnOnce(T) -> U) -> Seen<U> {
+        match self {
+            Self::Unread => Seen::Unread,
+            Self::Known(value) => Seen::Known(change(value)),
+            Self::Unreachable(failure) => Seen::Unreachable(failure),
+            Self::Refused(refusals) => Seen::Refused(refusals),
+            Self::Pending(pending) => Seen::Pending(pending),
+        }
+    }
+
     fn get(&self, if_unread: impl FnOnce() -> Next) -> Decision<&T> {
         match self {
             Self::Known(value) => Ok(value),

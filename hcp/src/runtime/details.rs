@@ -5,7 +5,7 @@ mod pools;
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use hcp_etcd::backup::{Backup, BackupStore};
+use hcp_etcd::backup::{BackupStore, Listing};
 use kube::Client;
 use tokio::time::timeout;
 use tracing::warn;
@@ -28,7 +28,13 @@ pub(super) async fn add(
     let listing = async {
         let (Some(known), Some(store)) = (&mut status.backups, store) else { return };
         match backups(store, cluster, PATIENCE).await {
-            Ok(list) => known.list = list,
+            Ok(listing) => {
+                if let Some(flaws) = flaws(&listing) {
+                    known.summary =
+                        format!("{}; {}", known.summary, crate::dump::redact::text(&flaws));
+                }
+                known.list = listing.backups;
+            }
             Err(problem) => {
                 known.summary = format!(
                     "{}; the others cannot be listed: {}",
@@ -51,15 +57,25 @@ pub(super) async fn add(
     status.actions.truncate(RECENT);
 }
 
-/// Returns the backups of a cluster, newest first, without those of another cluster with the same name.
+/// Returns the listing of a cluster, without the backups of another cluster with the same name.
 pub(super) async fn backups(
     store: &BackupStore,
     cluster: &Cluster,
     limit: Duration,
-) -> Result<Vec<Backup>, String> {
-    let list =
-        timeout(limit, store.list(&cluster.id)).await.map_err(|_| "the store does not answer")?;
-    let mut list = list.map_err(|error| causes(&error))?;
-    list.retain(|backup| backup.may_be_of(cluster.openshift_id.as_deref()));
-    Ok(list)
+) -> Result<Listing, String> {
+    let listing = timeout(limit, store.listing(&cluster.id))
+        .await
+        .map_err(|_| "the store does not answer")?;
+    let mut listing = listing.map_err(|error| causes(&error))?;
+    listing.backups.retain(|backup| backup.may_be_of(cluster.openshift_id.as_deref()));
+    Ok(listing)
+}
+
+/// Returns the words for the entries of a store that cannot be trusted, if it has any.
+pub(super) fn flaws(listing: &Listing) -> Option<String> {
+    let first = listing.flawed.first()?;
+    Some(match listing.flawed.len() - 1 {
+        0 => first.to_string(),
+        more => format!("{first}; {more} more entries of the store have a flaw"),
+    })
 }

@@ -209,9 +209,12 @@ impl StatusQuery {
         }
         if let Some(store) = self.store.as_ref().filter(|_| cluster.has_etcd) {
             match details::backups(store, cluster, PATIENCE).await {
-                Ok(list) => board.note(&cluster.id, |notes| {
-                    notes.backup = Some(channel(list.into_iter().next()).1);
-                }),
+                Ok(listing) => {
+                    board.report(&cluster.id, &Scope::Backup, details::flaws(&listing));
+                    board.note(&cluster.id, |notes| {
+                        notes.backup = Some(channel(listing.backups.into_iter().next()).1);
+                    });
+                }
                 Err(problem) => board.report(&cluster.id, &Scope::Backup, Some(problem)),
             }
         }

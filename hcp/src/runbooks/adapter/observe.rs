@@ -110,9 +110,10 @@ pub(crate) async fn read(
         }
         Part::WantsBundle => view.wants_bundle = Seen::Known(at.all.bundle.is_some()),
         Part::KeepsSecrets => view.keeps_secrets = Seen::Known(at.all.store.has_recipients()),
-        Part::Backups => view.backups = seen!(at.all.store.list(cluster)),
-        Part::NewerManifests => {
-            view.newer_manifests = seen!(at.all.store.list_newer_formats(cluster));
+        Part::Backups | Part::FlawedBackups => {
+            let listing = seen!(at.all.store.listing(cluster));
+            view.backups = listing.clone().map(|listing| listing.backups);
+            view.flawed_backups = listing.map(|listing| listing.flawed);
         }
         Part::Key(name) => view.keys.push((name.clone(), seen!(key(at, &name)))),
         Part::WriteAfter(revision) => {

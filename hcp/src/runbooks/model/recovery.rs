@@ -122,7 +122,9 @@ const OBSTACLES: &[(&str, Change<World>)] = &[
     ("", |world| add_backup(world, |backup| *backup = samples::backup(9))),
     ("newest-backup-lacks-data", |world| add_backup(world, |backup| backup.revision = 1)),
     ("several-clusters", |world| add_backup(world, |backup| backup.openshift_id = Some("other".into()))),
-    ("newer-manifest", |world| world.views.sites[DESTINATION].newer_manifests.push("a.json".into())),
+    ("newer-manifest", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2020, &json!({ "id": "newer-format", "format": 9 })))),
+    ("newest-backup-in-doubt: missing or cut", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2099, &json!({ "id": "snapshot-lost" })))),
+    ("", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2020, &json!({ "id": "snapshot-lost" })))),
     ("key-not-in-backup", |world| add_backup(world, |backup| {
         backup.unsaved_keys = from_value(json!([{ "provider": "aescbc", "name": "key-1" }])).unwrap();
     })),

@@ -34,6 +34,13 @@ pub(crate) fn backup(revision: u64) -> Backup {
     from_value(backup).unwrap()
 }
 
+/// Returns an entry of the store with a flaw, from this year.
+#[cfg(test)]
+pub(crate) fn flawed(year: u16, flaw: &Value) -> hcp_etcd::backup::Flawed {
+    let time = format!("{year}-06-01T00:00:00Z");
+    from_value(json!({ "manifest": "a.json", "time": time, "flaw": flaw })).unwrap()
+}
+
 /// Returns the view of an object, as the adapter would read it.
 pub(crate) fn read<T: Object>(kind: &str, name: &str, mut object: Value) -> T {
     object["metadata"]["name"] = name.into();

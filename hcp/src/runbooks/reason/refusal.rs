@@ -619,6 +619,12 @@ reasons! {
         remedy: "update this program, or name a backup",
         next: [NameBackup],
     }
+    NewestInDoubt { entry: String } = "newest-backup-in-doubt" {
+        place: "the store",
+        problem: "the newest backup is in doubt: {entry}",
+        remedy: "repair or remove that entry, or name a backup",
+        next: [NameBackup],
+    }
     NoBackup = "no-backup" {
         place: "the store",
         problem: "the store has no backup under the name {cluster} with the OpenShift id of this \

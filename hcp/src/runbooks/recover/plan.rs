@@ -61,9 +61,9 @@ fn newest(destination: Site<'_>) -> Decision<Backup> {
     if ids.len() > 1 {
         return refuse(Refusal::SeveralClusters { ids: joined(ids) });
     }
-    backups::newest_of(whole, None, &[])
-        .and_then(|newest| newest.ok_or(Refusal::NoWholeBackup))
-        .or_else(refuse)
+    let newest = backups::newest_of(whole, None, &[]).or_else(refuse)?;
+    backups::none_is_skipped(destination, newest.as_ref())?;
+    newest.map_or_else(|| refuse(Refusal::NoWholeBackup), Ok)
 }
 
 /// Refuses with every obstacle to the begin of a recovery.

@@ -45,7 +45,7 @@ fn newest(site: Site<'_>, id: Option<&str>) -> Decision<Backup> {
     let backups = backups::all(site)?;
     let running = site.etcd()?.members.iter().filter_map(|member| member.status.as_ref().ok());
     let running: Vec<_> = running.map(|status| (status.cluster_id, status.revision)).collect();
-    backups::newest_of(backups.to_vec(), id, &running)
-        .and_then(|newest| newest.ok_or(Refusal::NoBackup))
-        .or_else(refuse)
+    let newest = backups::newest_of(backups.to_vec(), id, &running).or_else(refuse)?;
+    backups::none_is_skipped(site, newest.as_ref())?;
+    newest.map_or_else(|| refuse(Refusal::NoBackup), Ok)
 }

@@ -1,18 +1,26 @@
 //! The choice of a backup when the caller names none.
 
 use hcp_etcd::ClusterId;
-use hcp_etcd::backup::Backup;
+use hcp_etcd::backup::{Backup, Flaw};
 
 use super::fitness::has_lost;
-use crate::runbooks::decision::{Decision, Site, refuse};
+use crate::runbooks::decision::{Decision, Site, refuse, refuse_each};
 use crate::runbooks::reason::Refusal;
 
 /// Returns the backups, the newest first. Refuses if this version cannot read one, which may be the newest.
 pub(crate) fn all(site: Site<'_>) -> Decision<&[Backup]> {
-    if let Some(manifest) = site.newer_manifests()?.first() {
-        return refuse(Refusal::NewerManifest { manifest: manifest.clone() });
+    let mut flawed = site.flawed_backups()?.iter();
+    if let Some(newer) = flawed.find(|entry| matches!(entry.flaw, Flaw::NewerFormat { .. })) {
+        return refuse(Refusal::NewerManifest { manifest: newer.manifest.clone() });
     }
     Ok(site.backups()?)
+}
+
+/// Refuses if a flawed entry of the store may be newer than the chosen backup, or is all that it has.
+pub(crate) fn none_is_skipped(site: Site<'_>, chosen: Option<&Backup>) -> Decision {
+    let mut flawed = site.flawed_backups()?.iter();
+    let skipped = flawed.find(|entry| chosen.is_none_or(|chosen| entry.may_be_newer_than(chosen)));
+    refuse_each(skipped.map(|entry| Refusal::NewestInDoubt { entry: entry.to_string() }))
 }
 
 /// Returns the first backup of the cluster with that id, which is the newest. Refuses if etcd may have lost its data before it was
