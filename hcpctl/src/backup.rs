@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result};
 use hcp::core::Printable;
 use hcp::core::jiff::Timestamp;
 use hcp::etcd::Client;
-use hcp::etcd::backup::{Backup, BackupStore, ImportOptions};
+use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Listing};
 use hcp::etcd::health::ProbeErrorKind;
 use hcp::etcd::recovery::Depth;
 use hcp::runbooks::{Salvage, back_up_cluster, backup_gaps};
@@ -136,11 +136,14 @@ impl Command {
             Self::List { clusters, store } => {
                 let store = store.open()?;
                 let list = async |cluster: &str| {
-                    let backups = store.list(cluster).await?;
+                    let Listing { backups, flawed, .. } = store.listing(cluster).await?;
+                    for entry in &flawed {
+                        note(format!("warning: {entry}"));
+                    }
                     if backups.is_empty() {
                         note(format!("the store has no backup of {cluster}"));
                     }
-                    Answer::new(rows(&backups), &backups, Exit::Done)
+                    Answer::new(rows(&backups), &backups, Exit::refused_unless(flawed.is_empty()))
                 };
                 each_stored(&clusters, &store, kube, output, list).await
             }
@@ -250,7 +253,7 @@ async fn each_stored(
     work: impl AsyncFn(&str) -> Result<Answer>,
 ) -> Result<Exit> {
     if let Some(name) = clusters.name().filter(|name| is_bare(name, kube)) {
-        if store.list(name).await?.is_empty() {
+        if store.listing(name).await? == Listing::default() {
             return Err(Exit::Usage.because(format!(
                 "the store has no backup of {name:?}; for a hosted cluster, write NAMESPACE/NAME, or add -n"
             )));

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::Result;
+use hcp::etcd::backup::Backup;
 use hcp::objects::{Keys, Objects, Selector};
 
 use crate::cluster::Kube;
@@ -58,7 +59,7 @@ impl Get {
         if self.for_apply && selector.name.is_none() {
             return Err(Exit::Usage.because("--for-apply needs one object; write RESOURCE/NAME"));
         }
-        let objects = self.source.fetch(self.backup.as_deref()).await?;
+        let objects = self.source.fetch(&self.source.find(self.backup.as_deref()).await?).await?;
         if selector.name.is_none() {
             let entries = objects.list(&selector)?;
             return output.either(lines(entries.iter().map(|entry| &entry.id)), &entries);
@@ -74,8 +75,13 @@ impl Get {
 
 impl Diff {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<()> {
-        let older = self.source.fetch(Some(&self.from)).await?;
-        let newer = self.source.fetch(self.to.as_deref()).await?;
+        let older = self.source.find(Some(&self.from)).await?;
+        let newer = self.source.find(self.to.as_deref()).await?;
+        if older == newer && self.to.is_none() {
+            let problem = "--from names the newest backup; name an older one, or add --to ID";
+            return Err(Exit::Usage.because(problem));
+        }
+        let (older, newer) = (self.source.fetch(&older).await?, self.source.fetch(&newer).await?);
         let differences = older.diff(&newer, &self.source.selector(kube))?;
         note(format!(
             "Objects that differ: {}. Keys that are no objects of Kubernetes were not compared.",
@@ -96,11 +102,14 @@ impl Source {
         selector
     }
 
-    async fn fetch(&self, id: Option<&str>) -> Result<Objects> {
-        let store = self.store.open()?;
-        let backup = find(&store, &self.cluster, id).await?;
-        note(&backup);
-        let mut objects = during("downloading", Objects::fetch(&store, &backup)).await?;
+    async fn find(&self, id: Option<&str>) -> Result<Backup> {
+        find(&self.store.open()?, &self.cluster, id).await
+    }
+
+    async fn fetch(&self, backup: &Backup) -> Result<Objects> {
+        note(backup);
+        let mut objects =
+            during("downloading", Objects::fetch(&self.store.open()?, backup)).await?;
         for file in &self.key_file {
             objects = objects.with_keys(Keys::from_file(file)?);
         }

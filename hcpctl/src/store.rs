@@ -89,7 +89,7 @@ impl Store {
 pub(crate) async fn find(store: &BackupStore, cluster: &str, id: Option<&str>) -> Result<Backup> {
     let found = match id {
         Some(id) => store.get(cluster, id).await?,
-        None => store.list(cluster).await?.into_iter().next(),
+        None => store.listing(cluster).await?.newest()?.cloned(),
     };
     let name = id.map(|id| format!(" {id:?}")).unwrap_or_default();
     found.with_context(|| {

@@ -7,6 +7,7 @@ mod help;
 mod inputs;
 mod reference;
 mod released;
+mod stores;
 
 use std::process::{Command, Output};
 
@@ -120,7 +121,7 @@ fn an_import_creates_the_store_and_can_be_read() {
     let (list, _) = ends(&mut backup("list clusters/prod"), 0);
     let id = list.split_whitespace().next().unwrap();
     assert!(ends(backup("get clusters/prod pods --backup").arg(id), 0).0.contains("p1"));
-    let (differences, notes) = ends(backup("diff clusters/prod --from").arg(id), 0);
+    let (differences, notes) = ends(backup("diff clusters/prod --from").args([id, "--to", id]), 0);
     assert!(differences.is_empty() && notes.contains("not compared"), "{differences}{notes}");
     ends(&mut backup("get clusters/prod --backup other"), 3);
 
