@@ -3,6 +3,8 @@
 //! The format differs from a Kubernetes `List` on purpose. The objects have their old owners, so after
 //! `kubectl create`, the garbage collector would delete the machines.
 
+mod limits;
+
 use std::sync::Arc;
 
 use hcp_core::control_plane_namespace;

@@ -38,6 +38,9 @@ pub(crate) enum Notice {
     HubOutOfReach,
     MachineForgotten(String),
     VirtualMachinesEnd,
+    Images(BTreeSet<String>),
+    AgentNamespace(String),
+    NamespaceLabels(BTreeSet<String>),
 }
 
 /// Returns the notices that every copy of this cluster to another management cluster needs.
@@ -138,6 +141,18 @@ impl fmt::Display for Notice {
             ),
             Self::HubOutOfReach => f.write_str(
                 "MCE deletes the hub's ManagedCluster when the source's HostedCluster goes, and this run has not found that object. Name the hub. Or, on the hub: set its annotation open-cluster-management/created-via to hive now; a minute after the end, set that back, and write the destination into import.open-cluster-management.io/hosting-cluster-name.",
+            ),
+            Self::Images(images) => {
+                f.write_str("Whoever can write to the store can choose the images that will run. Check them:")?;
+                images.iter().try_for_each(|image| write!(f, "\n  {}", Printable::new(image)))
+            }
+            Self::AgentNamespace(name) => {
+                write!(f, "The hosts and their Secrets are created in namespace {}.", Printable::new(name))
+            }
+            Self::NamespaceLabels(labels) => write!(
+                f,
+                "The namespaces do not get the labels {}. Add those that you need.",
+                Printable::new(&joined(labels))
             ),
             Self::VirtualMachinesEnd => f.write_str(
                 "The virtual machines of the old nodes are deleted with their namespace, and so are their disks.",

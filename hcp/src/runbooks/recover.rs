@@ -97,7 +97,7 @@ impl RecoverCluster {
             plan::choose(begun.as_ref(), named, &run, views.site(Side::Destination, now))
         })
         .await?;
-        connections.open(&state.backup).await?;
+        let of_archive = connections.open(&state.backup).await?;
         let mut planned = Self {
             shell: Shell::new(connections, state.clone(), begun.is_some()),
             silent_nodes: SilentNodes::Await,
@@ -108,6 +108,7 @@ impl RecoverCluster {
             planned.attempt(state.clone(), plan::has_no_obstacle).await?;
         }
         planned.notices = planned.attempt(state.clone(), plan::notices).await?;
+        planned.notices.extend(of_archive);
         planned.addresses = planned.attempt(state, plan::addresses).await?;
         Ok(planned)
     }

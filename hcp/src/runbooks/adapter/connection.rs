@@ -20,20 +20,15 @@ use crate::runbooks::archive::Archive;
 use crate::runbooks::bundle::Bundle;
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::{Location, Side};
+use crate::runbooks::notice::Notice;
 use crate::runbooks::options::RunOptions;
 use crate::runbooks::process::Process;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::timing::REQUEST_TIMEOUT;
 use crate::runbooks::view::heartbeats::Heartbeats;
+use crate::runbooks::view::machines::MACHINE_GROUPS;
 use crate::runbooks::view::object::{Collection, ObjectId};
 use crate::runbooks::view::workloads::{ETCD, STATEFUL_SET};
-
-/// The API groups of machines.
-const MACHINE_GROUPS: [&str; 3] = [
-    "cluster.x-k8s.io",
-    "infrastructure.cluster.x-k8s.io",
-    "capi-provider.agent-install.openshift.io",
-];
 
 /// The servers and the settings of one process. The journal does not keep them.
 pub(crate) struct Connections {
@@ -107,19 +102,20 @@ impl Connections {
         self.hub = hub.map(|client| with_time_limit(client, REQUEST_TIMEOUT));
     }
 
-    /// Takes the objects in a whole backup for the source.
-    pub(crate) async fn open(&mut self, backup: &Backup) -> Result<(), Fault> {
+    /// Takes the objects in a whole backup for the source. Returns what the plan must say about them.
+    pub(crate) async fn open(&mut self, backup: &Backup) -> Result<Vec<Notice>, Fault> {
         #[cfg(feature = "fake")]
         if self.process.world.is_some() {
-            return Ok(());
+            return Ok(Vec::new());
         }
         let objects = self.store.attachment(backup).await?.ok_or(Refusal::NoWholeBackup)?;
-        let archive = Archive::parse(&objects)?;
+        let mut archive = Archive::parse(&objects)?;
+        let notices = archive.confine(&self.location)?;
         let mut kinds = archive.collections();
         kinds.retain(|kind| MACHINE_GROUPS.contains(&kind.resource.group.as_str()));
         let memory = Memory { machine_kinds: kinds.into(), ..Memory::default() };
         self.sides[Side::Source.index()] = (archive.into_client(), memory);
-        Ok(())
+        Ok(notices)
     }
 
     /// Finds the backup that the caller has named.

@@ -800,6 +800,13 @@ reasons! {
         remedy: "name the right backup",
         next: [NameBackup],
     }
+    ArchiveOverreaches { object: String, problem: &'static str } = "archive-overreaches" {
+        place: "the store",
+        problem: "{object} in the backup of {cluster} {problem}, so somebody may have rewritten \
+                  the backup",
+        remedy: "find out who can write to the store, and name another backup",
+        next: [NameBackup],
+    }
     ArchiveUnreadable = "archive-unreadable" {
         place: "the store",
         problem: "the objects in the backup of {cluster} have a format that this version cannot \

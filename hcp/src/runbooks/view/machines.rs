@@ -8,6 +8,12 @@ use kube::api::DynamicObject;
 use super::marks::{Remark, remarks};
 use super::object::{Collection, Meta, Object, condition, text};
 
+/// The API groups of machines.
+pub(crate) const MACHINE_GROUPS: [&str; 3] = [
+    "cluster.x-k8s.io",
+    "infrastructure.cluster.x-k8s.io",
+    "capi-provider.agent-install.openshift.io",
+];
 /// The annotation that pauses an object of Cluster API.
 pub(crate) const PAUSED: &str = "cluster.x-k8s.io/paused";
 /// The value of [`PAUSED`] on the copies of a move.
