@@ -39,6 +39,7 @@ pub(crate) async fn attach(bed: &Bed, second: &ManagementCluster) {
     }
     for (name, mut object) in objects {
         (object["apiVersion"], object["kind"]) = (VERSION.into(), "ManagedCluster".into());
+        object["metadata"]["name"] = name.into();
         let patch = Patch::Apply(object);
         until("the hub", async || clusters(bed).patch(name, &ours, &patch).await.is_ok()).await;
     }
