@@ -63,13 +63,15 @@ struct Trial {
 struct Server(Child);
 
 impl BackupStore {
-    /// Restores a backup into a temporary etcd, compares the two, tries a write, and deletes the etcd.
+    /// Restores a backup into a temporary etcd, compares the two, tries a write, and deletes the etcd. Also reads its
+    /// attachment, and decrypts it if the store has an identity.
     ///
     /// This etcd listens on a socket in a private directory, so nobody else can connect to it. It ends together with
     /// the returned future. If your program is killed meanwhile, stop it by hand.
     ///
     /// # Errors
     /// [`BackupError::Drill`] if etcd does not start with the backup, has other contents, or refuses the write.
+    /// Another [`BackupError`] if a file of the backup is gone or damaged.
     pub async fn drill(&self, backup: &Backup) -> Result<Drill, BackupError> {
         let began = Instant::now();
         let scratch = self.scratch()?;
@@ -80,6 +82,7 @@ impl BackupStore {
         }
         let member = RestoreMember::new("drill", PEER, scratch.path().join("data"));
         let member = member.map_err(RestoreError::from)?;
+        Box::pin(self.try_attachment(backup)).await?;
         self.restore(backup, &[member]).await?;
         let failed =
             |problem| BackupError::Drill { backup: backup.manifest_path().to_string(), problem };

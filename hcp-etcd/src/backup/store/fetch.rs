@@ -70,6 +70,21 @@ impl BackupStore {
         Ok(Some(content))
     }
 
+    /// Proves the attachment that the manifest names. A listed backup no longer names one that is lost.
+    pub(in crate::backup) async fn try_attachment(
+        &self,
+        backup: &Backup,
+    ) -> Result<(), BackupError> {
+        let stored = self.manifest(backup.manifest_path()).await?;
+        let backup = stored.as_ref().unwrap_or(backup);
+        let Some(file) = backup.attachment_file() else { return Ok(()) };
+        #[cfg(feature = "age")]
+        if self.codec.identities.is_some() {
+            return self.attachment(backup).await.map(drop);
+        }
+        self.download(&file, &mut sink()).await
+    }
+
     /// Downloads the plain snapshot into a new file, and proves that it is unaltered. The functions of
     /// [`snapshot`](crate::snapshot) can read such files.
     ///

@@ -223,3 +223,23 @@ async fn the_newest_good_attachment_is_never_pruned() {
     let listed = store.list(PROD).await.unwrap().remove(1);
     assert_eq!((listed.has_attachment(), listed.file), (false, newer.file));
 }
+
+#[tokio::test]
+async fn a_drill_fails_if_the_attachment_is_changed_or_gone() {
+    let (cluster, client) = single().await;
+    let directory = cluster.dir().join("backups");
+    let store = BackupStore::directory(&directory)
+        .unwrap()
+        .with_programs(cluster.assets().etcd.parent().unwrap());
+    let store = store.with_recipients(new_key().1.recipients()).with_plain_snapshots();
+    let backup = store.take_with(PROD, &client, attachment()).await.unwrap();
+    store.drill(&backup).await.unwrap();
+
+    let file = directory.join(PROD).join(attachment_of(&backup));
+    let size = fs::read(&file).unwrap().len();
+    fs::write(&file, vec![0; size]).unwrap();
+    assert!(store.drill(&backup).await.unwrap_err().to_string().contains(".json.age"));
+    fs::remove_file(file).unwrap();
+    let listed = store.list(PROD).await.unwrap().remove(0);
+    assert!(store.drill(&listed).await.unwrap_err().to_string().contains(".json.age"));
+}
