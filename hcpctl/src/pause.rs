@@ -91,7 +91,7 @@ impl Unpause {
             during("unpausing", wait_unpaused(client, target, &WaitOptions::default(), now))
                 .await
                 .context("the pause is removed, but the operators have not confirmed it")?;
-            note(format!("{target} is not paused"));
+            note(format!("the pause of {target} has ended"));
         } else {
             note(format!(
                 "error: a pause of somebody else remains on {target}; name its --owner, or remove spec.pausedUntil if it was set by hand"

@@ -161,7 +161,9 @@ impl Rule for Cause {
     fn remedy(&self) -> Cow<'static, str> {
         Cow::Borrowed(match self {
             Self::Refused { .. } => "correct the NodePool, or the object that the message names",
-            Self::Paused { .. } => "find out who needs the pause, and end it",
+            Self::Paused { .. } => {
+                "find out who needs the pause; a move, restore or recovery ends its own, so let it finish"
+            }
             Self::NotStarted => "check that the HyperShift operator runs, and read its log",
             Self::ClusterApiBehind { .. } => {
                 "check the Deployment cluster-api in the control-plane namespace"

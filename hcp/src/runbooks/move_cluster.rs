@@ -317,6 +317,10 @@ impl MoveCluster {
         if state.is_undo() || state.phase.has_reached(Step::RemoveSource) {
             return Ok(());
         }
+        writeln!(
+            f,
+            "Secrets that the cluster only names, such as its encryption key, also stay on the source."
+        )?;
         if self.uses_ovn && self.choices.skip_network_restart {
             writeln!(f, "The OVN pods are not restarted, so new workloads may not start.")?;
         } else if self.uses_ovn {

@@ -115,7 +115,7 @@ impl fmt::Display for Notice {
             Self::Mark(mark) => write_mark(f, mark),
             Self::NodePorts { addresses, ports } => write!(
                 f,
-                "Nodes and users call {} on the node ports {}. The destination gets the same ports; you must lead that address to its nodes.",
+                "Nodes and users call {} on the node ports {}. The destination gets the same ports. Lead that address to its nodes when the step \"start the control plane\" is done.",
                 joined(addresses),
                 joined(ports)
             ),

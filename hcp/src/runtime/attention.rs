@@ -83,10 +83,12 @@ impl<'a> ClusterView<'a> {
         if let Some(failure) = self.failed_start() {
             problems.retain(|problem| !problem.shows(failure));
             let text = format!("the operator cannot start the control plane: {failure}");
-            let problem = Problem::condition(Scope::Whole, failure, text);
-            // A move or a recovery has created such a cluster, so its users wait for it.
-            let has_users = self.cluster.annotations().contains_key(RUN);
-            problems.push(if has_users { problem.because(Reason::Unavailable) } else { problem });
+            problems.push(Problem::condition(Scope::Whole, failure, text));
+        }
+        if self.is_arriving() {
+            let text = "a move or a recovery has created this cluster, and its API does not serve yet; \
+                do not unpause it; finish or undo that run";
+            problems.push(Problem::finding(Scope::Whole, text).because(Reason::Unavailable));
         }
         for condition in self.lasting_conditions() {
             if !problems.iter().any(|problem| problem.shows(condition)) {
@@ -128,16 +130,23 @@ impl<'a> ClusterView<'a> {
         (should_serve && available.status != ConditionStatus::True).then_some(available)
     }
 
+    /// Returns `true` for the copy of a cluster that has not served here yet. Unlike a new cluster, it has users.
+    fn is_arriving(&self) -> bool {
+        let Some(run) = self.cluster.annotations().get(RUN) else { return false };
+        let is_trial = self.cluster.name_any().ends_with(run);
+        !is_trial && self.has_never_served() && self.cluster.metadata.deletion_timestamp.is_none()
+    }
+
+    fn has_never_served(&self) -> bool {
+        let available = find(self.cluster.conditions(), AVAILABLE);
+        self.version.is_none() && available.is_none_or(|it| it.status != ConditionStatus::True)
+    }
+
     /// Returns the error of an operator that has never made the cluster available.
     fn failed_start(&self) -> Option<&Condition> {
-        let conditions = self.cluster.conditions();
-        let is_available = find(conditions, AVAILABLE)
-            .is_some_and(|available| available.status == ConditionStatus::True);
-        if self.version.is_some() || is_available {
-            return None;
-        }
-        find(conditions, RECONCILIATION_SUCCEEDED).filter(|reconciled| {
-            reconciled.status == ConditionStatus::False
+        find(self.cluster.conditions(), RECONCILIATION_SUCCEEDED).filter(|reconciled| {
+            self.has_never_served()
+                && reconciled.status == ConditionStatus::False
                 && reconciled.may_have_lasted(START_GRACE, self.now)
         })
     }

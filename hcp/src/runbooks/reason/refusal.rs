@@ -877,7 +877,7 @@ reasons! {
     NotSuperseded { why: &'static str } = "not-superseded" {
         place: "HostedCluster {cluster} on the source",
         problem: "nothing proves that the source has only an old copy of {cluster}: {why}",
-        remedy: "check the name and the two clients; the source is the management cluster that \
-            has lost the cluster, and the destination the one that has it now",
+        remedy: "check the name, and that you have not swapped the sides: give the management \
+            cluster that has the cluster now as the destination",
     }
 }

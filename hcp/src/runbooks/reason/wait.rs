@@ -123,8 +123,8 @@ reasons! {
     DeploymentDown { side: Side, name: String } = "deployment-down" {
         place: "Deployment {namespace}/{name} on the {side}",
         problem: "{name} has no ready pod",
-        remedy: "look at its pods, and at those of kube-apiserver, which it may wait for; if the \
-            Deployment is missing or has no replicas, end every pause of the cluster",
+        remedy: "look at its pods, and at those of kube-apiserver, which it may wait for; if it \
+            stays without replicas, look for a pause that this run has not made",
     }
     DeploymentMissing { name: String } = "deployment-missing" {
         place: "Deployment {namespace}/{name} on the destination",

@@ -452,3 +452,16 @@ fn the_volumes_of_kubevirt_on_the_management_cluster_are_named_as_not_saved() {
         assert_eq!(status.to_string().contains("OADP"), is_named);
     }
 }
+
+#[test]
+fn the_destination_of_a_move_is_critical_until_it_serves_and_its_trial_cluster_is_not() {
+    for (name, is_critical) in [("prod", true), ("hcp-trial-0000abcd", false)] {
+        let status = changed(|prod| {
+            prod["status"] = json!({});
+            prod["metadata"]["name"] = name.into();
+            prod["metadata"]["annotations"]["hcp/run"] = "0000abcd".into();
+        });
+        assert_eq!(status.severity == Severity::Critical, is_critical, "{status}");
+        assert_eq!(status.to_string().contains("do not unpause"), is_critical);
+    }
+}
