@@ -18,7 +18,7 @@ pub struct Listing {
     pub flawed: Vec<Flawed>,
 }
 
-/// An entry of a store that is no backup, or not the whole backup that it should be.
+/// A manifest that cannot be read, or whose backup has lost a file or has a time in the future.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Flawed {
@@ -54,7 +54,7 @@ pub enum Flaw {
 }
 
 impl Listing {
-    /// Returns the newest backup, or `None` if the store has nothing of the cluster.
+    /// Returns the newest backup, or `None` if the store has no manifest for the cluster.
     ///
     /// # Errors
     /// [`BackupError::NewestInDoubt`] if a flawed entry may be newer. A person must then name a backup.

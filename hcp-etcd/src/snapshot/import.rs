@@ -33,7 +33,7 @@ pub(crate) fn cut_padding(copy: &File, size: u64) -> io::Result<u64> {
     }
     let mut next = [0; 8];
     copy.read_exact_at(&mut next, pages)?;
-    // A raw database goes on with zeros, or with a page that was never committed and begins with its own number.
+    // After its last page, a raw database has zeros or an uncommitted page. A page begins with its page number.
     let number = u64::from_le_bytes(next);
     if number == 0 || (pages.is_multiple_of(number) && (pages / number).is_power_of_two()) {
         return Ok(size);

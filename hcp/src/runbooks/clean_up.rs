@@ -33,7 +33,7 @@ use super::steps::{Progress, Steps};
 /// It has no journal, and changes nothing on the destination. After a kill, plan and run again.
 pub struct CleanUp {
     connections: Connections,
-    /// `None` if the source has nothing of the cluster.
+    /// `None` if the cluster's roots and namespace are gone from the source.
     notices: Option<Vec<Notice>>,
 }
 
@@ -59,7 +59,7 @@ impl CleanUp {
         Ok(Self { connections, notices })
     }
 
-    /// Returns `true` if the source has nothing of the cluster, so that nothing is left to do.
+    /// Returns `true` if the `HostedCluster`, its pools and its control-plane namespace are gone from the source.
     #[must_use]
     pub const fn is_finished(&self) -> bool {
         self.notices.is_none()

@@ -1,4 +1,4 @@
-//! The limits of what an archive may create. Encryption does not prove who has written it.
+//! Checks the objects of an archive before a recovery creates them. Anybody with the public key can write an archive.
 
 use std::collections::BTreeSet;
 

@@ -45,7 +45,7 @@ pub(crate) const fn sides(views: &Views, now: Timestamp) -> Sides<'_> {
     }
 }
 
-/// Returns the notices of the plan, or `None` if the source has nothing of the cluster.
+/// Returns the notices of the plan, or `None` if the clean-up has finished.
 pub(crate) fn plan(sides: Sides<'_>) -> Decision<Option<Vec<Notice>>> {
     let Sides { source, destination, .. } = sides;
     let cluster = successor(sides)?;

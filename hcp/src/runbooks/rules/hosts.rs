@@ -139,8 +139,8 @@ pub(crate) fn protect(site: Site<'_>, namespace: Option<&str>) -> Decision {
 
 /// Takes the hosts from a side. They go on running, and keep their Nodes.
 ///
-/// The Agents go before their `ClusterDeployment`, so that nothing is left to unbind. They go in the
-/// ordinary way, so that the service forgets the hosts, and can take them back later.
+/// This deletes the Agents before their `ClusterDeployment`, whose deletion would unbind them. Their
+/// finalizers run, so the Assisted Service removes the hosts from its database and can adopt them again.
 pub(crate) fn release(site: Site<'_>, namespace: Option<&str>) -> Decision {
     protect(site, namespace)?;
     let Some(namespace) = namespace else { return Ok(()) };
