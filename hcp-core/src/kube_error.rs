@@ -7,7 +7,8 @@ use ::kube::Error;
 pub fn is_retryable(error: &Error) -> bool {
     match error {
         Error::Api(status) => status.code == 429 || status.code >= 500,
-        Error::HyperError(_) | Error::Service(_) | Error::ReadEvents(_) => true,
+        Error::Service(cause) => !cause.is::<crate::ListError>(),
+        Error::HyperError(_) | Error::ReadEvents(_) => true,
         _ => false,
     }
 }

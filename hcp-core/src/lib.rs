@@ -94,7 +94,9 @@ pub mod version;
 pub mod yaml;
 
 #[cfg(feature = "kube")]
-pub use client::with_time_limit;
+pub use client::list::{ListError, list_in_pages, list_within};
+#[cfg(feature = "kube")]
+pub use client::{with_readable_times, with_time_limit};
 pub use cluster_name::ClusterName;
 pub use finding::{Finding, FindingRow, Report, Rule, Severity};
 pub use go_duration::{GoDuration, GoDurationError};

@@ -180,3 +180,11 @@ fn a_record_of_format_1_opens_whole() {
     assert_eq!(json!(read(frozen).unwrap()), serde_json::from_str::<Value>(frozen).unwrap());
     assert!(read(&frozen.replace("\"format\":1", "\"format\":2")).is_err());
 }
+
+#[test]
+fn the_metadata_of_a_release_may_have_any_value() {
+    let mut answer: Value = serde_json::from_str(GRAPH).unwrap();
+    answer["nodes"][0]["metadata"]["other"] = json!({ "a": [1, true] });
+    let version = answer["nodes"][0]["version"].as_str().unwrap().parse().unwrap();
+    assert!(graph(&[&answer.to_string()]).unwrap().release(&version).is_some());
+}

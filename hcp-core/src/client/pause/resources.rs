@@ -9,6 +9,7 @@ use super::error::PauseError;
 use crate::client::retry::{Attempts, is_not_served};
 use crate::client::{ANSWER, with_time_limit};
 use crate::control_plane_namespace;
+use crate::list_in_pages;
 use crate::pause::{Pausable, PausedKind, ShapeError};
 
 /// The possible versions of Cluster API, in order of preference.
@@ -127,11 +128,8 @@ pub(super) async fn list(
 ) -> Result<Option<Vec<Value>>, PauseError> {
     let mut attempts = Attempts::default();
     loop {
-        match api.list(&ListParams::default()).await {
-            Ok(list) => {
-                let objects = list.items.iter().map(|object| to_json(object, action));
-                return objects.collect::<Result<_, _>>().map(Some);
-            }
+        match list_in_pages(api, &ListParams::default(), |it| Some(to_json(&it, action))).await {
+            Ok(objects) => return objects.into_iter().collect::<Result<_, _>>().map(Some),
             Err(Error::Api(status)) if is_not_served(&status) => return Ok(None),
             Err(error) if attempts.again(&error).await => {}
             Err(cause) => return Err(PauseError::api(action, cause)),

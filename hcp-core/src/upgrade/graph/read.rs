@@ -46,7 +46,7 @@ struct Node {
     version: ReleaseVersion,
     payload: String,
     #[serde(default)]
-    metadata: BTreeMap<String, String>,
+    metadata: BTreeMap<String, serde_json::Value>,
 }
 
 #[derive(Deserialize)]
@@ -88,7 +88,7 @@ impl UpdateGraph {
             }
         }
         let mut nodes = answers.iter().flat_map(|answer| &answer.nodes);
-        let stated = nodes.find_map(|node| node.metadata.get(ARCHITECTURE)).map(String::as_str);
+        let stated = nodes.find_map(|node| node.metadata.get(ARCHITECTURE)?.as_str());
         let releases: Vec<_> = releases.into_values().collect();
         let by_digest = releases.iter().enumerate().filter_map(|(index, release)| {
             Some((release.image().split_once('@')?.1.to_owned(), index))
