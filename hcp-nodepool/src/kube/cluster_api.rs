@@ -9,8 +9,8 @@ use ::kube::api::{
     Api, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams, Preconditions,
 };
 use ::kube::{Client, ResourceExt as _};
-use hcp_core::NODE_POOL;
 use hcp_core::api::{NodePool, UpgradeType};
+use hcp_core::{NODE_POOL, list_in_pages};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -22,7 +22,7 @@ use super::in_place::{self, read_update};
 use super::revision::Revision;
 use super::status::is_reported;
 use super::versions::{self, V1BETA1, V1BETA2};
-use super::{ControllerError, Machine, MachineProvider, Machines, PendingWrite};
+use super::{ControllerError, Machine, MachineProvider, Machines, PendingWrite, tenant};
 use crate::capi::{self, PRE_DRAIN, key_of, pause};
 use crate::diagnosis::{self, Cause};
 use crate::drain::DrainState;
@@ -209,8 +209,7 @@ impl MachineProvider for ClusterApi {
         let has_health_check = kept.is_some() && ours == usual;
         // In this order, the set of every machine is known.
         let (machines, sets) = (self.all("Machine").await?, self.all("MachineSet").await?);
-        let nodes = self.nodes.list(&ListParams::default()).await;
-        let nodes = nodes.map_err(ControllerError::api("list the nodes"))?.items;
+        let nodes = tenant::nodes(&self.nodes, &ListParams::default(), |_| true).await?;
         self.refuse_other_cluster(&machines, &nodes)?;
         let of_set =
             sets.iter().map(|set| (set.uid(), self::revision(&set.data["spec"]["template"])));
@@ -353,9 +352,9 @@ impl MachineProvider for ClusterApi {
 
 impl ClusterApi {
     async fn all(&self, kind: &str) -> Result<Vec<DynamicObject>, ControllerError> {
-        let list = self.api(kind).list(&ListParams::default()).await;
+        let list = list_in_pages(&self.api(kind), &ListParams::default(), Some).await;
         let failed = ControllerError::api(format!("list {kind}s in {}", self.namespace));
-        Ok(list.map_err(failed)?.items)
+        list.map_err(failed)
     }
 
     /// Returns the writes that give machines the present timeouts of their template. Cluster API

@@ -14,7 +14,7 @@ use ::kube::runtime::controller::{
 };
 use ::kube::runtime::reflector::{self, ObjectRef, Store};
 use ::kube::runtime::watcher::{self, Event, watcher};
-use ::kube::runtime::{PredicateConfig, WatchStreamExt as _, applier};
+use ::kube::runtime::{WatchStreamExt as _, applier};
 use ::kube::{Client, ResourceExt as _};
 use futures_util::future::{BoxFuture, Either, select};
 use futures_util::stream::BoxStream;
@@ -33,9 +33,11 @@ use super::evictions::Evictions;
 use super::gate::{Constraints, gate};
 use super::lease::{Leadership, TERM};
 use super::machines::AnyProvider;
-use super::nodes::{self, Nodes, PARALLEL};
+use super::nodes::{Nodes, PARALLEL};
 use super::objection::{Objection, disagreement, objection};
-use super::{ControllerError, Machine, MachineProvider, Machines, PROGRESSING, STALLED, status};
+use super::{
+    ControllerError, Machine, MachineProvider, Machines, PROGRESSING, STALLED, status, tenant,
+};
 use crate::drain::DrainState;
 use crate::rollout::{self, Action, Observed, Plan, RolloutRule, STRATEGY, Strategy};
 use crate::scale::{self, REPLICAS};
@@ -166,17 +168,7 @@ impl Controller {
         pools: BoxStream<'static, watcher::Result<ObjectRef<NodePool>>>,
     ) {
         // A watcher waits for ever for the answer to its first request.
-        let nodes = Api::<KubeNode>::all(with_time_limit(&self.hosted, LONGEST));
-        let nodes = watcher(nodes, watcher::Config::default()).default_backoff();
-        let nodes = nodes.map_ok(|event| match event {
-            Event::Delete(mut node) => {
-                node.metadata.deletion_timestamp.get_or_insert_with(|| now().into());
-                Event::Apply(node)
-            }
-            event => event,
-        });
-        let nodes =
-            nodes.applied_objects().predicate_filter(nodes::service, PredicateConfig::default());
+        let nodes = tenant::node_changes(Api::all(with_time_limit(&self.hosted, LONGEST)));
         let namespace = self.namespace.clone();
         let pool_of = move |node: KubeNode| {
             let pool = node.labels().get(NODE_POOL);

@@ -43,6 +43,7 @@ mod observe;
 mod pending_write;
 mod revision;
 mod status;
+mod tenant;
 mod versions;
 
 pub use cluster_api::ClusterApi;

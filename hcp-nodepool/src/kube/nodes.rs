@@ -9,15 +9,14 @@ use futures_util::{StreamExt as _, stream};
 use hcp_core::NODE_POOL;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{Node as KubeNode, Pod};
-use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use serde_json::{Value, json};
 
 use super::drain_record::DrainRecord;
 use super::error::unless_gone;
 use super::evictions::Evictions;
-use super::{ControllerError, Machine, Machines};
+use super::{ControllerError, Machine, Machines, tenant};
 use crate::drain::{self, Drain, DrainState, PodStep, Step};
-use crate::node::{ZONE, complete, is_cordoned, is_ready, ready, refusal};
+use crate::node::{ZONE, complete, is_cordoned, ready};
 use crate::rollout::{Node, OtherDrain};
 
 /// A node that has not responded for so long has no pods to save: Kubernetes has given them up.
@@ -62,13 +61,9 @@ impl Nodes {
         if draining.is_empty() {
             return Ok(nodes);
         }
-        let budgets =
-            Api::<PodDisruptionBudget>::all(client.clone()).list(&ListParams::default()).await;
-        let budgets = budgets.map_err(ControllerError::api("list the PodDisruptionBudgets"))?.items;
-        let lists = draining.into_iter().map(async |name| {
-            let on_node = ListParams::default().fields(&format!("spec.nodeName={name}"));
-            (Api::<Pod>::all(client.clone()).list(&on_node).await, name)
-        });
+        let budgets = tenant::budgets(client).await?;
+        let lists =
+            draining.into_iter().map(async |name| (tenant::pods_on(client, &name).await, name));
         let mut lists = stream::iter(lists).buffered(PARALLEL);
         // Otherwise each node would ask for the same disruption, and all but one would wait for their refusals.
         let mut shared = drain::Budgets::new(&budgets);
@@ -90,28 +85,26 @@ impl Nodes {
             });
             let drain = match pods {
                 Ok(mut pods) => {
-                    pods.items.retain(|pod| !is_late_job(pod, ended));
+                    pods.retain(|pod| !is_late_job(pod, ended));
                     if evicts_skipped_pods {
-                        for pod in &mut pods.items {
+                        for pod in &mut pods {
                             pod.labels_mut()
                                 .retain(|key, value| key != drain::DRAIN_LABEL || value != "skip");
                         }
                     }
                     let responds = ready(node).is_none_or(|ready| ready.status != "Unknown");
-                    let plan = |started| {
-                        drain::plan(&pods.items, &budgets, responds, started, timeout, now)
-                    };
+                    let plan =
+                        |started| drain::plan(&pods, &budgets, responds, started, timeout, now);
                     let drain = if is_ours(node) {
-                        drain::plan_with(&pods.items, &mut shared, responds, started, timeout, now)
+                        drain::plan_with(&pods, &mut shared, responds, started, timeout, now)
                     } else {
                         plan(started)
                     };
-                    if has_unasked_pods(node, &drain, &pods.items, now) { plan(now) } else { drain }
+                    if has_unasked_pods(node, &drain, &pods, now) { plan(now) } else { drain }
                 }
                 // Other nodes go on. This one waits for a pass in which its pods can be read.
                 Err(error) => {
-                    let action = format!("list the pods of node {name}");
-                    nodes.failure.get_or_insert_with(|| ControllerError::api(action)(error));
+                    nodes.failure.get_or_insert(error);
                     let (ends, state, pods) = (None, DrainState::Waiting, Vec::new());
                     Drain { started, ends, ended: None, state, pods }
                 }
@@ -123,8 +116,7 @@ impl Nodes {
     }
 
     async fn list(client: &Client, which: &ListParams) -> Result<Self, ControllerError> {
-        let nodes = Api::<KubeNode>::all(client.clone()).list(which).await;
-        let nodes = nodes.map_err(ControllerError::api("list the nodes"))?;
+        let nodes = tenant::nodes(&Api::all(client.clone()), which, |_| true).await?;
         let all = nodes.into_iter().map(|node| (node.name_any(), node)).collect();
         Ok(Self {
             client: client.clone(),
@@ -358,14 +350,6 @@ fn is_late_job(pod: &Pod, ended: Option<Timestamp>) -> bool {
     ended.zip(pod.creation_timestamp()).is_some_and(|(ended, created)| created.0 >= ended)
         && pod.owner_references().iter().any(|owner| owner.kind == "Job")
         && !pod.labels().contains_key(drain::DRAIN_LABEL)
-}
-
-/// Changes when the node goes out of service, returns, or is deleted. Unlike the rest of a node's status, this concerns the rollout.
-#[expect(clippy::unnecessary_wraps, reason = "kube asks for an option")]
-pub(super) fn service(node: &KubeNode) -> Option<u64> {
-    let is_deleted = node.metadata.deletion_timestamp.is_some();
-    let flags = [is_ready(node), is_cordoned(node), refusal(node).is_some(), is_deleted];
-    Some(flags.into_iter().fold(0, |bits, flag| bits * 2 + u64::from(flag)))
 }
 
 /// Returns `true` if the controller or a rollout has begun to drain the node.

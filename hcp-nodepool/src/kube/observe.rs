@@ -8,7 +8,7 @@ use ::kube::{Client, ResourceExt as _};
 use futures_util::future::{BoxFuture, try_join4};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use hcp_core::api::NodePool;
-use hcp_core::{unchecked_control_plane_namespace, with_time_limit};
+use hcp_core::{list_in_pages, unchecked_control_plane_namespace, with_time_limit};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
@@ -16,13 +16,15 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use super::error::ControllerError;
 use super::nodes::PARALLEL;
 use super::status::describe;
-use super::versions;
+use super::{tenant, versions};
 use crate::capi;
 use crate::diagnosis::{self, Diagnosis, Observation, Part, Unchecked};
 use crate::node::is_cordoned;
 
 /// The time limit of a request. A person is waiting.
 const PATIENCE: Duration = Duration::from_secs(10);
+/// The greatest size of the pods of all cordoned nodes, as JSON without their containers.
+const POD_BYTES: usize = 16 << 20;
 
 /// Reads why a pool waits. Objects that cannot be read are named in [`Diagnosis::unchecked`].
 ///
@@ -150,16 +152,15 @@ async fn list(
     version: &str,
     kind: &str,
 ) -> Result<Vec<DynamicObject>, ControllerError> {
-    let list =
-        versions::objects(client, namespace, version, kind).list(&ListParams::default()).await;
-    Ok(list.map_err(ControllerError::api(format!("list {kind}s in {namespace}")))?.items)
+    let api = versions::objects(client, namespace, version, kind);
+    let list = list_in_pages(&api, &ListParams::default(), Some).await;
+    list.map_err(ControllerError::api(format!("list {kind}s in {namespace}")))
 }
 
 /// Goes by names, because HyperShift labels a node only some time after it has joined.
 async fn nodes(hosted: &Client, names: &BTreeSet<&str>) -> Result<Vec<Node>, ControllerError> {
-    let all = Api::<Node>::all(hosted.clone()).list(&ListParams::default()).await;
-    let mut nodes = all.map_err(ControllerError::api("list the nodes"))?.items;
-    nodes.retain(|node| names.contains(&*node.name_any()));
+    let is_ours = |node: &Node| names.contains(&*node.name_any());
+    let nodes = tenant::nodes(&Api::all(hosted.clone()), &ListParams::default(), is_ours).await?;
     if nodes.is_empty() {
         return Err(ControllerError::Refused(
             "the hosted cluster has no node of these machines; check its kubeconfig".to_owned(),
@@ -172,19 +173,19 @@ async fn pods(
     hosted: &Client,
     nodes: &[Node],
 ) -> Result<(Vec<Pod>, Vec<PodDisruptionBudget>), ControllerError> {
-    let cordoned = nodes.iter().filter(|node| is_cordoned(node));
-    let lists: Vec<_> = cordoned.map(|node| pods_on(hosted, node.name_any())).collect();
-    let pods: Vec<_> = stream::iter(lists).buffered(PARALLEL).try_concat().await?;
-    if pods.is_empty() {
-        return Ok((pods, Vec::new()));
+    let cordoned: Vec<_> =
+        nodes.iter().filter(|node| is_cordoned(node)).map(Node::name_any).collect();
+    let lists: Vec<_> = cordoned.iter().map(|node| tenant::pods_on(hosted, node)).collect();
+    let (mut lists, mut pods, mut bytes) = (stream::iter(lists).buffered(PARALLEL), Vec::new(), 0);
+    while let Some(more) = lists.try_next().await? {
+        bytes += serde_json::to_vec(&more).map_or(0, |json| json.len());
+        pods.extend(more);
+        if bytes > POD_BYTES {
+            let problem =
+                format!("the pods of the cordoned nodes have more than {} MiB", POD_BYTES >> 20);
+            return Err(ControllerError::Refused(problem));
+        }
     }
-    let budgets =
-        Api::<PodDisruptionBudget>::all(hosted.clone()).list(&ListParams::default()).await;
-    Ok((pods, budgets.map_err(ControllerError::api("list the PodDisruptionBudgets"))?.items))
-}
-
-async fn pods_on(hosted: &Client, node: String) -> Result<Vec<Pod>, ControllerError> {
-    let on_node = ListParams::default().fields(&format!("spec.nodeName={node}"));
-    let pods = Api::<Pod>::all(hosted.clone()).list(&on_node).await;
-    Ok(pods.map_err(ControllerError::api(format!("list the pods of node {node}")))?.items)
+    let budgets = if pods.is_empty() { Vec::new() } else { tenant::budgets(hosted).await? };
+    Ok((pods, budgets))
 }

@@ -1,0 +1,94 @@
+//! Lists and watches the objects of a hosted cluster. Its users can create any number of them, so memory has limits.
+
+use std::collections::HashMap;
+use std::future::ready;
+use std::hash::{BuildHasher as _, RandomState};
+
+use ::kube::api::{Api, ListParams};
+use ::kube::runtime::WatchStreamExt as _;
+use ::kube::runtime::watcher::{self, Event, watcher};
+use ::kube::{Client, ResourceExt as _};
+use futures_util::{Stream, TryStreamExt as _};
+use hcp_core::list_within;
+use k8s_openapi::api::core::v1::{Node, Pod};
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+
+use super::ControllerError;
+use crate::node::{is_cordoned, is_ready, refusal};
+
+/// The memory for all nodes, in bytes. It is enough for some thousands.
+const NODES: usize = 64 << 20;
+/// The memory for the pods of one node, or for all budgets, in bytes.
+const OTHERS: usize = 16 << 20;
+/// The number of nodes in one answer to a watcher. Each may have megabytes.
+const WATCHED_PAGE: u32 = 10;
+/// The number of nodes whose state a watch remembers.
+const REMEMBERED: usize = 100_000;
+
+/// Returns the nodes for which `is_wanted` holds, without their images and managed fields.
+pub(super) async fn nodes(
+    api: &Api<Node>,
+    which: &ListParams,
+    is_wanted: impl Fn(&Node) -> bool,
+) -> Result<Vec<Node>, ControllerError> {
+    let slim = |mut node: Node| {
+        node.metadata.managed_fields = None;
+        node.status.iter_mut().for_each(|status| status.images = None);
+        is_wanted(&node).then_some(node)
+    };
+    list_within(api, which, NODES, slim).await.map_err(ControllerError::api("list the nodes"))
+}
+
+/// Returns the pods of a node, without their containers and managed fields.
+pub(super) async fn pods_on(client: &Client, node: &str) -> Result<Vec<Pod>, ControllerError> {
+    let slim = |mut pod: Pod| {
+        pod.metadata.managed_fields = None;
+        if let Some(spec) = &mut pod.spec {
+            (spec.containers, spec.init_containers) = (Vec::new(), None);
+        }
+        if let Some(status) = &mut pod.status {
+            (status.container_statuses, status.init_container_statuses) = (None, None);
+        }
+        Some(pod)
+    };
+    let on_node = ListParams::default().fields(&format!("spec.nodeName={node}"));
+    let pods = list_within(&Api::all(client.clone()), &on_node, OTHERS, slim).await;
+    pods.map_err(ControllerError::api(format!("list the pods of node {node}")))
+}
+
+pub(super) async fn budgets(client: &Client) -> Result<Vec<PodDisruptionBudget>, ControllerError> {
+    let slim = |mut budget: PodDisruptionBudget| {
+        budget.metadata.managed_fields = None;
+        Some(budget)
+    };
+    let found = list_within(&Api::all(client.clone()), &ListParams::default(), OTHERS, slim).await;
+    found.map_err(ControllerError::api("list the PodDisruptionBudgets"))
+}
+
+/// Yields a node when it appears, goes out of service, returns, or is deleted. The rest of its status does not concern a rollout.
+pub(super) fn node_changes(api: Api<Node>) -> impl Stream<Item = watcher::Result<Node>> {
+    let (hasher, mut known) = (RandomState::new(), HashMap::new());
+    let events = watcher(api, watcher::Config::default().page_size(WATCHED_PAGE));
+    events.default_backoff().try_filter_map(move |event| {
+        let key = |node: &Node| hasher.hash_one((node.name_any(), node.uid()));
+        if known.len() >= REMEMBERED {
+            known.clear();
+        }
+        ready(Ok(match event {
+            Event::Init | Event::InitDone => None,
+            Event::Delete(node) => {
+                known.remove(&key(&node));
+                Some(node)
+            }
+            Event::InitApply(node) | Event::Apply(node) => {
+                let state = service(&node);
+                (known.insert(key(&node), state) != Some(state)).then_some(node)
+            }
+        }))
+    })
+}
+
+fn service(node: &Node) -> [bool; 4] {
+    let is_deleted = node.metadata.deletion_timestamp.is_some();
+    [is_ready(node), is_cordoned(node), refusal(node).is_some(), is_deleted]
+}
