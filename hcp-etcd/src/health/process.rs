@@ -219,6 +219,13 @@ impl ExitCause {
         )
     }
 
+    /// Returns `true` if this cause proves, after so many exits, that the member needs new data. A joining member
+    /// compares its initial cluster with the list of the first peer that answers, and that peer may lag.
+    pub(crate) const fn rules_out_restarts(self, exits: u32) -> bool {
+        let needed = if matches!(self, Self::InitialClusterMismatch) { 2 } else { 1 };
+        self.needs_new_data() && exits >= needed
+    }
+
     /// Returns `true` if files of the member are damaged.
     #[must_use]
     pub const fn is_damage(self) -> bool {

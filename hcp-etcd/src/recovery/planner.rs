@@ -374,6 +374,9 @@ impl<'a> Planner<'a> {
         let replaced = member.history.replaced.last().copied().filter(|_| !has_begun);
         let since = Some(self.failing_since(member)).max(replaced).unwrap_or(self.diagnosis.at);
         let ends = after(since, self.policy.replace_after);
+        if member.awaits_first_start() {
+            return ends.max(after(since, self.policy.first_start_within));
+        }
         // A process that was just started may only need more time.
         let started = member.process.as_ref().and_then(ProcessObservation::running_since);
         match (member.state, started) {
@@ -852,6 +855,35 @@ mod tests {
         // Only new data help after this exit.
         let removed = joining(["new", "old"], ExitCause::RemovedFromCluster, 1, 60);
         assert_eq!(removed.action.name(), "replace");
+    }
+
+    #[test]
+    fn one_mismatch_of_the_initial_cluster_may_come_from_a_peer_that_lags() {
+        let plan = joining(["new", "old"], ExitCause::InitialClusterMismatch, 1, 60);
+        assert_eq!(plan.action.name(), "restart", "{plan}");
+    }
+
+    #[test]
+    fn a_new_pod_that_has_never_started_gets_its_own_wait() {
+        for (seconds, has_exited, expected) in
+            [(400, false, "wait-until"), (900, false, "replace"), (400, true, "replace")]
+        {
+            let mut seen = one_lost();
+            let at = seen.at;
+            let then = at.checked_sub(Duration::from_secs(seconds)).unwrap();
+            let pod = process(&mut seen, 2);
+            *pod =
+                ProcessObservation::new(ProcessState::Restarting, DataState::Unknown, "2", "new");
+            pod.joins_by_itself = true;
+            pod.last_exit = has_exited.then(|| LastExit::new(ExitCause::Unknown, then));
+            let mut history = History { seen_at: Some(at), ..History::default() };
+            let past = history.members.entry(seen.members[2].name.clone()).or_default();
+            (past.data_id, past.condemned) = (Some("new".to_owned()), Some("old".to_owned()));
+            (past.replaced, past.failing_since) = (vec![then], Some(then));
+            let diagnosis = diagnose(&seen, &history, &DiagnosisPolicy::default(), at);
+            let plan = plan(&diagnosis, None, &RecoveryPolicy::default(), at);
+            assert_eq!(plan.action.name(), expected, "{seconds} s: {plan}");
+        }
     }
 
     #[test]

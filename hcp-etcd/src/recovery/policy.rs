@@ -25,6 +25,10 @@ pub struct RecoveryPolicy {
     /// same time without progress, or later if the store is large. Default: 5 min, because a volume may only be late.
     #[serde(with = "seconds")]
     pub replace_after: Duration,
+    /// The time in which the supervisor must start a replaced member for the first time. Default: 15 min, because a
+    /// new pod may wait for its volume and its image.
+    #[serde(with = "seconds")]
+    pub first_start_within: Duration,
     /// The number of times that one member may be replaced within six hours. After that, a person must find the cause.
     /// Default: 2.
     pub max_replacements: u32,
@@ -39,6 +43,7 @@ impl Default for RecoveryPolicy {
             restart_after: Duration::from_secs(10),
             hung_after: Duration::from_secs(60),
             replace_after: Duration::from_secs(300),
+            first_start_within: Duration::from_secs(900),
             max_replacements: 2,
             maintenance: None,
         }

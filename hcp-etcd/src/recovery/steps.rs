@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use crate::diagnosis::{Diagnosis, MemberDiagnosis, MemberState};
-use crate::health::{DataState, ExitCause, ProcessObservation};
+use crate::health::{DataState, ExitCause, ProcessObservation, ProcessState};
 use crate::time::{after, reading_takes};
 use crate::topology::MemberName;
 
@@ -47,7 +47,7 @@ impl Stage {
         let exit = process.and_then(|p| p.last_exit.as_ref()).filter(|_| member.history.exits > 0);
         let exit = exit.filter(|_| member.answers_as.is_none()).map(|exit| exit.cause);
         let empty = process.is_some_and(|process| process.data == DataState::Absent);
-        let cannot_join = exit.is_some_and(ExitCause::needs_new_data);
+        let cannot_join = exit.is_some_and(|cause| cause.rules_out_restarts(member.history.exits));
         let lost_its_log =
             exit == Some(ExitCause::LogLost) || seat.started && (empty || cannot_join);
         let advanced_at = member.history.joining.map(|joining| joining.advanced_at);
@@ -81,6 +81,15 @@ impl MemberDiagnosis {
         self.history.condemned.is_some()
             && !self.is_condemned(process)
             && process.data != DataState::Absent
+    }
+
+    /// Returns `true` if the supervisor has not yet started the member on its new data. A pod may wait for its volume or image.
+    pub(super) fn awaits_first_start(&self) -> bool {
+        self.process.as_ref().is_some_and(|process| {
+            process.state == ProcessState::Restarting
+                && process.last_exit.is_none()
+                && self.has_new_data(process)
+        })
     }
 }
 

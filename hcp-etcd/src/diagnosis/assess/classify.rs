@@ -161,7 +161,7 @@ impl Classifier<'_> {
         }
         let exit = process.last_exit.as_ref()?;
         // If an exit was seen before these data existed, it says nothing about them.
-        if self.seen.status.is_ok() || self.liveness.exits == 0 || !exit.cause.needs_new_data() {
+        if self.seen.status.is_ok() || !exit.cause.rules_out_restarts(self.liveness.exits) {
             return None;
         }
         self.evidence.push(Evidence::Exited { cause: exit.cause, exits: self.liveness.exits });
