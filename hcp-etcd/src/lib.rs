@@ -46,7 +46,8 @@
 //! | `metrics` | yes | [`EtcdMetrics`] for a `prometheus-client` registry |
 //! | `backup` | no | `backup`: take, keep and test backups, in S3 or in a directory |
 //! | `age` | no | encryption of backups |
-//! | `compression` | no | zstd for backups, and imports of gzip, zip and zstd files |
+//! | `compression` | no | zstd for backups, and imports of gzip, tar, zip and zstd files |
+//! | `signatures` | no | signatures of backups, in the format of `minisign` |
 //! | `azure`, `gcs` | no | backups in Azure Blob Storage and Google Cloud Storage |
 //! | `kube` | no | `kube`: find and repair the etcd of hosted clusters, or of your own `StatefulSet` |
 //! | `schemars` | no | `JsonSchema` for `StoreConfig`, `BackupSummary` and `Access`, as a CRD needs it |

@@ -9,6 +9,7 @@ use crate::grpc::Secret;
 
 use super::environment::Environment;
 use super::http::{Http, is_url};
+use super::retries::quick_retries;
 use super::{BackupError, BackupStore};
 
 /// A container in Azure Blob Storage.
@@ -73,6 +74,7 @@ impl BackupStore {
         let built = builder
             .with_account(&config.account)
             .with_container_name(&config.container)
+            .with_retry(quick_retries())
             .with_http_connector(http)
             .build();
         Ok(Self::new(Arc::new(built.map_err(|error| BackupError::Config(error.to_string()))?)))

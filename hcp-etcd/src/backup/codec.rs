@@ -23,7 +23,7 @@ pub(super) struct Codec {
 }
 
 /// The compression and encryption of one file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Encoding {
     zstd: bool,
     /// The public keys. Empty if the file is not encrypted.
@@ -58,6 +58,14 @@ impl Codec {
             return recipients.public_keys();
         }
         Vec::new()
+    }
+
+    pub(super) const fn has_identities(&self) -> bool {
+        #[cfg(feature = "age")]
+        if self.identities.is_some() {
+            return true;
+        }
+        false
     }
 
     /// Writes the encoded `input`, and returns the CRC-32C of the plain bytes.
@@ -160,7 +168,7 @@ impl Encoding {
         !self.zstd && !self.is_encrypted()
     }
 
-    const fn is_encrypted(&self) -> bool {
+    pub(super) const fn is_encrypted(&self) -> bool {
         !self.age_recipients.is_empty()
     }
 

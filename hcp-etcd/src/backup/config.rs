@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::{BackupError, BackupStore, S3Config};
@@ -13,7 +14,7 @@ use super::{BackupError, BackupStore, S3Config};
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(!deny_unknown_fields))]
 #[serde(default, deny_unknown_fields)]
 pub struct StoreConfig {
-    /// A directory, `s3://BUCKET`, `gs://BUCKET` or `azure://ACCOUNT/CONTAINER`.
+    /// A directory, `s3://BUCKET`, `gs://BUCKET` or `azure://ACCOUNT/CONTAINER`. A `/FOLDER` may follow a bucket or container.
     pub url: String,
     /// The URL of another server than the cloud's own. For S3, the bucket then goes into the path, as `MinIO` and Ceph need it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -41,6 +42,12 @@ pub struct StoreConfig {
     /// The directory for snapshots on their way. Default: that for temporary files.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scratch_directory: Option<PathBuf>,
+    /// A file with a private `minisign` key, which signs new backups.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub signing_key_file: Option<PathBuf>,
+    /// A file with public `minisign` keys. A backup that none of them has signed is refused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trusted_keys_file: Option<PathBuf>,
 }
 
 impl StoreConfig {
@@ -55,7 +62,8 @@ impl StoreConfig {
     /// # Errors
     /// [`BackupError`] with the setting that is wrong, or with the feature that this program lacks.
     pub fn open(&self) -> Result<BackupStore, BackupError> {
-        let mut store = self.with_keys(self.place()?)?.with_saved_keys(&self.saved_keys);
+        let store = self.with_signatures(self.with_keys(self.place()?)?)?;
+        let mut store = store.with_saved_keys(&self.saved_keys);
         if let Some(directory) = &self.scratch_directory {
             store = store.with_scratch_directory(directory);
         }
@@ -73,7 +81,7 @@ impl StoreConfig {
 
     /// No error repeats the URL, because somebody may have written a password into it.
     fn place(&self) -> Result<BackupStore, BackupError> {
-        const FORMS: &str = "its URL must be a directory, s3://BUCKET, gs://BUCKET or azure://ACCOUNT/CONTAINER, without a path or credentials";
+        const FORMS: &str = "its URL must be a directory, s3://BUCKET, gs://BUCKET or azure://ACCOUNT/CONTAINER, perhaps with a /FOLDER, and without credentials";
         if self.kms_key.is_some() && !self.url.starts_with("s3://") {
             return Err(refused("only S3 has a KMS key; use recipients"));
         }
@@ -95,7 +103,10 @@ impl StoreConfig {
         if names.iter().any(|name| name.is_empty() || name.contains(['@', '?', ':'])) {
             return Err(refused(FORMS));
         }
-        match (scheme, names.as_slice()) {
+        let split = names.split_at_checked(if scheme == "azure" { 2 } else { 1 });
+        let (bucket, folder) = split.ok_or_else(|| refused(FORMS))?;
+        let folder = Path::parse(folder.join("/")).map_err(|_| refused(FORMS))?;
+        let store = match (scheme, bucket) {
             ("s3", &[bucket]) => self.s3(bucket),
             #[cfg(feature = "gcs")]
             ("gs", &[bucket]) => {
@@ -114,7 +125,8 @@ impl StoreConfig {
             #[cfg(not(feature = "azure"))]
             ("azure", _) => Err(refused("build this program with the feature azure")),
             _ => Err(refused(FORMS)),
-        }
+        };
+        Ok(store?.in_folder(folder))
     }
 
     fn s3(&self, bucket: &str) -> Result<BackupStore, BackupError> {
@@ -125,6 +137,25 @@ impl StoreConfig {
         config.path_style = self.endpoint.is_some();
         config.kms_key.clone_from(&self.kms_key);
         BackupStore::s3(&config)
+    }
+
+    #[cfg(feature = "signatures")]
+    fn with_signatures(&self, mut store: BackupStore) -> Result<BackupStore, BackupError> {
+        if let Some(file) = &self.signing_key_file {
+            store = store.with_signing_key(super::SigningKey::read(file)?);
+        }
+        if let Some(file) = &self.trusted_keys_file {
+            store = store.with_trusted_keys(super::TrustedKeys::read(file)?);
+        }
+        Ok(store)
+    }
+
+    #[cfg(not(feature = "signatures"))]
+    fn with_signatures(&self, store: BackupStore) -> Result<BackupStore, BackupError> {
+        match (&self.signing_key_file, &self.trusted_keys_file) {
+            (None, None) => Ok(store),
+            _ => Err(refused("build this program with the feature signatures")),
+        }
     }
 
     #[cfg(feature = "age")]

@@ -5,6 +5,7 @@ use std::fmt;
 use std::fs::File;
 use std::io;
 use std::os::unix::net::SocketAddr;
+use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -19,7 +20,7 @@ use crate::health::{Alarm, AlarmKind};
 use crate::snapshot::{RestoreError, RestoreMember, alarms, inspect};
 
 use super::error::NO_ETCD;
-use super::{Backup, BackupError, BackupStore};
+use super::{Backup, BackupError, BackupStore, Scratch};
 
 /// The member's peer URL. No process listens there, not even a real etcd of this machine.
 const PEER: &str = "http://localhost:1";
@@ -67,7 +68,7 @@ impl BackupStore {
     /// attachment, and decrypts it if the store has an identity.
     ///
     /// This etcd listens on a socket in a private directory, so nobody else can connect to it. It ends together with
-    /// the returned future. If your program is killed meanwhile, stop it by hand.
+    /// the returned future, or with your program: see [`Scratch`].
     ///
     /// # Errors
     /// [`BackupError::Drill`] if etcd does not start with the backup, has other contents, or refuses the write.
@@ -83,7 +84,7 @@ impl BackupStore {
         let member = RestoreMember::new("drill", PEER, scratch.path().join("data"));
         let member = member.map_err(RestoreError::from)?;
         Box::pin(self.try_attachment(backup)).await?;
-        self.restore(backup, &[member]).await?;
+        self.restore_through(&scratch, backup, &[member]).await?;
         let failed =
             |problem| BackupError::Drill { backup: backup.manifest_path().to_string(), problem };
         let database = scratch.path().join(DATABASE);
@@ -91,7 +92,7 @@ impl BackupStore {
         let alarms =
             alarms.map_err(|panic| failed(panic.to_string()))?.map_err(RestoreError::from)?;
         let program = self.programs.join("etcd");
-        let mut server = Server::start(&program, scratch.path(), backup.size).map_err(|error| {
+        let mut server = Server::start(&program, &scratch, backup.size).map_err(|error| {
             let program = program.display();
             failed(format!("{program}: {error}; {NO_ETCD}"))
         })?;
@@ -116,9 +117,13 @@ impl BackupStore {
 }
 
 impl Server {
-    fn start(program: &Path, directory: &Path, size: u64) -> io::Result<Self> {
+    fn start(program: &Path, scratch: &Scratch, size: u64) -> io::Result<Self> {
+        let directory = scratch.path();
         let log = File::create(directory.join("log"))?;
         let mut command = Command::new(program);
+        if let Some(group) = scratch.process_group() {
+            command.process_group(group);
+        }
         // etcd reads settings from these variables, and they may be those of a real member.
         let settings = env::vars_os().map(|(name, _)| name);
         for name in settings.filter(|name| name.as_encoded_bytes().starts_with(b"ETCD_")) {

@@ -9,7 +9,7 @@ use crate::snapshot::RestoreError;
 use crate::transient;
 
 use super::imported::ImportProblem;
-use super::listing::Flawed;
+use super::listing::{Flaw, Flawed};
 use super::source::can_pass;
 
 // `BackupError::Store` cannot get another field, so the end of its reason has the kind of failure.
@@ -17,6 +17,8 @@ pub(super) const DENIED: &str = " (access denied)";
 pub(super) const LASTING: &str = " (a retry cannot help)";
 /// The beginning of the problem of a store that cannot encrypt an attachment.
 pub(super) const NO_RECIPIENTS: &str = "attachments are stored only encrypted";
+/// The beginning of the problem of a store that would refuse its own backup.
+pub(super) const NO_SIGNING_KEY: &str = "a new backup would have no trusted signature";
 /// The end of the problem of a drill that cannot start etcd.
 pub(super) const NO_ETCD: &str = "install etcd, or name the directory of its programs";
 
@@ -148,6 +150,15 @@ pub enum BackupError {
     /// An entry of the store that cannot be trusted may be the newest backup.
     #[error("the newest backup is in doubt: {0}; repair or remove that entry, or name a backup")]
     NewestInDoubt(Box<Flawed>),
+    /// The store has trusted keys, and none of them has signed a manifest as it is.
+    #[error("{object} {}; use another backup, and find out who has written to the store", if *is_missing { Flaw::UNSIGNED } else { Flaw::WRONG_SIGNATURE })]
+    #[non_exhaustive]
+    Signature {
+        /// The manifest.
+        object: String,
+        /// `true` if it has no signature at all.
+        is_missing: bool,
+    },
 }
 
 impl BackupError {
@@ -172,6 +183,7 @@ impl BackupError {
             | Self::Drill { .. }
             | Self::NewerFormat { .. }
             | Self::NewestInDoubt(_)
+            | Self::Signature { .. }
             | Self::Key { .. }
             | Self::Import { .. } => false,
         }
@@ -182,6 +194,12 @@ impl BackupError {
     #[must_use]
     pub fn needs_recipients(&self) -> bool {
         matches!(self, Self::Config(problem) if problem.starts_with(NO_RECIPIENTS))
+    }
+
+    /// Returns `true` if nothing was written, because the store has trusted keys but none of their signing keys.
+    #[must_use]
+    pub fn needs_signing_key(&self) -> bool {
+        matches!(self, Self::Config(problem) if problem.starts_with(NO_SIGNING_KEY))
     }
 
     /// Returns `true` if `etcd` or `etcdutl` cannot be started. Name their directory with
@@ -227,7 +245,10 @@ fn has_transient_cause(error: &(dyn std::error::Error + 'static)) -> bool {
 
 /// Lists public keys. Post-quantum keys have 2,000 characters, so they are cut.
 fn keys(keys: &[String]) -> String {
-    keys.iter().map(|key| format!("{key:.62}")).collect::<Vec<_>>().join(", ")
+    keys.iter()
+        .map(|key| format!("{key:.62}").escape_debug().to_string())
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 pub(super) fn unusable_file(path: &Path) -> impl Fn(io::Error) -> BackupError + use<> {

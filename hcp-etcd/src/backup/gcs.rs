@@ -9,7 +9,11 @@ use crate::grpc::Secret;
 
 use super::environment::Environment;
 use super::http::{Http, is_url};
+use super::retries::quick_retries;
 use super::{BackupError, BackupStore};
+
+const FEDERATED: &str = "credentials of the type external_account (workload identity federation) are not supported; \
+                         use the key of a service account, or the identity of a pod in GKE";
 
 /// A bucket in Google Cloud Storage.
 #[non_exhaustive]
@@ -48,6 +52,7 @@ impl BackupStore {
                     "the key of the service account is malformed; give the content of its JSON file",
                 ));
             }
+            Some(key) if key.contains("\"external_account\"") => return Err(refused(FEDERATED)),
             Some(key) => GoogleCloudStorageBuilder::new().with_service_account_key(key),
             None => GoogleCloudStorageBuilder::from_env(),
         };
@@ -62,7 +67,12 @@ impl BackupStore {
             return Err(refused("the endpoint is malformed; write https://HOST"));
         }
         let http = Http::new(config.tls.as_deref(), None, &Environment::of_process())?;
-        let built = builder.with_bucket_name(&config.bucket).with_http_connector(http).build();
-        Ok(Self::new(Arc::new(built.map_err(|error| refused(&error.to_string()))?)))
+        builder = builder.with_bucket_name(&config.bucket).with_retry(quick_retries());
+        let built = builder.with_http_connector(http).build();
+        Ok(Self::new(Arc::new(built.map_err(|error| refused(explain(&error.to_string())))?)))
     }
+}
+
+fn explain(error: &str) -> &str {
+    if error.contains("external_account") { FEDERATED } else { error }
 }

@@ -7,7 +7,7 @@ use std::{fmt, io, iter};
 
 use async_trait::async_trait;
 use http_body_util::BodyExt;
-use hyper::Uri;
+use hyper::{Method, Uri};
 use hyper_rustls::{ConfigBuilderExt, HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
@@ -24,6 +24,7 @@ use rustls::{CertificateError, ClientConfig, RootCertStore};
 use super::BackupError;
 use super::environment::Environment;
 use super::proxy::Route;
+use super::retries::Outage;
 
 /// The time limit for one request, until its answer begins. A request sends up to 8 MiB.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -57,6 +58,15 @@ impl Http {
             .enable_http1()
             .wrap_connector(route.clone());
         Ok(Self { client: Client::builder(TokioExecutor::new()).build(connector), route })
+    }
+
+    async fn send(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let server = request.uri().clone();
+        let answer = tokio::time::timeout(PATIENCE, self.client.request(request)).await;
+        let answer = answer.map_err(|late| self.explain(&server, &late))?;
+        let answer = answer.map_err(|error| self.explain(&server, &error))?;
+        Ok(answer
+            .map(|body| HttpResponseBody::new(body.map_err(|error| HttpError::new(RETRY, error)))))
     }
 
     /// Puts the causes into the text. Alone, it would be "client error (Connect)".
@@ -137,12 +147,27 @@ impl HttpConnector for Http {
 #[async_trait]
 impl HttpService for Http {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let server = request.uri().clone();
-        let answer = tokio::time::timeout(PATIENCE, self.client.request(request)).await;
-        let answer = answer.map_err(|late| self.explain(&server, &late))?;
-        let answer = answer.map_err(|error| self.explain(&server, &error))?;
-        Ok(answer
-            .map(|body| HttpResponseBody::new(body.map_err(|error| HttpError::new(RETRY, error)))))
+        let mut outage = Outage::default();
+        loop {
+            let answer = self.send(request.clone()).await;
+            let may_pass = match &answer {
+                Ok(answer) => matches!(answer.status().as_u16(), 429 | 500 | 502..=504),
+                Err(error) => error.kind() == RETRY,
+            };
+            if !(may_pass && continues_upload(&request) && outage.pause().await) {
+                return answer;
+            }
+        }
+    }
+}
+
+/// Returns `true` if the request sends a part of a backup, or ends an upload.
+fn continues_upload(request: &HttpRequest) -> bool {
+    match *request.method() {
+        // A machine asks for its credentials with an empty request. `is_empty` of this body has the opposite result.
+        Method::PUT => request.body().content_length() > 0,
+        Method::POST => request.uri().query().is_some_and(|query| query.contains("uploadId=")),
+        _ => false,
     }
 }
 

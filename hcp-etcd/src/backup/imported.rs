@@ -83,7 +83,7 @@ pub enum ImportProblem {
         "this {0} file cannot be unpacked ({1}); if it is cut or damaged, fetch it again, or else unpack it by hand"
     )]
     BrokenArchive(Archive, io::Error),
-    /// A zip file has this number of files, and not exactly one database among them.
+    /// A zip or tar file has this number of files, and not exactly one database among them.
     #[error(
         "it has {0} files, and not exactly one is a database; unpack the right one, and import that"
     )]
@@ -95,7 +95,7 @@ pub enum ImportProblem {
     TooLarge(u64),
     /// The content does not begin as a database does.
     #[error(
-        "its content is neither a snapshot nor a database of etcd; if it is a tar or age file, open it first"
+        "its content is neither a snapshot nor a database of etcd; if it is encrypted or packed in another format, open it first"
     )]
     NoDatabase,
     /// The snapshot or database is cut or damaged.
@@ -106,6 +106,9 @@ pub enum ImportProblem {
     /// The stated time has not come yet. Correct [`ImportOptions::time`].
     #[error("its time {0} is in the future; correct the time of the import")]
     FromFuture(Timestamp),
+    /// A tar file is cut or damaged.
+    #[error("this tar file cannot be unpacked ({0}); if it is cut or damaged, fetch it again")]
+    BrokenTar(io::Error),
 }
 
 impl Default for ImportOptions {

@@ -1,7 +1,6 @@
 //! [`Recipients`] and [`Identities`]: the public and private keys of `age`.
 
 use std::fmt;
-use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::Path;
 use std::str::FromStr;
@@ -11,9 +10,7 @@ use age::stream::StreamWriter;
 use age::{Decryptor, Encryptor, pq, x25519};
 
 use super::BackupError;
-
-/// The greatest length of a file of keys, in bytes.
-const FILE_LIMIT: u64 = 1 << 20;
+use super::key_file::{parse_lines, read};
 
 type Identity = Box<dyn age::Identity + Send + Sync>;
 
@@ -42,7 +39,7 @@ impl Recipients {
     /// # Errors
     /// [`BackupError::Config`] with the file, and the line that is no public key.
     pub fn read(path: impl AsRef<Path>) -> Result<Self, BackupError> {
-        read(path.as_ref(), Self::parse)
+        read(path.as_ref(), "age", Self::parse)
     }
 
     fn parse(text: &str) -> Result<Self, String> {
@@ -74,7 +71,7 @@ impl Identities {
     /// # Errors
     /// [`BackupError::Config`] with the file, and the number of the line that is no private key.
     pub fn read(path: impl AsRef<Path>) -> Result<Self, BackupError> {
-        read(path.as_ref(), Self::parse)
+        read(path.as_ref(), "age", Self::parse)
     }
 
     /// Returns the public keys, as `age-keygen -y` does.
@@ -107,36 +104,6 @@ impl PublicKey {
     fn new(key: impl age::Recipient + fmt::Display + Send + Sync + 'static) -> Self {
         Self { text: key.to_string(), key: Box::new(key) }
     }
-}
-
-/// Parses at least one key. An error never repeats a line, because it may be a private key.
-fn parse_lines<K>(
-    text: &str,
-    expected: &str,
-    parse: impl Fn(&str) -> Option<K>,
-) -> Result<Vec<K>, String> {
-    let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim).zip(1..);
-    let keys = lines
-        .filter(|(line, _)| !line.is_empty() && !line.starts_with('#'))
-        .map(|(line, number)| parse(line).ok_or_else(|| format!("line {number} is no {expected}")))
-        .collect::<Result<Vec<_>, _>>()?;
-    if keys.is_empty() { Err(format!("there is no {expected}")) } else { Ok(keys) }
-}
-
-fn read<T>(path: &Path, parse: fn(&str) -> Result<T, String>) -> Result<T, BackupError> {
-    let parsed = match File::open(path).and_then(|file| io::read_to_string(file.take(FILE_LIMIT))) {
-        Ok(text) if (text.len() as u64) < FILE_LIMIT => parse(&text),
-        Ok(_) => Err("the file is too long; name a text file with keys of age".to_owned()),
-        Err(error) => Err(format!("{error}; name a text file with keys of age")),
-    };
-    let name = path.display().to_string();
-    let name = if name.contains("AGE-SECRET-KEY-") {
-        "a key was given as the name of a file"
-    } else {
-        &name
-    };
-    parsed.map_err(|problem| BackupError::Config(format!("{name}: {problem}")))
 }
 
 impl FromStr for Recipients {

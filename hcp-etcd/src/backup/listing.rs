@@ -51,6 +51,19 @@ pub enum Flaw {
     AttachmentLost,
     /// The time of the backup has not come yet, so a clock was or is wrong. It is among the backups.
     FromFuture,
+    /// The store has trusted keys, and the manifest has no signature.
+    Unsigned,
+    /// The manifest was changed, or no trusted key has signed it.
+    WrongSignature,
+    /// A snapshot has had no manifest for half an hour, and is newer than all manifests. Somebody has deleted the
+    /// manifest, or the writer was killed.
+    ManifestLost,
+}
+
+impl Flaw {
+    pub(super) const UNSIGNED: &str = "has no signature";
+    pub(super) const WRONG_SIGNATURE: &str =
+        "was changed, or signed with a key that is not trusted";
 }
 
 impl Listing {
@@ -69,6 +82,16 @@ impl Listing {
 }
 
 impl Flawed {
+    /// Returns `true` if `name` is that of this manifest, or the id of its backup.
+    #[must_use]
+    pub fn is_named(&self, name: &str) -> bool {
+        let stem = |path: &str| {
+            let name = path.rsplit('/').next().unwrap_or_default();
+            name.trim_end_matches(".json").split('-').next().map(str::to_owned)
+        };
+        stem(&self.manifest) == stem(name)
+    }
+
     /// Returns `true` unless this entry is known to have older data than the backup, or is that backup.
     #[must_use]
     pub fn may_be_newer_than(&self, backup: &Backup) -> bool {
@@ -94,6 +117,11 @@ impl fmt::Display for Flawed {
             }
             Flaw::SnapshotLost => f.write_str("names a snapshot that is missing or cut"),
             Flaw::AttachmentLost => f.write_str("has lost its attachment, so it holds only etcd"),
+            Flaw::ManifestLost => f.write_str(
+                "is missing beside its snapshot; it was deleted, or its writer was killed",
+            ),
+            Flaw::Unsigned => f.write_str(Flaw::UNSIGNED),
+            Flaw::WrongSignature => f.write_str(Flaw::WRONG_SIGNATURE),
             Flaw::FromFuture => {
                 let time = whole_seconds(self.time.unwrap_or_default());
                 write!(f, "is from the future ({time}), so a clock was or is wrong")

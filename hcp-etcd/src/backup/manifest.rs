@@ -22,6 +22,8 @@ const FORMAT: u32 = 2;
 pub(super) const PLAIN_FORMAT: u32 = 1;
 /// The extensions of an attachment's file.
 const ATTACHMENT: &str = "json.age";
+/// The extension of a manifest's signature.
+pub(super) const SIGNATURE: &str = "minisig";
 /// The greatest difference between two clocks that count as right, as for S3.
 const CLOCKS_DIFFER: Duration = Duration::from_secs(15 * 60);
 
@@ -149,6 +151,15 @@ impl Backup {
         directory(&self.cluster).join(format!("{name}.{ATTACHMENT}"))
     }
 
+    /// The name has the id, so that two replicas which race for one manifest keep their signatures apart.
+    pub(super) fn signature_path(&self) -> Path {
+        directory(&self.cluster).join(format!("{}.{SIGNATURE}", self.id()))
+    }
+
+    pub(super) fn is_encrypted(&self) -> bool {
+        self.encoded.as_ref().is_some_and(|encoded| encoded.encoding.is_encrypted())
+    }
+
     pub(super) fn snapshot_file(&self) -> StoredFile {
         let sha256 = self.encoded.as_ref().map_or(self.sha256, |encoded| encoded.sha256);
         StoredFile { path: self.path(), size: self.stored_size(), sha256 }
@@ -180,7 +191,7 @@ impl Backup {
         }
         let broken = |error| BackupError::Manifest {
             object: object.to_string(),
-            problem: format!("is no manifest ({error})"),
+            problem: format!("is no manifest ({error})").replace(char::is_control, " "),
         };
         let Header { format } = serde_json::from_slice(json).map_err(broken)?;
         if format > FORMAT {
@@ -228,7 +239,7 @@ pub(super) fn stem_of(file: &Path) -> Option<&str> {
     };
     let is_known = match rest.split_once('.')? {
         ("", "json" | "claim") => true,
-        (random, "db" | "db.zst" | "db.age" | "db.zst.age" | ATTACHMENT) => {
+        (random, "db" | "db.zst" | "db.age" | "db.zst.age" | ATTACHMENT | SIGNATURE) => {
             u64::from_str_radix(random.strip_prefix('-')?, 16).is_ok()
         }
         _ => false,
@@ -244,7 +255,9 @@ fn megabytes(bytes: u64) -> String {
 
 impl fmt::Display for Backup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { cluster, revision, keys, size, .. } = self;
+        // The texts come from the store, or from the tenant's etcd.
+        let Self { revision, keys, size, .. } = self;
+        let cluster = self.cluster.escape_debug();
         if self.has_time() {
             write!(f, "{cluster} at {}", whole_seconds(self.time))?;
         } else {
@@ -257,16 +270,18 @@ impl fmt::Display for Backup {
         if self.has_attachment() {
             f.write_str(", with an encrypted attachment")?;
         }
-        f.write_str(", verified by reading it back")?;
-        self.openshift_id.iter().try_for_each(|id| write!(f, ", of OpenShift cluster {id}"))?;
+        f.write_str(", verified by reading it back when it was stored")?;
+        self.openshift_id
+            .iter()
+            .try_for_each(|id| write!(f, ", of OpenShift cluster {}", id.escape_debug()))?;
         self.imported.iter().try_for_each(|imported| write!(f, "\n  {imported}"))?;
         if self.unsaved_keys.is_empty() {
             return Ok(());
         }
         f.write_str("\n  INCOMPLETE: some values cannot be read without the encryption key")?;
-        self.unsaved_keys
-            .iter()
-            .try_for_each(|key| write!(f, " {} ({})", key.name, key.provider))?;
+        self.unsaved_keys.iter().try_for_each(|key| {
+            write!(f, " {} ({})", key.name.escape_debug(), key.provider.escape_debug())
+        })?;
         f.write_str("; save it, and name it as a saved key")
     }
 }

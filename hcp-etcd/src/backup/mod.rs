@@ -26,8 +26,8 @@
 //! them.
 //!
 //! [`Backups`] takes backups on a [`Schedule`]. [`BackupStore::drill`] restores a backup into a real etcd, and compares
-//! the two. [`BackupStore::import`] makes a backup from a file. The features `compression` and `age` add zstd and
-//! encryption.
+//! the two. [`BackupStore::import`] makes a backup from a file. The features `compression`, `age` and `signatures`
+//! add zstd, encryption and signatures.
 //!
 //! # Compress and encrypt
 //!
@@ -62,7 +62,7 @@
 //! # S3
 //!
 //! The credentials need `s3:PutObject`, `s3:GetObject`, `s3:ListBucket`, `s3:DeleteObject` and
-//! `s3:AbortMultipartUpload`. The server must support conditional writes (`If-None-Match`).
+//! `s3:AbortMultipartUpload`. [`BackupStore::try_out`] tries them, and finds out if the server honours `If-None-Match`.
 //!
 //! Give the bucket a lifecycle rule that aborts incomplete multipart uploads after a day. [`BackupStore::prune`] cannot
 //! see the parts that a killed process has sent.
@@ -75,10 +75,14 @@ mod config;
 mod drill;
 mod environment;
 mod error;
+mod findings;
 #[cfg(feature = "gcs")]
 mod gcs;
 mod http;
 mod imported;
+mod janitor;
+#[cfg(any(feature = "age", feature = "signatures"))]
+mod key_file;
 #[cfg(feature = "age")]
 mod keys;
 mod listing;
@@ -89,10 +93,14 @@ mod pipe;
 mod profile;
 mod proxy;
 mod retention;
+mod retries;
 mod s3;
 mod schedule;
 mod scheduler;
 mod scratch;
+mod signatures;
+#[cfg(feature = "signatures")]
+mod signing_keys;
 mod source;
 mod store;
 mod summary;
@@ -104,6 +112,7 @@ pub use azure::AzureConfig;
 pub use config::StoreConfig;
 pub use drill::Drill;
 pub use error::BackupError;
+pub use findings::{Checked, StoreTrial, Unchecked, Weakening};
 #[cfg(feature = "gcs")]
 pub use gcs::GcsConfig;
 pub use imported::{Archive, ImportOptions, ImportProblem, Imported, ImportedKind};
@@ -116,5 +125,7 @@ pub use s3::S3Config;
 pub use schedule::Schedule;
 pub use scheduler::Backups;
 pub use scratch::Scratch;
+#[cfg(feature = "signatures")]
+pub use signing_keys::{SigningKey, TrustedKeys};
 pub use store::BackupStore;
 pub use summary::BackupSummary;

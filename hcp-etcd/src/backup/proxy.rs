@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use hyper::Uri;
 use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::client::legacy::connect::proxy::Tunnel;
+use hyper_util::client::legacy::connect::proxy::{SocksV5, Tunnel};
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
@@ -67,6 +67,14 @@ impl Service<Uri> for Route {
             tcp.enforce_http(false);
             return tcp.call(server).err_into().boxed();
         };
+        if proxy.uri().scheme_str().is_some_and(|scheme| scheme.starts_with("socks5")) {
+            tcp.enforce_http(false);
+            let mut socks = SocksV5::new(proxy.uri().clone(), tcp);
+            if let Some((user, password)) = proxy.raw_auth() {
+                socks = socks.with_auth(user.to_owned(), password.to_owned());
+            }
+            return socks.call(server).err_into().boxed();
+        }
         let mut tunnel = Tunnel::new(proxy.uri().clone(), tcp);
         if let Some(password) = proxy.basic_auth() {
             tunnel = tunnel.with_auth(password.clone());

@@ -11,6 +11,7 @@ use super::BackupError;
 use super::environment::Environment;
 use super::http::{Http, is_url};
 use super::profile::Profile;
+use super::retries::quick_retries;
 
 /// A bucket on Amazon S3, or on a server that speaks the same protocol.
 #[non_exhaustive]
@@ -77,9 +78,18 @@ impl S3Config {
         if let Some(key) = &self.kms_key {
             builder = builder.with_sse_kms_encryption(key);
         }
+        let checksums = environment.get("AWS_REQUEST_CHECKSUM_CALCULATION");
+        builder = match checksums.or_else(|| of_profile("request_checksum_calculation")) {
+            // A request for several deletions has a checksum too.
+            Some(when) if when.eq_ignore_ascii_case("when_required") => {
+                builder.with_disable_bulk_delete(true)
+            }
+            // A bucket with object lock demands them.
+            _ => builder.with_checksum_algorithm(Checksum::SHA256),
+        };
         builder
             .with_virtual_hosted_style_request(!self.path_style)
-            .with_checksum_algorithm(Checksum::SHA256)
+            .with_retry(quick_retries())
             .with_http_connector(Http::new(self.tls.as_deref(), bundle, environment)?)
             .build()
             .map_err(|error| BackupError::Config(error.to_string()))

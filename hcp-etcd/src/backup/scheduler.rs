@@ -276,7 +276,7 @@ impl Backups {
         }
     }
 
-    /// Returns `false` if another replica has the claim. `has_snapshot` is `true` if the slot only lacks an attachment.
+    /// Returns `false` if another replica has the claim or the backup. `has_snapshot` is `true` if the slot only lacks an attachment.
     async fn claim_and_take(
         &mut self,
         slot: Timestamp,
@@ -284,7 +284,8 @@ impl Backups {
         has_snapshot: bool,
     ) -> Result<bool, BackupError> {
         self.claim = self.store.claim(slot, &self.cluster, &self.replica).await?;
-        if self.claim.is_none() {
+        // Another replica may have finished, and given up its claim, since the listing.
+        if self.claim.is_none() || self.store.has_manifest(&self.cluster, name).await? {
             return Ok(false);
         }
         match self.attachment().await {

@@ -1,4 +1,4 @@
-//! [`Scratch`]: a private directory for temporary files.
+//! The places for plain snapshots: [`Scratch`] directories, and files without a name.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -6,8 +6,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use tempfile::TempDir;
+use tracing::warn;
 
 use super::error::{BackupError, unusable_file};
+use super::janitor::Janitor;
 
 /// The beginning of the names of directories for temporary files. Old ones are removed, so no person may choose such a name.
 const SCRATCH: &str = ".hcp-tmp-7f3a-";
@@ -16,19 +18,20 @@ const LOCKED_AFTER: Duration = Duration::from_secs(60);
 
 /// A private directory for plain snapshots, which is removed when the value is dropped.
 ///
-/// If its process is killed, the next `Scratch` in the same place removes it, once it is a minute old.
+/// If its process is killed, a waiting `/bin/sh` removes it. Without a shell, or after a crash of the machine, the
+/// next use of the same place removes it, once it is a minute old.
 #[derive(Debug)]
 pub struct Scratch {
     directory: TempDir,
     _lock: fs::File,
+    janitor: Option<Janitor>,
 }
 
 impl Scratch {
-    /// Creates a private directory, which is removed when the value is dropped. Also removes the directories of killed
-    /// processes. They would soon fill the disk of a pod that is killed again and again.
+    /// Creates a private directory, which is removed when the value is dropped.
     pub(super) fn create(parent: &Path) -> Result<Self, BackupError> {
         let failed = unusable_file(parent);
-        fs::read_dir(parent).into_iter().flatten().flatten().for_each(|e| remove_abandoned(&e));
+        sweep(parent);
         let directory = tempfile::Builder::new()
             .prefix(SCRATCH)
             .permissions(Permissions::from_mode(0o700))
@@ -37,7 +40,16 @@ impl Scratch {
         let lock = fs::File::open(directory.path()).map_err(failed)?;
         // If the file system has no locks, nobody removes the directories of others.
         let _ = lock.try_lock();
-        Ok(Self { directory, _lock: lock })
+        let janitor = Janitor::start(directory.path());
+        let janitor = janitor.inspect_err(|error| {
+            warn!(%error, "/bin/sh does not start, so a kill would leave temporary files behind");
+        });
+        Ok(Self { directory, _lock: lock, janitor: janitor.ok() })
+    }
+
+    /// Returns the process group for programs that work in this directory. A kill of this process ends them too.
+    pub(super) fn process_group(&self) -> Option<i32> {
+        self.janitor.as_ref()?.process_group()
     }
 
     /// Returns the directory.
@@ -45,6 +57,17 @@ impl Scratch {
     pub fn path(&self) -> &Path {
         self.directory.path()
     }
+}
+
+/// Creates a file without a name, which cannot outlast the process.
+pub(super) fn unnamed_file(parent: &Path) -> Result<fs::File, BackupError> {
+    sweep(parent);
+    tempfile::tempfile_in(parent).map_err(unusable_file(parent))
+}
+
+/// Removes the directories of killed processes. They would soon fill the disk of a pod that is killed again and again.
+fn sweep(parent: &Path) {
+    fs::read_dir(parent).into_iter().flatten().flatten().for_each(|entry| remove_abandoned(&entry));
 }
 
 /// Removes a directory for temporary files if its process was killed.

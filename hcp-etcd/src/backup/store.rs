@@ -1,5 +1,7 @@
 //! [`BackupStore`] and its settings. Each operation has its own module.
 
+mod check;
+mod directory;
 mod download;
 mod fetch;
 mod import;
@@ -9,25 +11,29 @@ mod prune;
 mod take;
 mod upload;
 
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt;
+use std::fmt;
 use std::path::{Path as FilePath, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fmt, io};
 
 use object_store::ObjectStore;
 use object_store::local::LocalFileSystem;
+use object_store::path::Path;
+use object_store::prefix::PrefixStore;
 use object_store::signer::Signer;
 use tokio::sync::Semaphore;
 
 use crate::snapshot::EncryptionKey;
 
+use self::directory::make_private;
 use super::codec::Codec;
 use super::environment::Environment;
 #[cfg(feature = "age")]
 use super::keys::{Identities, Recipients};
 use super::scratch::Scratch;
+use super::signatures::Signatures;
+#[cfg(feature = "signatures")]
+use super::signing_keys::{SigningKey, TrustedKeys};
 use super::{Backup, BackupError, S3Config};
 
 /// The number of backups that are taken at the same time.
@@ -44,12 +50,15 @@ const LEFT_OVER: Duration = Duration::from_secs(24 * 60 * 60);
 pub struct BackupStore {
     pub(super) objects: Arc<dyn ObjectStore>,
     signer: Option<Arc<dyn Signer>>,
+    /// The folder in the bucket. `objects` adds it to each name, and `signer` does not.
+    folder: Path,
     /// The same store, if it is a directory.
     pub(super) local: Option<Arc<LocalFileSystem>>,
     pub(super) scratch: PathBuf,
     pub(super) programs: PathBuf,
     saved_keys: Arc<[String]>,
     pub(super) codec: Codec,
+    signatures: Signatures,
     pub(super) turns: Arc<Semaphore>,
 }
 
@@ -59,11 +68,13 @@ impl BackupStore {
         Self {
             objects,
             signer: None,
+            folder: Path::default(),
             local: None,
             scratch: std::env::temp_dir(),
             programs: PathBuf::new(),
             saved_keys: Arc::default(),
             codec: Codec::default(),
+            signatures: Signatures::default(),
             turns: Arc::new(Semaphore::new(TURNS)),
         }
     }
@@ -89,7 +100,8 @@ impl BackupStore {
         Ok(Self { signer: Some(s3.clone()), ..Self::new(s3) })
     }
 
-    /// Keeps backups in a directory, which is created if it is missing. Other users cannot read the backups.
+    /// Keeps backups in a directory, which is created if it is missing. Other users cannot read the backups, unless
+    /// you have shared the directory with their group.
     ///
     /// # Errors
     /// [`BackupError::Config`] if the directory cannot be created.
@@ -102,6 +114,14 @@ impl BackupStore {
         let local = LocalFileSystem::new_with_prefix(path).map_err(|error| unusable(&error))?;
         let local = Arc::new(local.with_fsync(true));
         Ok(Self { local: Some(Arc::clone(&local)), ..Self::new(local) })
+    }
+
+    /// Keeps all files below a folder of the bucket.
+    pub(super) fn in_folder(self, folder: Path) -> Self {
+        if folder.as_ref().is_empty() {
+            return self;
+        }
+        Self { objects: Arc::new(PrefixStore::new(self.objects, folder.clone())), folder, ..self }
     }
 
     /// Sets the directory for snapshots that are not stored or restored yet. The default is the system's directory for
@@ -168,6 +188,23 @@ impl BackupStore {
         self
     }
 
+    /// Signs new backups. `minisign -V` verifies their manifests, which have the digests of all files.
+    #[cfg(feature = "signatures")]
+    #[must_use]
+    pub fn with_signing_key(mut self, key: SigningKey) -> Self {
+        self.signatures.own = Some(key);
+        self
+    }
+
+    /// Refuses each backup that none of these keys has signed. To write backups, the store then needs one of their
+    /// [signing keys](Self::with_signing_key).
+    #[cfg(feature = "signatures")]
+    #[must_use]
+    pub fn with_trusted_keys(mut self, keys: TrustedKeys) -> Self {
+        self.signatures.trusted = Some(keys);
+        self
+    }
+
     /// Returns the keys that a backup needs, and that are neither in its attachment nor known to be saved.
     fn unsaved(&self, backup: &Backup) -> Vec<EncryptionKey> {
         let attached = backup.attachment.iter().flat_map(|attached| &attached.saved_keys);
@@ -182,11 +219,6 @@ impl BackupStore {
     pub fn scratch(&self) -> Result<Scratch, BackupError> {
         Scratch::create(&self.scratch)
     }
-}
-
-/// Creates a directory, and those above it, for this user only.
-fn make_private(directory: &FilePath) -> io::Result<()> {
-    DirBuilder::new().recursive(true).mode(0o700).create(directory)
 }
 
 impl fmt::Debug for BackupStore {

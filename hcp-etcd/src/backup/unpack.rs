@@ -1,14 +1,18 @@
-//! Copies the content of a plain, gzip, zip or zstd file. The first bytes tell the format, not the name. The functions block.
+//! Copies the database out of a plain or packed stream. The first bytes tell the format, not the name. The functions block.
+
+#[cfg(feature = "compression")]
+mod archives;
 
 use std::fs::{self, File};
-use std::io::{self, Read, Seek, Write};
-use std::os::unix::fs::FileExt as _;
+use std::io::{self, Cursor, Read, Write};
 use std::path::Path;
 
 use super::imported::{Archive, ImportProblem};
 use super::pipe::PIECE;
 
-const TAR_MAGIC_AT: u64 = 257;
+/// The length of a tar file's first header. The marks of all other formats are within it, too.
+const HEAD: u64 = 512;
+const TAR_MAGIC_AT: usize = 257;
 
 /// The side of the copy that has failed.
 pub(super) enum Failure {
@@ -16,98 +20,100 @@ pub(super) enum Failure {
     Output(io::Error),
 }
 
-/// Writes the content of a file, but no more than `limit` bytes. Returns the format, and the size of the content.
-pub(super) fn unpack(
-    path: &Path,
-    limit: u64,
-    output: &File,
-) -> Result<(Option<Archive>, u64), Failure> {
-    // Opening a pipe would wait for its writer.
-    if !fs::metadata(path).map_err(unreadable(None))?.is_file() {
-        return Err(Failure::Input(ImportProblem::NotAFile));
-    }
-    let mut file = File::open(path).map_err(unreadable(None))?;
-    let archive = format_of(&file).map_err(unreadable(None))?;
-    let copy = |content: &mut dyn Read| copy(content, archive, limit, output);
-    let size = match archive {
-        None => copy(&mut file),
-        #[cfg(feature = "compression")]
-        Some(Archive::Gzip) => copy(&mut flate2::read::MultiGzDecoder::new(file)),
-        #[cfg(feature = "compression")]
-        Some(Archive::Zstd) => copy(&mut zstd::Decoder::new(file).map_err(unreadable(archive))?),
-        #[cfg(feature = "compression")]
-        Some(Archive::Zip) => {
-            let broken = |error: zip::result::ZipError| unreadable(archive)(error.into());
-            let mut zip = zip::ZipArchive::new(file).map_err(broken)?;
-            let names = zip.file_names().collect::<Result<Vec<_>, _>>().map_err(broken)?;
-            let index =
-                database_among(&names).or_else(|problem| by_content(&mut zip).ok_or(problem));
-            let index = index.map_err(Failure::Input)?;
-            copy(&mut zip.by_index(index).map_err(broken)?)
+/// The bytes to import.
+pub(super) enum Input {
+    File(File),
+    Stream(Box<dyn Read + Send>),
+}
+
+/// The destination of a database.
+#[derive(Clone, Copy)]
+pub(super) struct Output<'a> {
+    pub(super) file: &'a File,
+    /// The greatest number of bytes.
+    pub(super) limit: u64,
+    /// The directory for the copy of a zip file, which cannot be read as a stream.
+    #[cfg_attr(not(feature = "compression"), expect(dead_code, reason = "only zip needs it"))]
+    pub(super) scratch: &'a Path,
+}
+
+/// A stream whose first bytes are known.
+type Peeked<R> = io::Chain<Cursor<Vec<u8>>, R>;
+
+impl Input {
+    pub(super) fn open(path: &Path) -> Result<Self, Failure> {
+        // Opening a pipe would wait for its writer.
+        if !fs::metadata(path).map_err(unreadable(None))?.is_file() {
+            return Err(Failure::Input(ImportProblem::NotAFile));
         }
-        #[cfg(not(feature = "compression"))]
-        Some(archive) => Err(Failure::Input(ImportProblem::NeedsCompression(archive))),
-    }?;
-    // The search for a second meta page would find the database in a tar file, and call it damaged.
-    let mut magic = [0; 5];
-    if output.read_exact_at(&mut magic, TAR_MAGIC_AT).is_ok() && magic == *b"ustar" {
-        return Err(Failure::Input(ImportProblem::NoDatabase));
+        File::open(path).map(Self::File).map_err(unreadable(None))
     }
-    Ok((archive, size))
 }
 
-fn format_of(mut file: &File) -> io::Result<Option<Archive>> {
-    let mut magic = Vec::new();
-    file.take(4).read_to_end(&mut magic)?;
-    file.rewind()?;
-    Ok(match magic[..] {
-        [0x1f, 0x8b, ..] => Some(Archive::Gzip),
-        [b'P', b'K', ..] => Some(Archive::Zip),
+impl Read for Input {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        match self {
+            Self::File(file) => file.read(buffer),
+            Self::Stream(stream) => stream.read(buffer),
+        }
+    }
+}
+
+/// Writes the database. Returns the format of its compression, and its size.
+pub(super) fn unpack(input: Input, output: Output<'_>) -> Result<(Option<Archive>, u64), Failure> {
+    let mut input = peek(input).map_err(unreadable(None))?;
+    let archive = match head(&input) {
+        [0x1f, 0x8b, ..] => Archive::Gzip,
+        [b'P', b'K', 3 | 5, ..] => Archive::Zip,
         // `pzstd` begins with a skippable frame.
-        [0x28, 0xb5, 0x2f, 0xfd] | [0x50..=0x5f, 0x2a, 0x4d, 0x18] => Some(Archive::Zstd),
-        _ => None,
-    })
+        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => Archive::Zstd,
+        _ => return Ok((None, unpack_plain(&mut input, None, output)?)),
+    };
+    #[cfg(not(feature = "compression"))]
+    return Err(Failure::Input(ImportProblem::NeedsCompression(archive)));
+    #[cfg(feature = "compression")]
+    Ok((Some(archive), archives::decompress(input, archive, output)?))
 }
 
-/// Returns the index of the only file, or else of the only one that is named as a database.
-#[cfg(feature = "compression")]
-fn database_among(names: &[impl AsRef<str>]) -> Result<usize, ImportProblem> {
-    let mut files: Vec<_> = names.iter().map(AsRef::as_ref).enumerate().collect();
-    files.retain(|(_, name)| !name.ends_with('/') && !name.starts_with("__MACOSX/"));
-    let count = files.len();
-    files.retain(|(_, name)| count == 1 || name.rsplit(['/', '.']).next() == Some("db"));
-    match files[..] {
-        [(index, _)] => Ok(index),
-        _ => Err(ImportProblem::NoSingleDatabase(count)),
+/// Writes a database, or the one in a tar file. `archive` is the compression from which `content` comes.
+fn unpack_plain(
+    content: &mut dyn Read,
+    archive: Option<Archive>,
+    output: Output<'_>,
+) -> Result<u64, Failure> {
+    let mut content = peek(content).map_err(unreadable(archive))?;
+    if !head(&content).get(TAR_MAGIC_AT..).is_some_and(|rest| rest.starts_with(b"ustar")) {
+        return copy(&mut content, unreadable(archive), output);
     }
+    // The search for a second meta page would find the database in the tar file, and call it damaged.
+    #[cfg(not(feature = "compression"))]
+    return Err(Failure::Input(ImportProblem::NoDatabase));
+    #[cfg(feature = "compression")]
+    archives::untar(content, output)
 }
 
-/// Returns the index of the only file that begins with a meta page of bbolt.
-#[cfg(feature = "compression")]
-fn by_content(zip: &mut zip::ZipArchive<File>) -> Option<usize> {
-    const MAGIC: [u8; 4] = 0xED0C_DAED_u32.to_le_bytes();
-    let mut databases = (0..zip.len()).filter(|index| {
-        let mut start = [0; 20];
-        let is_read =
-            zip.by_index(*index).is_ok_and(|mut file| file.read_exact(&mut start).is_ok());
-        is_read && start.ends_with(&MAGIC)
-    });
-    databases.next().filter(|_| databases.next().is_none())
+fn peek<R: Read>(mut stream: R) -> io::Result<Peeked<R>> {
+    let mut head = Vec::new();
+    stream.by_ref().take(HEAD).read_to_end(&mut head)?;
+    Ok(Cursor::new(head).chain(stream))
+}
+
+fn head<R>(stream: &Peeked<R>) -> &[u8] {
+    stream.get_ref().0.get_ref()
 }
 
 fn copy(
     content: &mut dyn Read,
-    archive: Option<Archive>,
-    limit: u64,
-    mut output: &File,
+    unreadable: impl Fn(io::Error) -> Failure,
+    Output { mut file, limit, .. }: Output<'_>,
 ) -> Result<u64, Failure> {
     let (mut size, mut piece) = (0, Vec::with_capacity(PIECE));
-    while content.take(PIECE as u64).read_to_end(&mut piece).map_err(unreadable(archive))? > 0 {
+    while content.take(PIECE as u64).read_to_end(&mut piece).map_err(&unreadable)? > 0 {
         size += piece.len() as u64;
         if size > limit {
             return Err(Failure::Input(ImportProblem::TooLarge(limit)));
         }
-        output.write_all(&piece).map_err(Failure::Output)?;
+        file.write_all(&piece).map_err(Failure::Output)?;
         piece.clear();
     }
     Ok(size)

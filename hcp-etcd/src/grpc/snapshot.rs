@@ -88,15 +88,15 @@ impl Client {
         .await
     }
 
-    /// Streams a snapshot of this member into a temporary file. See [`SnapshotWriter::finish_temporary`].
+    /// Streams a snapshot of this member into an empty file without a name. See [`SnapshotWriter::finish_unnamed`].
     #[cfg(feature = "backup")]
-    pub(crate) async fn snapshot_file(
+    pub(crate) async fn snapshot_into(
         &self,
         from: &MemberName,
         cluster: ClusterId,
-        file: &Path,
+        writer: SnapshotWriter,
     ) -> Result<(VerifiedSnapshot, u32), ApiError> {
-        write_file(&self.inner, from, cluster, file, SnapshotWriter::finish_temporary).await
+        write_file(&self.inner, from, cluster, || Ok(writer), SnapshotWriter::finish_unnamed).await
     }
 }
 
@@ -133,20 +133,21 @@ pub(super) async fn snapshot(
     cluster: ClusterId,
     file: &Path,
 ) -> Result<VerifiedSnapshot, ApiError> {
-    write_file(inner, from, cluster, file, SnapshotWriter::finish).await
+    let path = file.to_owned();
+    write_file(inner, from, cluster, move || SnapshotWriter::create(&path), SnapshotWriter::finish)
+        .await
 }
 
 async fn write_file<T: Send + 'static>(
     inner: &Inner,
     from: &MemberName,
     cluster: ClusterId,
-    file: &Path,
+    create: impl FnOnce() -> Result<SnapshotWriter, SnapshotError> + Send + 'static,
     finish: fn(SnapshotWriter) -> Result<T, SnapshotError>,
 ) -> Result<T, ApiError> {
     let via = session_in(inner, CALL, from, cluster).await?;
     let idle = inner.options.idle_timeout;
-    let path = file.to_owned();
-    let mut writer = off_thread(&via, move || SnapshotWriter::create(&path)).await?;
+    let mut writer = off_thread(&via, create).await?;
     let mut stream = open(&via, idle).await?;
     let (mut batch, mut ended) = (Vec::new(), false);
     while !ended {

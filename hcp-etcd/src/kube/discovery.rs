@@ -140,9 +140,37 @@ impl HostedEtcd {
     /// # Errors
     /// [`KubeError`] with the object that is missing or wrong.
     pub async fn of_namespace(client: &KubeClient, namespace: &str) -> Result<Self, KubeError> {
-        let sets: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
-        let set = answer(format!("get StatefulSet {namespace}/etcd, which is in a control-plane namespace such as clusters-prod"), sets.get(ETCD)).await?;
+        Self::of_set(client, &Self::set_in(client, namespace).await?).await
+    }
+
+    /// Finds the etcd of the `HostedCluster` with this `name`, such as `prod`, in its control-plane namespace.
+    /// The clusters `a-b/c` and `a/b-c` have the same one, so this also checks the owner of the members.
+    ///
+    /// # Errors
+    /// [`KubeError`] with the object that is missing, wrong, or belongs to another cluster.
+    pub async fn of_cluster(
+        client: &KubeClient,
+        namespace: &str,
+        name: &str,
+    ) -> Result<Self, KubeError> {
+        let set = Self::set_in(client, namespace).await?;
+        let mut planes = set.owner_references().iter().filter(|it| it.kind == "HostedControlPlane");
+        if let Some(other) = planes.find(|plane| plane.name != name) {
+            let problem = format!(
+                "belongs to the hosted cluster {}, not to {name}; give each cluster a namespace and a name that differ when a dash joins them",
+                other.name.escape_debug()
+            );
+            return Err(KubeError::Unsuitable {
+                object: format!("StatefulSet {namespace}/etcd"),
+                problem,
+            });
+        }
         Self::of_set(client, &set).await
+    }
+
+    async fn set_in(client: &KubeClient, namespace: &str) -> Result<StatefulSet, KubeError> {
+        let sets: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
+        answer(format!("get StatefulSet {namespace}/etcd, which is in a control-plane namespace such as clusters-prod"), sets.get(ETCD)).await
     }
 
     async fn of_set(client: &KubeClient, set: &StatefulSet) -> Result<Self, KubeError> {

@@ -1,6 +1,7 @@
 //! Runs `etcdutl`, which writes the data of a restored member.
 
 use std::ffi::OsStr;
+use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
@@ -17,12 +18,13 @@ const OLDEST: [u32; 3] = [3, 5, 10];
 pub(super) struct Etcdutl {
     path: PathBuf,
     version: [u32; 3],
+    process_group: Option<i32>,
 }
 
 impl Etcdutl {
     /// Checks the version of the program.
-    pub(super) fn find(path: &Path) -> Result<Self, RestoreError> {
-        let mut etcdutl = Self { path: path.to_owned(), version: [0; 3] };
+    pub(super) fn find(path: &Path, process_group: Option<i32>) -> Result<Self, RestoreError> {
+        let mut etcdutl = Self { path: path.to_owned(), version: [0; 3], process_group };
         let output = etcdutl.run(["version"])?;
         let text = String::from_utf8_lossy(&output.stdout);
         let version = text.lines().find_map(|line| line.strip_prefix("etcdutl version:"));
@@ -82,7 +84,11 @@ impl Etcdutl {
         &self,
         args: impl IntoIterator<Item = impl AsRef<OsStr>>,
     ) -> Result<Output, RestoreError> {
-        let output = Command::new(&self.path).args(args).stdin(Stdio::null()).output();
+        let mut command = Command::new(&self.path);
+        if let Some(group) = self.process_group {
+            command.process_group(group);
+        }
+        let output = command.args(args).stdin(Stdio::null()).output();
         let output = output.map_err(|error| self.error(format!("{error}; {NO_ETCDUTL}")))?;
         if output.status.success() {
             return Ok(output);
@@ -105,7 +111,7 @@ mod tests {
     fn snapshots_of_a_newer_etcd_are_refused() {
         let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/small.db");
         let mut snapshot = super::super::verify(&file).unwrap();
-        let etcdutl = Etcdutl { path: "etcdutl".into(), version: [3, 5, 30] };
+        let etcdutl = Etcdutl { path: "etcdutl".into(), version: [3, 5, 30], process_group: None };
         for (version, is_read) in [(None, true), (Some("3.5.0"), true), (Some("3.6.0"), false)] {
             snapshot.contents.cluster_version = version.map(str::to_owned);
             assert_eq!(etcdutl.check_reads(&snapshot).is_ok(), is_read, "{version:?}");

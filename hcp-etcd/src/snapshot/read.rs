@@ -43,9 +43,18 @@ impl Index {
     /// [`SnapshotError`] if the file cannot be read, or is not an etcd database.
     pub fn open(snapshot: &Path, prefix: impl AsRef<[u8]>) -> Result<Self, SnapshotError> {
         let (file, length) = open(snapshot)?;
-        let places =
-            find(&file, length, prefix.as_ref()).map_err(|fault| fault.in_file(snapshot))?;
-        Ok(Self { path: snapshot.to_owned(), file, places })
+        Self::of_file(file, length, snapshot, prefix.as_ref())
+    }
+
+    /// Does the same for an open file. Errors have this `name`.
+    pub(crate) fn of_file(
+        file: File,
+        length: u64,
+        name: &Path,
+        prefix: &[u8],
+    ) -> Result<Self, SnapshotError> {
+        let places = find(&file, length, prefix).map_err(|fault| fault.in_file(name))?;
+        Ok(Self { path: name.to_owned(), file, places })
     }
 
     /// Returns all keys in their order.

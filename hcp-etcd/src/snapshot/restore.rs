@@ -50,6 +50,8 @@ pub struct RestoreOptions {
     /// A time after all members were stopped. Only members with the same time can form a cluster, and it decides their
     /// revision. `None` means now, which is enough without [`only`](Self::only).
     pub began: Option<Timestamp>,
+    /// The process group for `etcdutl`, if it is not our own.
+    pub(crate) process_group: Option<i32>,
 }
 
 /// A restored cluster, which can be started now.
@@ -149,7 +151,7 @@ pub fn restore_with(
             return Err(RestoreError::Minority { others });
         }
     }
-    let etcdutl = Etcdutl::find(&options.etcdutl)?;
+    let etcdutl = Etcdutl::find(&options.etcdutl, options.process_group)?;
     etcdutl.check_reads(&snapshot)?;
     let random = random_name()?;
     let run = options.began.map_or_else(|| random.clone(), |began| began.to_string());
@@ -459,7 +461,7 @@ fn crash_point() {
 
 impl Default for RestoreOptions {
     fn default() -> Self {
-        Self { etcdutl: "etcdutl".into(), only: None, began: None }
+        Self { etcdutl: "etcdutl".into(), only: None, began: None, process_group: None }
     }
 }
 

@@ -96,16 +96,22 @@ impl SnapshotWriter {
         Ok(verified)
     }
 
-    /// Ends the stream for a file that is read once and then deleted. Checks the stream's digest and the file's structure.
+    /// Writes to a file without a name. Errors name its `directory`.
+    #[cfg(feature = "backup")]
+    pub(crate) fn unnamed(file: File, directory: &Path) -> Self {
+        let (target, part) = (directory.to_owned(), directory.to_owned());
+        Self { target, part, file, incoming: Incoming::new(directory), crc: 0 }
+    }
+
+    /// Ends the stream for a file without a name. Checks the stream's digest and the file's structure.
     /// The reader must compare the returned CRC-32C, which finds a fault of the disk much faster than another SHA-256.
     #[cfg(feature = "backup")]
-    pub(crate) fn finish_temporary(mut self) -> Result<(VerifiedSnapshot, u32), SnapshotError> {
+    pub(crate) fn finish_unnamed(mut self) -> Result<(VerifiedSnapshot, u32), SnapshotError> {
         let sha256 = self.incoming.finish()?;
-        let contents = super::inspect(&self.part)?;
-        self.write(sha256.as_bytes())?;
-        fs::rename(&self.part, &self.target)
-            .map_err(|error| SnapshotError::io(&self.part, "rename it", error))?;
         let (size, file_sha256) = (self.received(), self.incoming.file_sha256());
+        let contents = super::SnapshotContents::read(&self.file, size - super::digest::TRAILER)
+            .map_err(|fault| fault.in_file(&self.part))?;
+        self.write(sha256.as_bytes())?;
         Ok((
             VerifiedSnapshot { path: self.target.clone(), size, sha256, file_sha256, contents },
             self.crc,

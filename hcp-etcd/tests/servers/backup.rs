@@ -11,6 +11,9 @@ mod clouds;
 #[cfg(all(feature = "age", feature = "compression"))]
 mod encoded;
 mod import;
+mod odd_stores;
+#[cfg(feature = "signatures")]
+mod signed;
 
 use std::fs;
 use std::net::TcpListener;
@@ -66,6 +69,8 @@ fn the_futures_can_be_sent_to_another_thread() {
     sent(|(store, _, backup), _| store.fetch(backup, Path::new("")));
     sent(|(store, _, backup), _| store.restore(backup, &[]));
     sent(|(store, _, backup), _| store.drill(backup));
+    sent(|(store, _, backup), _| store.check(backup));
+    sent(|(store, ..), _| store.try_out());
     sent(|(store, _, backup), _| store.attachment(backup));
     sent(|(store, ..), _| async {
         store.import(PROD, Path::new(""), &ImportOptions::default()).await

@@ -46,6 +46,9 @@ async fn a_member_that_lost_its_volume_is_repaired_while_clients_write() {
     assert!(failed.is_empty(), "{failed:?}");
     let [etcd] = found.as_slice() else { panic!("{found:?}") };
     assert_eq!(etcd.namespace(), "clusters-prod");
+    HostedEtcd::of_cluster(&client, "clusters-prod", "prod").await.unwrap();
+    let foreign = HostedEtcd::of_cluster(&client, "clusters-prod", "b-prod").await.unwrap_err();
+    assert!(foreign.to_string().contains("belongs to the hosted cluster prod,"), "{foreign}");
     let directory = tempfile::tempdir().unwrap();
     let mut executor = executor(etcd, directory.path());
     let never = CancellationToken::new();

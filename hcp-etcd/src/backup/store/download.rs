@@ -5,14 +5,16 @@ use std::io;
 use futures_util::TryStreamExt;
 use futures_util::stream::{BoxStream, try_unfold};
 use hyper::body::Bytes;
-use object_store::{GetResult, GetResultPayload, ObjectStoreExt};
+use object_store::{GetOptions, GetRange, GetResult, GetResultPayload};
 use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::task::spawn_blocking;
+use tracing::warn;
 
 use crate::backup::BackupError;
 use crate::backup::codec::Encoding;
 use crate::backup::manifest::StoredFile;
 use crate::backup::pipe::{self, Tally};
+use crate::backup::retries::Outage;
 
 use super::BackupStore;
 
@@ -23,7 +25,7 @@ const PIECE: usize = 1 << 20;
 struct Download<'a> {
     store: &'a BackupStore,
     file: &'a StoredFile,
-    pieces: BoxStream<'static, object_store::Result<Bytes>>,
+    pieces: Option<BoxStream<'static, object_store::Result<Bytes>>>,
     tally: Tally,
 }
 
@@ -34,7 +36,7 @@ impl BackupStore {
         file: &StoredFile,
         output: &mut (dyn AsyncWrite + Unpin + Send),
     ) -> Result<(), BackupError> {
-        let mut download = Download::open(self, file).await?;
+        let mut download = Download::new(self, file);
         while let Some(piece) = download.next().await? {
             output.write_all(&piece).await.map_err(unwritten(file))?;
         }
@@ -50,7 +52,7 @@ impl BackupStore {
         output: &mut (dyn AsyncWrite + Unpin + Send),
     ) -> Result<Tally, BackupError> {
         self.codec.check_readable(encoding, file.path.as_ref())?;
-        let mut download = Download::open(self, file).await?;
+        let mut download = Download::new(self, file);
         let ((stored, reader), (writer, mut plain)) = (pipe::to_thread(), pipe::from_thread());
         let (codec, encoding) = (self.codec.clone(), encoding.clone());
         let decoder = spawn_blocking(move || codec.decode(&encoding, reader, limit, writer));
@@ -74,14 +76,26 @@ impl BackupStore {
 }
 
 impl<'a> Download<'a> {
-    async fn open(store: &'a BackupStore, file: &'a StoredFile) -> Result<Self, BackupError> {
-        let found = store.ask("read", &file.path, store.objects.get(&file.path)).await?;
-        Ok(Self { store, file, pieces: pieces(found), tally: Tally::default() })
+    fn new(store: &'a BackupStore, file: &'a StoredFile) -> Self {
+        Self { store, file, pieces: None, tally: Tally::default() }
     }
 
     async fn next(&mut self) -> Result<Option<Bytes>, BackupError> {
         let StoredFile { path, size, sha256 } = self.file;
-        let Some(piece) = self.store.ask("read", path, self.pieces.try_next()).await? else {
+        let mut outage = Outage::default();
+        let piece = loop {
+            match self.try_next().await {
+                // A directory has no connection that could come back.
+                Err(error) if error.is_retryable() && self.store.local.is_none() => {
+                    if !outage.pause().await {
+                        return Err(error);
+                    }
+                    warn!(%error, offset = self.tally.size, "the download is resumed");
+                }
+                piece => break piece?,
+            }
+        };
+        let Some(piece) = piece else {
             return self.tally.check(path, *size, *sha256).map(|()| None);
         };
         self.tally.add(&piece);
@@ -89,6 +103,23 @@ impl<'a> Download<'a> {
             return Err(damaged(self.file, format!("has more than its {size} bytes")));
         }
         Ok(Some(piece))
+    }
+
+    /// After a failure, the next call asks for the rest of the file. The digest notices if the file has changed meanwhile.
+    async fn try_next(&mut self) -> Result<Option<Bytes>, BackupError> {
+        let (store, path) = (self.store, &self.file.path);
+        let mut stream = match (self.pieces.take(), self.tally.size) {
+            (Some(stream), _) => stream,
+            (None, done) if done > 0 && done == self.file.size => return Ok(None),
+            (None, done) => {
+                let rest =
+                    GetOptions::new().with_range((done > 0).then_some(GetRange::Offset(done)));
+                pieces(store.ask("read", path, store.objects.get_opts(path, rest)).await?)
+            }
+        };
+        let piece = store.ask("read", path, stream.try_next()).await?;
+        self.pieces = Some(stream);
+        Ok(piece)
     }
 }
 

@@ -1,19 +1,21 @@
 //! Reads backups, and restores them.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hyper::Method;
-use tempfile::NamedTempFile;
+use object_store::path::Path as StorePath;
+use tempfile::TempPath;
 use tokio::fs::File;
 use tokio::io::{AsyncWrite, sink};
 use tokio::task::spawn_blocking;
 
 use crate::backup::error::unusable_file;
-use crate::backup::{Backup, BackupError};
+use crate::backup::scratch::unnamed_file;
+use crate::backup::{Backup, BackupError, Scratch};
 use crate::grpc::Secret;
-use crate::snapshot::{self, RestoreError, RestoreMember, RestoreOptions, Restored, restore_with};
+use crate::snapshot::{Index, RestoreError, RestoreMember, RestoreOptions, Restored, restore_with};
 
 use super::BackupStore;
 
@@ -70,21 +72,6 @@ impl BackupStore {
         Ok(Some(content))
     }
 
-    /// Proves the attachment that the manifest names. A listed backup no longer names one that is lost.
-    pub(in crate::backup) async fn try_attachment(
-        &self,
-        backup: &Backup,
-    ) -> Result<(), BackupError> {
-        let stored = self.manifest(backup.manifest_path()).await?;
-        let backup = stored.as_ref().unwrap_or(backup);
-        let Some(file) = backup.attachment_file() else { return Ok(()) };
-        #[cfg(feature = "age")]
-        if self.codec.identities.is_some() {
-            return self.attachment(backup).await.map(drop);
-        }
-        self.download(&file, &mut sink()).await
-    }
-
     /// Downloads the plain snapshot into a new file, and proves that it is unaltered. The functions of
     /// [`snapshot`](crate::snapshot) can read such files.
     ///
@@ -97,11 +84,26 @@ impl BackupStore {
             _ => Path::new("."),
         };
         // The file gets its name when it is complete.
-        let new = NamedTempFile::new_in(directory).map_err(&failed)?;
-        let content = File::from_std(new.reopen().map_err(&failed)?);
-        self.copy_to_file(backup, content, file).await?;
-        new.persist_noclobber(file).map_err(|error| failed(error.error))?;
-        Ok(())
+        let scratch = Scratch::create(directory)?;
+        let new =
+            TempPath::try_from_path(self.fetch_into(&scratch, backup).await?).map_err(&failed)?;
+        new.persist_noclobber(file).map_err(|error| failed(error.error))
+    }
+
+    /// Downloads and proves a backup, and finds its keys that begin with `prefix`. The copy has no name, and takes
+    /// room in the scratch directory until the result is dropped.
+    ///
+    /// # Errors
+    /// [`BackupError`] if the backup is gone or damaged, or the disk is full.
+    pub async fn index(&self, backup: &Backup, prefix: &str) -> Result<Index, BackupError> {
+        let (file, failed) = (unnamed_file(&self.scratch)?, unusable_file(&self.scratch));
+        let content = File::from_std(file.try_clone().map_err(&failed)?);
+        self.copy_to_file(backup, content, &self.scratch).await?;
+        let (size, name, prefix) = (backup.size, backup.path().to_string(), prefix.to_owned());
+        let finding =
+            spawn_blocking(move || Index::of_file(file, size, name.as_ref(), prefix.as_bytes()));
+        let found = finding.await.map_err(|panic| failed(panic.into()))?;
+        Ok(found.map_err(RestoreError::from)?)
     }
 
     /// Returns the keys that begin with `prefix`, with their values at the time of the backup.
@@ -125,13 +127,12 @@ impl BackupStore {
         backup: &Backup,
         prefix: &str,
     ) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, BackupError> {
-        let scratch = self.scratch()?;
-        let file = scratch.path().join("snapshot.db");
-        self.fetch(backup, &file).await?;
-        let (failed, prefix) = (unusable_file(&file), prefix.to_owned());
-        let reading = spawn_blocking(move || snapshot::read(&file, prefix));
-        let found = reading.await.map_err(|panic| failed(panic.into()))?;
-        Ok(found.map_err(RestoreError::from)?)
+        let index = self.index(backup, prefix).await?;
+        let reading = spawn_blocking(move || {
+            let read = |(key, entry): (&[u8], _)| Ok((key.to_vec(), index.value(entry)?));
+            index.entries().map(read).collect::<Result<_, RestoreError>>()
+        });
+        Ok(reading.await.map_err(|panic| unusable_file(&self.scratch)(panic.into()))??)
     }
 
     /// Restores a backup into the data directories of **all** members. [`snapshot::restore`](crate::snapshot::restore)
@@ -147,13 +148,25 @@ impl BackupStore {
         backup: &Backup,
         members: &[RestoreMember],
     ) -> Result<Restored, BackupError> {
-        let scratch = self.scratch()?;
-        let file = scratch.path().join("snapshot.db");
-        self.fetch(backup, &file).await?;
-        let (members, mut options) = (members.to_vec(), RestoreOptions::default());
-        options.etcdutl = self.programs.join("etcdutl");
+        self.restore_through(&self.scratch()?, backup, members).await
+    }
+
+    pub(in crate::backup) async fn restore_through(
+        &self,
+        scratch: &Scratch,
+        backup: &Backup,
+        members: &[RestoreMember],
+    ) -> Result<Restored, BackupError> {
+        let (file, members) = (self.fetch_into(scratch, backup).await?, members.to_vec());
+        let (etcdutl, process_group) = (self.programs.join("etcdutl"), scratch.process_group());
+        let options = RestoreOptions { etcdutl, process_group, ..RestoreOptions::default() };
         let failed = unusable_file(&file);
-        let restoring = spawn_blocking(move || restore_with(&file, &members, &options));
+        let restoring = spawn_blocking(move || {
+            let restored = restore_with(&file, &members, &options);
+            // A drill needs the room for etcd. If this fails, the file goes with its directory.
+            let _ = std::fs::remove_file(file);
+            restored
+        });
         Ok(restoring.await.map_err(|panic| failed(panic.into()))??)
     }
 
@@ -175,9 +188,16 @@ impl BackupStore {
         if valid > URL_LIFE {
             return Err(refused("a URL lasts 7 days at most"));
         }
-        let path = backup.path();
+        let path: StorePath = self.folder.parts().chain(backup.path().parts()).collect();
         let url = self.ask("sign", &path, signer.signed_url(Method::GET, &path, valid)).await?;
         Ok(Secret::new(url))
+    }
+
+    async fn fetch_into(&self, scratch: &Scratch, backup: &Backup) -> Result<PathBuf, BackupError> {
+        let file = scratch.path().join("snapshot.db");
+        let content = File::options().write(true).create_new(true).mode(0o600).open(&file).await;
+        self.copy_to_file(backup, content.map_err(unusable_file(&file))?, &file).await?;
+        Ok(file)
     }
 
     async fn copy_to_file(

@@ -1,7 +1,7 @@
 //! Makes a backup from a file.
 
 use std::fs::File;
-use std::io::{Seek, sink};
+use std::io::{Read, Seek, sink};
 use std::path::Path;
 
 use jiff::Timestamp;
@@ -10,9 +10,12 @@ use tokio::task::spawn_blocking;
 use crate::backup::error::unusable_file;
 use crate::backup::manifest::{PLAIN_FORMAT, check_name, new_file};
 use crate::backup::pipe::copy_with_crc;
+use crate::backup::scratch::unnamed_file;
 use crate::backup::source::{CLUSTER_VERSION, openshift_id_in};
-use crate::backup::unpack::{Failure, unpack};
-use crate::backup::{Backup, BackupError, ImportOptions, ImportProblem, Imported, ImportedKind};
+use crate::backup::unpack::{Failure, Input, Output, unpack};
+use crate::backup::{
+    Archive, Backup, BackupError, ImportOptions, ImportProblem, Imported, ImportedKind,
+};
 use crate::clock::{Clock, SystemClock};
 use crate::snapshot::SnapshotError;
 use crate::snapshot::import::{complete, cut_padding, entry, is_raw};
@@ -26,7 +29,7 @@ const BORN: &str = "compact_rev_key";
 
 impl BackupStore {
     /// Makes a verified backup from a snapshot, or from a copy of `member/snap/db`. With the feature `compression`, the file
-    /// may be packed with gzip, zip or zstd. The file is not changed. The scratch directory needs room for its content.
+    /// may be packed with gzip, tar, zip or zstd. The file is not changed. The scratch directory needs room for its content.
     ///
     /// The backup is restored as any other is. It does not count for a schedule or for retention, and stays until you
     /// [`delete`](Self::delete) it. [`Backup::imported`] says which checks were possible.
@@ -39,36 +42,65 @@ impl BackupStore {
         file: &Path,
         options: &ImportOptions,
     ) -> Result<Backup, BackupError> {
+        let path = file.to_owned();
+        self.import_input(cluster, file, move || Input::open(&path), options).await
+    }
+
+    /// Does the same as [`import`](Self::import) for a stream, such as a pipe from `age -d`. The plain data never get a
+    /// name on the disk. `input` may block, and errors call it `name`.
+    ///
+    /// # Errors
+    /// The same as for `import`.
+    pub async fn import_stream(
+        &self,
+        cluster: &str,
+        name: &str,
+        input: impl Read + Send + 'static,
+        options: &ImportOptions,
+    ) -> Result<Backup, BackupError> {
+        let open = || Ok(Input::Stream(Box::new(input)));
+        self.import_input(cluster, name.as_ref(), open, options).await
+    }
+
+    async fn import_input(
+        &self,
+        cluster: &str,
+        name: &Path,
+        open: impl FnOnce() -> Result<Input, Failure> + Send + 'static,
+        options: &ImportOptions,
+    ) -> Result<Backup, BackupError> {
         check_name(cluster)?;
+        self.signatures.check_writable()?;
         let _turn = self.turns.acquire().await;
-        let failed = unusable_file(&self.scratch);
-        // The copy has no name, so it cannot outlast the process.
-        let copy = tempfile::tempfile_in(&self.scratch).map_err(&failed)?;
-        let (cluster, path, options) = (cluster.to_owned(), file.to_owned(), options.clone());
+        let (file, scratch) = (unnamed_file(&self.scratch)?, self.scratch.clone());
+        let (cluster, path, options) = (cluster.to_owned(), name.to_owned(), options.clone());
         let examining = spawn_blocking(move || {
-            (examine(cluster, &path, options, &copy, SystemClock.now()), copy)
+            let output = Output { file: &file, limit: options.size_limit, scratch: &scratch };
+            let unpacked = unpack(open()?, output)?;
+            let (backup, crc) =
+                examine(cluster, &path, options, &file, unpacked, SystemClock.now())?;
+            Ok((backup, Verified { file, crc }))
         });
+        let failed = unusable_file(&self.scratch);
         match examining.await.map_err(|panic| failed(panic.into()))? {
-            (Ok((backup, crc)), file) => {
-                Box::pin(self.put(backup, Verified { file, crc }, None)).await
+            Ok((backup, snapshot)) => Box::pin(self.put(backup, snapshot, None)).await,
+            Err(Failure::Input(problem)) => {
+                Err(BackupError::Import { path: name.to_owned(), problem })
             }
-            (Err(Failure::Input(problem)), _) => {
-                Err(BackupError::Import { path: file.to_owned(), problem })
-            }
-            (Err(Failure::Output(error)), _) => Err(failed(error)),
+            Err(Failure::Output(error)) => Err(failed(error)),
         }
     }
 }
 
-/// Fills `copy` with a verified snapshot of the file, and returns its manifest and its CRC-32C.
+/// Makes a verified snapshot of the unpacked `copy`, and returns its manifest and its CRC-32C.
 fn examine(
     cluster: String,
     path: &Path,
     options: ImportOptions,
     mut copy: &File,
+    (archive, size): (Option<Archive>, u64),
     now: Timestamp,
 ) -> Result<(Backup, u32), Failure> {
-    let (archive, size) = unpack(path, options.size_limit, copy)?;
     let size = cut_padding(copy, size).map_err(Failure::Output)?;
     copy.rewind().map_err(Failure::Output)?;
     let kind = if is_raw(size) { ImportedKind::RawDatabase } else { ImportedKind::Snapshot };

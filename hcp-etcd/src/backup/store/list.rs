@@ -1,17 +1,24 @@
 //! Finds the backups among the files of a cluster.
 
 use std::cmp::Reverse;
+use std::time::Duration;
 
 use futures_util::{FutureExt, StreamExt, stream};
+use jiff::Timestamp;
 use object_store::ObjectMeta;
 use object_store::path::Path;
 use tracing::warn;
 
-use crate::backup::manifest::{StoredFile, id_of, stem_of};
+use crate::backup::manifest::{StoredFile, directory, id_of, stem_of};
 use crate::backup::{Backup, BackupError, Flaw, Flawed, Listing};
 use crate::clock::{Clock, SystemClock};
+use crate::time::after;
 
 use super::BackupStore;
+use super::objects::written_at;
+
+/// The time between the end of an upload and its manifest that is no reason to worry.
+const READING_BACK: Duration = Duration::from_secs(30 * 60);
 
 /// The files of a cluster.
 pub(in crate::backup) struct Found {
@@ -157,6 +164,7 @@ impl BackupStore {
         // Imports without a time are in the order of their names, which have the time of the import.
         backups
             .sort_by_cached_key(|it| Reverse((!it.is_from_future(now), it.time, it.file.clone())));
+        flawed.extend(lost_manifest(cluster, &files, now));
         flawed.sort_by(|a, b| b.manifest.cmp(&a.manifest));
         Ok(Found { files, backups, unusable, flawed, errors })
     }
@@ -176,9 +184,24 @@ fn manifests(files: &[ObjectMeta]) -> impl Iterator<Item = &Path> {
     paths.filter(|path| path.extension() == Some("json") && stem_of(path).is_some())
 }
 
+/// Older snapshots without a manifest are not reported, because `prune` deletes the manifest first.
+fn lost_manifest(cluster: &str, files: &[ObjectMeta], now: Timestamp) -> Option<Flawed> {
+    let is_old_snapshot = |file: &&ObjectMeta| {
+        file.location.filename().is_some_and(|name| name.contains(".db"))
+            && after(written_at(file), READING_BACK) < now
+    };
+    let newest =
+        files.iter().filter(is_old_snapshot).filter_map(|it| stem_of(&it.location)).max()?;
+    let manifest = directory(cluster).join(format!("{newest}.json")).to_string();
+    let is_lost = manifests(files).all(|path| stem_of(path) < Some(newest));
+    is_lost.then_some(Flawed { manifest, time: None, flaw: Flaw::ManifestLost })
+}
+
 fn flaw_of(error: &BackupError) -> Flaw {
     match error {
         BackupError::NewerFormat { format, .. } => Flaw::NewerFormat { format: *format },
+        BackupError::Signature { is_missing: true, .. } => Flaw::Unsigned,
+        BackupError::Signature { .. } => Flaw::WrongSignature,
         BackupError::Manifest { problem, .. } => Flaw::Unreadable { problem: problem.clone() },
         BackupError::Store { reason, .. } => {
             Flaw::Unreadable { problem: format!("cannot be read: {reason}") }

@@ -1,48 +1,30 @@
 //! The requests of a [`BackupStore`] for single objects.
 
 use std::error::Error as _;
-use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 use std::{io, iter};
 
 use futures_util::TryStreamExt;
 use jiff::Timestamp;
 use object_store::path::Path;
-use object_store::{Error, ObjectMeta, ObjectStoreExt, PutMode};
+use object_store::{Error, ObjectMeta, ObjectStoreExt, PutMode, PutPayload};
 
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;
 
-use super::{BackupStore, make_private};
-use crate::backup::error::{DENIED, LASTING, unusable_file};
-use crate::backup::manifest::{directory, stem, stem_of};
+use super::BackupStore;
+use crate::backup::error::{DENIED, LASTING};
+use crate::backup::manifest::{directory, stem};
 use crate::backup::{Backup, BackupError};
 
 /// The greatest length of a manifest in bytes. The rest of a longer file is not read.
 const MANIFEST: usize = 1 << 20;
-/// The time limit for a request. The store itself tries again for three minutes.
+/// The time limit for a request, with its retries.
 const PATIENCE: Duration = Duration::from_secs(5 * 60);
 /// The age at which a claim counts as abandoned, because its replica was killed.
 const CLAIM: Duration = Duration::from_secs(60 * 60);
 
 impl BackupStore {
-    /// Closes the directory of a cluster to other users. The store itself creates files that everybody can read.
-    pub(super) fn hide(&self, cluster: &str) -> Result<(), BackupError> {
-        let Some(local) = &self.local else { return Ok(()) };
-        let path = directory(cluster);
-        let path = local.path_to_filesystem(&path).map_err(|e| failed("write", &path, &e))?;
-        let hidden =
-            make_private(&path).and_then(|()| match fs::metadata(&path)?.permissions().mode() {
-                // The kubelet may have opened the directory to the group of the pod.
-                mode if mode & 0o007 != 0 => {
-                    fs::set_permissions(&path, Permissions::from_mode(0o700))
-                }
-                _ => Ok(()),
-            });
-        hidden.map_err(unusable_file(&path))
-    }
-
     /// Writes the manifest. The backup exists from then on.
     pub(super) async fn publish(&self, backup: &Backup) -> Result<(), BackupError> {
         let path = backup.manifest_path();
@@ -56,14 +38,21 @@ impl BackupStore {
             );
             return Err(BackupError::Untrusted { cluster: backup.cluster.clone(), reason });
         }
-        let creating = self.objects.put_opts(&path, json.into(), PutMode::Create.into());
-        let created = self.ask("write", &path, creating).await;
+        if let Err(error) = self.put_signature(backup, &json).await {
+            let _ = self.delete_files(backup).await;
+            return Err(error);
+        }
+        let created = self.create(&path, json).await;
         // The manifest may exist although the answer was lost, or be missing although the answer was good.
         match (self.manifest(path.clone()).await, created) {
             (Ok(Some(found)), _) if found == *backup => Ok(()),
-            (Ok(Some(_)), _) => {
+            (Ok(Some(_)), _) | (Err(BackupError::Signature { .. }), Ok(false)) => {
                 let _ = self.delete_files(backup).await;
                 Err(BackupError::AlreadyTaken { object: path.to_string() })
+            }
+            (Ok(None), Err(refusal)) if !refusal.is_retryable() => {
+                let _ = self.delete_files(backup).await;
+                Err(refusal)
             }
             // The manifest may still arrive. So the snapshot stays, and `prune` decides tomorrow.
             (_, Err(error)) | (Err(error), _) => Err(error),
@@ -74,6 +63,38 @@ impl BackupStore {
         }
     }
 
+    /// Writes the signature of a manifest, if the store has a signing key.
+    async fn put_signature(&self, backup: &Backup, manifest: &[u8]) -> Result<(), BackupError> {
+        let Some(signature) = self.signatures.sign(manifest)? else { return Ok(()) };
+        let path = backup.signature_path();
+        self.create(&path, signature.clone()).await?;
+        if self.small(&path).await?.is_some_and(|(stored, _)| stored == signature) {
+            return Ok(());
+        }
+        let problem = "differs from what the store has accepted".to_owned();
+        Err(BackupError::Damaged { object: path.to_string(), problem })
+    }
+
+    /// Writes a small object. Returns `false` if there is one with this name.
+    pub(super) async fn create(&self, path: &Path, content: Vec<u8>) -> Result<bool, BackupError> {
+        let content = PutPayload::from(content);
+        let creating = async {
+            match self.objects.put_opts(path, content.clone(), PutMode::Create.into()).await {
+                Ok(_) => Ok(true),
+                Err(Error::AlreadyExists { .. }) => Ok(false),
+                // A directory needs hard links for this. If two writers race here, both do the work, and one result stays.
+                Err(error) if is_unsupported(&error) => match self.objects.head(path).await {
+                    Err(Error::NotFound { .. }) => {
+                        self.objects.put(path, content).await.map(|_| true)
+                    }
+                    found => found.map(|_| false),
+                },
+                Err(error) => Err(error),
+            }
+        };
+        self.ask("write", path, creating).await.inspect(|_| self.share(path))
+    }
+
     /// Reads a manifest, or returns `None` if it was deleted meanwhile.
     pub(super) async fn manifest(&self, path: Path) -> Result<Option<Backup>, BackupError> {
         let Some((json, _)) = self.small(&path).await? else { return Ok(None) };
@@ -82,13 +103,20 @@ impl BackupStore {
             let problem = format!("is a copy of {}", backup.manifest_path());
             return Err(BackupError::Manifest { object: path.to_string(), problem });
         }
+        if self.signatures.are_required() {
+            let signature = self.small(&backup.signature_path()).await?;
+            self.signatures.check(&path, &json, signature.as_ref().map(|(text, _)| &text[..]))?;
+        }
         // Somebody may have saved the keys since the backup.
         backup.unsaved_keys = self.unsaved(&backup);
         Ok(Some(backup))
     }
 
     /// Returns the content of a small object, and the time at which it was written.
-    async fn small(&self, path: &Path) -> Result<Option<(Vec<u8>, Timestamp)>, BackupError> {
+    pub(super) async fn small(
+        &self,
+        path: &Path,
+    ) -> Result<Option<(Vec<u8>, Timestamp)>, BackupError> {
         let reading = async {
             let found = match self.objects.get(path).await {
                 Err(Error::NotFound { .. }) => return Ok(None),
@@ -106,6 +134,15 @@ impl BackupStore {
         self.ask("read", path, reading).await
     }
 
+    /// Returns `true` if there is a manifest for the backup that was due at `slot`.
+    pub(in crate::backup) async fn has_manifest(
+        &self,
+        cluster: &str,
+        slot: Timestamp,
+    ) -> Result<bool, BackupError> {
+        Ok(self.small(&directory(cluster).join(format!("{}.json", stem(slot)))).await?.is_some())
+    }
+
     /// Lists the files of a cluster.
     pub(super) async fn files(&self, cluster: &str) -> Result<Vec<ObjectMeta>, BackupError> {
         let directory = directory(cluster);
@@ -113,29 +150,18 @@ impl BackupStore {
         Ok(self.ask("list", &directory, listing).await?.objects)
     }
 
-    /// Removes unfinished files of killed processes from a directory. The store does not list them.
-    pub(super) fn remove_unfinished(&self, cluster: &str, age: Duration) {
-        let Some(local) = &self.local else { return };
-        let directory = local.path_to_filesystem(&directory(cluster));
-        let entries = directory.map(fs::read_dir).into_iter().flatten().flatten();
-        for entry in entries.flatten() {
-            let modified = entry.metadata().and_then(|metadata| metadata.modified());
-            let is_old = modified.is_ok_and(|at| at.elapsed().is_ok_and(|elapsed| elapsed > age));
-            let name = entry.file_name();
-            let name = name.to_str().and_then(|name| name.split_once('#'));
-            if is_old && name.is_some_and(|(name, _)| stem_of(&Path::from(name)).is_some()) {
-                // A file that stays only costs space.
-                let _ = fs::remove_file(entry.path());
-            }
-        }
-    }
-
-    /// Deletes the snapshot and the attachment of a backup.
+    /// Deletes the snapshot, the attachment and the signature of a backup.
     pub(super) async fn delete_files(&self, backup: &Backup) -> Result<(), BackupError> {
         if backup.has_attachment() {
             self.delete_object(&backup.attachment_path()).await?;
         }
-        self.delete_object(&backup.path()).await
+        self.delete_object(&backup.path()).await?;
+        // A bucket with versions would keep a marker for the deletion of a missing object.
+        let signature = backup.signature_path();
+        if self.small(&signature).await?.is_some() {
+            self.delete_object(&signature).await?;
+        }
+        Ok(())
     }
 
     /// Deletes an object, if it is there.
@@ -156,12 +182,10 @@ impl BackupStore {
         cluster: &str,
         replica: &str,
     ) -> Result<Option<Path>, BackupError> {
-        self.hide(cluster)?;
+        self.prepare_directory(cluster)?;
         let path = directory(cluster).join(format!("{}.claim", stem(slot)));
-        let payload = replica.to_owned().into_bytes().into();
-        let creating = self.objects.put_opts(&path, payload, PutMode::Create.into());
         // The answer may be lost, so the object itself shows who was first.
-        let created = self.ask("write", &path, creating).await;
+        let created = self.create(&path, replica.into()).await;
         let Some((holder, since)) = self.small(&path).await? else {
             return created.map(|_| None);
         };
@@ -195,14 +219,27 @@ pub(super) fn written_at(object: &ObjectMeta) -> Timestamp {
 }
 
 pub(super) fn failed(action: &'static str, object: &Path, error: &Error) -> BackupError {
-    let reason = reason(&error.to_string()) + verdict(error);
+    let reason = reason(&error.to_string()).replace(char::is_control, " ") + verdict(error);
     BackupError::Store { action, object: object.to_string(), reason }
+}
+
+/// Returns `true` if the store cannot write conditionally. Linux refuses a hard link on FAT as it refuses access.
+fn is_unsupported(error: &Error) -> bool {
+    matches!(error, Error::NotImplemented { .. })
+        || matches!(
+            io_kind(error),
+            Some(io::ErrorKind::PermissionDenied | io::ErrorKind::Unsupported)
+        )
+}
+
+fn io_kind(error: &Error) -> Option<io::ErrorKind> {
+    let mut causes = iter::successors(error.source(), |&cause| cause.source());
+    causes.find_map(|cause| cause.downcast_ref::<io::Error>()).map(io::Error::kind)
 }
 
 /// Returns the words for a failure that does not pass by itself.
 fn verdict(error: &Error) -> &'static str {
-    let mut causes = iter::successors(error.source(), |&cause| cause.source());
-    let kind = causes.find_map(|cause| cause.downcast_ref::<io::Error>()).map(io::Error::kind);
+    let kind = io_kind(error);
     // A failed listing has its status only in the text.
     let text = error.to_string();
     let status =

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use object_store::path::Path;
 use tracing::warn;
 
 use crate::backup::manifest::stem_of;
-use crate::backup::{Backup, BackupError, Retention};
+use crate::backup::{Backup, BackupError, Flawed, Retention};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;
 
@@ -84,6 +85,22 @@ impl BackupStore {
         self.delete_and_tell(backup, &|_| ()).await
     }
 
+    /// Deletes a flawed entry of the cluster's [`listing`](Self::listing), with the files that are left of its backup.
+    ///
+    /// # Errors
+    /// [`BackupError::Store`] if the store fails. [`prune`](Self::prune) later deletes the files that stay.
+    pub async fn delete_flawed(&self, cluster: &str, entry: &Flawed) -> Result<(), BackupError> {
+        let manifest = Path::parse(&entry.manifest).unwrap_or_default();
+        let Some(stem) = stem_of(&manifest) else { return Ok(()) };
+        let mut files = self.files(cluster).await?;
+        files.retain(|file| stem_of(&file.location) == Some(stem));
+        files.sort_by_key(|file| file.location != manifest);
+        for file in files {
+            self.delete_object(&file.location).await?;
+        }
+        Ok(())
+    }
+
     async fn delete_and_tell(
         &self,
         backup: &Backup,
@@ -128,7 +145,8 @@ impl BackupStore {
             let is_needed = file.location.extension() == Some("json")
                 || found.is_spoilt(stem)
                 || found.backups.iter().any(|backup| {
-                    [backup.path(), backup.attachment_path()].contains(&file.location)
+                    [backup.path(), backup.attachment_path(), backup.signature_path()]
+                        .contains(&file.location)
                 });
             if !is_needed && after(written_at(file), LEFT_OVER) < now {
                 self.delete_object(&file.location).await?;

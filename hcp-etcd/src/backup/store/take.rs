@@ -1,16 +1,19 @@
 //! Takes a backup of a running cluster.
 
-use std::fs::File;
+use std::io::Seek as _;
 
 use jiff::Timestamp;
 use tracing::warn;
 
 use crate::backup::error::unusable_file;
 use crate::backup::manifest::{PLAIN_FORMAT, check_name, new_file};
+use crate::backup::scratch::unnamed_file;
 use crate::backup::source::{compared, openshift_id, source};
 use crate::backup::{Attachment, Backup, BackupError};
 use crate::clock::{Clock, SystemClock};
 use crate::grpc::Client;
+use crate::snapshot::{SnapshotWriter, VerifiedSnapshot};
+use crate::topology::{ClusterId, MemberName};
 
 use super::BackupStore;
 use super::upload::Verified;
@@ -56,25 +59,21 @@ impl BackupStore {
         attachment: Option<Attachment>,
     ) -> Result<Backup, BackupError> {
         check_name(cluster)?;
+        self.signatures.check_writable()?;
         let (observation, diagnosis) = compared(client).await;
         let (mut from, cluster_id) = source(&observation, &diagnosis, None)
             .map_err(|reason| BackupError::Untrusted { cluster: cluster.to_owned(), reason })?;
 
         let openshift_id = openshift_id(client).await?;
-        let scratch = self.scratch()?;
-        let file = scratch.path().join("snapshot.db");
-        let mut snapshot = client.snapshot_file(from, cluster_id, &file).await;
+        let mut snapshot = self.receive(client, from, cluster_id).await;
         // A member can serve although a part of its file is damaged.
-        if let Err(error) = &snapshot
+        if let Err(error @ BackupError::Snapshot(_)) = &snapshot
             && let Ok((other, _)) = source(&observation, &diagnosis, Some(from))
         {
             warn!(%error, %other, "a member gave no good snapshot; asking another one");
-            (from, snapshot) = (other, client.snapshot_file(other, cluster_id, &file).await);
+            (from, snapshot) = (other, self.receive(client, other, cluster_id).await);
         }
-        let (snapshot, crc) = snapshot?;
-        let content = File::open(&file).map_err(unusable_file(&file))?;
-        // The open file is enough. So if the process is killed during a long upload, no file stays.
-        drop(scratch);
+        let (snapshot, content) = snapshot?;
 
         let status = observation.members.iter().find(|member| member.name == *from);
         let status = status.and_then(|member| member.status.as_ref().ok());
@@ -99,6 +98,20 @@ impl BackupStore {
             encoded: None,
             attachment: None,
         };
-        self.put(backup, Verified { file: content, crc }, attachment).await
+        self.put(backup, content, attachment).await
+    }
+
+    /// Streams the snapshot of a member into a file without a name.
+    async fn receive(
+        &self,
+        client: &Client,
+        from: &MemberName,
+        cluster: ClusterId,
+    ) -> Result<(VerifiedSnapshot, Verified), BackupError> {
+        let (mut file, failed) = (unnamed_file(&self.scratch)?, unusable_file(&self.scratch));
+        let writer = SnapshotWriter::unnamed(file.try_clone().map_err(&failed)?, &self.scratch);
+        let (snapshot, crc) = client.snapshot_into(from, cluster, writer).await?;
+        file.rewind().map_err(failed)?;
+        Ok((snapshot, Verified { file, crc }))
     }
 }

@@ -39,7 +39,7 @@ impl BackupStore {
         attachment: Option<Attachment>,
     ) -> Result<Backup, BackupError> {
         let began = SystemClock.now();
-        self.hide(&backup.cluster)?;
+        self.prepare_directory(&backup.cluster)?;
         if let Err(error) = Box::pin(self.put_files(&mut backup, snapshot, attachment)).await {
             let _ = self.delete_files(&backup).await;
             return Err(error);
@@ -85,7 +85,7 @@ impl BackupStore {
     }
 
     /// Encodes and sends one file, and reads it back. Returns the CRC-32C of `content`, and what is stored.
-    async fn put_file(
+    pub(super) async fn put_file(
         &self,
         content: impl Read + Send + 'static,
         encoding: Encoding,
@@ -102,6 +102,7 @@ impl BackupStore {
             }
         };
         let finished = self.ask("write", to, upload.finish()).await;
+        self.share(to);
         let (size, sha256) = (stored.size, stored.sha256());
         match self.download(&StoredFile { path: to.clone(), size, sha256 }, &mut sink()).await {
             // The file is complete, even if the last answer was lost.
@@ -138,6 +139,16 @@ mod tests {
 
     use super::*;
     use crate::backup::retention::tests::backup;
+
+    #[tokio::test]
+    async fn a_manifest_that_is_too_large_to_read_is_not_written() {
+        let store = BackupStore::new(std::sync::Arc::new(InMemory::new()));
+        let mut large = backup(0, 1, true);
+        large.etcd_version = "1".repeat(1 << 20);
+        store.objects.put(&large.path(), "a snapshot".into()).await.unwrap();
+        assert!(store.publish(&large).await.unwrap_err().to_string().contains("too large to read"));
+        assert_eq!(store.files("clusters/prod").await.unwrap(), []);
+    }
 
     #[tokio::test]
     async fn a_snapshot_that_has_changed_on_the_disk_is_not_stored() {

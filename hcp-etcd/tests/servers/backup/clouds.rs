@@ -40,6 +40,9 @@ async fn requests_reach_the_endpoint_and_malformed_settings_are_refused() {
         assert!(error.contains("a fault of the test"), "{error}");
         assert_eq!(paths.try_recv().unwrap(), "/backups");
     }
+    let mut federated = GcsConfig::new("backups");
+    federated.service_account_key = Some(r#"{"type": "external_account"}"#.into());
+    assert!(BackupStore::gcs(&federated).unwrap_err().to_string().contains("not supported"));
     for (name, endpoint) in [("backups\n", endpoint), ("", endpoint), ("backups", "localhost:1")] {
         for store in open(name, endpoint) {
             assert!(store.unwrap_err().to_string().contains("is malformed"));

@@ -1,6 +1,7 @@
 //! Backups that are made from files.
 
 use std::fs;
+use std::io::Cursor;
 use std::path::Path;
 
 use hcp_etcd::backup::{Backup, BackupError, BackupStore, Backups, ImportOptions, ImportedKind};
@@ -20,6 +21,14 @@ async fn import(content: &[u8]) -> Result<Backup, BackupError> {
     options.size_limit = 200_000;
     fs::write(&file, content).unwrap();
     let imported = store.import(PROD, &file, &options).await;
+    // A pipe gives the same result.
+    let elsewhere = tempfile::tempdir().unwrap();
+    let (other, stream) =
+        (BackupStore::directory(&elsewhere).unwrap(), Cursor::new(content.to_vec()));
+    let streamed = other.import_stream(PROD, file.to_str().unwrap(), stream, &options).await;
+    let [first, second] = [&imported, &streamed]
+        .map(|it| it.as_ref().map(|it| it.sha256).map_err(ToString::to_string));
+    assert_eq!(first, second);
     assert_eq!(fs::read(&file).unwrap(), content);
     assert_eq!(files(directory.path()).len(), if imported.is_ok() { 3 } else { 1 });
     if let (Ok(_), Err(error)) = (&imported, snapshot::verify(&file)) {
@@ -109,15 +118,6 @@ async fn a_digest_is_checked_whatever_follows_it() {
 }
 
 #[tokio::test]
-async fn a_tar_file_is_not_called_damaged() {
-    // A folder and its file have a header each.
-    let mut header = [0; 512];
-    header[257..262].copy_from_slice(b"ustar");
-    is_refused(&[&header, &header, SNAPSHOT, &[0; 1504]].concat(), "if it is a tar or age file")
-        .await;
-}
-
-#[tokio::test]
 async fn a_cut_or_foreign_file_is_refused() {
     for length in [20_000, 20_480, 20_481, SNAPSHOT.len() - 1] {
         is_refused(&SNAPSHOT[..length], "cut or damaged").await;
@@ -174,6 +174,30 @@ mod archives {
         for (_, file) in packed(&vec![0; 200_001]) {
             is_refused(&file, "limit of 200000 bytes").await;
         }
+    }
+
+    fn tarred(files: &[(&str, &[u8])]) -> Vec<u8> {
+        let mut tar = tar::Builder::new(Vec::new());
+        for (name, content) in files {
+            let mut header = tar::Header::new_gnu();
+            header.set_size(content.len() as u64);
+            tar.append_data(&mut header, name, *content).unwrap();
+        }
+        tar.into_inner().unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_tar_file_needs_exactly_one_whole_database() {
+        let expected = import(SNAPSHOT).await.unwrap().sha256;
+        let tar =
+            tarred(&[("backup/state", b"{}"), ("backup/snapshot_2026", SNAPSHOT), ("z", b"z")]);
+        for file in packed(&tar).map(|(_, file)| file).into_iter().chain([tar.clone()]) {
+            assert_eq!(import(&file).await.unwrap().sha256, expected);
+        }
+        // Without the digest, the rest looks like a raw database.
+        is_refused(&tar[..3 * 512 + DATABASE.len()], "tar file cannot be unpacked").await;
+        is_refused(&tarred(&[("a", &SNAPSHOT[..8192]), ("b", SNAPSHOT)]), "it has 2 files").await;
+        is_refused(&tarred(&[("a", SNAPSHOT), ("b", &vec![0; 200_000])]), "limit of 200000").await;
     }
 
     #[tokio::test]

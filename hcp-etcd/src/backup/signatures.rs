@@ -1,0 +1,88 @@
+//! [`Signatures`]: the settings of a store for signing manifests, and for checking them.
+
+use object_store::path::Path;
+
+use super::BackupError;
+use super::error::NO_SIGNING_KEY;
+#[cfg(feature = "signatures")]
+use super::signing_keys::{SigningKey, TrustedKeys};
+
+/// Without the feature `signatures`, a store neither makes nor requires any.
+#[derive(Clone, Default)]
+pub(super) struct Signatures {
+    #[cfg(feature = "signatures")]
+    pub(super) own: Option<SigningKey>,
+    #[cfg(feature = "signatures")]
+    pub(super) trusted: Option<TrustedKeys>,
+}
+
+impl Signatures {
+    /// Refuses to write a backup that this store would refuse to read.
+    pub(super) fn check_writable(&self) -> Result<(), BackupError> {
+        if !self.are_required() || self.trusts_itself() {
+            return Ok(());
+        }
+        let remedy = "give the store the signing key of one of its trusted keys";
+        Err(BackupError::Config(format!("{NO_SIGNING_KEY}; {remedy}")))
+    }
+
+    /// Refuses the manifest that is stored as `object`, unless a trusted key has signed it.
+    pub(super) fn check(
+        &self,
+        object: &Path,
+        manifest: &[u8],
+        signature: Option<&[u8]>,
+    ) -> Result<(), BackupError> {
+        if signature.is_some_and(|signature| self.fits(manifest, signature)) {
+            return Ok(());
+        }
+        Err(BackupError::Signature { object: object.to_string(), is_missing: signature.is_none() })
+    }
+}
+
+#[cfg(feature = "signatures")]
+impl Signatures {
+    pub(super) const fn are_made(&self) -> bool {
+        self.own.is_some()
+    }
+
+    pub(super) const fn are_required(&self) -> bool {
+        self.trusted.is_some()
+    }
+
+    pub(super) fn sign(&self, manifest: &[u8]) -> Result<Option<Vec<u8>>, BackupError> {
+        self.own.as_ref().map(|key| key.sign(manifest)).transpose()
+    }
+
+    fn trusts_itself(&self) -> bool {
+        self.trusted.as_ref().zip(self.own.as_ref()).is_some_and(|(keys, own)| keys.contain(own))
+    }
+
+    fn fits(&self, manifest: &[u8], signature: &[u8]) -> bool {
+        self.trusted.as_ref().is_some_and(|keys| keys.have_signed(manifest, signature))
+    }
+}
+
+#[cfg(not(feature = "signatures"))]
+#[expect(clippy::unused_self, clippy::unnecessary_wraps, reason = "only the feature has keys")]
+impl Signatures {
+    pub(super) const fn are_made(&self) -> bool {
+        false
+    }
+
+    pub(super) const fn are_required(&self) -> bool {
+        false
+    }
+
+    pub(super) const fn sign(&self, _: &[u8]) -> Result<Option<Vec<u8>>, BackupError> {
+        Ok(None)
+    }
+
+    const fn trusts_itself(&self) -> bool {
+        false
+    }
+
+    const fn fits(&self, _: &[u8], _: &[u8]) -> bool {
+        false
+    }
+}

@@ -1,0 +1,90 @@
+//! Checks backups, and the store itself.
+
+use std::io::Cursor;
+
+use tokio::io::sink;
+
+use crate::backup::codec::Encoding;
+use crate::backup::manifest::{SIGNATURE, directory, new_file};
+use crate::backup::{Backup, BackupError, Checked, StoreTrial, Unchecked, Weakening};
+use crate::clock::{Clock, SystemClock};
+
+use super::BackupStore;
+
+/// The directory for the object of a trial. No namespace of Kubernetes has this name.
+const TRIAL: &str = "hcp.trial";
+
+impl BackupStore {
+    /// Reads all files of a backup, and decrypts them if the store has an identity. Needs no disk and no etcd.
+    ///
+    /// # Errors
+    /// [`BackupError`] if a file is gone or damaged, or if no identity fits.
+    pub async fn check(&self, backup: &Backup) -> Result<Checked, BackupError> {
+        self.try_attachment(backup).await?;
+        let is_closed = !self.codec.has_identities();
+        if backup.is_encrypted() && is_closed {
+            self.download(&backup.snapshot_file(), &mut sink()).await?;
+        } else {
+            self.copy_to(backup, &mut sink()).await?;
+        }
+        let has_secrets = backup.is_encrypted() || backup.has_attachment();
+        let unchecked = [
+            (has_secrets && is_closed).then_some(Unchecked::Decryption),
+            (!self.signatures.are_required()).then_some(Unchecked::Signature),
+        ];
+        Ok(Checked { backup: backup.clone(), unchecked: unchecked.into_iter().flatten().collect() })
+    }
+
+    /// Compares the settings for new backups with the stored backups of the cluster. Call it before you write one by hand.
+    ///
+    /// # Errors
+    /// [`BackupError::Store`] if the store cannot list its files.
+    pub async fn weakenings(&self, cluster: &str) -> Result<Vec<Weakening>, BackupError> {
+        let files = self.files(cluster).await?;
+        let has = |endings: &[&str]| {
+            files.iter().any(|file| endings.iter().any(|end| file.location.as_ref().ends_with(end)))
+        };
+        let found = [
+            (has(&[".db.age", ".db.zst.age"]) && !self.has_recipients())
+                .then_some(Weakening::Unencrypted),
+            (has(&[SIGNATURE]) && !self.signatures.are_made()).then_some(Weakening::Unsigned),
+        ];
+        Ok(found.into_iter().flatten().collect())
+    }
+
+    /// Writes, reads and deletes one small object below `hcp.trial/`, with the requests that a backup makes.
+    ///
+    /// # Errors
+    /// [`BackupError`] with the request that has failed.
+    pub async fn try_out(&self) -> Result<StoreTrial, BackupError> {
+        self.prepare_directory(TRIAL)?;
+        let path = directory(TRIAL).join(new_file(SystemClock.now()));
+        let trying = async {
+            self.put_file(Cursor::new("first"), Encoding::default(), &path).await?;
+            let second = self.create(&path, b"second".to_vec()).await;
+            match self.small(&path).await? {
+                Some((content, _)) if content == b"second" => Ok(false),
+                // Only a refusal that names the existing object proves that new manifests can be written.
+                _ => second.map(|_| true),
+            }
+        };
+        let tried = Box::pin(trying).await;
+        let deleted = self.delete_object(&path).await;
+        let refuses_overwrites = tried?;
+        deleted.map(|()| StoreTrial { refuses_overwrites })
+    }
+
+    /// Proves the attachment that the manifest names. A listed backup no longer names one that is lost.
+    pub(in crate::backup) async fn try_attachment(
+        &self,
+        backup: &Backup,
+    ) -> Result<(), BackupError> {
+        let stored = self.manifest(backup.manifest_path()).await?;
+        let backup = stored.as_ref().unwrap_or(backup);
+        let Some(file) = backup.attachment_file() else { return Ok(()) };
+        if self.codec.has_identities() {
+            return self.attachment(backup).await.map(drop);
+        }
+        self.download(&file, &mut sink()).await
+    }
+}

@@ -1,0 +1,101 @@
+//! The permissions and the leftovers of a store that is a directory.
+
+use std::fs::{self, DirBuilder, Metadata, Permissions};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown};
+use std::path::Path as FilePath;
+use std::time::Duration;
+
+use object_store::path::Path;
+
+use super::BackupStore;
+use super::objects::failed;
+use crate::backup::BackupError;
+use crate::backup::error::unusable_file;
+use crate::backup::manifest::{directory, stem_of};
+
+const OWNER: u32 = 0o700;
+const GROUP: u32 = 0o070;
+const OTHERS: u32 = 0o007;
+const GROUP_READS: u32 = 0o040;
+/// New files get the group of their directory.
+const SET_GROUP: u32 = 0o2000;
+
+impl BackupStore {
+    /// Creates the directory of a cluster, and closes it to other users. The store itself creates files that everybody can read.
+    pub(super) fn prepare_directory(&self, cluster: &str) -> Result<(), BackupError> {
+        let Some(local) = &self.local else { return Ok(()) };
+        let path = directory(cluster);
+        let own = local.path_to_filesystem(&path).map_err(|e| failed("write", &path, &e))?;
+        let levels: Vec<_> = own.ancestors().take(path.parts().count()).collect();
+        let created = levels.into_iter().rev().try_for_each(create);
+        created.and_then(|()| close(&own)).map_err(unusable_file(&own))
+    }
+
+    /// Lets the group of a shared directory read a new file, whatever the umask is.
+    pub(super) fn share(&self, file: &Path) {
+        let Some(Ok(file)) = self.local.as_ref().map(|local| local.path_to_filesystem(file)) else {
+            return;
+        };
+        let mode = |path: &FilePath| fs::metadata(path).map(|found| found.mode());
+        if let (Some(Ok(directory)), Ok(own)) = (file.parent().map(mode), mode(&file))
+            && directory & !own & GROUP_READS != 0
+        {
+            // Some file systems have no modes.
+            let _ = fs::set_permissions(&file, Permissions::from_mode(own | GROUP_READS));
+        }
+    }
+
+    /// Removes unfinished files of killed processes from a directory. The store does not list them.
+    pub(super) fn remove_unfinished(&self, cluster: &str, age: Duration) {
+        let Some(local) = &self.local else { return };
+        let directory = local.path_to_filesystem(&directory(cluster));
+        let entries = directory.map(fs::read_dir).into_iter().flatten().flatten();
+        for entry in entries.flatten() {
+            let modified = entry.metadata().and_then(|metadata| metadata.modified());
+            let is_old = modified.is_ok_and(|at| at.elapsed().is_ok_and(|elapsed| elapsed > age));
+            let name = entry.file_name();
+            let name = name.to_str().and_then(|name| name.split_once('#'));
+            if is_old && name.is_some_and(|(name, _)| stem_of(&Path::from(name)).is_some()) {
+                // A file that stays only costs space.
+                let _ = fs::remove_file(entry.path());
+            }
+        }
+    }
+}
+
+/// Creates a directory, and those above it, for this user only.
+pub(super) fn make_private(directory: &FilePath) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(OWNER).create(directory)
+}
+
+/// Creates a missing directory. It is private, unless its parent is shared with a group.
+fn create(directory: &FilePath) -> io::Result<()> {
+    if directory.is_dir() {
+        return Ok(());
+    }
+    make_private(directory)?;
+    let parent = fs::metadata(directory.parent().unwrap_or(directory))?;
+    let shared = shared_bits(&parent);
+    // Only a member can give a directory to the group.
+    if shared != 0 && chown(directory, None, Some(parent.gid())).is_ok() {
+        fs::set_permissions(directory, Permissions::from_mode(OWNER | shared))?;
+    }
+    Ok(())
+}
+
+fn close(directory: &FilePath) -> io::Result<()> {
+    let found = fs::metadata(directory)?;
+    if found.mode() & OTHERS == 0 {
+        return Ok(());
+    }
+    fs::set_permissions(directory, Permissions::from_mode(OWNER | shared_bits(&found)))
+}
+
+/// Returns the access that a directory gives its group on purpose, as the kubelet does for the group of a pod. With
+/// the usual mode 755, the group has only what everybody has.
+fn shared_bits(directory: &Metadata) -> u32 {
+    let mode = directory.mode();
+    let is_shared = mode & SET_GROUP != 0 || (mode & GROUP) >> 3 != mode & OTHERS;
+    if is_shared && mode & GROUP != 0 { mode & GROUP | SET_GROUP } else { 0 }
+}
