@@ -30,7 +30,8 @@ pub async fn back_up_etcd(
     store: &BackupStore,
     access: Access,
 ) -> Result<Backup, Error> {
-    let etcd = HostedEtcd::of_namespace(client, &cluster.control_plane_namespace()).await?;
+    let etcd =
+        HostedEtcd::of_cluster(client, &cluster.control_plane_namespace(), cluster.name()).await?;
     let members = etcd.with_access(access).client().map_err(KubeError::from)?;
     Ok(store.take(&cluster.to_string(), &members).await?)
 }

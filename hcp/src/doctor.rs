@@ -14,7 +14,7 @@ use std::fmt;
 use std::time::Duration;
 
 use hcp_core::{Printable, with_time_limit};
-use hcp_etcd::backup::BackupStore;
+use hcp_etcd::backup::{BackupError, BackupStore};
 use kube::Client;
 use serde::{Deserialize, Serialize};
 
@@ -39,8 +39,10 @@ pub struct Doctor {
     pub server: String,
     /// The clusters, and the way to their etcd.
     pub clusters: StatusQuery,
-    /// The store of the backups. It is listed, but not written.
+    /// The store of the backups. It is only listed, unless `tries_store` is set.
     pub store: Option<BackupStore>,
+    /// Writes, reads and deletes a small object in the store: see [`BackupStore::try_out`].
+    pub tries_store: bool,
 }
 
 /// The results of all checks. `Display` prints a line for each.
@@ -70,12 +72,12 @@ pub struct Check {
 impl Default for Doctor {
     fn default() -> Self {
         let server = "the management cluster".to_owned();
-        Self { server, clusters: StatusQuery::default(), store: None }
+        Self { server, clusters: StatusQuery::default(), store: None, tries_store: false }
     }
 }
 
 impl Doctor {
-    /// Runs all checks, and changes nothing. Each error becomes a failed check.
+    /// Runs all checks, and changes no cluster. Each error becomes a failed check.
     pub async fn examine(&self, client: &Client) -> Checkup {
         let impatient = with_time_limit(client, REQUEST_TIMEOUT);
         let server = &self.server;
@@ -101,13 +103,20 @@ impl Doctor {
             }
         }
         if let Some(store) = &self.store {
-            // Any name shows whether the store answers.
-            checkup.checks.push(match store.list("hcpctl/doctor").await {
-                Ok(_) => Check::passed("store", "can be listed; writing was not tried"),
-                Err(error) => Check::failed("store", describe(&error)),
-            });
+            let checked = Box::pin(self.examine_store(store)).await;
+            checkup.checks.push(checked.unwrap_or_else(|it| Check::failed("store", describe(&it))));
         }
         checkup
+    }
+
+    async fn examine_store(&self, store: &BackupStore) -> Result<Check, BackupError> {
+        // Any name shows whether the store answers.
+        store.listing("hcpctl/doctor").await?;
+        if !self.tries_store {
+            return Ok(Check::passed("store", "can be listed; writing was not tried"));
+        }
+        let trial = store.try_out().await?;
+        Ok(Check { ok: trial.refuses_overwrites, ..Check::passed("store", trial.to_string()) })
     }
 }
 

@@ -1,19 +1,25 @@
 //! Reads the kubeconfigs that HyperShift writes for a hosted cluster.
 
+use http::Uri;
 use k8s_openapi::api::core::v1::Secret;
-use kube::config::{Config, KubeConfigOptions, Kubeconfig};
+use kube::config::{Config, Kubeconfig};
+
+use crate::proxy::config_with_proxy;
 
 /// The Secret in the control-plane namespace whose kubeconfig names the Service `kube-apiserver`.
 pub(crate) const INTERNAL: &str = "service-network-admin-kubeconfig";
 
 pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 
-pub(crate) async fn config_of(secret: &Secret) -> Result<Config, Error> {
+/// `server` may replace the server's URL.
+pub(crate) async fn config_of(
+    secret: &Secret,
+    server: impl FnOnce(Uri) -> Uri,
+) -> Result<Config, Error> {
     let kubeconfig = secret.data.as_ref().and_then(|data| data.get("kubeconfig"));
     let kubeconfig = kubeconfig.ok_or("the Secret of its kubeconfig is empty")?;
     let kubeconfig = read_kubeconfig(std::str::from_utf8(&kubeconfig.0)?)?;
-    let mut config =
-        Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
+    let mut config = config_with_proxy(kubeconfig, None, server).await?;
     // The controller looks at the pool again before it repeats a refused eviction.
     config.default_retry = false;
     Ok(config)

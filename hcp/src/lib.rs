@@ -25,7 +25,7 @@
 //!
 //! | feature | adds |
 //! | --- | --- |
-//! | `age`, `compression`, `azure`, `gcs` | the features of `hcp-etcd` with these names: encrypted and compressed backups, and more stores |
+//! | `age`, `signatures`, `compression`, `azure`, `gcs` | the features of `hcp-etcd` with these names: encrypted, signed and compressed backups, and more stores |
 //! | `check` | `check`: runs all checks of manifests that need no cluster |
 //! | `dump` | `dump`: collects objects, events and logs of a hosted cluster for support |
 //! | `etcd` | `etcd`: the crate `hcp-etcd`, which repairs etcd |
@@ -34,7 +34,7 @@
 //! | `metrics` | `metrics`: the crate `hcp-metrics`, which filters metrics |
 //! | `nodepool` | `nodepool`: the crate `hcp-nodepool`, which rolls out node pools |
 //! | `objects` | `objects`: lists, prints and compares the Kubernetes objects in a backup |
-//! | `runbooks` | `restore`, `move_cluster`, `recover` and `runbooks`: restores the etcd of a hosted cluster in place; moves or recovers clusters on another management cluster. `permissions`: finds missing permissions. `back_up_etcd` |
+//! | `runbooks` | `restore`, `move_cluster`, `recover` and `runbooks`: restores the etcd of a hosted cluster in place; moves or recovers clusters on another management cluster. `permissions`: finds missing permissions. `back_up_etcd`, `Login` |
 //! | `runtime` | `runtime`: everything that looks after hosted clusters, in one process with a status page. With `runbooks`, also `doctor`: checks the connection, the permissions and the store |
 //! | `schemars` | `JsonSchema` for options and results, so that they fit into your custom resources |
 //! | `upgrade` | `upgrade`: upgrades clusters and their node pools, in waves |
@@ -71,6 +71,8 @@ pub use hcp_nodepool as nodepool;
 pub use k8s_openapi;
 #[cfg(any(feature = "dump", feature = "runbooks", feature = "runtime"))]
 pub use kube;
+#[cfg(feature = "runbooks")]
+pub use login::{Login, LoginError};
 pub use next_action::NextAction;
 #[cfg(feature = "runbooks")]
 pub use runbooks::{move_cluster, recover, restore};
@@ -99,9 +101,13 @@ mod error;
 mod html;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod kubeconfig;
+#[cfg(feature = "runbooks")]
+mod login;
 mod next_action;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 mod pool_diagnosis;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+mod proxy;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod run_id;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]

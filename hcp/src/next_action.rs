@@ -86,6 +86,10 @@ pub enum NextAction {
     SkipNetworkRestart,
     /// Give the client of the hub of MCE or ACM.
     GiveHub,
+    /// Give the private key that signs backups.
+    GiveSigningKey,
+    /// Log in to the API server again, and repeat the call.
+    LogInAgain,
 }
 
 impl fmt::Display for NextAction {
@@ -127,6 +131,8 @@ impl fmt::Display for NextAction {
             Self::MoveAddressesByHand => "`MoveChoices::addresses_by_hand`",
             Self::SkipNetworkRestart => "`MoveChoices::skip_network_restart`",
             Self::GiveHub => "`Request::hub`",
+            Self::GiveSigningKey => "`BackupStore::with_signing_key`",
+            Self::LogInAgain => "a new login",
         })
     }
 }

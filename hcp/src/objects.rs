@@ -15,6 +15,8 @@
 //! Only the keys of etcd are held in memory. All functions but [`Objects::fetch`] block.
 
 mod apply;
+mod cbor;
+mod ciphers;
 mod diff;
 mod error;
 mod id;

@@ -13,5 +13,7 @@ patches:
             containers:
               - name: hcp
                 envFrom: [{secretRef: {name: hcp-store, optional: true}}]
+                # Four snapshots are taken at a time. Raise this to four times your largest etcd.
+                resources: {requests: {ephemeral-storage: 8Gi}}
                 volumeMounts: [{name: scratch, mountPath: /tmp}]
             volumes: [{name: scratch, emptyDir: {}}]

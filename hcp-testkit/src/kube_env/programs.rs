@@ -45,6 +45,8 @@ impl Layout<'_> {
             .arg("--enable-priority-and-fairness=false")
             // Pods can be created before a controller has created their service account.
             .arg("--disable-admission-plugins=ServiceAccount")
+            // As in OpenShift.
+            .arg("--enable-admission-plugins=OwnerReferencesPermissionEnforcement")
             // No pod connects to this server. Without these flags, it would look for the address of the machine.
             .arg("--advertise-address=127.0.0.1")
             .arg("--endpoint-reconciler-type=none");

@@ -24,6 +24,8 @@ const MATCHERS: &[Matcher] = &[
     of_backup_error,
     #[cfg(feature = "runbooks")]
     |error| error.downcast_ref().map(Stopped::next_actions),
+    #[cfg(any(feature = "dump", feature = "runbooks", feature = "runtime"))]
+    of_kube_error,
     #[cfg(feature = "objects")]
     of_objects_error,
     #[cfg(feature = "upgrade")]
@@ -103,10 +105,18 @@ fn of_backup_error(error: Cause<'_>) -> Option<Vec<NextAction>> {
         }
         BackupError::NewestInDoubt(_) => NextAction::NameBackup,
         other if other.needs_recipients() => NextAction::GiveRecipients,
+        other if other.needs_signing_key() => NextAction::GiveSigningKey,
         other if other.needs_programs() => NextAction::NamePrograms,
         other if other.is_retryable() => NextAction::Wait,
         _ => return None,
     }])
+}
+
+#[cfg(any(feature = "dump", feature = "runbooks", feature = "runtime"))]
+fn of_kube_error(error: Cause<'_>) -> Option<Vec<NextAction>> {
+    let boxed = error.downcast_ref::<Box<kube::Error>>().map(|error| &**error);
+    let is_refused = matches!(boxed.or_else(|| error.downcast_ref())?, kube::Error::Api(status) if status.code == 401);
+    is_refused.then(|| vec![NextAction::LogInAgain])
 }
 
 #[cfg(feature = "objects")]

@@ -31,10 +31,14 @@ pub(super) fn prepare(object: &mut Value) -> Vec<Note> {
     if kind(object) == ("v1", "Pod") {
         fields.push((("spec", "ephemeralContainers"), Removal::NotInNewObject));
     }
-    let notes = fields
+    let mut notes: Vec<_> = fields
         .into_iter()
         .filter_map(|(field, reason)| Some(Note::Removed { path: remove(object, field)?, reason }))
         .collect();
+    if has_pushed_tags(object) {
+        let path = JsonPath::fields("status.tags");
+        notes.push(Note::Removed { path, reason: Removal::PushedTags });
+    }
     for field in RECORDS {
         remove(object, field);
     }
@@ -42,6 +46,15 @@ pub(super) fn prepare(object: &mut Value) -> Vec<Note> {
         remove(object, ("metadata", "annotations"));
     }
     notes
+}
+
+/// Returns `true` for an `ImageStream` with tags that only its status has.
+fn has_pushed_tags(object: &Value) -> bool {
+    let tags = |part: &str| object[part]["tags"].as_array().into_iter().flatten();
+    let is_pushed = |found: &Value| {
+        !tags("spec").any(|tag| tag["name"] == found["tag"] && tag["from"].is_object())
+    };
+    kind(object) == ("image.openshift.io/v1", "ImageStream") && tags("status").any(is_pushed)
 }
 
 fn assigned_fields(object: &Value) -> &'static [Field] {

@@ -80,7 +80,7 @@ impl ObjectsError {
 pub enum Unreadable {
     /// The object is encrypted, and no key was given.
     #[error(
-        "encrypted with the aescbc key {name:?}; give the Secret that spec.secretEncryption of the HostedCluster names"
+        "encrypted with the key {name:?}; give the Secret that spec.secretEncryption of the HostedCluster names"
     )]
     KeyMissing {
         /// The name of the key.
@@ -88,7 +88,7 @@ pub enum Unreadable {
     },
     /// None of the given keys decrypts the object.
     #[error(
-        "wrong key: encrypted with the aescbc key {name:?}; give the key that the cluster had at the time of the backup"
+        "wrong key: encrypted with the key {name:?}; give the key that the cluster had at the time of the backup"
     )]
     WrongKey {
         /// The name of the right key.
@@ -102,12 +102,12 @@ pub enum Unreadable {
         /// The name of the plugin.
         name: String,
     },
-    /// The object is encrypted with a provider that HyperShift does not use.
+    /// The object is encrypted with a provider that this version does not know.
     #[error(
-        "encrypted with {provider:?}, but only aescbc is supported; restore the backup for an API server with that key"
+        "encrypted with {provider:?}, but only aescbc, aesgcm and secretbox are supported; restore the backup for an API server with that key"
     )]
     UnsupportedProvider {
-        /// The provider, such as `aesgcm`.
+        /// The provider.
         provider: String,
     },
     /// The schema lacks this kind.
@@ -118,8 +118,8 @@ pub enum Unreadable {
         /// The stored kind.
         kind: String,
     },
-    /// The value is not an object in JSON or protobuf.
-    #[error("not an object in JSON or protobuf: {detail}; try another backup")]
+    /// The value is not an object in JSON, CBOR or protobuf.
+    #[error("not an object in JSON, CBOR or protobuf: {detail}; try another backup")]
     Malformed {
         /// The broken rule.
         detail: String,
@@ -148,9 +148,9 @@ pub enum KeyError {
         "the key file is not a key, and its line {0} is not valid YAML; save it again with `kubectl get -o yaml`"
     )]
     Syntax(usize),
-    /// The objects have no aescbc key.
+    /// The objects have no key.
     #[error(
-        "the key file has no aescbc key; a Secret needs the entry `key`, and an EncryptionConfiguration the provider `aescbc`"
+        "the key file has no key; a Secret needs the entry `key`, and an EncryptionConfiguration the provider `aescbc`, `aesgcm` or `secretbox`"
     )]
     NoKey,
     /// A key in an object is damaged.

@@ -1,4 +1,4 @@
-//! [`Keys`]: reads aescbc keys, and decrypts stored values.
+//! [`Keys`]: reads the encryption keys of Kubernetes, and decrypts stored values.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -6,22 +6,18 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use aes::cipher::{Array, BlockCipherDecrypt, BlockModeDecrypt as _, KeyInit, KeyIvInit as _};
-use aes::{Aes128, Aes192, Aes256};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use hcp_core::input::Input;
 use hcp_etcd::snapshot::EncryptionKey;
-use serde::de::IgnoredAny;
 use serde_json::Value;
 
+use super::ciphers::Cipher;
 use super::error::{KeyError, Unreadable};
-use super::protobuf::MAGIC;
 
-const BLOCK: usize = 16;
 /// The greatest size of a key file in bytes. A larger one is probably the snapshot, given by mistake.
 const MAX_FILE: u64 = 4 << 20;
 
-/// The aescbc keys of a cluster. Each is tried, so their names do not matter.
+/// The aescbc, aesgcm or secretbox keys of a cluster. Each is tried, so their names do not matter.
 #[derive(Clone, Default)]
 pub struct Keys(pub(super) Vec<Vec<u8>>);
 
@@ -67,7 +63,9 @@ impl Keys {
 
     fn add_object(&mut self, object: &Value) -> Result<(), KeyError> {
         let providers = items(&object["resources"]).flat_map(|rule| items(&rule["providers"]));
-        for key in providers.flat_map(|provider| items(&provider["aescbc"]["keys"])) {
+        let lists =
+            providers.flat_map(|provider| Cipher::ALL.map(|(name, _)| &provider[name]["keys"]));
+        for key in lists.flat_map(items) {
             self.add(key["name"].as_str().unwrap_or("secret"), from_base64(&key["secret"]))?;
         }
         let entries = |field| object.get(field).and_then(Value::as_object).into_iter().flatten();
@@ -91,34 +89,29 @@ impl Keys {
         Ok(())
     }
 
-    /// Decrypts a stored value, if it is encrypted.
-    pub(super) fn decrypt<'a>(&self, value: &'a [u8]) -> Result<Cow<'a, [u8]>, Unreadable> {
+    /// Decrypts the value that etcd has at `path`, if it is encrypted.
+    pub(super) fn decrypt<'a>(
+        &self,
+        path: &str,
+        value: &'a [u8],
+    ) -> Result<Cow<'a, [u8]>, Unreadable> {
         let Some(EncryptionKey { provider, name, .. }) = EncryptionKey::of(value) else {
             return Ok(Cow::Borrowed(value));
         };
-        match provider.as_str() {
-            "aescbc" if self.0.is_empty() => return Err(Unreadable::KeyMissing { name }),
-            "aescbc" => {}
-            "kms" => return Err(Unreadable::Kms { name }),
-            _ => return Err(Unreadable::UnsupportedProvider { provider }),
-        }
-        let (iv, blocks) = value
-            .strip_prefix(format!("k8s:enc:aescbc:v1:{name}:").as_bytes())
-            .and_then(|rest| rest.split_at_checked(BLOCK))
-            .filter(|(_, blocks)| !blocks.is_empty() && blocks.len() % BLOCK == 0)
-            .ok_or_else(|| {
-                Unreadable::malformed("the ciphertext does not consist of whole blocks")
-            })?;
-        let mut attempts = self.0.iter().filter_map(|key| match key.len() {
-            16 => decrypt::<Aes128>(key, iv, blocks),
-            24 => decrypt::<Aes192>(key, iv, blocks),
-            _ => decrypt::<Aes256>(key, iv, blocks),
-        });
-        // CBC has no checksum, and one wrong key in 256 gives a valid padding.
-        let is_object = |plain: &Vec<u8>| {
-            plain.starts_with(MAGIC) || serde_json::from_slice::<IgnoredAny>(plain).is_ok()
+        let cipher = match Cipher::ALL.iter().find(|(known, _)| *known == provider) {
+            Some(_) if self.0.is_empty() => return Err(Unreadable::KeyMissing { name }),
+            Some((_, cipher)) => cipher,
+            None if provider == "kms" => return Err(Unreadable::Kms { name }),
+            None => return Err(Unreadable::UnsupportedProvider { provider }),
         };
-        attempts.find(is_object).map(Cow::Owned).ok_or(Unreadable::WrongKey { name })
+        let sealed = value
+            .strip_prefix(format!("k8s:enc:{provider}:v1:{name}:").as_bytes())
+            .filter(|sealed| cipher.fits(sealed))
+            .ok_or_else(|| {
+                Unreadable::malformed("the ciphertext is too short, or lacks whole blocks")
+            })?;
+        let plain = self.0.iter().find_map(|key| cipher.open(key, sealed, path.as_bytes()));
+        plain.map(Cow::Owned).ok_or(Unreadable::WrongKey { name })
     }
 }
 
@@ -126,22 +119,6 @@ impl fmt::Debug for Keys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Keys").finish_non_exhaustive()
     }
-}
-
-/// Returns the plain text, or `None` if its PKCS #7 padding is wrong.
-fn decrypt<C: BlockCipherDecrypt + KeyInit>(
-    key: &[u8],
-    iv: &[u8],
-    blocks: &[u8],
-) -> Option<Vec<u8>> {
-    let mut plain = blocks.to_vec();
-    cbc::Decryptor::<C>::new_from_slices(key, iv)
-        .ok()?
-        .decrypt_blocks(Array::slice_as_chunks_mut(&mut plain).0);
-    let length = *plain.last()?;
-    let padding = plain.split_off(plain.len().checked_sub(length.into())?);
-    ((1..=BLOCK).contains(&padding.len()) && padding.iter().all(|byte| *byte == length))
-        .then_some(plain)
 }
 
 /// Returns the path for an error. A person may have given the key itself in the place of its file.

@@ -47,6 +47,8 @@ pub enum Removal {
     AssignedByCluster,
     /// The API server refuses the field in a new object.
     NotInNewObject,
+    /// The status of an `ImageStream` has tags that were pushed. Nothing imports them again.
+    PushedTags,
 }
 
 impl Note {
@@ -98,6 +100,9 @@ impl fmt::Display for Removal {
             }
             Self::AssignedByCluster => "the cluster assigns a new value",
             Self::NotInNewObject => "a new object must not have it",
+            Self::PushedTags => {
+                "PUSHED TAGS do not come back; push them again, or give `oc tag` the images in the stored object"
+            }
         })
     }
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::error::{ObjectsError, Unreadable};
 use super::id::ObjectId;
 use super::note::Note;
-use super::{apply, protobuf, secrets, served};
+use super::{apply, cbor, protobuf, secrets, served};
 
 /// An object from a backup. `Debug` does not print its content.
 #[derive(Clone, PartialEq, Eq, Serialize)]
@@ -27,6 +27,7 @@ impl Object {
     pub(super) fn decode(id: ObjectId, value: &[u8]) -> Result<Self, Unreadable> {
         let (mut content, unknown) = match value.strip_prefix(protobuf::MAGIC) {
             Some(message) => protobuf::decode(message)?,
+            None if value.starts_with(cbor::MAGIC) => (cbor::decode(value)?, Vec::new()),
             None => (serde_json::from_slice(value).map_err(Unreadable::malformed)?, Vec::new()),
         };
         if !content["kind"].is_string() || !content["metadata"].is_object() {

@@ -53,21 +53,19 @@ impl Objects {
     /// # Errors
     /// [`ObjectsError::Snapshot`] if the file is missing, or is not an etcd database.
     pub fn open_unverified(database: impl AsRef<Path>) -> Result<Self, ObjectsError> {
-        let index = Index::open(database.as_ref(), "/")?;
-        Ok(Self { index, keys: Keys::default(), show_secrets: false, show_managed_fields: false })
+        Ok(Self::new(Index::open(database.as_ref(), "/")?))
     }
 
-    /// Downloads and verifies a backup. The copy takes room in the store's [scratch directory](BackupStore::scratch) until the result is dropped.
+    fn new(index: Index) -> Self {
+        Self { index, keys: Keys::default(), show_secrets: false, show_managed_fields: false }
+    }
+
+    /// Downloads and verifies a backup. The copy has no name, and takes room in the store's [scratch directory](BackupStore::scratch) until the result is dropped.
     ///
     /// # Errors
     /// [`ObjectsError`] if the backup is gone or damaged, or the disk is full.
     pub async fn fetch(store: &BackupStore, backup: &Backup) -> Result<Self, ObjectsError> {
-        let directory = store.scratch()?;
-        let file = directory.path().join("snapshot.db");
-        store.fetch(backup, &file).await?;
-        // The index keeps the file open, so its name can go with the directory.
-        let opened = tokio::task::spawn_blocking(|| Self::open_unverified(file)).await;
-        opened.map_err(|error| ObjectsError::TemporaryCopy(error.into()))?
+        Ok(Self::new(store.index(backup, "/").await?))
     }
 
     /// Adds keys for encrypted objects. A backup from the time of a rotation needs both keys.
@@ -183,7 +181,7 @@ impl Objects {
     }
 
     fn decode(&self, id: &ObjectId, value: &[u8]) -> Result<Object, Unreadable> {
-        Object::decode(id.clone(), &self.keys.decrypt(value)?)
+        Object::decode(id.clone(), &self.keys.decrypt(&id.key, value)?)
     }
 }
 

@@ -155,7 +155,7 @@ fn a_key_is_read_in_each_form() {
         .chain([KEY.to_vec(), [KEY.as_slice(), b"\n"].concat()])
     {
         let keys = Keys::parse(&input).unwrap();
-        assert_eq!(*keys.decrypt(&encrypted()).unwrap(), *b"k8s\0plain text");
+        assert_eq!(*keys.decrypt("", &encrypted()).unwrap(), *b"k8s\0plain text");
         assert_eq!(format!("{keys:?}"), "Keys { .. }");
     }
 }
@@ -172,17 +172,19 @@ fn bad_key_files_are_refused() {
 fn a_wrong_key_is_noticed_even_if_the_padding_fits() {
     let mut random = fastrand::Rng::with_seed(1);
     let keys = Keys((0..2_000).map(|_| random.u128(..).to_le_bytes().repeat(2)).collect());
-    assert_eq!(keys.decrypt(&encrypted()), Err(Unreadable::WrongKey { name: "key-1".into() }));
+    assert_eq!(keys.decrypt("", &encrypted()), Err(Unreadable::WrongKey { name: "key-1".into() }));
 }
 
 #[test]
 fn other_ciphertexts_are_named() {
     for (value, expected) in [
         ("k8s:enc:kms:v2:awskmskey-1:x", r#"KMS plugin "awskmskey-1""#),
-        ("k8s:enc:aesgcm:v1:a:x", r#""aesgcm", but only aescbc"#),
+        ("k8s:enc:future:v1:a:x", r#""future", but only aescbc"#),
+        ("k8s:enc:aesgcm:v1:a:x", "too short"),
         ("k8s:enc:aescbc:v1:a:x", "whole blocks"),
     ] {
-        let error = Keys::parse(KEY).unwrap().decrypt(value.as_bytes()).unwrap_err().to_string();
+        let error =
+            Keys::parse(KEY).unwrap().decrypt("", value.as_bytes()).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -252,4 +254,17 @@ fn the_conversion_webhook_of_a_definition_gets_its_place_in_v1() {
     );
     let webhook = json!({ "clientConfig": { "url": "u" }, "conversionReviewVersions": ["v1"] });
     assert_eq!(object.content["spec"]["conversion"], json!({ "webhook": webhook }));
+}
+
+#[test]
+fn pushed_tags_of_an_image_stream_are_not_dropped_in_silence() {
+    for (spec, is_named) in
+        [("[]", true), ("[{name: a}]", true), ("[{name: a, from: {name: b}}]", false)]
+    {
+        let stream = from_yaml(&format!(
+            "{{apiVersion: image.openshift.io/v1, kind: ImageStream, spec: {{tags: {spec}}}, status: {{tags: [{{tag: a}}]}}}}"
+        ));
+        let yaml = stream.for_apply().unwrap().to_yaml().unwrap();
+        assert_eq!(yaml.contains("# removed status.tags: PUSHED TAGS"), is_named, "{yaml}");
+    }
 }

@@ -145,6 +145,8 @@ parts! {
     Reconciliation reconciliation: Reconciliation,
     /// The Secrets and ConfigMaps in the namespace of the roots.
     SharedSettings shared_settings: Vec<Setting>,
+    /// Only their metadata. This is enough for a backup, and far less to read.
+    SharedMetas shared_metas: Vec<Meta>,
     Namespace namespace: Option<Namespace>,
     /// The `HostedCluster`s in the control-plane namespace.
     NestedClusters nested_clusters: Vec<Meta>,
@@ -267,6 +269,14 @@ impl<'a> Site<'a> {
     /// Returns the objects in the namespace of the Agents. It is the same for the whole run.
     pub(crate) fn hosts(self, namespace: &str) -> Decision<&'a Hosts> {
         self.view.hosts.get(|| Next::Read(self.side, Part::Hosts(namespace.to_owned())))
+    }
+
+    /// Returns the metadata of the shared settings, and does not read their data for it.
+    pub(crate) fn metas_of_shared_settings(self) -> Decision<Vec<&'a Meta>> {
+        if matches!(self.view.shared_settings, Seen::Unread) {
+            return Ok(self.shared_metas()?.iter().collect());
+        }
+        Ok(self.shared_settings()?.iter().map(|setting| &setting.meta).collect())
     }
 
     /// Returns the hash of the encryption key in this Secret, or `None` if the Secret is missing.

@@ -22,6 +22,7 @@ use crate::BackupGap;
 pub(crate) enum Notice {
     Nodes(Nodes),
     NewerSnapshot(Timestamp),
+    FlawedEntry(String),
     NoHostName(String),
     PoolRollsOut(String),
     ExternalKey(String),
@@ -102,6 +103,10 @@ impl fmt::Display for Notice {
             Self::ExternalKey(key) => write!(
                 f,
                 "The key {key} is not in the backup. The destination must be able to use the same KMS."
+            ),
+            Self::FlawedEntry(entry) => write!(
+                f,
+                "{entry}. It may be newer than this backup, and cannot show whether the source still runs."
             ),
             Self::Unsaved(gap) => gap.fmt(f),
             Self::NeverRun(platform) => write!(

@@ -68,8 +68,9 @@ impl Permissions {
         for (verbs, resource) in MOVE {
             needed.add(verbs, resource, &location.namespace);
         }
+        // OpenShift lets only those change the owners of an object who may delete it.
         for resource in ["secrets", "configmaps"] {
-            needed.add("create patch", resource, &location.target.namespace);
+            needed.add("create patch delete", resource, &location.target.namespace);
         }
         for Collection { namespace, resource } in moved {
             needed.add(
@@ -77,6 +78,9 @@ impl Permissions {
                 &format!("{}.{}", resource.plural, resource.group),
                 namespace,
             );
+            // It demands this for an owner reference with `blockOwnerDeletion`.
+            let finalizers = format!("{}/finalizers.{}", resource.plural, resource.group);
+            needed.add("update", &finalizers, namespace);
         }
         needed
     }

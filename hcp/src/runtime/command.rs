@@ -88,6 +88,8 @@ impl KnownStore {
         flags.extend(config.compression.then(|| "--compression".to_owned()));
         flags.extend(config.plain_snapshots.then(|| "--plain-snapshots".to_owned()));
         flags.extend(config.saved_keys.iter().map(|key| flag("saved-key", key)));
+        flags
+            .extend(config.signing_key_file.iter().map(|file| file_flag("signing-key-file", file)));
         if let Some(file) = &config.recipients_file {
             flags.push(file_flag("recipients-file", file));
         } else if !config.recipients.is_empty() {
@@ -115,6 +117,7 @@ fn place(config: &StoreConfig) -> Vec<String> {
     let mut flags = vec![url_flag("store", &config.url)];
     flags.extend(config.region.iter().map(|region| flag("region", region)));
     flags.extend(config.endpoint.iter().map(|url| url_flag("endpoint", url)));
+    flags.extend(config.trusted_keys_file.iter().map(|file| file_flag("trusted-keys-file", file)));
     flags
 }
 

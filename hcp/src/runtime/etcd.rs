@@ -50,9 +50,13 @@ impl EtcdTask {
         let Context { client, config, starts, .. } = &*self.context;
         let turn = starts.acquire().await?;
         let find = || async {
-            let etcd = Box::pin(HostedEtcd::of_namespace(client, &self.cluster.control_plane))
-                .await?
-                .with_access(config.etcd.access);
+            let etcd = Box::pin(HostedEtcd::of_cluster(
+                client,
+                &self.cluster.control_plane,
+                &self.cluster.name,
+            ))
+            .await?
+            .with_access(config.etcd.access);
             Ok::<_, Error>(Connection { client: etcd.client()?, etcd })
         };
         Ok((self.connection.get_or_try_init(find).await?, turn))

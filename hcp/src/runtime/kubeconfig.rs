@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hcp_core::api::HostedCluster;
+use http::Uri;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
 use tokio::time::timeout;
@@ -31,10 +32,12 @@ pub(super) async fn connect(client: &Client, cluster: &Cluster) -> Result<(Clien
 
 async fn through_service(client: &Client, namespace: &str) -> Result<(Client, Secret), Error> {
     let secret = Api::<Secret>::namespaced(client.clone(), namespace).get(INTERNAL).await?;
-    let mut config = config_of(&secret).await?;
     // The short name in the kubeconfig resolves only in its own namespace. The certificate has both names.
-    let port = config.cluster_url.port_u16().unwrap_or(443);
-    config.cluster_url = format!("https://kube-apiserver.{namespace}.svc:{port}").parse()?;
+    let service = |short: Uri| {
+        let port = short.port_u16().unwrap_or(443);
+        format!("https://kube-apiserver.{namespace}.svc:{port}").parse().unwrap_or(short)
+    };
+    let config = config_of(&secret, service).await?;
     let hosted = Client::try_from(config)?;
     timeout(SERVICE_TIMEOUT, hosted.apiserver_version()).await.map_err(|_| "no answer")??;
     Ok((hosted, secret))
@@ -48,5 +51,5 @@ async fn through_published_address(
     let name = clusters.get(&cluster.name).await?.status.and_then(|status| status.kubeconfig?.name);
     let secrets = Api::<Secret>::namespaced(client.clone(), &cluster.namespace);
     let secret = secrets.get(&name.ok_or("it has no kubeconfig yet")?).await?;
-    Ok((Client::try_from(config_of(&secret).await?)?, secret))
+    Ok((Client::try_from(config_of(&secret, |published| published).await?)?, secret))
 }

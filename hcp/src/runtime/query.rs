@@ -192,7 +192,7 @@ impl StatusQuery {
             resource: K::plural(&()).into_owned(),
             source: Box::new(error),
         };
-        Ok(api.list(chosen).await.map_err(failed)?.items)
+        hcp_core::list_in_pages(&api, chosen, Some).await.map_err(failed)
     }
 
     async fn look(&self, client: &Client, cluster: &Cluster, board: &Board) {
@@ -230,7 +230,9 @@ fn fill<K: Kind>(store: &mut Writer<K>, objects: Listed<K>, board: &Board) {
 }
 
 async fn probe(client: &Client, cluster: &Cluster, access: Access) -> Result<Report, Error> {
-    let etcd = HostedEtcd::of_namespace(client, &cluster.control_plane).await?.with_access(access);
+    let etcd = HostedEtcd::of_cluster(client, &cluster.control_plane, &cluster.name)
+        .await?
+        .with_access(access);
     let members = etcd.client()?;
     let monitor = read_only::monitor(client, &etcd, |_| members);
     Ok(monitor.report().await)

@@ -36,12 +36,12 @@ struct Shop {
 }
 
 impl Shop {
-    async fn start(prefix: &str) -> Option<Self> {
+    async fn start(argument: &str, encryption: &str) -> Option<Self> {
         let dir = tempfile::tempdir().unwrap();
         let config = dir.path().join("encryption.yaml");
-        fs::write(&config, ENCRYPTION).unwrap();
+        fs::write(&config, encryption).unwrap();
         let builder = KubeEnv::builder()
-            .apiserver_arg(format!("--etcd-prefix={prefix}"))
+            .apiserver_arg(argument)
             .apiserver_arg(format!("--encryption-provider-config={}", config.display()))
             // No controller runs that would remove the finalizers of volumes.
             .apiserver_arg("--disable-admission-plugins=StorageObjectInUseProtection");
@@ -118,8 +118,29 @@ async fn a_backup_of_kubernetes_is_read() {
     Box::pin(journeys("/registry")).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn cbor_aesgcm_and_secretbox_are_read() {
+    let encryption = ENCRYPTION.replacen("aescbc", "secretbox", 1).replacen("aescbc", "aesgcm", 1);
+    let gate = "--feature-gates=CBORServingAndStorage=true";
+    let Some(shop) = Shop::start(gate, &encryption).await else { return };
+    shop.with_file("apply", "{apiVersion: example.com/v1, kind: Widget, metadata: {name: plain}}")
+        .unwrap();
+    let backup = shop.back_up().await;
+    let stored = shop.store.read(&backup, "/registry/").await.unwrap();
+    for start in
+        [&b"\xd9\xd9\xf7"[..], b"k8s:enc:secretbox:", b"k8s:enc:aesgcm:", b"k8s:enc:aescbc:"]
+    {
+        assert!(stored.values().any(|value| value.starts_with(start)), "{}", start.escape_ascii());
+    }
+    let objects = shop.open(&backup).await.show_secrets(true).show_managed_fields(true);
+    assert_eq!(objects.get(&Selector::of("widget")).unwrap().content["metadata"]["name"], "plain");
+    the_yaml_equals_that_of_kubectl(&shop, &objects);
+}
+
 async fn journeys(prefix: &str) {
-    let Some(shop) = Shop::start(prefix).await else { return };
+    let Some(shop) = Shop::start(&format!("--etcd-prefix={prefix}"), ENCRYPTION).await else {
+        return;
+    };
     let backup = shop.back_up().await;
     let objects = shop.open(&backup).await.show_secrets(true).show_managed_fields(true);
     the_yaml_equals_that_of_kubectl(&shop, &objects);
@@ -154,7 +175,7 @@ async fn mistakes_are_named(shop: &Shop, backup: &Backup) {
     let login = named("secret", "login");
     assert_eq!(objects.list(&login).unwrap()[0].encryption.as_ref().unwrap().name, "key-1");
     for (selector, expected) in [
-        (&login, r#"secrets shop/login: encrypted with the aescbc key "key-1""#),
+        (&login, r#"secrets shop/login: encrypted with the key "key-1""#),
         (&named("deploy", "we"), r#"the backup has no deploy "we" in the namespace "shop""#),
         (&named("deploymnet", "web"), r#"the backup has no resource "deploymnet""#),
         (&Selector::of("svc").in_namespace("shop"), "2 objects match, such as services shop/queue"),

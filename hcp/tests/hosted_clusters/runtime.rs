@@ -6,6 +6,7 @@ mod deploy;
 mod good_conditions;
 mod http;
 mod journey;
+mod neighbours;
 mod overload;
 mod private_cluster;
 mod released;
@@ -45,6 +46,7 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
     let now = "2026-01-01T00:00:00Z".parse::<Timestamp>().unwrap();
     let operator = |name| PlayedOperator::new(env.client(), "clusters", name, now);
     operator("prod").create_cluster(&Specs::full(), &["workers"]).await.unwrap();
+    neighbours::give_odd_time(&env, "prod");
     // The API server accepts this duration, but Go and we do not.
     let mut spec =
         operator("prod").api("NodePool").get("workers").await.unwrap().data["spec"].take();
@@ -63,7 +65,7 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
     let stop = CancellationToken::new();
     let proxy = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
     let rules = directory.path().join("rules.yaml");
-    let runtime = Runtime::new(deployed(&env, &["repairs", "backups", "pools"]).await)
+    let runtime = Runtime::new(deployed(&env, &["repairs", "backups", "pools", "limits"]).await)
         .with_etcd_repairs(directory.path().join("etcd"))
         .with_backups(store.clone(), schedule)
         .with_node_pools()

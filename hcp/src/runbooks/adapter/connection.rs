@@ -196,7 +196,9 @@ impl<'a> Connection<'a> {
     }
 
     pub(super) async fn hosted_etcd(self) -> Result<HostedEtcd, Fault> {
-        let etcd = HostedEtcd::of_namespace(self.client, self.namespace).await;
+        let etcd =
+            HostedEtcd::of_cluster(self.client, self.namespace, &self.all.location.target.name)
+                .await;
         Ok(etcd.map_err(Fault::etcd)?.with_access(self.all.options.access))
     }
 

@@ -150,23 +150,25 @@ async fn original_root(
     }
 }
 
-/// Reads the objects that still exist, in the same order, with one request for each kind.
+/// Reads the objects that still exist, in the same order. The control plane's objects take one list for each kind.
+/// Other namespaces also have the objects of neighbours, so ours are read by their names.
 pub(super) async fn fetch<'a>(
     at: Connection<'_>,
     ids: &'a [ObjectId],
 ) -> Result<Vec<(&'a ObjectId, DynamicObject)>, Fault> {
+    let failed = |fault: Fault| fault.on(at.side);
     let mut lists = BTreeMap::new();
     let mut found = Vec::new();
     for id in ids {
         let objects = at.collection_of(id);
+        if ids.len() == 1 || id.collection.namespace != at.namespace {
+            let object = objects.get_if_served(&id.name).await.map_err(failed)?;
+            found.extend(object.map(|object| (id, object)));
+            continue;
+        }
         let url = objects.api.resource_url();
         if !lists.contains_key(url) {
-            let listed = if ids.len() == 1 {
-                objects.get(&id.name).await.map(Vec::from_iter)
-            } else {
-                objects.list().await
-            };
-            lists.insert(url.to_owned(), listed.map_err(|fault| fault.on(at.side))?);
+            lists.insert(url.to_owned(), objects.list().await.map_err(failed)?);
         }
         let object =
             lists[url].iter().find(|object| object.metadata.name.as_ref() == Some(&id.name));

@@ -31,12 +31,11 @@ const SERVICE_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) async fn view(at: Connection<'_>) -> Result<Network, Fault> {
     with_client(at, |hosted| async move {
         let all = ListParams::default();
-        let pods = Api::<Pod>::namespaced(hosted.clone(), OVN_NAMESPACE).list(&all).await?;
-        let sets = Api::<DaemonSet>::namespaced(hosted, OVN_NAMESPACE).list_metadata(&all).await?;
-        Ok(Network {
-            pods: pods.iter().map(NetworkPod::read).collect(),
-            has_daemon_set: !sets.items.is_empty(),
-        })
+        let pods = Api::<Pod>::namespaced(hosted.clone(), OVN_NAMESPACE);
+        let pods = hcp_core::list_in_pages(&pods, &all, |pod| Some(NetworkPod::read(&pod))).await?;
+        let sets = Api::<DaemonSet>::namespaced(hosted, OVN_NAMESPACE);
+        let sets = sets.list_metadata(&all.limit(1)).await?;
+        Ok(Network { pods, has_daemon_set: !sets.items.is_empty() })
     })
     .await
 }
@@ -60,7 +59,8 @@ async fn with_client<T, F: Future<Output = kube::Result<T>>>(
     work: impl FnOnce(Client) -> F,
 ) -> Result<T, Fault> {
     let connected = async {
-        let mut config = config_of(&at.typed::<Secret>().get(INTERNAL).await?).await?;
+        let mut config =
+            config_of(&at.typed::<Secret>().get(INTERNAL).await?, |short| short).await?;
         config.tls_server_name = Some(API_SERVER.to_owned());
         config.proxy_url = None;
         if at.all.options.access != Access::PortForward {

@@ -2,18 +2,20 @@
 
 use std::sync::Arc;
 
+use hcp_core::list_in_pages;
 use http::Request;
 use http::header::CONTENT_TYPE;
 use kube::api::{
     Api, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams, Preconditions,
     PropagationPolicy,
 };
+use kube::core::PartialObjectMeta;
 use kube::{Client, ResourceExt as _};
 use serde_json::{Value, json};
 
 use crate::runbooks::error::Fault;
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::{Collection, MANAGER, Object, RUN};
+use crate::runbooks::view::object::{Collection, MANAGER, Meta, Object, RUN};
 
 /// The number of attempts to delete an object before its controller changes it again.
 const DELETE_ATTEMPTS: usize = 100;
@@ -39,15 +41,36 @@ impl Objects {
 
     /// Lists the objects, or none if the cluster does not know their kind.
     pub(super) async fn list(&self) -> Result<Vec<DynamicObject>, Fault> {
-        match self.api.list(&ListParams::default()).await {
+        self.list_with(Some).await
+    }
+
+    /// Does the same, but keeps only what `keep` returns. Other clusters may have many large objects here.
+    pub(super) async fn list_with<T>(
+        &self,
+        keep: impl FnMut(DynamicObject) -> Option<T>,
+    ) -> Result<Vec<T>, Fault> {
+        self.listed(list_in_pages(&self.api, &ListParams::default(), keep).await)
+    }
+
+    /// Lists only the metadata. The server does not send the data of Secrets then.
+    pub(super) async fn metas(self) -> Result<Vec<Meta>, Fault> {
+        let Collection { namespace, resource } = &*self.collection;
+        let api = Api::namespaced_with(self.api.clone().into_client(), namespace, resource);
+        let read = |found: PartialObjectMeta<DynamicObject>| {
+            let object = DynamicObject { types: None, metadata: found.metadata, data: Value::Null };
+            Some(Meta::read(&self.collection, &object))
+        };
+        self.listed(list_in_pages(&api, &ListParams::default(), read).await)
+    }
+
+    fn listed<T>(&self, answer: kube::Result<Vec<T>>) -> Result<Vec<T>, Fault> {
+        let place = match self.collection.namespace.as_str() {
+            "" => "in the whole cluster".to_owned(),
+            namespace => format!("in {namespace}"),
+        };
+        match answer {
             Err(kube::Error::Api(status)) if status.code == 404 => Ok(Vec::new()),
-            listed => {
-                let place = match self.collection.namespace.as_str() {
-                    "" => "in the whole cluster".to_owned(),
-                    namespace => format!("in {namespace}"),
-                };
-                Ok(listed.map_err(self.failed("list", &place))?.items)
-            }
+            listed => listed.map_err(self.failed("list", &place)),
         }
     }
 
@@ -73,7 +96,7 @@ impl Objects {
     }
 
     pub(super) async fn views<T: Object>(self) -> Result<Vec<T>, Fault> {
-        Ok(self.list().await?.iter().map(|object| T::read(&self.collection, object)).collect())
+        self.list_with(|object| Some(T::read(&self.collection, &object))).await
     }
 
     /// Returns the views of the objects that have this value in a field of their spec.
@@ -82,9 +105,10 @@ impl Objects {
         field: &str,
         value: &str,
     ) -> Result<Vec<T>, Fault> {
-        let found =
-            self.list().await?.into_iter().filter(|object| object.data["spec"][field] == value);
-        Ok(found.map(|object| T::read(&self.collection, &object)).collect())
+        let read = |object: DynamicObject| {
+            (object.data["spec"][field] == value).then(|| T::read(&self.collection, &object))
+        };
+        self.list_with(read).await
     }
 
     pub(super) async fn merge(&self, name: &str, patch: Value) -> Result<(), Fault> {

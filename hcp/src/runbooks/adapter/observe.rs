@@ -9,7 +9,7 @@ use hcp_etcd::snapshot::Sha256Digest;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
 use k8s_openapi::api::storage::v1::StorageClass;
 use kube::ResourceExt as _;
-use kube::api::{Api, ApiResource, ListParams};
+use kube::api::{Api, ApiResource, DynamicObject, ListParams};
 
 use super::connection::{Connection, boxed};
 use super::objects::Objects;
@@ -21,6 +21,7 @@ use crate::runbooks::error::Fault;
 use crate::runbooks::failures::Failures;
 use crate::runbooks::location::JOURNAL_LEASE;
 use crate::runbooks::permissions::Permissions;
+use crate::runbooks::reason::Refusal;
 use crate::runbooks::view::hosts::HIVE;
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::{
@@ -29,8 +30,8 @@ use crate::runbooks::view::object::{
 use crate::runbooks::view::roots::Roots;
 use crate::runbooks::view::settings::{SIGNERS, hash};
 use crate::runbooks::view::workloads::{
-    API_SERVER, Claim, DEPLOYMENT, RECOVERY_JOB, RecoveryJob, STATEFUL_SET, Workload, Workloads,
-    runs,
+    API_SERVER, Claim, DEPLOYMENT, ETCD, RECOVERY_JOB, RecoveryJob, STATEFUL_SET, Workload,
+    Workloads, runs,
 };
 
 /// Reads a part. If that fails, the view says so, and `failures` keeps the error.
@@ -61,6 +62,10 @@ pub(crate) async fn read(
         Part::SharedSettings => {
             let kinds = ["Secret", "ConfigMap"].map(|kind| at.beside_roots("v1", kind));
             view.shared_settings = seen!(views_of(kinds.into()));
+        }
+        Part::SharedMetas => {
+            let kinds = ["Secret", "ConfigMap"].map(|kind| at.beside_roots("v1", kind).metas());
+            view.shared_metas = seen!(try_join_all(kinds)).map(|kinds| kinds.concat());
         }
         Part::Namespace => view.namespace = seen!(namespace(at)),
         Part::NestedClusters => {
@@ -258,6 +263,14 @@ async fn machines(at: Connection<'_>) -> Result<Vec<CapiObject>, Fault> {
 async fn workloads(at: Connection<'_>) -> Result<Workloads, Fault> {
     let [deployments, sets] = [DEPLOYMENT, STATEFUL_SET].map(|kind| at.in_plane("apps/v1", kind));
     let (deployments, sets) = try_join(deployments.list(), sets.list()).await?;
+    let etcd = sets.iter().filter(|set| set.name_any() == ETCD);
+    let mut owners = etcd.flat_map(DynamicObject::owner_references);
+    let name = &at.all.location.target.name;
+    if let Some(other) = owners.find(|it| it.kind == "HostedControlPlane" && it.name != *name) {
+        return Err(
+            Refusal::NamespaceOfNeighbour { side: at.side, owner: other.name.clone() }.into()
+        );
+    }
     // The pods come last, so that a workload with no replicas and no pods has really stopped.
     let pods = at.typed::<Pod>().list(&ListParams::default()).await;
     let pods = pods.map_err(Fault::api(format!("list pods in {}", at.namespace)))?;

@@ -117,7 +117,7 @@ fn why_ended(at: Connection<'_>, pod: &Pod) -> Refusal {
     if side_pod::exit(pod).is_some_and(distrusts_store) {
         return Refusal::StoreUntrusted { side: at.side, output };
     }
-    Refusal::TrialFailed { side: at.side, problem: format!("cannot get the backup: {output}") }
+    Refusal::TrialCannotDownload { side: at.side, output }
 }
 
 fn pod(set: &DynamicObject, metadata: Value, backup: &Backup) -> Option<Value> {

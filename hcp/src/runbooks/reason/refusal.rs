@@ -191,6 +191,21 @@ reasons! {
             affected",
         next: [SkipTrial],
     }
+    TrialCannotDownload { side: Side, output: String } = "trial-failed" {
+        place: "Pod {namespace}/hcp-trial on the {side}",
+        problem: "the trial pod {namespace}/hcp-trial cannot get the backup: {output}; no API was \
+            stopped for this",
+        remedy: "the members have the same network and no proxy, so they would fail too; send the \
+            backup through the API server",
+        next: [DeliverThroughApiServer],
+    }
+    NamespaceOfNeighbour { side: Side, owner: String } = "namespace-of-neighbour" {
+        place: "Namespace {namespace} on the {side}",
+        problem: "{namespace} has the control plane of the hosted cluster {owner}, not that of \
+            {cluster}",
+        remedy: "check the name; two clusters whose namespace and name are the same when a dash \
+            joins them cannot share a management cluster",
+    }
     StoreUntrusted { side: Side, output: String } = "store-untrusted" {
         place: "Pod {namespace}/hcp-trial on the {side}",
         problem: "the trial pod {namespace}/hcp-trial cannot get the backup: {output}; no API was \

@@ -96,6 +96,9 @@ pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {
         other.openshift_id == backup.openshift_id && other.revision > backup.revision
     });
     notices.extend(newer.map(|newer| Notice::NewerSnapshot(newer.time)));
+    let unread = if_answered(backups::in_doubt(look.destination, Some(backup)))?;
+    notices
+        .extend(unread.into_iter().flatten().map(|entry| Notice::FlawedEntry(entry.to_string())));
     let cluster = look.original()?;
     notices.extend(contents::user_volumes(look.archive)?.map(Notice::Unsaved));
     notices.extend(cluster.addresses.unnamed_services.iter().cloned().map(Notice::NoHostName));

@@ -116,8 +116,10 @@ fn restored_data_are_unused(state: &RestoreState, site: Site<'_>) -> Decision {
 }
 
 fn old_data_are_unused(state: &RestoreState, site: Site<'_>) -> Decision {
-    let was_backed_up =
-        site.backups()?.iter().any(|backup| backup.time > state.since + STALE_AFTER);
+    // A backup that has lost a file still shows that etcd has served.
+    let flawed = site.flawed_backups()?.iter().filter_map(|entry| entry.time);
+    let mut times = site.backups()?.iter().map(|backup| backup.time).chain(flawed);
+    let was_backed_up = times.any(|time| time > state.since + STALE_AFTER);
     let remedy = match (site.workloads()?.serves_api(), state.attempts) {
         (false, _) if !was_backed_up => return Ok(()),
         (_, 0) => Remedy::UndoRestore,

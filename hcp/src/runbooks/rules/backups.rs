@@ -1,7 +1,7 @@
 //! The choice of a backup when the caller names none.
 
 use hcp_etcd::ClusterId;
-use hcp_etcd::backup::{Backup, Flaw};
+use hcp_etcd::backup::{Backup, Flaw, Flawed};
 
 use super::fitness::has_lost;
 use crate::runbooks::decision::{Decision, Site, refuse, refuse_each};
@@ -16,10 +16,15 @@ pub(crate) fn all(site: Site<'_>) -> Decision<&[Backup]> {
     Ok(site.backups()?)
 }
 
+/// Returns the flawed entries of the store that may be newer than the chosen backup, or all without one.
+pub(crate) fn in_doubt<'a>(site: Site<'a>, chosen: Option<&Backup>) -> Decision<Vec<&'a Flawed>> {
+    let flawed = site.flawed_backups()?.iter();
+    Ok(flawed.filter(|entry| chosen.is_none_or(|chosen| entry.may_be_newer_than(chosen))).collect())
+}
+
 /// Refuses if a flawed entry of the store may be newer than the chosen backup, or is all that it has.
 pub(crate) fn none_is_skipped(site: Site<'_>, chosen: Option<&Backup>) -> Decision {
-    let mut flawed = site.flawed_backups()?.iter();
-    let skipped = flawed.find(|entry| chosen.is_none_or(|chosen| entry.may_be_newer_than(chosen)));
+    let skipped = in_doubt(site, chosen)?.into_iter().next();
     refuse_each(skipped.map(|entry| Refusal::NewestInDoubt { entry: entry.to_string() }))
 }
 

@@ -9,21 +9,22 @@ use super::sides::Sides;
 use crate::runbooks::decision::{Decision, Site, refuse_each};
 use crate::runbooks::effect::{Effect, Removal};
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::{HYPERSHIFT, Object as _, ObjectId, ids, leaves_first};
+use crate::runbooks::view::object::{HYPERSHIFT, Meta, Object as _, ObjectId, ids, leaves_first};
 use crate::runbooks::view::roots::Root;
 use crate::runbooks::view::settings::{SIGNERS, Setting};
 
-/// Returns the Secrets and ConfigMaps of a side that these roots name or own. Older backups need a
+/// Returns `true` if these roots name or own a Secret or ConfigMap. Older backups need a
 /// retired encryption key, for example. The operator writes those that a status names.
+fn belongs(setting: &Meta, roots: &[&Root]) -> bool {
+    let is_in =
+        |names: &[(&str, String)]| names.iter().any(|(kind, name)| setting.id.is(kind, name));
+    let is_owned = setting.owners.iter().any(|owner| named_by(owner, roots).is_some());
+    roots.iter().any(|root| is_in(&root.named_in_spec))
+        || (is_owned && !roots.iter().any(|root| is_in(&root.named_in_status)))
+}
+
 fn of_roots<'a>(site: Site<'a>, roots: &[&Root]) -> Decision<Vec<&'a Setting>> {
-    let belongs = |setting: &&Setting| {
-        let is_in =
-            |names: &[(&str, String)]| names.iter().any(|(kind, name)| setting.id().is(kind, name));
-        let is_owned = setting.meta.owners.iter().any(|owner| named_by(owner, roots).is_some());
-        roots.iter().any(|root| is_in(&root.named_in_spec))
-            || (is_owned && !roots.iter().any(|root| is_in(&root.named_in_status)))
-    };
-    Ok(site.shared_settings()?.iter().filter(belongs).collect())
+    Ok(site.shared_settings()?.iter().filter(|setting| belongs(&setting.meta, roots)).collect())
 }
 
 fn of_source(sides: Sides<'_>) -> Decision<Vec<&Setting>> {
@@ -41,7 +42,10 @@ fn of_plane(site: Site<'_>) -> Decision<impl Iterator<Item = &Setting>> {
 
 /// Returns all settings that move.
 pub(crate) fn moving(site: Site<'_>) -> Decision<Vec<ObjectId>> {
-    Ok(ids(of_roots(site, &roots_of(site)?)?.into_iter().chain(of_plane(site)?)))
+    let roots = roots_of(site)?;
+    let shared =
+        site.metas_of_shared_settings()?.into_iter().filter(|setting| belongs(setting, &roots));
+    Ok([ids(shared), ids(of_plane(site)?)].concat())
 }
 
 /// Copies the settings, or brings the copies up to date.

@@ -1,5 +1,6 @@
 //! Compares the members of etcd with the newest backup.
 
+use super::backups;
 use crate::runbooks::decision::{Decision, Site};
 use crate::runbooks::view::survivors::Survivors;
 
@@ -9,5 +10,6 @@ pub(crate) fn find(site: Site<'_>) -> Decision<Survivors> {
     // The backup of an etcd that has lost its data has no id.
     let backup =
         site.backups()?.iter().find(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
-    Ok(Survivors::read(site.etcd()?, backup))
+    let flawed = backups::in_doubt(site, backup)?.into_iter().cloned().collect();
+    Ok(Survivors::read(site.etcd()?, backup, flawed))
 }

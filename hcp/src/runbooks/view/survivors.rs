@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use hcp_etcd::backup::Backup;
+use hcp_etcd::backup::{Backup, Flawed};
 use serde::Serialize;
 
 use super::etcd::Etcd;
@@ -15,6 +15,9 @@ pub struct Survivors {
     pub members: Vec<Survivor>,
     /// The newest backup of the cluster.
     pub backup: Option<Backup>,
+    /// The entries of the store that cannot be used, and may be newer than `backup`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub flawed: Vec<Flawed>,
 }
 
 /// One member among the [`Survivors`].
@@ -73,14 +76,14 @@ impl MemberData {
 }
 
 impl Survivors {
-    pub(crate) fn read(etcd: &Etcd, backup: Option<&Backup>) -> Self {
+    pub(crate) fn read(etcd: &Etcd, backup: Option<&Backup>, flawed: Vec<Flawed>) -> Self {
         let members = etcd.members.iter().map(|member| Survivor {
             name: member.name.clone(),
             data: member.status.as_ref().map_or(MemberData::Unread, |status| MemberData::Running {
                 revision: status.revision,
             }),
         });
-        Self { members: members.collect(), backup: backup.cloned() }
+        Self { members: members.collect(), backup: backup.cloned(), flawed }
     }
 
     /// Returns the member with the highest revision, unless the backup is as new.
@@ -142,6 +145,9 @@ impl fmt::Display for Survivors {
             )?,
             None => writeln!(f, "  backup  none")?,
         }
+        for entry in &self.flawed {
+            writeln!(f, "  not compared, and perhaps newer: {entry}")?;
+        }
         f.write_str("A member may have missed the last writes that the others have acknowledged.")
     }
 }
@@ -186,9 +192,21 @@ mod tests {
                 .into_iter()
                 .zip(data)
                 .map(|(name, data)| Survivor { name: name.to_owned(), data });
-            let found = Survivors { members: members.collect(), backup: saved.map(backup) };
+            let found = Survivors {
+                members: members.collect(),
+                backup: saved.map(backup),
+                flawed: Vec::new(),
+            };
             assert_eq!(found.newest_member().map(|member| member.name.as_str()), newest);
             assert!(found.to_string().contains(text), "{found}");
         }
+    }
+
+    #[test]
+    fn an_entry_that_may_be_newer_than_the_backup_is_named() {
+        let entry = r#"{"manifest": "a/b.json", "time": null, "flaw": {"id": "snapshot-lost"}}"#;
+        let flawed = vec![serde_json::from_str(entry).unwrap()];
+        let text = Survivors { members: Vec::new(), backup: Some(backup(9)), flawed }.to_string();
+        assert!(text.contains("not compared, and perhaps newer: a/b.json"), "{text}");
     }
 }

@@ -26,7 +26,7 @@ fn a_mistake_is_refused_with_its_place_or_remedy() {
         ("backups: [{selector: {}, retention: {days: 3}}]", "days"),
         ("store: {url: 's3://a', secret_key: hunter2}", "secret_key"),
         ("store: {url: 's3://me:hunter2@a'}", "credentials"),
-        ("store: {url: 's3://a/prefix'}", "without a path"),
+        ("store: {url: 's3://a/../b'}", "perhaps with a /FOLDER"),
         ("store: {url: 's3:/a'}", "s3://BUCKET"),
         ("store: {url: 's3://a'}", "region"),
         ("store: {url: a, region: b}", "s3://BUCKET"),

@@ -81,3 +81,60 @@ async fn the_example_applies_and_the_role_of_the_base_only_reads() {
         json!({ "namespaceSelector": { "matchLabels": prometheus } })
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
+async fn the_limits_leave_only_our_leases_and_our_fields_of_volumes() {
+    let start = async { KubeEnv::builder().start_or_skip().await.unwrap() };
+    let Some(env) = Box::pin(start).await else { return };
+    deployed(&env, &["repairs", "pools", "limits"]).await;
+    let create = |object: Value, user: &str| {
+        let file = env.dir().join("object.json");
+        std::fs::write(&file, object.to_string()).unwrap();
+        env.kubectl()
+            .args(["create", "--as", user, "--as-group", "g", "-f"])
+            .arg(file)
+            .output()
+            .unwrap()
+    };
+    kubectl(&env, "create clusterrolebinding a --clusterrole cluster-admin --user a");
+    for (name, claim) in [("etcd", "data-etcd-1"), ("shop", "shop")] {
+        let spec = json!({
+            "capacity": { "storage": "1Gi" }, "accessModes": ["ReadWriteOnce"], "hostPath": { "path": "/a" },
+            "claimRef": { "namespace": "clusters-prod", "name": claim },
+        });
+        let metadata = json!({ "name": name, "labels": { "a": "b" } });
+        let volume = json!({ "apiVersion": "v1", "kind": "PersistentVolume", "metadata": metadata, "spec": spec });
+        assert!(create(volume, "a").status.success());
+    }
+    let lease = |name: &str| {
+        let lease = json!({ "apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": { "name": name, "namespace": "default" } });
+        create(lease, ACCOUNT).status.success()
+    };
+    let volumes = kube::Api::<k8s_openapi::api::core::v1::PersistentVolume>::all(
+        env.client_for(ACCOUNT, &[]).unwrap(),
+    );
+    let change = async |name: &str, patch: Value| {
+        let trial = kube::api::PatchParams::default().dry_run();
+        volumes
+            .patch(name, &trial, &kube::api::Patch::Merge(patch))
+            .await
+            .map(drop)
+            .map_err(|it| it.to_string())
+    };
+    let ours = json!({ "metadata": { "labels": { "etcd.hcp/kept-for-v1": "a" }, "annotations": { "etcd.hcp/member": "b" } }, "spec": { "persistentVolumeReclaimPolicy": "Delete" } });
+    eventually("the policy", PATIENCE, async || change("shop", ours.clone()).await.err())
+        .await
+        .unwrap();
+    assert_eq!(change("etcd", ours).await, Ok(()));
+    for patch in [
+        json!({ "spec": { "claimRef": null } }),
+        json!({ "spec": { "mountOptions": ["ro"] } }),
+        json!({ "metadata": { "labels": { "a": null } } }),
+        json!({ "metadata": { "annotations": { "a": "b" } } }),
+        json!({ "metadata": { "finalizers": null } }),
+    ] {
+        assert!(change("etcd", patch.clone()).await.unwrap_err().contains("hcp may"), "{patch}");
+    }
+    assert_eq!(["hcp-etcd", "hcp-nodepool-prod", "worker-1"].map(lease), [true, true, false]);
+}

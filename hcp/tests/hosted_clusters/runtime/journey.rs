@@ -52,7 +52,7 @@ async fn the_base_sees_a_destroyed_member_and_makes_no_write() {
 async fn a_label_turns_advice_into_a_repair_and_both_replicas_show_the_actions() {
     let Some(env) = Box::pin(sample::management()).await else { return };
     let etcd = sample::cluster(&env, "prod", 3, |_| ()).await;
-    let client = deployed(&env, &["repairs", "backups"]).await;
+    let client = deployed(&env, &["repairs", "backups", "limits"]).await;
     let (directory, selector) =
         (tempfile::tempdir().unwrap(), json!({ "matchLabels": { "care": "yes" } }));
     let start = async |replica| {
@@ -183,7 +183,7 @@ async fn expired_backups_and_kept_volumes_give_events() {
         "backups": [{ "selector": {}, "schedule": "every 1m", "retention": retention }],
     });
     let config = Config::from_yaml(&config.to_string()).unwrap();
-    let client = deployed(&env, &["repairs", "backups"]).await;
+    let client = deployed(&env, &["repairs", "backups", "limits"]).await;
     let _served = Served::start(Runtime::from_config(client, &config).unwrap()).await;
     for (object, reason) in [
         ("prod", "EtcdVolumeRetained"),

@@ -66,7 +66,8 @@ async fn a_private_cluster_is_rolled_out_under_the_role_for_pools() {
     nodes.set_release("4.15.9", 0).await.unwrap();
 
     let served =
-        Served::start(Runtime::new(deployed(&env, &["pools"]).await).with_node_pools()).await;
+        Served::start(Runtime::new(deployed(&env, &["pools", "limits"]).await).with_node_pools())
+            .await;
     let test = async {
         for (count, reason) in [(2, "MachinesCreated"), (1, "MachineDeleted")] {
             kubectl(
