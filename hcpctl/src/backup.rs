@@ -1,18 +1,22 @@
 //! `hcpctl backup`
 
+mod files;
+mod upkeep;
+
 use std::path::PathBuf;
 use std::slice::from_ref;
 
 use anyhow::{Context as _, Result};
 use hcp::core::Printable;
-use hcp::core::jiff::Timestamp;
 use hcp::etcd::Client;
-use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Listing};
+use hcp::etcd::backup::{Backup, BackupStore, Listing};
 use hcp::etcd::health::ProbeErrorKind;
 use hcp::etcd::recovery::Depth;
 use hcp::runbooks::{Salvage, back_up_cluster, backup_gaps};
 use hcp::{BackupGap, NextAction, back_up_etcd};
 
+use self::files::{Export, Import};
+use self::upkeep::{Delete, Verify};
 use crate::cluster::{ClusterArg, Connection, Id, Kube, Route};
 use crate::consent::Consent;
 use crate::endpoints::{Endpoints, TlsFiles};
@@ -22,7 +26,7 @@ use crate::objects::{Diff, Get};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, during};
 use crate::selection::{Answer, Selection};
-use crate::store::{Store, find};
+use crate::store::{Store, compare_settings, find};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
@@ -36,7 +40,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         clusters: Selection,
         /// Add the objects and keys that a recovery needs (`back_up_cluster`)
-        #[arg(long, requires = "recipients_file", conflicts_with = "access")]
+        #[arg(long, conflicts_with = "access")]
         whole: bool,
         #[command(flatten)]
         route: Route,
@@ -70,20 +74,13 @@ pub(crate) enum Command {
         store: Store,
     },
     /// Make a backup of a snapshot file, or of a copy of member/snap/db
-    Import {
-        #[command(flatten)]
-        cluster: ClusterArg,
-        /// The file; it may be packed with gzip, zip or zstd
-        file: PathBuf,
-        /// When the data were current, such as 2026-01-31T03:00:00Z (`ImportOptions::time`)
-        #[arg(long)]
-        time: Option<Timestamp>,
-        /// The largest size after unpacking (`ImportOptions::size_limit`)
-        #[arg(long, value_name = "BYTES", default_value_t = ImportOptions::default().size_limit)]
-        size_limit: u64,
-        #[command(flatten)]
-        store: Store,
-    },
+    Import(Import),
+    /// Write the plain snapshot of a backup, for etcdutl
+    Export(Export),
+    /// Read backups to their ends, and check their digests
+    Verify(Verify),
+    /// Delete one backup, or a flawed entry of the store
+    Delete(Delete),
     /// List or print the objects in a backup
     Get(Get),
     /// Compare the objects in two backups
@@ -107,8 +104,11 @@ impl Command {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         match self {
             Self::Take { clusters, whole, route, endpoints, files, store } => {
+                if whole {
+                    store.require_recipients()?;
+                }
                 if let Some(client) = endpoints.connect(&files).await? {
-                    let name = any_name(&clusters, kube)?;
+                    let name = clusters.name().map(|name| kube.stored_name(name)).transpose()?;
                     let name = name.as_deref().unwrap_or_else(|| client.topology().name());
                     return take_any(&client, name, &store.create()?).await?.show(output);
                 }
@@ -117,8 +117,9 @@ impl Command {
                 let management = kube.connect().await?;
                 note(format!("management cluster: {management}"));
                 let take = async |cluster: &Id| {
-                    let _bar = Bar::new(format!("backing up {cluster}"));
                     let name = cluster.to_string();
+                    compare_settings(&store, &name).await;
+                    let _bar = Bar::new(format!("backing up {cluster}"));
                     let backup = if whole {
                         back_up_cluster(&management.client, &name, &store).await?
                     } else {
@@ -134,7 +135,7 @@ impl Command {
                 clusters.each(output, take).await
             }
             Self::List { clusters, store } => {
-                let store = store.open()?;
+                let store = store.read()?;
                 let list = async |cluster: &str| {
                     let Listing { backups, flawed, .. } = store.listing(cluster).await?;
                     for entry in &flawed {
@@ -148,7 +149,7 @@ impl Command {
                 each_stored(&clusters, &store, kube, output, list).await
             }
             Self::Drill { clusters, backup, programs, store } => {
-                let mut store = store.open()?;
+                let mut store = store.read()?;
                 if let Some(programs) = programs {
                     store = store.with_programs(programs);
                 }
@@ -160,15 +161,10 @@ impl Command {
                 };
                 each_stored(&clusters, &store, kube, output, drill).await
             }
-            Self::Import { cluster, file, time, size_limit, store } => {
-                let (cluster, mut options) =
-                    (cluster.id(kube)?.to_string(), ImportOptions::default());
-                (options.time, options.size_limit) = (time, size_limit);
-                let backup =
-                    during("importing", store.create()?.import(&cluster, &file, &options)).await?;
-                output.either(rows(from_ref(&backup)), &backup)?;
-                Ok(Exit::Done)
-            }
+            Self::Import(import) => import.run(kube, output).await,
+            Self::Export(export) => export.run(kube, output).await,
+            Self::Verify(verify) => verify.run(kube, output).await,
+            Self::Delete(delete) => delete.run(kube, output).await,
             Self::Salvage(save) => Box::pin(save.run(kube, output)).await.map(|()| Exit::Done),
             Self::Get(get) => get.run(kube, output).await.map(|()| Exit::Done),
             Self::Diff(diff) => diff.run(kube, output).await.map(|()| Exit::Done),
@@ -180,6 +176,9 @@ impl Save {
     async fn run(self, kube: &Kube, output: Output) -> Result<()> {
         let (cluster, store) = (self.cluster.id(kube)?.to_string(), self.store.open()?);
         let management = kube.connect().await?;
+        if self.member.is_some() {
+            compare_settings(&store, &cluster).await;
+        }
         // The comparison starts pods, so the question comes before it.
         let then =
             self.member.as_ref().map(|name| format!(", and save {name}")).unwrap_or_default();
@@ -222,16 +221,6 @@ async fn name_gaps(management: &Connection, cluster: &str, is_whole: bool) {
     }
 }
 
-/// Returns the name in the store for an etcd of `--endpoints`. It needs no namespace.
-fn any_name(clusters: &Selection, kube: &Kube) -> Result<Option<String>> {
-    let Some(name) = clusters.name() else { return Ok(None) };
-    Ok(Some(if is_bare(name, kube) { name.to_owned() } else { kube.id(name)?.to_string() }))
-}
-
-fn is_bare(name: &str, kube: &Kube) -> bool {
-    !name.is_empty() && !name.contains('/') && kube.namespace.is_none()
-}
-
 async fn take_any(client: &Client, name: &str, store: &BackupStore) -> Result<Answer> {
     let seen = Box::pin(client.observe(Depth::Status)).await;
     for member in &seen.members {
@@ -240,6 +229,7 @@ async fn take_any(client: &Client, name: &str, store: &BackupStore) -> Result<An
         let why = if is_unchecked { &error.message } else { error.kind.words() };
         note(format!("warning: the data of {} are not compared: {why}", member.name));
     }
+    compare_settings(store, name).await;
     let backup = during("backing up", store.take(name, client)).await?;
     Answer::new(rows(from_ref(&backup)), &backup, Exit::Done)
 }
@@ -252,7 +242,7 @@ async fn each_stored(
     output: Output,
     work: impl AsyncFn(&str) -> Result<Answer>,
 ) -> Result<Exit> {
-    if let Some(name) = clusters.name().filter(|name| is_bare(name, kube)) {
+    if let Some(name) = clusters.name().filter(|name| kube.is_free_name(name)) {
         if store.listing(name).await? == Listing::default() {
             return Err(Exit::Usage.because(format!(
                 "the store has no backup of {name:?}; for a hosted cluster, write NAMESPACE/NAME, or add -n"

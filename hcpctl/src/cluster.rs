@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use hcp::Login;
 use hcp::core::{ClusterName, with_time_limit};
 use hcp::etcd::kube::{Access, HostedEtcd};
-use kube::config::{KubeConfigOptions, Kubeconfig};
-use kube::{Client, Config};
+use kube::Client;
 
 use crate::exit::Exit;
 
@@ -63,6 +63,16 @@ impl Kube {
         Connection::open(self.kubeconfig.as_deref(), self.context.as_deref()).await
     }
 
+    /// Returns the name of a cluster in a store. A program may have stored any name, so only -n adds to it.
+    pub(crate) fn stored_name(&self, text: &str) -> Result<String> {
+        Ok(if self.is_free_name(text) { text.to_owned() } else { self.id(text)?.to_string() })
+    }
+
+    /// Returns `true` for a name in a store that cannot be that of a hosted cluster.
+    pub(crate) fn is_free_name(&self, text: &str) -> bool {
+        !text.is_empty() && text.split('/').count() != 2 && self.namespace.is_none()
+    }
+
     /// Reads a name. The namespace is never guessed.
     pub(crate) fn id(&self, text: &str) -> Result<Id> {
         let wrong = |problem: &str| Err(Exit::Usage.because(format!("{text:?} {problem}")));
@@ -83,35 +93,19 @@ impl Kube {
 
 impl Connection {
     pub(crate) async fn open(file: Option<&Path>, context: Option<&str>) -> Result<Self> {
-        let config = configuration(file, context).await;
-        let config = config.context("cannot use the kubeconfig; check its path and the context")?;
+        let mut login = Login::default();
+        (login.kubeconfig, login.context) = (file.map(Path::to_owned), context.map(str::to_owned));
+        let (client, url) = login.connect().await?;
         // A URL can have a password before its host.
-        let server = config.cluster_url.authority().and_then(|it| it.as_str().rsplit('@').next());
+        let server = url.authority().and_then(|it| it.as_str().rsplit('@').next());
         let context = context.map(|name| format!(" (context {name})")).unwrap_or_default();
-        let description = format!("{}{context}", server.unwrap_or_default());
-        Ok(Self { client: Client::try_from(config)?, description })
+        Ok(Self { client, description: format!("{}{context}", server.unwrap_or_default()) })
     }
 
     /// Returns a client for single requests, for which a person waits.
     pub(crate) fn impatient(&self) -> Client {
         with_time_limit(&self.client, Duration::from_secs(20))
     }
-}
-
-async fn configuration(file: Option<&Path>, context: Option<&str>) -> Result<Config> {
-    let options = KubeConfigOptions { context: context.map(str::to_owned), ..Default::default() };
-    Ok(match file {
-        Some(file) => {
-            Config::from_custom_kubeconfig(Kubeconfig::read_from(file)?, &options).await?
-        }
-        // A broken choice must not fall back to the cluster in which this program runs.
-        None if context.is_some()
-            || std::env::var_os("KUBECONFIG").is_some_and(|it| !it.is_empty()) =>
-        {
-            Config::from_kubeconfig(&options).await?
-        }
-        None => Config::infer().await?,
-    })
 }
 
 impl ClusterArg {
@@ -138,7 +132,7 @@ impl Route {
 
     pub(crate) async fn etcd(&self, management: &Connection, cluster: &Id) -> Result<HostedEtcd> {
         let namespace = cluster.cluster()?.control_plane_namespace();
-        let etcd = HostedEtcd::of_namespace(&management.client, &namespace).await;
+        let etcd = HostedEtcd::of_cluster(&management.client, &namespace, &cluster.name).await;
         let failed = || format!("cannot find the etcd of {cluster} on {management}");
         Ok(etcd.with_context(failed)?.with_access(self.access()))
     }

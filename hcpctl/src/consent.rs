@@ -29,6 +29,16 @@ impl Consent {
         output: Output,
     ) -> Result<bool> {
         let text = format!("{}\n\nmanagement cluster: {management}", plan.to_string().trim_end());
+        self.agree(text, json, output).await
+    }
+
+    /// Does the same for a plan that needs no cluster.
+    pub(crate) async fn agree(
+        &self,
+        text: String,
+        json: &impl Serialize,
+        output: Output,
+    ) -> Result<bool> {
         if self.dry_run {
             output.either(text, json)?;
             return Ok(false);

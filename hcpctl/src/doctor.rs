@@ -14,6 +14,9 @@ pub(crate) struct Doctor {
     /// Only clusters with these labels, such as tier=gold
     #[arg(long, short = 'l', value_name = "LABELS")]
     selector: Option<String>,
+    /// Also write, read and delete a small object in the store
+    #[arg(long)]
+    try_store: bool,
     #[command(flatten)]
     route: Route,
     #[command(flatten)]
@@ -28,8 +31,9 @@ impl Doctor {
         doctor.clusters.namespace.clone_from(&kube.namespace);
         doctor.clusters.selector = self.selector;
         doctor.clusters.etcd = Some(self.route.access());
+        doctor.tries_store = self.try_store;
         let mut unopened = None;
-        match self.store.is_given().then(|| self.store.open()).transpose() {
+        match (self.try_store || self.store.is_given()).then(|| self.store.read()).transpose() {
             Ok(store) => doctor.store = store,
             Err(error) => unopened = Some(Check::failed("store", causes(&*error).join(": "))),
         }

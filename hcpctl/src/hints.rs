@@ -40,7 +40,11 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::GiveHub => "to name the hub, add --hub-context CONTEXT",
         NextAction::GiveRecipients => "to give the public keys, add --recipients-file FILE",
         NextAction::GiveIdentity => "to give the private key, add --identity-file FILE",
-        NextAction::NameSavedKey => "to name a saved key, add --saved-key NAME",
+        NextAction::GiveSigningKey => "to give the key, add --signing-key-file FILE",
+        NextAction::LogInAgain => "log in again, and repeat the command",
+        NextAction::NameSavedKey => {
+            "to name a saved key, add --saved-key NAME; `backup take --whole` saves it with the backup"
+        }
         NextAction::NamePrograms => {
             "to name the directory of etcd and etcdutl, add --programs DIRECTORY"
         }
@@ -55,7 +59,9 @@ fn hint(action: NextAction) -> Option<String> {
         }
         NextAction::InspectEtcd => "run `hcpctl etcd status`",
         NextAction::RepairEtcd => "run `hcpctl etcd repair`",
-        NextAction::TakeBackup => "run `hcpctl backup take`, with all flags of the store",
+        NextAction::TakeBackup => {
+            "run `hcpctl backup take`, with --config FILE or all flags of the store"
+        }
         NextAction::ListBackups => "run `hcpctl backup list`",
         NextAction::Restore => "run `hcpctl restore`",
         NextAction::Unpause => "run `hcpctl unpause --owner OWNER`",

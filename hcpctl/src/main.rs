@@ -67,7 +67,7 @@ enum Command {
     /// Diagnose, repair or maintain the etcd of a hosted cluster, or any other
     #[command(subcommand)]
     Etcd(etcd::Command),
-    /// Take, try, import and read backups
+    /// Take, try, verify, import, export, read and delete backups
     #[command(subcommand)]
     Backup(backup::Command),
     /// Give a cluster the data of a backup; all later writes are lost

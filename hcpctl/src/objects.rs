@@ -43,7 +43,7 @@ struct Source {
     cluster: String,
     /// RESOURCE or RESOURCE/NAME, such as deployment/web [default: all objects]
     object: Option<String>,
-    /// An aescbc key, its Secret, or an encryption configuration; can be repeated (`with_keys`)
+    /// An encryption key, its Secret, or an encryption configuration; can be repeated (`with_keys`)
     #[arg(long, value_name = "FILE")]
     key_file: Vec<PathBuf>,
     /// Print the values of Secrets (`show_secrets`)
@@ -103,13 +103,13 @@ impl Source {
     }
 
     async fn find(&self, id: Option<&str>) -> Result<Backup> {
-        find(&self.store.open()?, &self.cluster, id).await
+        find(&self.store.read()?, &self.cluster, id).await
     }
 
     async fn fetch(&self, backup: &Backup) -> Result<Objects> {
         note(backup);
         let mut objects =
-            during("downloading", Objects::fetch(&self.store.open()?, backup)).await?;
+            during("downloading", Objects::fetch(&self.store.read()?, backup)).await?;
         for file in &self.key_file {
             objects = objects.with_keys(Keys::from_file(file)?);
         }

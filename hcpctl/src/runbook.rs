@@ -20,7 +20,7 @@ use crate::hints::with_hints;
 use crate::output::{Output, lines, note};
 use crate::progress::Bar;
 use crate::signal;
-use crate::store::Store;
+use crate::store::{Store, compare_settings};
 
 /// The time for giving the Lease back after a signal.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -142,6 +142,10 @@ impl Restore {
         let cluster = self.shared.cluster.id(kube)?.to_string();
         let store = self.shared.store.open()?;
         let management = kube.connect().await?;
+        // Only an undo takes a backup.
+        if self.shared.undo {
+            compare_settings(&store, &cluster).await;
+        }
         let mut choices = RestoreChoices::default();
         choices.backup.clone_from(&self.backup);
         choices.anew = self.anew;
@@ -158,7 +162,7 @@ impl Recover {
 
     async fn prepare(&self, kube: &Kube) -> Result<Prepared> {
         let cluster = self.shared.cluster.id(kube)?.to_string();
-        let store = self.shared.store.open()?;
+        let store = self.shared.store.read()?;
         let management = kube.connect().await?;
         let mut choices = RecoverChoices::default();
         choices.backup.clone_from(&self.backup);
@@ -178,6 +182,7 @@ impl Move {
         let cluster = self.shared.cluster.id(kube)?.to_string();
         let store = self.shared.store.open()?;
         let sides = self.destination.connect(kube).await?;
+        compare_settings(&store, &cluster).await;
         let mut choices = MoveChoices::default();
         choices.give_up_source = self.give_up_source;
         choices.give_up_destination = self.give_up_destination;

@@ -39,7 +39,7 @@ impl Status {
         };
         query.selector = self.selector;
         query.etcd = (!self.no_etcd).then(|| self.route.access());
-        match self.store.is_given().then(|| self.store.open()).transpose() {
+        match self.store.is_given().then(|| self.store.read()).transpose() {
             Ok(store) => query.store = store,
             Err(error) => note(format!("warning: backups are left out: {error:#}")),
         }

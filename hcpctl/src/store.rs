@@ -3,14 +3,19 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
-use hcp::etcd::backup::{Backup, BackupStore, StoreConfig};
+use hcp::etcd::backup::{Backup, BackupStore, StoreConfig, Weakening};
+use hcp::runtime::Config;
 
 use crate::exit::Exit;
+use crate::output::note;
 
 #[derive(clap::Args)]
 #[command(next_help_heading = "Store")]
 pub(crate) struct Store {
-    /// A directory, `s3://BUCKET`, `gs://BUCKET` or `azure://ACCOUNT/CONTAINER` (or `HCP_STORE`)
+    /// Take the store's settings from this configuration of `serve`; the flags below win (or `HCP_CONFIG`)
+    #[arg(long = "config", id = "config", value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// A directory, `s3://BUCKET[/FOLDER]`, `gs://…` or `azure://ACCOUNT/CONTAINER[/FOLDER]` (or `HCP_STORE`)
     #[arg(long = "store")]
     url: Option<String>,
     /// The region of an S3 bucket (or `HCP_STORE_REGION`)
@@ -34,6 +39,12 @@ pub(crate) struct Store {
     /// Encrypt only the objects of whole backups (`with_plain_snapshots`)
     #[arg(long)]
     plain_snapshots: bool,
+    /// Sign new backups with this private minisign key (`with_signing_key`)
+    #[arg(long, value_name = "FILE")]
+    signing_key_file: Option<PathBuf>,
+    /// Refuse backups that none of these public minisign keys has signed (`with_trusted_keys`)
+    #[arg(long, value_name = "FILE")]
+    trusted_keys_file: Option<PathBuf>,
     /// A Kubernetes encryption key that you have saved elsewhere (`with_saved_keys`)
     #[arg(long, value_name = "NAME")]
     saved_key: Vec<String>,
@@ -44,44 +55,128 @@ pub(crate) struct Store {
 
 impl Store {
     pub(crate) fn is_given(&self) -> bool {
-        self.config().is_ok()
+        self.url.is_some() || self.file().is_some() || variable("HCP_STORE").is_some()
     }
 
-    /// Opens the store, and creates a missing directory.
+    /// Opens the store for writing, and creates a missing directory.
     pub(crate) fn create(&self) -> Result<BackupStore> {
-        Ok(self.config()?.open()?)
+        Ok(self.to_write()?.open()?)
     }
 
-    /// Opens a store that exists.
+    /// Opens a store that exists, for writing.
     pub(crate) fn open(&self) -> Result<BackupStore> {
+        existing(&self.to_write()?)
+    }
+
+    /// Opens a store that exists. A reader need not have the files of the keys with which `serve` writes.
+    pub(crate) fn read(&self) -> Result<BackupStore> {
+        let mut config = self.config()?;
+        config.recipients_file.clone_from(&self.recipients_file);
+        config.signing_key_file.clone_from(&self.signing_key_file);
+        existing(&config)
+    }
+
+    /// Refuses `--whole` before any work.
+    pub(crate) fn require_recipients(&self) -> Result<()> {
         let config = self.config()?;
-        let has_scheme = config.url.split('/').next().is_some_and(|first| first.contains(':'));
-        if !has_scheme && !Path::new(&config.url).is_dir() {
-            bail!("there is no directory {:?}; check --store or HCP_STORE", config.url);
+        if config.recipients.is_empty() && config.recipients_file.is_none() {
+            let problem = "--whole saves Secrets, so it needs --recipients-file FILE, or a --config with recipients";
+            return Err(Exit::Usage.because(problem));
         }
-        Ok(config.open()?)
+        Ok(())
     }
 
     pub(crate) fn config(&self) -> Result<StoreConfig> {
-        // The variables describe one store together, so --store turns all of them off.
-        let variable = |name| {
-            let value = std::env::var_os(name).filter(|it| self.url.is_none() && !it.is_empty());
-            value?.into_string().ok()
+        let mut config = self.base()?;
+        let replace = |own: &mut Option<PathBuf>, flag: &Option<PathBuf>| {
+            *own = flag.clone().or_else(|| own.take());
         };
-        let url = self.url.clone().or_else(|| variable("HCP_STORE"));
-        let missing =
-            || Exit::Usage.because("name the store of the backups with --store or HCP_STORE");
-        let mut config = StoreConfig::new(url.ok_or_else(missing)?);
-        config.region = self.region.clone().or_else(|| variable("HCP_STORE_REGION"));
-        config.endpoint = self.endpoint.clone().or_else(|| variable("HCP_STORE_ENDPOINT"));
-        config.kms_key.clone_from(&self.kms_key);
-        config.compression = self.compression;
-        config.recipients_file.clone_from(&self.recipients_file);
-        config.identity_file.clone_from(&self.identity_file);
-        config.plain_snapshots = self.plain_snapshots;
-        config.saved_keys.clone_from(&self.saved_key);
-        config.scratch_directory.clone_from(&self.scratch_directory);
+        config.url = self.url.clone().unwrap_or(config.url);
+        config.region = self.region.clone().or(config.region);
+        config.endpoint = self.endpoint.clone().or(config.endpoint);
+        config.kms_key = self.kms_key.clone().or(config.kms_key);
+        config.compression |= self.compression;
+        config.plain_snapshots |= self.plain_snapshots;
+        config.saved_keys.extend_from_slice(&self.saved_key);
+        if self.recipients_file.is_some() {
+            config.recipients.clear();
+        }
+        replace(&mut config.recipients_file, &self.recipients_file);
+        replace(&mut config.identity_file, &self.identity_file);
+        replace(&mut config.signing_key_file, &self.signing_key_file);
+        replace(&mut config.trusted_keys_file, &self.trusted_keys_file);
+        replace(&mut config.scratch_directory, &self.scratch_directory);
         Ok(config)
+    }
+
+    /// The signing key may exist only in the pod of `serve`, and a restore must work without it.
+    fn to_write(&self) -> Result<StoreConfig> {
+        let mut config = self.config()?;
+        let is_missing = |file: &mut PathBuf| self.signing_key_file.is_none() && !file.exists();
+        if config.signing_key_file.take_if(is_missing).is_some() {
+            note(
+                "warning: the signing key of the configuration is not on this machine, so new backups cannot be signed",
+            );
+        }
+        Ok(config)
+    }
+
+    /// Returns the settings to which the flags are added.
+    fn base(&self) -> Result<StoreConfig> {
+        if let Some(file) = self.file() {
+            let store = Config::read(&file)?.store;
+            return store.with_context(|| format!("{} has no `store`; add one", file.display()));
+        }
+        // The variables describe one store together, so --store turns all of them off.
+        if let Some(url) = &self.url {
+            return Ok(StoreConfig::new(url));
+        }
+        let missing = || {
+            Exit::Usage.because(
+                "name the store of the backups with --store or HCP_STORE, or with --config",
+            )
+        };
+        let mut config = StoreConfig::new(variable("HCP_STORE").ok_or_else(missing)?);
+        config.region = variable("HCP_STORE_REGION");
+        config.endpoint = variable("HCP_STORE_ENDPOINT");
+        Ok(config)
+    }
+
+    fn file(&self) -> Option<PathBuf> {
+        let of_variable = || variable("HCP_CONFIG").filter(|_| self.url.is_none());
+        self.file.clone().or_else(|| of_variable().map(PathBuf::from))
+    }
+}
+
+fn variable(name: &str) -> Option<String> {
+    std::env::var_os(name).filter(|value| !value.is_empty())?.into_string().ok()
+}
+
+fn existing(config: &StoreConfig) -> Result<BackupStore> {
+    let has_scheme = config.url.split('/').next().is_some_and(|first| first.contains(':'));
+    if !has_scheme && !Path::new(&config.url).is_dir() {
+        bail!("there is no directory {:?}; check --store or HCP_STORE", config.url);
+    }
+    Ok(config.open()?)
+}
+
+/// Warns if a new backup would be less protected than those in the store. Call it before the write.
+pub(crate) async fn compare_settings(store: &BackupStore, cluster: &str) {
+    match store.weakenings(cluster).await {
+        Ok(found) => {
+            for weakening in found {
+                let flag = match weakening {
+                    Weakening::Unsigned => "--signing-key-file",
+                    _ => "--recipients-file",
+                };
+                note(format!("warning: {cluster}: {weakening}; add --config FILE or {flag} FILE"));
+            }
+        }
+        Err(error) => {
+            note(format!(
+                "warning: {cluster}: not checked if other backups are encrypted: {error}"
+            ));
+        }
     }
 }
 

@@ -18,7 +18,7 @@ use crate::exit::{Exit, Strictness};
 use crate::hints::with_hints;
 use crate::output::{Output, lines};
 use crate::progress::Bar;
-use crate::store::Store;
+use crate::store::{Store, compare_settings};
 
 pub(crate) const CONTINUE: &str =
     "rollouts that have begun go on; for the other steps, run the same command again";
@@ -64,7 +64,7 @@ pub(crate) struct Run {
     #[command(flatten)]
     clusters: Clusters,
     /// Take whole backups instead of snapshots; needs --recipients-file
-    #[arg(long, requires = "recipients_file")]
+    #[arg(long)]
     whole: bool,
     #[command(flatten)]
     route: Route,
@@ -128,18 +128,28 @@ impl Source {
 
 impl Run {
     async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        if self.whole {
+            self.store.require_recipients()?;
+        }
         let mut upgrade = self.goal.upgrade();
         self.pace.apply(kube, &mut upgrade)?;
         let management = kube.connect().await?;
         let fleet = self.clusters.read(kube, &management).await?;
-        upgrade.only =
-            Some(self.clusters.of(kube, &fleet).await?.iter().map(Cluster::name).collect());
+        let names: Vec<_> =
+            self.clusters.of(kube, &fleet).await?.iter().map(Cluster::name).collect();
+        upgrade.only = Some(names.iter().cloned().collect());
         let mut upgrader = Upgrader::new(&management.client, upgrade);
         if let Some(source) = self.goal.graphs()? {
             upgrader = upgrader.with_graphs(source);
         }
         let plan = upgrader.plan().await?;
         let backs_up = self.whole || self.store.is_given();
+        // A store that does not exist yet has nothing to compare with.
+        if let Some(Ok(store)) = backs_up.then(|| self.store.open()) {
+            for name in &names {
+                compare_settings(&store, name).await;
+            }
+        }
         let backups =
             if backs_up { "before each step of a hosted cluster" } else { "NONE; add --store" };
         let text = format!("{}\n\nbackups: {backups}", with_hints(&plan, &plan.next_actions()));

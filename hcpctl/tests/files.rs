@@ -5,6 +5,7 @@
 mod etcd;
 mod help;
 mod inputs;
+mod logins;
 mod reference;
 mod released;
 mod stores;

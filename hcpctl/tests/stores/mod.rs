@@ -1,5 +1,13 @@
 //! Stores with a damaged file. No command takes an older backup in silence, and the others stay usable.
 
+#[cfg(target_os = "linux")]
+mod buckets;
+mod commands;
+#[cfg(target_os = "linux")]
+mod damage;
+#[cfg(target_os = "linux")]
+mod kills;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,6 +18,9 @@ use tempfile::TempDir;
 use crate::{ends, hcpctl, json};
 
 const SNAPSHOT: &str = "hcp-etcd/tests/data/small.db";
+const IDENTITY: &str = "--identity-file hcp/tests/data/released/bundle/test-identity.txt";
+const SIGNING: &str = "--signing-key-file hcp-etcd/tests/data/released/store-signed/test.key";
+const TRUSTED: &str = "--trusted-keys-file hcp-etcd/tests/data/released/store-signed/test.pub";
 
 /// A store with three backups, the oldest first.
 struct Store {
@@ -38,7 +49,21 @@ impl Store {
 
     fn import(&self, file: &str) -> (String, Value) {
         let manifest = json(&mut self.backup(&format!("import a/b {file}")), 0);
-        (manifest["file"].as_str().unwrap().replace(".db", ""), manifest)
+        (manifest["file"].as_str().unwrap().split(".db").next().unwrap().to_owned(), manifest)
+    }
+
+    /// Returns the flag with the public key of [`IDENTITY`].
+    fn recipients(&self) -> String {
+        let file = self.directory.path().join("recipients.txt");
+        fs::write(&file, public_key()).unwrap();
+        format!("--recipients-file {}", file.display())
+    }
+
+    fn files(&self) -> Vec<PathBuf> {
+        let entries = fs::read_dir(self.directory.path().join("a/b")).unwrap();
+        let mut files: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+        files.sort();
+        files
     }
 
     fn backup(&self, line: &str) -> Command {
@@ -51,6 +76,16 @@ impl Store {
         let name = if is_snapshot { format!("{id}.db") } else { format!("{}.json", stem(id)) };
         self.directory.path().join("a/b").join(name)
     }
+}
+
+fn snapshot(path: &str) -> Vec<u8> {
+    fs::read(Path::new("..").join(path)).unwrap()
+}
+
+fn public_key() -> String {
+    let file = Path::new("..").join(IDENTITY.split(' ').nth(1).unwrap());
+    let shown = format!("{:?}", hcp::etcd::backup::Identities::read(file).unwrap());
+    shown.split(['[', ']']).nth(1).unwrap().to_owned()
 }
 
 fn stem(id: &str) -> &str {

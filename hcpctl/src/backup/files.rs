@@ -1,0 +1,125 @@
+//! `hcpctl backup import` and `hcpctl backup export`
+
+use std::fs::{self, File};
+use std::io::{self, IsTerminal as _};
+use std::os::unix::fs::FileTypeExt as _;
+use std::path::{Path, PathBuf};
+use std::slice::from_ref;
+
+use anyhow::{Context as _, Result, ensure};
+use hcp::core::jiff::Timestamp;
+use hcp::etcd::backup::{Backup, BackupStore, ImportOptions};
+
+use super::rows;
+use crate::cluster::Kube;
+use crate::exit::Exit;
+use crate::output::{Output, note};
+use crate::progress::during;
+use crate::store::{Store, compare_settings, find};
+
+/// The name for standard input or output.
+const STANDARD: &str = "-";
+
+#[derive(clap::Args)]
+pub(crate) struct Import {
+    /// The hosted cluster: NAMESPACE/NAME, or NAME with -n
+    cluster: String,
+    /// The file, or - for standard input; it may be packed with gzip, tar, zip or zstd
+    file: PathBuf,
+    /// When the data were current, such as 2026-01-31T03:00:00Z (`ImportOptions::time`)
+    #[arg(long)]
+    time: Option<Timestamp>,
+    /// The largest size after unpacking (`ImportOptions::size_limit`)
+    #[arg(long, value_name = "BYTES", default_value_t = ImportOptions::default().size_limit)]
+    size_limit: u64,
+    #[command(flatten)]
+    store: Store,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Export {
+    /// The cluster's name in the store, such as NAMESPACE/NAME
+    cluster: String,
+    /// A new file, or - for standard output
+    file: PathBuf,
+    /// The backup [default: the newest]
+    #[arg(long, value_name = "ID")]
+    backup: Option<String>,
+    #[command(flatten)]
+    store: Store,
+}
+
+impl Import {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let name = kube.stored_name(&self.cluster)?;
+        // A forgotten namespace must not begin a folder that no restore finds.
+        if kube.is_free_name(&self.cluster) && !self.is_known(&name).await {
+            kube.id(&self.cluster)?;
+        }
+        let store = self.store.create()?;
+        compare_settings(&store, &name).await;
+        let backup = during("importing", Box::pin(self.import(&store, &name))).await?;
+        output.either(rows(from_ref(&backup)), &backup)?;
+        Ok(Exit::Done)
+    }
+
+    async fn is_known(&self, name: &str) -> bool {
+        let Ok(store) = self.store.read() else { return false };
+        store.listing(name).await.is_ok_and(|found| !found.backups.is_empty())
+    }
+
+    async fn import(&self, store: &BackupStore, name: &str) -> Result<Backup> {
+        let mut options = ImportOptions::default();
+        (options.time, options.size_limit) = (self.time, self.size_limit);
+        if self.file == Path::new(STANDARD) {
+            if io::stdin().is_terminal() {
+                return Err(
+                    Exit::Usage.because("standard input is a terminal; name a file, or use a pipe")
+                );
+            }
+            return Ok(store.import_stream(name, "standard input", io::stdin(), &options).await?);
+        }
+        if !fs::metadata(&self.file).is_ok_and(|found| found.file_type().is_fifo()) {
+            return Ok(store.import(name, &self.file, &options).await?);
+        }
+        // Opening a pipe waits for its writer.
+        let (path, shown) = (self.file.clone(), self.file.display().to_string());
+        let pipe = tokio::task::spawn_blocking(|| File::open(path)).await?;
+        let pipe = pipe.with_context(|| format!("cannot open {shown}"))?;
+        Ok(store.import_stream(name, &shown, pipe, &options).await?)
+    }
+}
+
+impl Export {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let to_stream = self.file == Path::new(STANDARD);
+        if to_stream {
+            output.only_text()?;
+            if io::stdout().is_terminal() {
+                return Err(Exit::Usage
+                    .because("standard output is a terminal; name a file, or use a pipe"));
+            }
+        } else {
+            let shown = self.file.display();
+            ensure!(fs::symlink_metadata(&self.file).is_err(), "{shown} exists; name a new file");
+        }
+        let store = self.store.read()?;
+        let backup =
+            find(&store, &kube.stored_name(&self.cluster)?, self.backup.as_deref()).await?;
+        if backup.has_attachment() {
+            note(
+                "note: the snapshot has only etcd; the objects and keys of this whole backup are not exported",
+            );
+        }
+        if to_stream {
+            let copied = store.copy_to(&backup, &mut tokio::io::stdout()).await;
+            copied.context("the output is not a good snapshot; discard it")?;
+            note(&backup);
+        } else {
+            during("downloading", store.fetch(&backup, &self.file)).await?;
+            let text = format!("{backup}\nwritten to {}, NOT encrypted", self.file.display());
+            output.either(text, &backup)?;
+        }
+        Ok(Exit::Done)
+    }
+}
