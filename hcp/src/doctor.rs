@@ -102,14 +102,17 @@ impl Doctor {
                 checkup.checks.push(review(&impatient, check, task).await);
             }
         }
-        if let Some(store) = &self.store {
-            let checked = Box::pin(self.examine_store(store)).await;
-            checkup.checks.push(checked.unwrap_or_else(|it| Check::failed("store", describe(&it))));
-        }
+        checkup.checks.extend(self.examine_store().await);
         checkup
     }
 
-    async fn examine_store(&self, store: &BackupStore) -> Result<Check, BackupError> {
+    /// Runs only the check of the store, which needs no cluster. Returns `None` without a store.
+    pub async fn examine_store(&self) -> Option<Check> {
+        let checked = Box::pin(self.check(self.store.as_ref()?)).await;
+        Some(checked.unwrap_or_else(|error| Check::failed("store", describe(&error))))
+    }
+
+    async fn check(&self, store: &BackupStore) -> Result<Check, BackupError> {
         // Any name shows whether the store answers.
         store.listing("hcpctl/doctor").await?;
         if !self.tries_store {

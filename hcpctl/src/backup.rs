@@ -141,8 +141,12 @@ impl Command {
                     for entry in &flawed {
                         note(format!("warning: {entry}"));
                     }
-                    if backups.is_empty() {
+                    if backups.is_empty() && flawed.is_empty() {
                         note(format!("the store has no backup of {cluster}"));
+                    } else if backups.is_empty() {
+                        note(
+                            "no backup is usable; before you delete one, check your keys and this program's version",
+                        );
                     }
                     Answer::new(rows(&backups), &backups, Exit::refused_unless(flawed.is_empty()))
                 };

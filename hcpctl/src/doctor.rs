@@ -25,9 +25,7 @@ pub(crate) struct Doctor {
 
 impl Doctor {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        let management = kube.connect().await?;
         let mut doctor = doctor::Doctor::default();
-        doctor.server = management.to_string();
         doctor.clusters.namespace.clone_from(&kube.namespace);
         doctor.clusters.selector = self.selector;
         doctor.clusters.etcd = Some(self.route.access());
@@ -37,6 +35,17 @@ impl Doctor {
             Ok(store) => doctor.store = store,
             Err(error) => unopened = Some(Check::failed("store", causes(&*error).join(": "))),
         }
+        let management = match kube.connect().await {
+            Ok(management) => management,
+            // The user of any other etcd has a store, but no kubeconfig.
+            Err(error) => {
+                if let Some(store) = doctor.examine_store().await.or(unopened) {
+                    output.either(&store, &[&store])?;
+                }
+                return Err(error);
+            }
+        };
+        doctor.server = management.to_string();
         let mut checkup = doctor.examine(&management.client).await;
         checkup.checks.extend(unopened);
         // The miss is the first check that fails. These words name the flags.

@@ -148,7 +148,7 @@ pub enum BackupError {
         problem: ImportProblem,
     },
     /// An entry of the store that cannot be trusted may be the newest backup.
-    #[error("the newest backup is in doubt: {0}; repair or remove that entry, or name a backup")]
+    #[error("the newest backup is in doubt: {0}; name a backup, or delete that entry")]
     NewestInDoubt(Box<Flawed>),
     /// The store has trusted keys, and none of them has signed a manifest as it is.
     #[error("{object} {}; use another backup, and find out who has written to the store", if *is_missing { Flaw::UNSIGNED } else { Flaw::WRONG_SIGNATURE })]

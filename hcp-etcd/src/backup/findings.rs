@@ -27,7 +27,7 @@ pub enum Unchecked {
     Signature,
 }
 
-/// A protection that other backups of the cluster have, and that a new one would lack.
+/// A protection that other backups have, and that a new one would lack.
 #[non_exhaustive]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]

@@ -82,16 +82,6 @@ impl Listing {
 }
 
 impl Flawed {
-    /// Returns `true` if `name` is that of this manifest, or the id of its backup.
-    #[must_use]
-    pub fn is_named(&self, name: &str) -> bool {
-        let stem = |path: &str| {
-            let name = path.rsplit('/').next().unwrap_or_default();
-            name.trim_end_matches(".json").split('-').next().map(str::to_owned)
-        };
-        stem(&self.manifest) == stem(name)
-    }
-
     /// Returns `true` unless this entry is known to have older data than the backup, or is that backup.
     #[must_use]
     pub fn may_be_newer_than(&self, backup: &Backup) -> bool {

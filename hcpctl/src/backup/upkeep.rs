@@ -1,8 +1,8 @@
 //! `hcpctl backup verify` and `hcpctl backup delete`
 
-use anyhow::{Result, ensure};
+use anyhow::{Error, Result, ensure};
 use hcp::core::Printable;
-use hcp::etcd::backup::{BackupError, BackupStore, Flaw, Listing};
+use hcp::etcd::backup::{Backup, BackupError, BackupStore, Flaw, Flawed, Listing};
 use serde_json::json;
 
 use super::each_stored;
@@ -32,6 +32,9 @@ pub(crate) struct Delete {
     /// The backup, or the manifest that a warning of `backup list` names
     #[arg(long, value_name = "ID")]
     backup: String,
+    /// Delete a flawed entry although its snapshot may be intact
+    #[arg(long)]
+    even_if_intact: bool,
     #[command(flatten)]
     consent: Consent,
     #[command(flatten)]
@@ -51,7 +54,7 @@ impl Verify {
             None => store.listing(cluster).await?,
             Some(id) => {
                 let mut only = Listing::default();
-                only.backups.push(find(store, cluster, Some(id)).await?);
+                only.backups.push(find(store, cluster, Some(id)).await.map_err(as_finding)?);
                 only
             }
         };
@@ -65,8 +68,7 @@ impl Verify {
             match Box::pin(store.check(backup)).await {
                 Ok(checked) => good.push(checked),
                 Err(error) => {
-                    let is_damage = matches!(error, BackupError::Damaged { .. });
-                    exit = exit.max(if is_damage { Exit::Refused } else { Exit::Failed });
+                    exit = exit.max(if is_damage(&error) { Exit::Refused } else { Exit::Failed });
                     failed.push((backup.id(), causes(&error).join(": ")));
                 }
             }
@@ -80,36 +82,73 @@ impl Verify {
     }
 }
 
+const fn is_damage(error: &BackupError) -> bool {
+    matches!(
+        error,
+        BackupError::Damaged { .. } | BackupError::Manifest { .. } | BackupError::Signature { .. }
+    )
+}
+
+/// Damage is the result of a check, and no failure to check.
+fn as_finding(error: Error) -> Error {
+    if error.downcast_ref().is_some_and(is_damage) {
+        Exit::Refused.because(error.to_string())
+    } else {
+        error
+    }
+}
+
 impl Delete {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let (store, cluster) = (self.store.read()?, kube.stored_name(&self.cluster)?);
-        let Listing { backups, flawed, .. } = store.listing(&cluster).await?;
-        let is_usable = |flaw: &Flaw| matches!(flaw, Flaw::AttachmentLost | Flaw::FromFuture);
-        let entry = flawed.iter().find(|entry| entry.is_named(&self.backup));
-        let json = json!({ "cluster": cluster, "backup": self.backup });
-        let plan = |what: String, others: usize| {
-            let left = match others {
-                0 => format!("NO usable backup of {cluster} is left then."),
-                _ => format!("Usable backups of {cluster} that stay: {others}."),
-            };
-            format!("Delete {what}\n{left} A run that uses this backup cannot go on.")
-        };
-        if let Some(entry) = entry {
-            let others = backups.len().saturating_sub(is_usable(&entry.flaw).into());
-            let text = plan(format!("this entry and its files: {entry}"), others);
-            if !self.consent.agree(text, &json, output).await? {
-                return Ok(Exit::Done);
-            }
-            store.delete_flawed(&cluster, entry).await?;
+        let files = store.files_of(&cluster, &self.backup).await?;
+        ensure!(
+            !files.is_empty(),
+            "the store has no backup {:?} of {cluster}; see `hcpctl backup list {cluster}`",
+            self.backup
+        );
+        let Listing { mut backups, flawed, .. } = store.listing(&cluster).await?;
+        let is_named = |backup: &Backup| files.iter().any(|file| file.ends_with(&backup.file));
+        let what = if let Some(index) = backups.iter().position(is_named) {
+            backups.remove(index).to_string()
         } else {
-            let backup = find(&store, &cluster, Some(&self.backup)).await?;
-            let text = plan(backup.to_string(), backups.len().saturating_sub(1));
-            if !self.consent.agree(text, &json, output).await? {
-                return Ok(Exit::Done);
-            }
-            store.delete(&backup).await?;
+            let entry = flawed.iter().find(|entry| files.contains(&entry.manifest));
+            self.spare_snapshot(&files, entry, &cluster)?;
+            let names = lines(files.iter().map(|file| format!("  {}", Printable::new(file))));
+            format!("these files:\n{names}")
+        };
+        let left = match backups.len() {
+            0 => format!("NO usable backup of {cluster} is left then."),
+            others => format!("Usable backups of {cluster} that stay: {others}."),
+        };
+        let plan = format!("Delete {what}\n{left} A run that uses this backup cannot go on.");
+        let json = json!({ "cluster": cluster, "files": files });
+        if self.consent.agree(plan, &json, output).await? {
+            store.delete_files_of(&cluster, &self.backup).await?;
+            output.either(format!("{} is deleted", Printable::new(&self.backup)), &json)?;
         }
-        output.either(format!("{} is deleted", Printable::new(&self.backup)), &json)?;
         Ok(Exit::Done)
+    }
+
+    /// A bad manifest or signature says nothing about the snapshot, which may have the newest data that exist.
+    fn spare_snapshot(
+        &self,
+        files: &[String],
+        entry: Option<&Flawed>,
+        cluster: &str,
+    ) -> Result<()> {
+        let is_cut = entry.is_some_and(|entry| entry.flaw == Flaw::SnapshotLost);
+        let mut snapshots = files
+            .iter()
+            .filter(|file| file.rsplit('/').next().is_some_and(|name| name.contains(".db")));
+        let Some(snapshot) = snapshots.next().filter(|_| !is_cut && !self.even_if_intact) else {
+            return Ok(());
+        };
+        Err(Exit::Refused.because(format!(
+            "the snapshot {} may be intact, so nothing was deleted\n  \
+             hint: to keep its data, decrypt it with age if needed, and run `hcpctl backup import {cluster} FILE --time TIME`\n  \
+             hint: to delete it, add --even-if-intact",
+            Printable::new(snapshot)
+        )))
     }
 }

@@ -61,7 +61,13 @@ fn delete_asks_and_also_removes_a_flawed_entry() {
     assert_eq!(store.files().len(), 6);
     ends(&mut delete(&store.ids[0], "--yes"), 0);
     cut(&store.file(&store.ids[2], false));
-    ends(&mut delete(&format!("a/b/{}.json", stem(&store.ids[2])), "--yes"), 0);
+    let manifest = format!("a/b/{}.json", stem(&store.ids[2]));
+    assert!(ends(&mut delete(&manifest, "--yes"), 1).1.contains("may be intact"));
+    ends(&mut store.backup(&format!("verify a/b --backup {}", store.ids[2])), 1);
+    // Without its manifest, the snapshot is found by its id.
+    fs::remove_file(store.file(&store.ids[2], false)).unwrap();
+    ends(&mut delete(&store.ids[2], "--yes"), 1);
+    ends(&mut delete(&store.ids[2], "--yes --even-if-intact"), 0);
     assert_eq!(
         store.files(),
         [true, false].map(|is_snapshot| store.file(&store.ids[1], is_snapshot))
@@ -114,6 +120,14 @@ fn the_file_of_serve_has_the_settings_and_a_weaker_write_is_announced() {
     assert!(
         err.contains("will be PLAIN") && err.contains("hint: to give the key, add --signing"),
         "{err}"
+    );
+    assert!(
+        ends(&mut store.backup(&format!("import new/name {SNAPSHOT}")), 0)
+            .1
+            .contains("will be PLAIN")
+    );
+    assert!(
+        ends(hcpctl("doctor --try-store").env("HCP_CONFIG", &file), 3).0.contains("can be written")
     );
     assert!(ends(&mut store.backup("take a/b --whole"), 2).1.contains("--recipients-file"));
 }

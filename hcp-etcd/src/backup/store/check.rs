@@ -2,6 +2,8 @@
 
 use std::io::Cursor;
 
+use futures_util::{StreamExt as _, TryStreamExt as _};
+use object_store::path::Path;
 use tokio::io::sink;
 
 use crate::backup::codec::Encoding;
@@ -13,6 +15,8 @@ use super::BackupStore;
 
 /// The directory for the object of a trial. No namespace of Kubernetes has this name.
 const TRIAL: &str = "hcp.trial";
+/// The number of files that show the settings of a store for a new cluster.
+const SAMPLE: usize = 1000;
 
 impl BackupStore {
     /// Reads all files of a backup, and decrypts them if the store has an identity. Needs no disk and no etcd.
@@ -35,12 +39,16 @@ impl BackupStore {
         Ok(Checked { backup: backup.clone(), unchecked: unchecked.into_iter().flatten().collect() })
     }
 
-    /// Compares the settings for new backups with the stored backups of the cluster. Call it before you write one by hand.
+    /// Compares the settings for new backups with the stored backups of the cluster, or else with some of other clusters. Call it before you write one by hand.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files.
     pub async fn weakenings(&self, cluster: &str) -> Result<Vec<Weakening>, BackupError> {
-        let files = self.files(cluster).await?;
+        let mut files = self.files(cluster).await?;
+        if files.is_empty() {
+            let sample = self.objects.list(None).take(SAMPLE).try_collect();
+            files = self.ask("list", &Path::default(), sample).await?;
+        }
         let has = |endings: &[&str]| {
             files.iter().any(|file| endings.iter().any(|end| file.location.as_ref().ends_with(end)))
         };

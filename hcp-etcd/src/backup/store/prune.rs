@@ -7,7 +7,7 @@ use object_store::path::Path;
 use tracing::warn;
 
 use crate::backup::manifest::stem_of;
-use crate::backup::{Backup, BackupError, Flawed, Retention};
+use crate::backup::{Backup, BackupError, Retention};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;
 
@@ -85,18 +85,36 @@ impl BackupStore {
         self.delete_and_tell(backup, &|_| ()).await
     }
 
-    /// Deletes a flawed entry of the cluster's [`listing`](Self::listing), with the files that are left of its backup.
+    /// Returns the files of one entry, even of a flawed one or of a snapshot without a manifest. `name` is the id of its
+    /// backup, or the name of one of its files. The manifest comes first.
+    ///
+    /// # Errors
+    /// [`BackupError::Store`] if the store cannot list its files.
+    pub async fn files_of(&self, cluster: &str, name: &str) -> Result<Vec<String>, BackupError> {
+        let name = name.rsplit('/').next().unwrap_or(name);
+        let mut paths: Vec<_> =
+            self.files(cluster).await?.into_iter().map(|it| it.location).collect();
+        let is_named = |path: &&Path| {
+            path.filename()
+                .and_then(|own| own.strip_prefix(name))
+                .is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        };
+        // A flawed entry may name a manifest that is gone.
+        let lost = Path::from(name);
+        let of_lost = stem_of(&lost).filter(|_| lost.extension() == Some("json"));
+        let stem = paths.iter().find(is_named).and_then(stem_of).or(of_lost).map(str::to_owned);
+        paths.retain(|path| stem.is_some() && stem_of(path) == stem.as_deref());
+        paths.sort_by_key(|path| (path.extension() != Some("json"), path.clone()));
+        Ok(paths.iter().map(ToString::to_string).collect())
+    }
+
+    /// Deletes the files that [`files_of`](Self::files_of) returns. **The snapshot of a flawed entry may be intact.**
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store fails. [`prune`](Self::prune) later deletes the files that stay.
-    pub async fn delete_flawed(&self, cluster: &str, entry: &Flawed) -> Result<(), BackupError> {
-        let manifest = Path::parse(&entry.manifest).unwrap_or_default();
-        let Some(stem) = stem_of(&manifest) else { return Ok(()) };
-        let mut files = self.files(cluster).await?;
-        files.retain(|file| stem_of(&file.location) == Some(stem));
-        files.sort_by_key(|file| file.location != manifest);
-        for file in files {
-            self.delete_object(&file.location).await?;
+    pub async fn delete_files_of(&self, cluster: &str, name: &str) -> Result<(), BackupError> {
+        for file in self.files_of(cluster, name).await? {
+            self.delete_object(&Path::parse(file).unwrap_or_default()).await?;
         }
         Ok(())
     }

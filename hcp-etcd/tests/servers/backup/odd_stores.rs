@@ -222,6 +222,6 @@ async fn the_newest_snapshot_is_named_if_its_manifest_stays_away() {
     let listing = store.listing(PROD).await.unwrap();
     listing.newest().unwrap_err();
     assert_eq!(listing.flawed[0].flaw, Flaw::ManifestLost);
-    store.delete_flawed(PROD, &listing.flawed[0]).await.unwrap();
+    store.delete_files_of(PROD, &listing.flawed[0].manifest).await.unwrap();
     assert_eq!(store.listing(PROD).await.unwrap().newest().unwrap(), Some(&older));
 }

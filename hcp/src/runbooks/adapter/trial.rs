@@ -19,6 +19,7 @@ use super::exec::Container;
 use super::script::{url, write_url};
 use super::send;
 use super::side_pod::{self, phase};
+use crate::NextAction;
 use crate::causes::causes;
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::JOURNAL_LEASE;
@@ -107,7 +108,7 @@ async fn wait(at: Connection<'_>, pods: &Api<Pod>) -> Result<(), Fault> {
             _ => failure(&pod).unwrap_or_else(|| "does not start; look at its events".to_owned()),
         };
         if Instant::now() > deadline {
-            return Err(Refusal::TrialFailed { side: at.side, problem }.into());
+            return Err(failed(at, problem).into());
         }
     }
 }
@@ -117,7 +118,18 @@ fn why_ended(at: Connection<'_>, pod: &Pod) -> Refusal {
     if side_pod::exit(pod).is_some_and(distrusts_store) {
         return Refusal::StoreUntrusted { side: at.side, output };
     }
-    Refusal::TrialCannotDownload { side: at.side, output }
+    Refusal::TrialFailed {
+        side: at.side,
+        problem: format!("cannot get the backup: {output}"),
+        remedy: "the members have the same network and no proxy, so they would fail too; send the backup through the API server",
+        way: NextAction::DeliverThroughApiServer,
+    }
+}
+
+fn failed(at: Connection<'_>, problem: String) -> Refusal {
+    let remedy =
+        "repair the cause and try again, or leave out the trial if the members are not affected";
+    Refusal::TrialFailed { side: at.side, problem, remedy, way: NextAction::SkipTrial }
 }
 
 fn pod(set: &DynamicObject, metadata: Value, backup: &Backup) -> Option<Value> {
@@ -140,6 +152,6 @@ async fn try_sending(at: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
             "gets no data through the API server: {}",
             causes(&fault.describe(&at.all.location))
         );
-        Refusal::TrialFailed { side: at.side, problem }.into()
+        failed(at, problem).into()
     })
 }

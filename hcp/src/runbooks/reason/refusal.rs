@@ -184,20 +184,11 @@ reasons! {
         remedy: "{remedy}",
         next: remedy.actions(),
     }
-    TrialFailed { side: Side, problem: String } = "trial-failed" {
+    TrialFailed { side: Side, problem: String, remedy: &'static str, way: NextAction } = "trial-failed" {
         place: "Pod {namespace}/hcp-trial on the {side}",
         problem: "the trial pod {namespace}/hcp-trial {problem}; no API was stopped for this",
-        remedy: "repair the cause and try again, or leave out the trial if the members are not \
-            affected",
-        next: [SkipTrial],
-    }
-    TrialCannotDownload { side: Side, output: String } = "trial-failed" {
-        place: "Pod {namespace}/hcp-trial on the {side}",
-        problem: "the trial pod {namespace}/hcp-trial cannot get the backup: {output}; no API was \
-            stopped for this",
-        remedy: "the members have the same network and no proxy, so they would fail too; send the \
-            backup through the API server",
-        next: [DeliverThroughApiServer],
+        remedy: "{remedy}",
+        next: [*way],
     }
     NamespaceOfNeighbour { side: Side, owner: String } = "namespace-of-neighbour" {
         place: "Namespace {namespace} on the {side}",

@@ -26,8 +26,8 @@ const NODE_BYTES: usize = 250_000;
 /// Gives a `HostedCluster` a time that the API server accepts, and `kube` does not.
 pub(super) fn give_odd_time(env: &KubeEnv, name: &str) {
     let time = "9999-12-31T00:00:00Z";
-    let patch =
-        json!([{ "op": "replace", "path": "/metadata/managedFields/0/time", "value": time }]);
+    // The server ignores a patch that changes only times.
+    let patch = json!([{ "op": "replace", "path": "/metadata/managedFields/0/time", "value": time }, { "op": "add", "path": "/metadata/labels", "value": { "odd": "time" } }]);
     let patched = format!(
         "-n clusters patch hostedcluster {name} --type=json -p {patch} -o json --show-managed-fields"
     );
