@@ -60,6 +60,14 @@ impl Codec {
         Vec::new()
     }
 
+    /// Encrypts to the store's own identities, unless it has recipients.
+    pub(super) fn keep_encrypting(&mut self) {
+        #[cfg(feature = "age")]
+        if self.recipients.is_none() {
+            self.recipients = self.identities.as_ref().map(Identities::recipients);
+        }
+    }
+
     pub(super) const fn has_identities(&self) -> bool {
         #[cfg(feature = "age")]
         if self.identities.is_some() {

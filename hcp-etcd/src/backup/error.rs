@@ -159,6 +159,15 @@ pub enum BackupError {
         /// `true` if it has no signature at all.
         is_missing: bool,
     },
+    /// A moment cannot be folded.
+    #[error("{problem}{}", last_good.map(|it| format!("; the last good revision is {it}")).unwrap_or_default())]
+    #[non_exhaustive]
+    NotRecorded {
+        /// The gap or the damage.
+        problem: String,
+        /// The newest revision before it that can be folded.
+        last_good: Option<u64>,
+    },
 }
 
 impl BackupError {
@@ -184,6 +193,7 @@ impl BackupError {
             | Self::NewerFormat { .. }
             | Self::NewestInDoubt(_)
             | Self::Signature { .. }
+            | Self::NotRecorded { .. }
             | Self::Key { .. }
             | Self::Import { .. } => false,
         }

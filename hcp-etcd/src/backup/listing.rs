@@ -12,7 +12,7 @@ use crate::time::whole_seconds;
 #[non_exhaustive]
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Listing {
-    /// The backups whose snapshots are there, the newest first. Those from the future come last.
+    /// The backups whose snapshots are there, the newest first. Folds, and backups from the future, come last.
     pub backups: Vec<Backup>,
     /// The entries with a flaw, the last written first. Show them wherever you show the backups.
     pub flawed: Vec<Flawed>,

@@ -14,12 +14,15 @@ use crate::topology::{ClusterId, MemberName};
 
 use super::BackupError;
 use super::codec::Encoding;
+use super::continuous::Folded;
 use super::imported::Imported;
 
 /// The highest format that this version knows. Raise it if an older version would misread a manifest.
 const FORMAT: u32 = 2;
 /// The format of a plain snapshot without additions. Every version reads it.
 pub(super) const PLAIN_FORMAT: u32 = 1;
+/// The form of a time in a name.
+pub(super) const STEM: &str = "%Y%m%dT%H%M%S%.3fZ";
 /// The extensions of an attachment's file.
 const ATTACHMENT: &str = "json.age";
 /// The extension of a manifest's signature.
@@ -69,6 +72,9 @@ pub struct Backup {
     /// The origin of a backup that was made from a file, and the checks that were possible.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub imported: Option<Imported>,
+    /// The origin and the proof of a backup that was folded from segments. It counts as imported, too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folded: Option<Box<Folded>>,
     /// The snapshot file, unless it is plain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) encoded: Option<Box<Encoded>>,
@@ -227,7 +233,7 @@ pub(super) fn new_file(slot: Timestamp) -> String {
 
 /// Returns the beginning of the names of a backup's files. `slot` is the time at which the backup was due.
 pub(super) fn stem(slot: Timestamp) -> String {
-    slot.strftime("%Y%m%dT%H%M%S%.3fZ").to_string()
+    slot.strftime(STEM).to_string()
 }
 
 /// Returns the [`stem`] in the name of a file, or `None` if the file does not belong to a backup.
@@ -274,7 +280,11 @@ impl fmt::Display for Backup {
         self.openshift_id
             .iter()
             .try_for_each(|id| write!(f, ", of OpenShift cluster {}", id.escape_debug()))?;
-        self.imported.iter().try_for_each(|imported| write!(f, "\n  {imported}"))?;
+        match (&self.folded, &self.imported) {
+            (Some(folded), _) => write!(f, "\n  {folded}")?,
+            (None, Some(imported)) => write!(f, "\n  {imported}")?,
+            (None, None) => {}
+        }
         if self.unsaved_keys.is_empty() {
             return Ok(());
         }

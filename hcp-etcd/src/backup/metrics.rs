@@ -19,6 +19,14 @@ pub(crate) struct BackupMetrics {
     size: Family<ClusterLabels, Gauge>,
     unsaved_keys: Family<ClusterLabels, Gauge>,
     failures: Family<ClusterLabels, Counter>,
+    recovery_point: Family<ClusterLabels, FloatGauge>,
+}
+
+/// The metric of one recorder. Dropping the value removes its series.
+#[derive(Debug)]
+pub(super) struct RecoveryPoint {
+    all: Family<ClusterLabels, FloatGauge>,
+    cluster: ClusterLabels,
 }
 
 /// The metrics of one cluster. Dropping the value removes their series.
@@ -42,7 +50,17 @@ impl BackupMetrics {
             "Encryption keys that the newest backup needs, and that are not known to be saved";
         registry.register("backup_unsaved_keys", help, all.unsaved_keys.clone());
         registry.register("backup_failures", "Backups that failed", all.failures.clone());
+        let help = "Each write that was acknowledged before this Unix time is recorded; 0 before the first proof";
+        let name = "backup_recovery_point_timestamp";
+        registry.register_with_unit(name, help, Unit::Seconds, all.recovery_point.clone());
         all
+    }
+
+    pub(super) fn recovery_point(&self, name: &str) -> RecoveryPoint {
+        let cluster = ClusterLabels { hosted_cluster: name.to_owned() };
+        let metric = RecoveryPoint { all: self.recovery_point.clone(), cluster };
+        metric.set(Timestamp::UNIX_EPOCH);
+        metric
     }
 
     pub(super) fn of_cluster(&self, name: &str) -> OfCluster {
@@ -82,5 +100,17 @@ impl Drop for OfCluster {
         all.size.remove(cluster);
         all.unsaved_keys.remove(cluster);
         all.failures.remove(cluster);
+    }
+}
+
+impl RecoveryPoint {
+    pub(super) fn set(&self, time: Timestamp) {
+        self.all.get_or_create(&self.cluster).set(time.as_duration().as_secs_f64());
+    }
+}
+
+impl Drop for RecoveryPoint {
+    fn drop(&mut self) {
+        self.all.remove(&self.cluster);
     }
 }

@@ -25,7 +25,7 @@
 //! Files without a manifest are not a backup. A killed process may leave such files, and [`BackupStore::prune`] deletes
 //! them.
 //!
-//! [`Backups`] takes backups on a [`Schedule`]. [`BackupStore::drill`] restores a backup into a real etcd, and compares
+//! [`Backups`] takes backups on a [`Schedule`], and a [`Recorder`] stores the changes between them. [`BackupStore::drill`] restores a backup into a real etcd, and compares
 //! the two. [`BackupStore::import`] makes a backup from a file. The features `compression`, `age` and `signatures`
 //! add zstd, encryption and signatures.
 //!
@@ -72,6 +72,7 @@ mod attachment;
 mod azure;
 mod codec;
 mod config;
+mod continuous;
 mod drill;
 mod environment;
 mod error;
@@ -110,6 +111,9 @@ pub use attachment::Attachment;
 #[cfg(feature = "azure")]
 pub use azure::AzureConfig;
 pub use config::StoreConfig;
+pub use continuous::{
+    ChangeKind, Changes, Folded, Moment, RecordedChange, Recorder, Recording, Span,
+};
 pub use drill::Drill;
 pub use error::BackupError;
 pub use findings::{Checked, StoreTrial, Unchecked, Weakening};

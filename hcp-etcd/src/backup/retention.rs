@@ -124,6 +124,7 @@ pub(super) mod tests {
             unsaved_keys: if is_complete { Vec::new() } else { vec![key] },
             file: format!("{hours_ago}.db"),
             imported: None,
+            folded: None,
             encoded: None,
             attachment: None,
         }

@@ -1,14 +1,19 @@
 //! [`BackupStore`] and its settings. Each operation has its own module.
 
+mod changes;
 mod check;
 mod directory;
 mod download;
 mod fetch;
+mod fold;
 mod import;
 mod list;
 mod objects;
 mod prune;
+mod segments;
 mod take;
+#[cfg(test)]
+mod tests;
 mod upload;
 
 use std::fmt;
@@ -58,7 +63,7 @@ pub struct BackupStore {
     pub(super) programs: PathBuf,
     saved_keys: Arc<[String]>,
     pub(super) codec: Codec,
-    signatures: Signatures,
+    pub(super) signatures: Signatures,
     pub(super) turns: Arc<Semaphore>,
 }
 

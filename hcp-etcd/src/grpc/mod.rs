@@ -6,6 +6,8 @@ mod classify;
 mod connect;
 mod discovery;
 mod discovery_error;
+#[cfg(feature = "backup")]
+pub(crate) mod feed;
 mod health_check;
 mod http1;
 mod link;

@@ -10,14 +10,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::error::{Fault, Rule};
 use super::source::{ReadAt, WINDOW, Window, u16_at, u32_at, u64_at};
 
-const MAGIC: u32 = 0xED0C_DAED;
-const VERSION: u32 = 2;
-const BRANCH: u16 = 0x01;
-const LEAF: u16 = 0x02;
-const META: u16 = 0x04;
+pub(super) const MAGIC: u32 = 0xED0C_DAED;
+pub(super) const VERSION: u32 = 2;
+pub(super) const BRANCH: u16 = 0x01;
+pub(super) const LEAF: u16 = 0x02;
+pub(super) const META: u16 = 0x04;
 const FREELIST: u16 = 0x10;
 /// The value for "no freelist" in the meta page. etcd on Linux does not write its freelist.
-const NO_FREELIST: u64 = u64::MAX;
+pub(super) const NO_FREELIST: u64 = u64::MAX;
 const PAGE_HEADER: u64 = 16;
 const META_SIZE: usize = 64;
 const ELEMENT: u64 = 16;

@@ -19,11 +19,15 @@
 mod alarms;
 mod bolt;
 mod bucket;
+#[cfg(feature = "backup")]
+mod builder;
 mod compare;
 mod contents;
 mod digest;
 mod error;
 mod etcdutl;
+#[cfg(feature = "backup")]
+pub(crate) mod fold;
 #[cfg(test)]
 mod forge;
 #[cfg(feature = "backup")]
@@ -35,6 +39,8 @@ mod read;
 mod restore;
 mod restore_error;
 mod restore_member;
+#[cfg(feature = "backup")]
+pub(crate) mod rows;
 mod source;
 mod tree;
 mod usage;

@@ -8,6 +8,8 @@ mod access;
 mod aws;
 #[cfg(all(feature = "azure", feature = "gcs"))]
 mod clouds;
+#[cfg(all(feature = "age", feature = "compression", feature = "signatures"))]
+mod continuous;
 #[cfg(all(feature = "age", feature = "compression"))]
 mod encoded;
 mod import;

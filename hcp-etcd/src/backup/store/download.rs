@@ -124,7 +124,7 @@ impl<'a> Download<'a> {
 }
 
 /// The store itself would read a local file in pieces of 8 KiB, each on another thread.
-fn pieces(found: GetResult) -> BoxStream<'static, object_store::Result<Bytes>> {
+pub(super) fn pieces(found: GetResult) -> BoxStream<'static, object_store::Result<Bytes>> {
     let GetResultPayload::File(file, _) = found.payload else { return found.into_stream() };
     Box::pin(try_unfold(tokio::fs::File::from_std(file), |mut file| async move {
         let mut piece = Vec::with_capacity(PIECE);

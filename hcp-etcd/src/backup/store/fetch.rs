@@ -200,7 +200,7 @@ impl BackupStore {
         Ok(file)
     }
 
-    async fn copy_to_file(
+    pub(super) async fn copy_to_file(
         &self,
         backup: &Backup,
         mut file: File,

@@ -126,6 +126,7 @@ fn examine(
         unsaved_keys: Vec::new(),
         file: new_file(now),
         imported: Some(Imported { at: now, kind, archive }),
+        folded: None,
         encoded: None,
         attachment: None,
     };

@@ -162,8 +162,9 @@ impl BackupStore {
             unusable.push(path);
         }
         // Imports without a time are in the order of their names, which have the time of the import.
-        backups
-            .sort_by_cached_key(|it| Reverse((!it.is_from_future(now), it.time, it.file.clone())));
+        backups.sort_by_cached_key(|it| {
+            Reverse((!it.is_from_future(now) && it.folded.is_none(), it.time, it.file.clone()))
+        });
         flawed.extend(lost_manifest(cluster, &files, now));
         flawed.sort_by(|a, b| b.manifest.cmp(&a.manifest));
         Ok(Found { files, backups, unusable, flawed, errors })

@@ -95,6 +95,7 @@ impl BackupStore {
             encryption_keys: snapshot.contents.encryption_keys,
             file: new_file(slot),
             imported: None,
+            folded: None,
             encoded: None,
             attachment: None,
         };

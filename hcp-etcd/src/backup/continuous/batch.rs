@@ -1,0 +1,78 @@
+//! [`Batch`]: the plain content of a segment.
+//!
+//! All numbers have 8 bytes, and are little-endian. First come the number of leases, and the id and the time to live
+//! of each. Then, for each revision: its number, its arrival in milliseconds of Unix time, and the number of its changes.
+//! A change is 1 for a deletion or else 0, the length of its row, and the row.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+
+use crate::snapshot::rows::Change;
+
+/// Whole revisions that follow each other.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(in crate::backup) struct Batch {
+    /// The time to live of each lease that a change names, in seconds.
+    pub(in crate::backup) leases: BTreeMap<i64, i64>,
+    pub(in crate::backup) revisions: Vec<Arrived>,
+}
+
+/// A revision, and the time at which it reached the recorder. It was written before that.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(in crate::backup) struct Arrived {
+    pub(in crate::backup) number: u64,
+    pub(in crate::backup) at: Timestamp,
+    pub(in crate::backup) changes: Vec<Change>,
+}
+
+impl Batch {
+    pub(super) fn to_bytes(&self) -> Vec<u8> {
+        let mut bytes = (self.leases.len() as u64).to_le_bytes().to_vec();
+        for (id, seconds) in &self.leases {
+            bytes.extend([*id, *seconds].map(i64::to_le_bytes).as_flattened());
+        }
+        for Arrived { number, at, changes } in &self.revisions {
+            let head = [*number, at.as_millisecond().cast_unsigned(), changes.len() as u64];
+            bytes.extend(head.map(u64::to_le_bytes).as_flattened());
+            for Change { is_deletion, row } in changes {
+                bytes.extend(
+                    [u64::from(*is_deletion), row.len() as u64]
+                        .map(u64::to_le_bytes)
+                        .as_flattened(),
+                );
+                bytes.extend_from_slice(row);
+            }
+        }
+        bytes
+    }
+
+    pub(super) fn parse(mut bytes: &[u8]) -> Option<Self> {
+        let (rest, mut batch) = (&mut bytes, Self::default());
+        for _ in 0..number(rest)? {
+            batch.leases.insert(number(rest)?.cast_signed(), number(rest)?.cast_signed());
+        }
+        while !rest.is_empty() {
+            let (revision, at, count) = (number(rest)?, number(rest)?, number(rest)?);
+            let change = |_| {
+                let (is_deletion, length) = (number(rest)? == 1, number(rest)?.try_into().ok()?);
+                Some(Change { is_deletion, row: rest.split_off(..length)?.to_vec() })
+            };
+            let changes = (0..count).map(change).collect::<Option<_>>()?;
+            let at = Timestamp::from_millisecond(at.cast_signed()).ok()?;
+            batch.revisions.push(Arrived { number: revision, at, changes });
+        }
+        Some(batch)
+    }
+}
+
+/// Returns a checksum of the writes of a revision, or `None` if it only deletes. An old etcd forgets the deletions at
+/// the revision of a compaction.
+pub(super) fn anchor(changes: &[Change]) -> Option<u32> {
+    let writes = changes.iter().filter(|change| !change.is_deletion);
+    writes.fold(None, |sum, write| Some(crc32c::crc32c_append(sum.unwrap_or(0), &write.row)))
+}
+
+fn number(rest: &mut &[u8]) -> Option<u64> {
+    Some(u64::from_le_bytes(rest.split_off(..8)?.try_into().ok()?))
+}

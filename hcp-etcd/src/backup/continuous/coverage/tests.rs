@@ -1,0 +1,91 @@
+use super::*;
+use crate::backup::retention::tests::backup;
+
+const START: i64 = 1_800_000_000;
+
+fn at(second: i64) -> Timestamp {
+    Timestamp::from_second(START + second).unwrap()
+}
+
+/// The first revision, the last revision and the second of each file.
+type Files<'a> = &'a [(u64, u64, i64)];
+
+/// Returns backups at these seconds and revisions, and chains that begin at one of them.
+fn store(backups: &[(i64, u64)], chains: &[(usize, Files<'_>)]) -> Coverage {
+    let taken = |&(second, revision)| Backup { time: at(second), revision, ..backup(0, 1, true) };
+    let backups: Vec<_> = backups.iter().map(taken).collect();
+    let file = |(first, last, until)| SegmentFile { first, last, until: at(until), size: 1 };
+    let chain = |&(base, files): &(usize, Files<'_>)| {
+        Chain::new(ChainId::of(&backups[base]), files.iter().copied().map(file).collect())
+    };
+    Coverage { chains: chains.iter().map(chain).collect(), backups }
+}
+
+fn answer(coverage: &Coverage, moment: Moment) -> String {
+    match coverage.find(moment) {
+        Ok(found) => format!("{} to {}", found.span.first_revision, found.span.last_revision),
+        Err(error) => error.to_string(),
+    }
+}
+
+#[test]
+fn no_earlier_or_other_state_is_chosen_in_silence() {
+    let whole = store(&[(0, 10)], &[(0, &[(11, 20, 5), (15, 25, 7), (21, 30, 10)])]);
+    let holed = store(&[(0, 10)], &[(0, &[(11, 20, 5), (31, 40, 15)])]);
+    let headless = store(&[(0, 10)], &[(0, &[(31, 40, 15)])]);
+    let healed = store(&[(0, 10), (12, 35)], &[(0, &[(11, 20, 5), (31, 40, 15)])]);
+    let overtaken = store(&[(0, 10), (60, 99)], &[(0, &[(11, 20, 5)])]);
+    let idle = store(&[(0, 10), (60, 20)], &[(0, &[(11, 20, 5)])]);
+    let wiped = store(&[(0, 10), (60, 12)], &[(0, &[(11, 20, 5)]), (1, &[(13, 30, 65)])]);
+    for (coverage, moment, expected) in [
+        (&whole, Moment::Latest, "10 to 30"),
+        (&whole, Moment::Revision(9), "9 is not recorded; list"),
+        (&whole, Moment::Time(at(11)), "the last good revision is 30"),
+        (&holed, Moment::Latest, "revision 21 is missing; the last good revision is 20"),
+        (&holed, Moment::Revision(35), "is MISSING; the last good revision is 20"),
+        (&holed, Moment::Revision(20), "10 to 20"),
+        (&headless, Moment::Latest, "revision 11 is missing; the last good revision is 10"),
+        (&healed, Moment::Latest, "35 to 40"),
+        (&healed, Moment::Time(at(8)), "the last good revision is 20"),
+        (&overtaken, Moment::Latest, "is newer than all that is recorded"),
+        (&idle, Moment::Latest, "10 to 20"),
+        (&wiped, Moment::Latest, "etcd has lost data"),
+        (&wiped, Moment::Revision(15), "etcd has lost data"),
+        (&wiped, Moment::Time(at(5)), "10 to 20"),
+        (&wiped, Moment::Time(at(62)), "12 to 30"),
+    ] {
+        let answer = answer(coverage, moment);
+        assert!(answer.contains(expected), "{moment}, {expected}: {answer}");
+    }
+}
+
+#[test]
+fn a_chain_stays_whole_from_the_last_backup_before_the_oldest_moment() {
+    let files: &[_] = &[(11, 20, 5), (21, 30, 10), (31, 40, 15)];
+    for (backups, oldest, expected) in [
+        (&[(0, 10), (8, 25)][..], 7, 0),
+        (&[(0, 10), (8, 25)], 9, 1),
+        // Nothing else has these revisions, whether etcd has stopped or has lost its data.
+        (&[(0, 10)], 99, 0),
+        (&[(0, 10), (20, 3)], 99, 0),
+        (&[(0, 10), (20, 40)], 99, 3),
+    ] {
+        let coverage = store(backups, &[(0, files)]);
+        assert_eq!(
+            coverage.expired(&coverage.chains[0], at(oldest)).len(),
+            expected,
+            "{backups:?}"
+        );
+    }
+}
+
+#[test]
+fn only_files_of_the_same_finished_ten_minutes_without_a_gap_are_merged() {
+    let files =
+        [(1, 2, 1), (2, 2, 1), (3, 4, 2), (6, 7, 3), (8, 9, 4), (10, 11, 601), (12, 13, 602)];
+    let coverage = store(&[(0, 0)], &[(0, &files)]);
+    let groups = to_merge(&coverage.chains[0], at(700));
+    let firsts: Vec<Vec<_>> =
+        groups.iter().map(|it| it.iter().map(|it| it.first).collect()).collect();
+    assert_eq!(firsts, [[1, 3], [6, 8]]);
+}

@@ -1,0 +1,103 @@
+//! [`Moment`], [`Span`] and [`Folded`]: the times to which a cluster can go back.
+
+use std::fmt;
+use std::str::FromStr;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::backup::BackupError;
+use crate::time::whole_seconds;
+
+/// A state of etcd that was recorded. Its text is `latest`, a revision, or a time such as `2026-01-31T03:00:00Z`.
+#[non_exhaustive]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Moment {
+    /// The newest state in the store.
+    Latest,
+    /// The last revision that had reached the recorder by this time.
+    Time(Timestamp),
+    /// This revision.
+    Revision(u64),
+}
+
+/// A time in which each revision is recorded, and can be folded.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Span {
+    /// The time of the backup with which it begins.
+    pub from: Timestamp,
+    /// It has every write that was acknowledged before this time. An idle etcd writes no segments, so this can be old.
+    pub until: Timestamp,
+    /// The revision of that backup.
+    pub first_revision: u64,
+    /// The last revision.
+    pub last_revision: u64,
+    /// `true` if the segment with the next revision is missing, although later ones are there.
+    pub breaks_off: bool,
+}
+
+/// The origin of a backup that was folded from another one and its segments, and its proof.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Folded {
+    /// The id of that other backup.
+    pub base: String,
+    /// Its revision.
+    pub base_revision: u64,
+    /// The newest revision at which the fold has the hash that the members of etcd reported. Later revisions are
+    /// only proved by their numbers and the digests of their segments. `None` if no such hash was recorded.
+    pub proved_revision: Option<u64>,
+}
+
+impl FromStr for Moment {
+    type Err = BackupError;
+
+    fn from_str(text: &str) -> Result<Self, BackupError> {
+        let number = text.parse().ok().map(Self::Revision);
+        let found = number.or_else(|| text.parse().ok().map(Self::Time));
+        found.or_else(|| (text == "latest").then_some(Self::Latest)).ok_or_else(|| {
+            let problem =
+                "write latest, a revision, or a time with its zone, such as 2026-01-31T03:00:00Z";
+            BackupError::NotRecorded { problem: problem.to_owned(), last_good: None }
+        })
+    }
+}
+
+impl fmt::Display for Moment {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Latest => f.write_str("latest"),
+            Self::Time(time) => time.fmt(f),
+            Self::Revision(revision) => revision.fmt(f),
+        }
+    }
+}
+
+impl fmt::Display for Span {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { first_revision, last_revision, .. } = self;
+        let [from, until] = [self.from, self.until].map(whole_seconds);
+        write!(
+            f,
+            "recorded from {from} to {until}: revisions {first_revision} to {last_revision}"
+        )?;
+        if self.breaks_off {
+            f.write_str("; the next segment is MISSING")?;
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Display for Folded {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "folded from {} at revision {}: ", self.base.escape_debug(), self.base_revision)?;
+        match self.proved_revision {
+            Some(revision) => {
+                write!(f, "etcd's own hash proves revision {revision}; any later ones")?;
+            }
+            None => f.write_str("etcd has reported no hash since; the later revisions")?,
+        }
+        f.write_str(" are complete, and have the digests of their segments")
+    }
+}

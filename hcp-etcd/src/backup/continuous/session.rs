@@ -1,0 +1,178 @@
+//! [`Session`]: turns one watch into segments, until something fails.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use jiff::Timestamp;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::batch::{Arrived, Batch, anchor};
+use super::chain::ChainId;
+use crate::backup::{BackupError, BackupStore};
+use crate::clock::{Clock, SystemClock};
+use crate::grpc::feed::{Feed, Revision};
+use crate::health::HashKv;
+
+/// The size of plain changes at which a segment is stored before its time.
+const SEGMENT_BYTES: usize = 4 << 20;
+/// The longest silence of a watch that is known to be behind.
+const SILENCE: Duration = Duration::from_secs(30);
+/// The time to live for a lease that ended before we could ask for it. A fold before its end still has its keys.
+const ENDED_LEASE: i64 = 60;
+/// The number of leases whose times to live are remembered.
+const KNOWN_LEASES: usize = 10_000;
+
+/// The end of what the store has of a chain.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Cursor {
+    pub(super) chain: ChainId,
+    pub(super) revision: u64,
+    /// Each write that was acknowledged before this time is in the store.
+    pub(super) proved: Timestamp,
+    /// The checksum of `revision`, if it is known. The watch then begins there, and compares it.
+    pub(super) anchor: Option<u32>,
+    pub(super) born: Option<u64>,
+}
+
+/// The reason why a session ends.
+pub(super) enum End {
+    /// The chain cannot go on from its cursor, for this reason.
+    Broken(&'static str),
+    /// Another session can try again.
+    Failed(BackupError),
+}
+
+pub(super) struct Session<'a> {
+    store: &'a BackupStore,
+    cluster: &'a str,
+    feed: Feed,
+    /// A hash of the members that waits for the segment with its revision.
+    witness: &'a Mutex<Option<HashKv>>,
+    pub(super) cursor: Cursor,
+    batch: Batch,
+    bytes: usize,
+    leases: BTreeMap<i64, i64>,
+}
+
+impl Cursor {
+    /// Returns the first revision to watch.
+    pub(super) fn start(&self) -> u64 {
+        self.revision + u64::from(self.anchor.is_none())
+    }
+}
+
+impl<'a> Session<'a> {
+    pub(super) fn new(
+        store: &'a BackupStore,
+        cluster: &'a str,
+        feed: Feed,
+        witness: &'a Mutex<Option<HashKv>>,
+        cursor: Cursor,
+    ) -> Self {
+        let (batch, bytes, leases) = Default::default();
+        Self { store, cluster, feed, witness, cursor, batch, bytes, leases }
+    }
+
+    /// Stores everything up to a linearizable read. The cursor then has the time of that read.
+    ///
+    /// A watch is not read while a segment is written. So the member keeps the backlog, and not our memory.
+    pub(super) async fn prove(&mut self) -> Result<(), End> {
+        let (at, position) = (SystemClock.now(), self.feed.position().await?);
+        let is_reborn = self.cursor.born.is_some() && position.born != self.cursor.born;
+        if position.revision < self.reached() || is_reborn {
+            return Err(End::Broken("etcd has lost data"));
+        }
+        self.cursor.born = position.born;
+        let mut asked = None;
+        while self.reached() < position.revision || self.cursor.anchor.is_some() {
+            let open = self.feed.open_revision();
+            if open >= Some(position.revision) && asked != open {
+                self.feed.ask_for_end().await?;
+                asked = open;
+            }
+            let answer = timeout(SILENCE, self.feed.next()).await;
+            let answer = answer.unwrap_or_else(|_| {
+                Err(self.feed.ended("it is silent, although etcd has newer revisions"))
+            });
+            self.accept(answer?).await?;
+        }
+        self.flush(at).await
+    }
+
+    /// Collects revisions until this time.
+    pub(super) async fn listen(&mut self, end: Instant) -> Result<(), End> {
+        while Instant::now() < end
+            && let Ok(answer) = timeout_at(end, self.feed.next()).await
+        {
+            self.accept(answer?).await?;
+        }
+        Ok(())
+    }
+
+    fn reached(&self) -> u64 {
+        self.batch.revisions.last().map_or(self.cursor.revision, |last| last.number)
+    }
+
+    async fn accept(&mut self, answer: Option<Vec<Revision>>) -> Result<(), End> {
+        let at = SystemClock.now();
+        for Revision { number, changes, leases } in
+            answer.ok_or(End::Broken("etcd has compacted the next revision"))?
+        {
+            if let Some(expected) = self.cursor.anchor.take() {
+                if number != self.cursor.revision || anchor(&changes) != Some(expected) {
+                    return Err(End::Broken("etcd has another history"));
+                }
+                continue;
+            }
+            // Every revision has at least one event.
+            if number != self.reached() + 1 {
+                return Err(End::Broken("the watch has left out a revision"));
+            }
+            if self.bytes >= SEGMENT_BYTES {
+                self.flush(self.cursor.proved).await?;
+            }
+            for id in leases {
+                let seconds = self.time_to_live(id).await?;
+                self.batch.leases.insert(id, seconds);
+            }
+            self.bytes +=
+                changes.iter().map(|change| change.row.len() + size_of_val(change)).sum::<usize>();
+            self.batch.revisions.push(Arrived { number, at, changes });
+        }
+        Ok(())
+    }
+
+    async fn time_to_live(&mut self, id: i64) -> Result<i64, End> {
+        if let Some(seconds) = self.leases.get(&id) {
+            return Ok(*seconds);
+        } else if self.leases.len() >= KNOWN_LEASES {
+            self.leases.clear();
+        }
+        let seconds = self.feed.lease(id).await?.unwrap_or(ENDED_LEASE);
+        self.leases.insert(id, seconds);
+        Ok(seconds)
+    }
+
+    /// Stores the batch, if it has a revision. It has every write that was acknowledged before `until`.
+    async fn flush(&mut self, until: Timestamp) -> Result<(), End> {
+        let reached = self.reached();
+        if reached > self.cursor.revision {
+            let witness = self
+                .witness
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .take_if(|it| it.revision <= reached);
+            let batch = std::mem::take(&mut self.batch);
+            self.store.put_segment(self.cluster, &self.cursor.chain, batch, until, witness).await?;
+        }
+        (self.cursor.revision, self.cursor.proved, self.bytes) = (reached, until, 0);
+        Ok(())
+    }
+}
+
+impl<E: Into<BackupError>> From<E> for End {
+    fn from(error: E) -> Self {
+        Self::Failed(error.into())
+    }
+}

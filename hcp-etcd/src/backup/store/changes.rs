@@ -1,0 +1,90 @@
+//! Lists the recorded writes of some keys.
+
+use std::ops::RangeInclusive;
+
+use object_store::path::Path;
+
+use super::BackupStore;
+use crate::backup::continuous::batch::Arrived;
+use crate::backup::{BackupError, ChangeKind, Changes, RecordedChange};
+
+impl BackupStore {
+    /// Returns the recorded writes of the keys to which `name` gives a name. Reads all segments, and no backup.
+    ///
+    /// # Errors
+    /// [`BackupError::NotRecorded`] if nothing is recorded, and the errors of the store and of the keys. A damaged file is
+    /// no error, and is named in [`Changes::unread`].
+    pub async fn changes<K>(
+        &self,
+        cluster: &str,
+        name: impl Fn(&[u8]) -> Option<K>,
+    ) -> Result<Changes<K>, BackupError> {
+        let mut coverage = self.coverage(cluster).await?;
+        coverage.chains.retain(|chain| !chain.files.is_empty());
+        if coverage.chains.is_empty() {
+            let problem = "no change is recorded; start a recorder".to_owned();
+            return Err(BackupError::NotRecorded { problem, last_good: None });
+        }
+        coverage.chains.sort_by_key(|chain| chain.files.iter().map(|file| file.until).min());
+        let (mut list, mut unread) = (Vec::new(), Vec::new());
+        for chain in &coverage.chains {
+            let (folder, mut reached) = (chain.id.directory(cluster), 0);
+            for file in &chain.files {
+                if file.last <= reached {
+                    continue;
+                }
+                let (store, folder, path) =
+                    (self.clone(), folder.clone(), folder.clone().join(file.name()));
+                let bytes = self.listed_segment_bytes(&path).await?;
+                let revisions = file.first.max(reached + 1)..=file.last;
+                let reading = move || store.writes_in(&folder, &path, &bytes, revisions);
+                match self.blocking(reading).await {
+                    Ok(writes) => {
+                        list.extend(writes.into_iter().filter_map(|write| {
+                            let RecordedChange { key, revision, time, kind } = write;
+                            Some(RecordedChange { key: name(&key)?, revision, time, kind })
+                        }));
+                        reached = file.last;
+                    }
+                    Err(
+                        error @ (BackupError::Damaged { .. }
+                        | BackupError::Signature { .. }
+                        | BackupError::NewerFormat { .. }),
+                    ) => unread.push(error.to_string()),
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        let spans = coverage.stretches().into_iter().map(|it| it.span).collect();
+        Ok(Changes { list, spans, unread })
+    }
+
+    /// Returns the writes of these revisions, if the file has them all. Blocks.
+    fn writes_in(
+        &self,
+        folder: &Path,
+        path: &Path,
+        mut rest: &[u8],
+        revisions: RangeInclusive<u64>,
+    ) -> Result<Vec<RecordedChange<Vec<u8>>>, BackupError> {
+        let (mut writes, mut next) = (Vec::new(), *revisions.start());
+        while next <= *revisions.end() {
+            let batch = self.open_segment(path, &self.next_segment(folder, path, &mut rest)?)?;
+            for Arrived { number, at, changes } in batch.revisions {
+                if number != next || number > *revisions.end() {
+                    continue;
+                }
+                next += 1;
+                writes.extend(changes.iter().map(|change| {
+                    let kind = match (change.is_deletion, change.create_revision()) {
+                        (true, _) => ChangeKind::Deleted,
+                        (false, created) if created == Some(number) => ChangeKind::Created,
+                        (false, _) => ChangeKind::Changed,
+                    };
+                    RecordedChange { key: change.key().to_vec(), revision: number, time: at, kind }
+                }));
+            }
+        }
+        Ok(writes)
+    }
+}

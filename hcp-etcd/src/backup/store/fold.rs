@@ -1,0 +1,310 @@
+//! Folds a backup and its segments into the state of a later moment.
+
+use std::fs::File;
+use std::io::{Cursor, Seek as _, sink};
+use std::path::PathBuf;
+
+use jiff::Timestamp;
+use object_store::path::Path;
+use tokio::task::spawn_blocking;
+
+use super::BackupStore;
+use super::upload::Verified;
+use crate::backup::codec::Encoding;
+use crate::backup::continuous::coverage::{Coverage, Stretch};
+use crate::backup::error::unusable_file;
+use crate::backup::manifest::new_file;
+use crate::backup::pipe::copy_with_crc;
+use crate::backup::scratch::unnamed_file;
+use crate::backup::{Backup, BackupError, Folded, Imported, ImportedKind, Moment};
+use crate::clock::{Clock, SystemClock};
+use crate::snapshot::fold::Fold;
+use crate::snapshot::import::complete;
+use crate::snapshot::{Index, RestoreError};
+
+/// A fold that has reached some revision.
+struct Progress {
+    fold: Fold,
+    base: u64,
+    reached: u64,
+    target: u64,
+    /// It has every write that was acknowledged before this time.
+    time: Timestamp,
+}
+
+impl BackupStore {
+    /// Makes an ordinary backup with the state of a recorded moment, for a restore, a recovery or a drill. It has the
+    /// attachment of the newest whole backup before that moment. [`Backup::folded`] has its proof.
+    ///
+    /// As an import does, it stays until you [`delete`](Self::delete) it. It never counts as the newest backup. If the same
+    /// revision was folded before, that backup is returned. Without recipients, a fold of encrypted data is encrypted to the
+    /// store's identities. The scratch directory needs room for twice the snapshot, and twice the changes.
+    ///
+    /// # Errors
+    /// [`BackupError::NotRecorded`] with the last good revision, if a segment is missing or damaged, or the moment
+    /// is not covered. [`BackupError::Damaged`] if the result has another hash than etcd had.
+    pub async fn fold(&self, cluster: &str, moment: Moment) -> Result<Backup, BackupError> {
+        self.signatures.check_writable()?;
+        let coverage = self.coverage(cluster).await?;
+        let stretch = coverage.find(moment)?;
+        let target = Box::pin(self.revision_at(&stretch, moment)).await?;
+        let mut bases = coverage.bases(stretch.chain);
+        bases.retain(|base| base.revision <= target);
+        // After a gap, the chain begins with a backup of etcd alone.
+        let is_earlier = |it: &&Backup| {
+            it.imported.is_none()
+                && it.openshift_id == stretch.base.openshift_id
+                && it.time <= stretch.base.time
+        };
+        let candidates =
+            bases.iter().rev().copied().chain(coverage.backups.iter().filter(is_earlier));
+        let whole = candidates.into_iter().find(|backup| backup.has_attachment());
+        let is_same = |it: &&Backup| {
+            let is_of_chain = |folded: &Folded| bases.iter().any(|base| base.id() == folded.base);
+            it.revision == target
+                && it.has_attachment() == whole.is_some()
+                && it.folded.as_deref().is_some_and(is_of_chain)
+        };
+        if let Some(earlier) = coverage.backups.iter().find(is_same) {
+            return Ok(earlier.clone());
+        }
+        let _turn = self.turns.acquire().await;
+        let (mut backup, snapshot) = Box::pin(self.build(&coverage, &stretch, target)).await?;
+        let mut store = self.clone();
+        if bases.iter().any(|base| base.is_encrypted()) {
+            store.codec.keep_encrypting();
+        }
+        if let Some((whole, file)) = whole.and_then(|whole| Some((whole, whole.attachment_file()?)))
+        {
+            let mut sealed = Vec::new();
+            self.download(&file, &mut sealed).await?;
+            self.put_file(Cursor::new(sealed), Encoding::default(), &backup.attachment_path())
+                .await?;
+            backup.attachment.clone_from(&whole.attachment);
+        }
+        Box::pin(store.put(backup, snapshot, None)).await
+    }
+
+    /// Does the same as [`index`](Self::index) for a recorded moment, and writes nothing to the store. The returned manifest
+    /// only describes the result.
+    ///
+    /// # Errors
+    /// The same as for [`fold`](Self::fold).
+    pub async fn index_at(
+        &self,
+        cluster: &str,
+        moment: Moment,
+        prefix: &str,
+    ) -> Result<(Index, Backup), BackupError> {
+        let coverage = self.coverage(cluster).await?;
+        let stretch = coverage.find(moment)?;
+        let target = Box::pin(self.revision_at(&stretch, moment)).await?;
+        let (backup, Verified { file, .. }) =
+            Box::pin(self.build(&coverage, &stretch, target)).await?;
+        let (size, prefix) = (backup.size, prefix.to_owned());
+        let index = self.blocking(move || {
+            Ok(Index::of_file(file, size, "the fold".as_ref(), prefix.as_bytes())
+                .map_err(RestoreError::from)?)
+        });
+        Ok((index.await?, backup))
+    }
+
+    /// A backup can have writes from after its time. So only the arrivals in the segments decide about a time.
+    async fn revision_at(&self, stretch: &Stretch<'_>, moment: Moment) -> Result<u64, BackupError> {
+        let time = match moment {
+            Moment::Latest => return Ok(stretch.span.last_revision),
+            Moment::Revision(revision) => return Ok(revision),
+            Moment::Time(time) => time,
+        };
+        let folder = stretch.chain.id.directory(&stretch.base.cluster);
+        let end = stretch.files.iter().position(|file| file.until >= time).map_or(0, |it| it + 1);
+        for file in stretch.files[..end].iter().rev() {
+            let (store, folder, path) =
+                (self.clone(), folder.clone(), folder.clone().join(file.name()));
+            let bytes = self.listed_segment_bytes(&path).await?;
+            let search = self.blocking(move || {
+                let (mut rest, mut found) = (&bytes[..], None);
+                loop {
+                    let batch = store
+                        .open_segment(&path, &store.next_segment(&folder, &path, &mut rest)?)?;
+                    found = found.max(
+                        batch.revisions.iter().filter(|it| it.at <= time).map(|it| it.number).max(),
+                    );
+                    if rest.is_empty() {
+                        return Ok(found);
+                    }
+                }
+            });
+            match search.await {
+                Ok(None) => {}
+                Ok(Some(revision)) => return Ok(revision.max(stretch.base.revision)),
+                Err(error) => {
+                    return Err(interrupted(
+                        error,
+                        file.first.saturating_sub(1).max(stretch.base.revision),
+                    ));
+                }
+            }
+        }
+        Ok(stretch.base.revision)
+    }
+
+    /// Returns a verified snapshot of the revision `target`, and its manifest as a plain file.
+    async fn build(
+        &self,
+        coverage: &Coverage,
+        stretch: &Stretch<'_>,
+        target: u64,
+    ) -> Result<(Backup, Verified), BackupError> {
+        let bases = coverage.bases(stretch.chain).into_iter();
+        let base =
+            bases.rev().find(|base| (stretch.base.revision..=target).contains(&base.revision));
+        let base = base.unwrap_or(stretch.base);
+        let [copy, tail, output] = [(); 3].map(|()| unnamed_file(&self.scratch));
+        let (copy, failed) = (copy?, unusable_file(&self.scratch));
+        let content = tokio::fs::File::from_std(copy.try_clone().map_err(&failed)?);
+        self.copy_to_file(base, content, &self.scratch).await?;
+
+        let (fold, revision) = (Fold::new(copy, base.size, tail?), base.revision);
+        let mut progress =
+            Progress { fold, base: revision, reached: revision, target, time: base.time };
+        let (folder, mut problem) = (stretch.chain.id.directory(&base.cluster), None);
+        // If a file is damaged, that of another recorder may have the same revisions.
+        for file in &stretch.chain.files {
+            if progress.reached == target
+                || file.last <= progress.reached
+                || file.first > progress.reached + 1
+            {
+                continue;
+            }
+            let (store, folder, path) =
+                (self.clone(), folder.clone(), folder.clone().join(file.name()));
+            let bytes = self.listed_segment_bytes(&path).await?;
+            let added;
+            (added, progress) = self
+                .blocking(move || Ok((progress.add(&store, &folder, &path, &bytes), progress)))
+                .await?;
+            match added {
+                Err(error @ (BackupError::File { .. } | BackupError::Key { .. })) => {
+                    return Err(error);
+                }
+                added => problem = added.err().or(problem).filter(|_| progress.reached < file.last),
+            }
+        }
+        if progress.reached < target {
+            let missing = || BackupError::Damaged {
+                object: folder.to_string(),
+                problem: "lacks a revision".to_owned(),
+            };
+            return Err(interrupted(problem.unwrap_or_else(missing), progress.reached));
+        }
+        let (base, output, scratch) = (base.clone(), output?, self.scratch.clone());
+        self.blocking(move || progress.finish(&base, output, &scratch)).await
+    }
+
+    pub(super) async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, BackupError> + Send + 'static,
+    ) -> Result<T, BackupError> {
+        spawn_blocking(work).await.map_err(|panic| unusable_file(&self.scratch)(panic.into()))?
+    }
+}
+
+impl Progress {
+    /// Adds the revisions of a file that come next, up to the target or the first damage.
+    fn add(
+        &mut self,
+        store: &BackupStore,
+        folder: &Path,
+        path: &Path,
+        mut rest: &[u8],
+    ) -> Result<(), BackupError> {
+        loop {
+            let segment = store.next_segment(folder, path, &mut rest)?;
+            let header = &segment.header;
+            if header.last > self.reached && header.first <= self.reached + 1 {
+                let batch = store.open_segment(path, &segment)?;
+                self.fold.add_leases(&batch.leases);
+                for next in batch.revisions {
+                    if next.number == self.reached + 1 && next.number <= self.target {
+                        self.fold
+                            .add(next.number, &next.changes)
+                            .map_err(unusable_file(&store.scratch))?;
+                        self.reached = next.number;
+                    }
+                }
+            }
+            if let Some(witness) =
+                header.witness.filter(|it| (self.base..=self.reached).contains(&it.revision))
+            {
+                self.fold.add_witness(witness);
+            }
+            if header.last <= self.reached {
+                self.time = self.time.max(header.until);
+            }
+            if rest.is_empty() || self.reached == self.target {
+                return Ok(());
+            }
+        }
+    }
+
+    fn finish(
+        self,
+        base: &Backup,
+        mut file: File,
+        scratch: &std::path::Path,
+    ) -> Result<(Backup, Verified), BackupError> {
+        let name = PathBuf::from(format!("the fold of {}", base.path()));
+        let written = self.fold.write(&file, &name).map_err(RestoreError::from)?;
+        let wrong =
+            |problem| Err(BackupError::Damaged { object: name.display().to_string(), problem });
+        if let Some((witness, false)) = written.witness {
+            return wrong(format!(
+                "has another hash at revision {} than etcd had",
+                witness.revision
+            ));
+        }
+        let snapshot = complete(&name, &file, written.size).map_err(RestoreError::from)?;
+        if snapshot.revision != self.target {
+            return wrong(format!("has revision {}, and not {}", snapshot.revision, self.target));
+        }
+        let (now, proved_revision) =
+            (SystemClock.now(), written.witness.map(|(witness, _)| witness.revision));
+        let backup = Backup {
+            time: self.time,
+            revision: snapshot.revision,
+            keys: snapshot.keys,
+            size: snapshot.size,
+            sha256: snapshot.file_sha256,
+            encryption_keys: snapshot.contents.encryption_keys,
+            file: new_file(now),
+            // Older versions then neither count nor delete it.
+            imported: Some(Imported { at: now, kind: ImportedKind::Snapshot, archive: None }),
+            folded: Some(Box::new(Folded {
+                base: base.id().to_owned(),
+                base_revision: self.base,
+                proved_revision,
+            })),
+            encoded: None,
+            attachment: None,
+            ..base.clone()
+        };
+        let mut sum = || {
+            file.rewind()?;
+            let crc = copy_with_crc(&file, sink())?;
+            file.rewind().map(|()| crc)
+        };
+        let crc = sum().map_err(unusable_file(scratch))?;
+        Ok((backup, Verified { file, crc }))
+    }
+}
+
+/// Names the damage of a segment together with the last revision before it.
+fn interrupted(error: BackupError, last_good: u64) -> BackupError {
+    let problem = match error {
+        BackupError::Damaged { object, problem } => format!("{object} {problem}"),
+        BackupError::Signature { object, .. } => format!("{object} has no trusted signature"),
+        other => return other,
+    };
+    BackupError::NotRecorded { problem, last_good: Some(last_good) }
+}

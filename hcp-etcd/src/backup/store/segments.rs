@@ -1,0 +1,178 @@
+//! Writes, lists, merges and deletes the files of chains.
+
+use futures_util::TryStreamExt as _;
+use jiff::Timestamp;
+use object_store::path::Path;
+use object_store::{Error, ObjectMeta, ObjectStoreExt as _};
+use tokio::task::spawn_blocking;
+use tracing::warn;
+
+use super::BackupStore;
+use crate::backup::continuous::batch::Batch;
+use crate::backup::continuous::chain::{Chain, ChainId, SegmentFile, chains_of};
+use crate::backup::continuous::coverage::{Coverage, to_merge};
+use crate::backup::continuous::segment::{Header, LARGEST};
+use crate::backup::error::unusable_file;
+use crate::backup::{BackupError, Span};
+use crate::health::HashKv;
+
+impl BackupStore {
+    /// Returns the times that a [`Recorder`](crate::backup::Recorder) has covered, the newest first. Reads only names and manifests.
+    ///
+    /// # Errors
+    /// [`BackupError::Store`] if the store cannot list its files.
+    pub async fn spans(&self, cluster: &str) -> Result<Vec<Span>, BackupError> {
+        Ok(self.coverage(cluster).await?.stretches().into_iter().map(|it| it.span).collect())
+    }
+
+    pub(in crate::backup) async fn coverage(&self, cluster: &str) -> Result<Coverage, BackupError> {
+        let (folder, mut chains) = (chains_of(cluster), Vec::new());
+        let listed =
+            self.ask("list", &folder, self.objects.list_with_delimiter(Some(&folder))).await?;
+        for folder in listed.common_prefixes {
+            let Some(id) = folder.filename().and_then(ChainId::parse) else { continue };
+            let listed =
+                self.ask("list", &folder, self.objects.list_with_delimiter(Some(&folder))).await?;
+            let parse =
+                |file: &ObjectMeta| SegmentFile::parse(file.location.filename()?, file.size);
+            chains.push(Chain::new(id, listed.objects.iter().filter_map(parse).collect()));
+        }
+        Ok(Coverage { backups: self.listing(cluster).await?.backups, chains })
+    }
+
+    pub(in crate::backup) async fn put_segment(
+        &self,
+        cluster: &str,
+        chain: &ChainId,
+        batch: Batch,
+        until: Timestamp,
+        witness: Option<HashKv>,
+    ) -> Result<(), BackupError> {
+        let folder = chain.directory(cluster);
+        let [first, last] = [batch.revisions.first(), batch.revisions.last()]
+            .map(|it| it.map_or(0, |it| it.number));
+        let (store, name) = (self.clone(), folder.clone());
+        let sealed = spawn_blocking(move || store.seal(&name, &batch, until, witness)).await;
+        let bytes = sealed.map_err(|panic| unusable_file(&self.scratch)(panic.into()))??;
+        self.put_segments(&folder, &SegmentFile { first, last, until, size: 0 }, bytes).await
+    }
+
+    /// Writes a file, and reads it back. Another recorder may have written the same revisions under this name.
+    async fn put_segments(
+        &self,
+        folder: &Path,
+        file: &SegmentFile,
+        bytes: Vec<u8>,
+    ) -> Result<(), BackupError> {
+        self.prepare_directory(folder.as_ref())?;
+        self.create(&folder.clone().join(file.name()), bytes).await?;
+        self.checked_segments(folder, file).await.map(drop)
+    }
+
+    /// Returns the header of the last segment in a file.
+    pub(in crate::backup) async fn last_header(
+        &self,
+        cluster: &str,
+        chain: &ChainId,
+        file: &SegmentFile,
+    ) -> Result<Header, BackupError> {
+        Ok(self.checked_segments(&chain.directory(cluster), file).await?.1)
+    }
+
+    /// Returns the bytes of a file and its last header, if it has the revisions in its name.
+    async fn checked_segments(
+        &self,
+        folder: &Path,
+        file: &SegmentFile,
+    ) -> Result<(Vec<u8>, Header), BackupError> {
+        let path = folder.clone().join(file.name());
+        let damaged = |problem: &str| BackupError::Damaged {
+            object: path.to_string(),
+            problem: problem.to_owned(),
+        };
+        let bytes = self.segment_bytes(&path).await?.ok_or_else(|| damaged("is missing"))?;
+        let (mut rest, mut next, mut last) = (&bytes[..], file.first, None);
+        while !rest.is_empty() {
+            let header = self.next_segment(folder, &path, &mut rest)?.header;
+            if header.first <= next {
+                next = next.max(header.last.saturating_add(1));
+            }
+            last = Some(header);
+        }
+        let last = last.filter(|last| last.last == file.last && next > file.last);
+        let last = last.ok_or_else(|| damaged("lacks some of its revisions"))?;
+        Ok((bytes, last))
+    }
+
+    /// Reads a file that a listing has just named.
+    pub(super) async fn listed_segment_bytes(&self, path: &Path) -> Result<Vec<u8>, BackupError> {
+        self.segment_bytes(path).await?.ok_or_else(|| BackupError::Store {
+            action: "read",
+            object: path.to_string(),
+            reason: "a recorder has just merged it; try again".to_owned(),
+        })
+    }
+
+    /// Returns `None` if the file is gone, as it is after a merge.
+    async fn segment_bytes(&self, path: &Path) -> Result<Option<Vec<u8>>, BackupError> {
+        let reading = async {
+            let mut pieces = match self.objects.get(path).await {
+                Err(Error::NotFound { .. }) => return Ok(None),
+                found => super::download::pieces(found?),
+            };
+            let mut bytes = Vec::new();
+            while (bytes.len() as u64) < LARGEST
+                && let Some(piece) = pieces.try_next().await?
+            {
+                bytes.extend_from_slice(&piece);
+            }
+            Ok(Some(bytes))
+        };
+        self.ask("read", path, reading).await
+    }
+
+    /// Deletes the segments that no moment since `oldest` needs, and merges small files.
+    pub(in crate::backup) async fn tidy_segments(
+        &self,
+        cluster: &str,
+        coverage: &Coverage,
+        oldest: Timestamp,
+        now: Timestamp,
+    ) -> Result<(), BackupError> {
+        for chain in &coverage.chains {
+            let (folder, expired) = (chain.id.directory(cluster), coverage.expired(chain, oldest));
+            for file in &expired {
+                self.delete_object(&folder.clone().join(file.name())).await?;
+            }
+            let mut chain = chain.clone();
+            chain.files.retain(|file| !expired.contains(file));
+            for group in to_merge(&chain, now) {
+                match self.merge(&folder, &chain, &group).await {
+                    Err(error @ BackupError::Store { .. }) => return Err(error),
+                    Err(error) => warn!(%error, "these segments are not merged"),
+                    Ok(()) => {}
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// A file is deleted only for a longer one that was read back. So two recorders cannot delete each other's copy.
+    async fn merge(
+        &self,
+        folder: &Path,
+        chain: &Chain,
+        group: &[SegmentFile],
+    ) -> Result<(), BackupError> {
+        let (Some(first), Some(last)) = (group.first(), group.last()) else { return Ok(()) };
+        let (merged, mut bytes) = (SegmentFile { first: first.first, ..*last }, Vec::new());
+        for file in group {
+            bytes.extend(self.checked_segments(folder, file).await?.0);
+        }
+        self.put_segments(folder, &merged, bytes).await?;
+        for file in chain.files.iter().filter(|file| merged.exceeds(file)) {
+            self.delete_object(&folder.clone().join(file.name())).await?;
+        }
+        Ok(())
+    }
+}

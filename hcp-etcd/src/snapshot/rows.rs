@@ -1,0 +1,180 @@
+//! The rows of etcd's buckets, as etcd stores and hashes them.
+
+use std::collections::HashMap;
+use std::fs::File;
+
+use super::bolt::Database;
+use super::bucket::Leaves;
+use super::error::Fault;
+use super::key::{StoreKey, varint};
+use super::tree::Tree;
+
+/// The bucket with all revisions of all keys.
+pub(super) const KEYS: &[u8] = b"key";
+
+/// A write or a deletion, as a row of the bucket `key`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Change {
+    pub(crate) is_deletion: bool,
+    /// A `mvccpb.KeyValue`.
+    pub(crate) row: Vec<u8>,
+}
+
+/// The newest row of each key that exists.
+#[derive(Default)]
+pub(super) struct Live(HashMap<Vec<u8>, [u8; 17]>);
+
+impl Change {
+    /// `numbers` are the create revision, the revision and the version.
+    pub(crate) fn put(key: &[u8], value: &[u8], numbers: [i64; 3], lease: i64) -> Self {
+        let mut row = Vec::with_capacity(key.len() + value.len() + 48);
+        put_bytes(&mut row, 1, key);
+        (2..).zip(numbers).for_each(|(field, number)| put_number(&mut row, field, number));
+        put_bytes(&mut row, 5, value);
+        put_number(&mut row, 6, lease);
+        Self { is_deletion: false, row }
+    }
+
+    pub(crate) fn deletion(key: &[u8]) -> Self {
+        let mut row = Vec::new();
+        put_bytes(&mut row, 1, key);
+        Self { is_deletion: true, row }
+    }
+
+    pub(crate) fn key(&self) -> &[u8] {
+        key_of(&self.row)
+    }
+
+    /// Returns the revision that has created the key. It is the field after the key.
+    pub(crate) fn create_revision(&self) -> Option<u64> {
+        let (length, rest) = varint(self.row.strip_prefix(&[0x0a])?)?;
+        let rest = rest.get(usize::try_from(length).ok()?..)?;
+        Some(varint(rest.strip_prefix(&[0x10])?)?.0)
+    }
+}
+
+impl Live {
+    /// Follows the rows of the bucket `key`, in their order.
+    pub(super) fn follow(&mut self, name: &[u8], row: &[u8]) {
+        match <[u8; 17]>::try_from(name) {
+            Ok(name) => match self.0.get_mut(key_of(row)) {
+                Some(known) => *known = name,
+                None => drop(self.0.insert(key_of(row).to_vec(), name)),
+            },
+            Err(_) => drop(self.0.remove(key_of(row))),
+        }
+    }
+
+    pub(super) fn has(&self, name: &[u8], row: &[u8]) -> bool {
+        self.0.get(key_of(row)).is_some_and(|newest| newest == name)
+    }
+}
+
+/// Returns the name of a row in the bucket `key`.
+pub(super) fn name(revision: u64, position: u64, is_deletion: bool) -> Vec<u8> {
+    let mark: &[u8] = if is_deletion { b"t" } else { b"" };
+    [&revision.to_be_bytes()[..], b"_", &position.to_be_bytes(), mark].concat()
+}
+
+/// Returns the revision in the name of a row.
+pub(super) fn revision_of(name: &[u8]) -> u64 {
+    name.first_chunk().map_or(0, |main| u64::from_be_bytes(*main))
+}
+
+/// Returns a `leasepb.Lease`.
+pub(super) fn lease(id: i64, seconds: i64) -> Vec<u8> {
+    let mut row = Vec::new();
+    put_number(&mut row, 1, id);
+    put_number(&mut row, 2, seconds);
+    row
+}
+
+/// Returns the names of all buckets, in their order.
+pub(super) fn buckets(file: &File, length: u64) -> Result<Vec<Vec<u8>>, Fault> {
+    let (mut database, mut names) = (Database::open(file, length)?, Vec::new());
+    let mut root = Tree::new(database.root());
+    while let Some(mut leaf) = root.next_leaf(&mut database)? {
+        while leaf.next_element(file)?.is_some() {
+            names.push(leaf.key().to_vec());
+        }
+    }
+    Ok(names)
+}
+
+/// Calls `visit` with the name and the content of each row of a bucket.
+pub(super) fn each_row(
+    file: &File,
+    length: u64,
+    bucket: &[u8],
+    mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), Fault>,
+) -> Result<(), Fault> {
+    let (mut leaves, mut row) = (Leaves::open(file, length, bucket)?, Vec::new());
+    while let Some(mut leaf) = leaves.next()? {
+        while let Some(element) = leaf.next_element(file)? {
+            row.clear();
+            leaf.stream(file, element.value_start, element.value_end, |it| {
+                row.extend_from_slice(it);
+            })?;
+            visit(leaf.key(), &row)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns what `HashKV` answers for `revision` after a compaction at `compacted`.
+pub(super) fn hash_kv(
+    file: &File,
+    length: u64,
+    revision: u64,
+    compacted: u64,
+) -> Result<u32, Fault> {
+    let mut live = Live::default();
+    each_row(file, length, KEYS, |name, row| {
+        if revision_of(name) <= revision {
+            live.follow(name, row);
+        }
+        Ok(())
+    })?;
+    let mut hash = crc32c::crc32c(KEYS);
+    each_row(file, length, KEYS, |name, row| {
+        let main = revision_of(name);
+        let is_deletion = StoreKey::parse(name).is_ok_and(|key| key.tombstone);
+        // If no key exists, etcd hashes all rows that the compaction has left.
+        let is_kept = live.has(name, row) || live.0.is_empty() && !is_deletion;
+        if main <= revision && (main > compacted || is_kept) {
+            hash = crc32c::crc32c_append(crc32c::crc32c_append(hash, name), row);
+        }
+        Ok(())
+    })?;
+    Ok(hash)
+}
+
+/// The key is the first field. The row with which a restore raises the revision is empty, and so is its key.
+fn key_of(row: &[u8]) -> &[u8] {
+    let key = row.strip_prefix(&[0x0a]).and_then(varint);
+    key.and_then(|(length, rest)| rest.get(..usize::try_from(length).ok()?)).unwrap_or_default()
+}
+
+/// Protobuf leaves out a field that is empty or 0.
+fn put_bytes(row: &mut Vec<u8>, field: u8, bytes: &[u8]) {
+    if !bytes.is_empty() {
+        row.push(field << 3 | 2);
+        put_varint(row, bytes.len() as u64);
+        row.extend_from_slice(bytes);
+    }
+}
+
+fn put_number(row: &mut Vec<u8>, field: u8, number: i64) {
+    if number != 0 {
+        row.push(field << 3);
+        put_varint(row, number.cast_unsigned());
+    }
+}
+
+fn put_varint(row: &mut Vec<u8>, mut number: u64) {
+    while number >= 0x80 {
+        row.push(number.to_le_bytes()[0] | 0x80);
+        number >>= 7;
+    }
+    row.push(number.to_le_bytes()[0]);
+}
