@@ -4,10 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_client::{Error, Event, EventType, WatchOptions, WatchStream};
+use jiff::Timestamp;
 
 use super::link::{Deadline, Session};
 use super::via::session_in;
 use super::{Client, classify, probe};
+use crate::clock::{Clock, SystemClock};
 use crate::health::{Position, ProbeError};
 use crate::recovery::{ApiError, ApiErrorKind};
 use crate::snapshot::rows::Change;
@@ -31,6 +33,8 @@ pub(crate) struct Feed {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Revision {
     pub(crate) number: u64,
+    /// The arrival of its first change. That it is whole may only show seconds later.
+    pub(crate) at: Timestamp,
     pub(crate) changes: Vec<Change>,
     /// The leases of the written keys.
     pub(crate) leases: Vec<i64>,
@@ -75,11 +79,12 @@ impl Feed {
         } else if answer.canceled() && !answer.created() {
             return Err(self.ended(answer.cancel_reason()));
         }
-        let mut whole = Vec::new();
+        let (at, mut whole) = (SystemClock.now(), Vec::new());
         for (number, change, lease) in answer.events().iter().filter_map(change_of) {
             whole.extend(self.open.take_if(|open| open.number != number));
             let open = self.open.get_or_insert_with(|| Revision {
                 number,
+                at,
                 changes: vec![],
                 leases: vec![],
             });

@@ -7,6 +7,8 @@ use super::moment::{Moment, Span};
 use crate::backup::{Backup, BackupError};
 use crate::time::whole_seconds;
 
+/// The revision of an etcd without any write. It has no event, and its snapshot says 0.
+pub(in crate::backup) const EMPTY: u64 = 1;
 /// Segments of the same ten minutes are merged.
 const MERGE_SECONDS: i64 = 10 * 60;
 /// The greatest size of a merged file in bytes.

@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use super::chain::{ChainId, owner};
+use super::coverage::EMPTY;
 use super::session::{Cursor, End, Session};
 #[cfg(feature = "metrics")]
 use crate::backup::metrics::RecoveryPoint;
@@ -315,7 +316,7 @@ impl Recorder {
 fn cursor_at(base: &Backup) -> Cursor {
     Cursor {
         chain: ChainId::of(base),
-        revision: base.revision,
+        revision: base.revision.max(EMPTY),
         proved: base.time,
         anchor: None,
         born: base.born,

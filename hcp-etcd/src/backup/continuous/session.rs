@@ -115,8 +115,7 @@ impl<'a> Session<'a> {
     }
 
     async fn accept(&mut self, answer: Option<Vec<Revision>>) -> Result<(), End> {
-        let at = SystemClock.now();
-        for Revision { number, changes, leases } in
+        for Revision { number, at, changes, leases } in
             answer.ok_or(End::Broken("etcd has compacted the next revision"))?
         {
             if let Some(expected) = self.cursor.anchor.take() {

@@ -35,7 +35,7 @@ impl BackupStore {
                 }
                 let (store, folder, path) =
                     (self.clone(), folder.clone(), folder.clone().join(file.name()));
-                let bytes = self.listed_segment_bytes(&path).await?;
+                let bytes = self.segment_bytes(&path).await?;
                 let revisions = file.first.max(reached + 1)..=file.last;
                 let reading = move || store.writes_in(&folder, &path, &bytes, revisions);
                 match self.blocking(reading).await {

@@ -11,7 +11,7 @@ use tokio::task::spawn_blocking;
 use super::BackupStore;
 use super::upload::Verified;
 use crate::backup::codec::Encoding;
-use crate::backup::continuous::coverage::{Coverage, Stretch};
+use crate::backup::continuous::coverage::{Coverage, EMPTY, Stretch};
 use crate::backup::error::unusable_file;
 use crate::backup::manifest::new_file;
 use crate::backup::pipe::copy_with_crc;
@@ -121,7 +121,7 @@ impl BackupStore {
         for file in stretch.files[..end].iter().rev() {
             let (store, folder, path) =
                 (self.clone(), folder.clone(), folder.clone().join(file.name()));
-            let bytes = self.listed_segment_bytes(&path).await?;
+            let bytes = self.segment_bytes(&path).await?;
             let search = self.blocking(move || {
                 let (mut rest, mut found) = (&bytes[..], None);
                 loop {
@@ -179,7 +179,7 @@ impl BackupStore {
             }
             let (store, folder, path) =
                 (self.clone(), folder.clone(), folder.clone().join(file.name()));
-            let bytes = self.listed_segment_bytes(&path).await?;
+            let bytes = self.segment_bytes(&path).await?;
             let added;
             (added, progress) = self
                 .blocking(move || Ok((progress.add(&store, &folder, &path, &bytes), progress)))
@@ -265,7 +265,7 @@ impl Progress {
             ));
         }
         let snapshot = complete(&name, &file, written.size).map_err(RestoreError::from)?;
-        if snapshot.revision != self.target {
+        if snapshot.revision.max(EMPTY) != self.target {
             return wrong(format!("has revision {}, and not {}", snapshot.revision, self.target));
         }
         let (now, proved_revision) =

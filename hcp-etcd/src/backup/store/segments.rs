@@ -10,7 +10,7 @@ use tracing::warn;
 use super::BackupStore;
 use crate::backup::continuous::batch::Batch;
 use crate::backup::continuous::chain::{Chain, ChainId, SegmentFile, chains_of};
-use crate::backup::continuous::coverage::{Coverage, to_merge};
+use crate::backup::continuous::coverage::{Coverage, EMPTY, to_merge};
 use crate::backup::continuous::segment::{Header, LARGEST};
 use crate::backup::error::unusable_file;
 use crate::backup::{BackupError, Span};
@@ -25,6 +25,23 @@ impl BackupStore {
         Ok(self.coverage(cluster).await?.stretches().into_iter().map(|it| it.span).collect())
     }
 
+    /// Reads all segments, and returns the damage of each file that fails its digest or its signature. Needs no private key.
+    ///
+    /// # Errors
+    /// [`BackupError::Store`] if the store cannot be read.
+    pub async fn check_segments(&self, cluster: &str) -> Result<Vec<BackupError>, BackupError> {
+        let mut damage = Vec::new();
+        for chain in self.coverage(cluster).await?.chains {
+            for file in &chain.files {
+                match self.checked_segments(&chain.id.directory(cluster), file).await {
+                    Err(error @ BackupError::Store { .. }) => return Err(error),
+                    checked => damage.extend(checked.err()),
+                }
+            }
+        }
+        Ok(damage)
+    }
+
     pub(in crate::backup) async fn coverage(&self, cluster: &str) -> Result<Coverage, BackupError> {
         let (folder, mut chains) = (chains_of(cluster), Vec::new());
         let listed =
@@ -37,7 +54,11 @@ impl BackupStore {
                 |file: &ObjectMeta| SegmentFile::parse(file.location.filename()?, file.size);
             chains.push(Chain::new(id, listed.objects.iter().filter_map(parse).collect()));
         }
-        Ok(Coverage { backups: self.listing(cluster).await?.backups, chains })
+        let mut backups = self.listing(cluster).await?.backups;
+        for backup in &mut backups {
+            backup.revision = backup.revision.max(EMPTY);
+        }
+        Ok(Coverage { backups, chains })
     }
 
     pub(in crate::backup) async fn put_segment(
@@ -90,7 +111,7 @@ impl BackupStore {
             object: path.to_string(),
             problem: problem.to_owned(),
         };
-        let bytes = self.segment_bytes(&path).await?.ok_or_else(|| damaged("is missing"))?;
+        let bytes = self.segment_bytes(&path).await?;
         let (mut rest, mut next, mut last) = (&bytes[..], file.first, None);
         while !rest.is_empty() {
             let header = self.next_segment(folder, &path, &mut rest)?.header;
@@ -104,17 +125,8 @@ impl BackupStore {
         Ok((bytes, last))
     }
 
-    /// Reads a file that a listing has just named.
-    pub(super) async fn listed_segment_bytes(&self, path: &Path) -> Result<Vec<u8>, BackupError> {
-        self.segment_bytes(path).await?.ok_or_else(|| BackupError::Store {
-            action: "read",
-            object: path.to_string(),
-            reason: "a recorder has just merged it; try again".to_owned(),
-        })
-    }
-
-    /// Returns `None` if the file is gone, as it is after a merge.
-    async fn segment_bytes(&self, path: &Path) -> Result<Option<Vec<u8>>, BackupError> {
+    /// Reads a file that was just listed or written.
+    pub(super) async fn segment_bytes(&self, path: &Path) -> Result<Vec<u8>, BackupError> {
         let reading = async {
             let mut pieces = match self.objects.get(path).await {
                 Err(Error::NotFound { .. }) => return Ok(None),
@@ -128,7 +140,11 @@ impl BackupStore {
             }
             Ok(Some(bytes))
         };
-        self.ask("read", path, reading).await
+        self.ask("read", path, reading).await?.ok_or_else(|| BackupError::Store {
+            action: "read",
+            object: path.to_string(),
+            reason: "it is gone, probably because a recorder has merged it; try again".to_owned(),
+        })
     }
 
     /// Deletes the segments that no moment since `oldest` needs, and merges small files.

@@ -249,6 +249,35 @@ async fn an_idle_etcd_is_proved_but_a_gap_a_loss_or_a_dead_etcd_is_not_idle() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_etcd_is_recorded_from_before_its_first_write() {
+    let cluster = EtcdCluster::builder().members(1).start().await.unwrap();
+    let store = BackupStore::directory(cluster.dir().join("backups")).unwrap();
+    let recorder = Running::start(&store, &connect(&cluster));
+    assert_eq!(recorder.caught_up().await, 1);
+    cluster.client(0).await.unwrap().put("a", "1", None).await.unwrap();
+    recorder.caught_up().await;
+    assert_eq!(store.list(PROD).await.unwrap().len(), 1);
+    for (revision, keys) in [(1, 0), (2, 1)] {
+        assert_eq!(store.fold(PROD, Moment::Revision(revision)).await.unwrap().keys, keys);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_single_write_has_the_time_of_its_arrival_and_not_that_of_its_segment() {
+    let (cluster, client) = single().await;
+    let mut etcd = cluster.client(0).await.unwrap();
+    let store = BackupStore::directory(cluster.dir().join("backups")).unwrap();
+    let recorder = Recorder::new(store.clone(), PROD, client).with_period(Duration::from_secs(12));
+    let mut state = recorder.subscribe();
+    let _task = JoinSet::from_iter([recorder.run(CancellationToken::new())]);
+    state.changed().await.unwrap();
+    etcd.put("a", "1", None).await.unwrap();
+    drop(state.wait_for(|state| state.revision == 3).await.unwrap());
+    let changes = store.changes(PROD, |_| Some(())).await.unwrap();
+    assert!(changes.list[0].time < changes.spans[0].until, "{changes:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn at_most_ten_seconds_of_writes_are_lost_with_all_members() {
     let cluster = EtcdCluster::builder().members(3).start().await.unwrap();
     let store = protected(BackupStore::directory(cluster.dir().join("backups")).unwrap());
