@@ -12,15 +12,17 @@
 //! # Ok::<(), hcp::objects::ObjectsError>(())
 //! ```
 //!
-//! Only the keys of etcd are held in memory. All functions but [`Objects::fetch`] block.
+//! Only the keys of etcd are held in memory. The functions block, unless they are `async`.
 
 mod apply;
 mod cbor;
 mod ciphers;
 mod diff;
 mod error;
+mod history;
 mod id;
 mod keys;
+mod namespace;
 mod note;
 mod object;
 mod protobuf;
@@ -32,8 +34,10 @@ mod served;
 
 pub use self::diff::{Change, Difference, FieldChange};
 pub use self::error::{KeyError, ObjectsError, Unreadable};
+pub use self::history::history;
 pub use self::id::ObjectId;
 pub use self::keys::Keys;
+pub use self::namespace::{Namespace, Omission};
 pub use self::note::{Note, Removal, UnknownField};
 pub use self::object::Object;
 pub use self::reader::{Entry, Objects};

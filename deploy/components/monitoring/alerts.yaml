@@ -86,6 +86,16 @@ spec:
           annotations:
             summary: "{{ $labels.cluster }} has no recent backup."
             runbook_url: docs/ALERTS.md#hcpbackupfailing
+        - alert: HcpRecordingBehind
+          expr: |
+            max by (cluster, hosted_cluster) (hcp_problems{reason="recording-behind", cluster!=""})
+            unless on (hosted_cluster) hcp_problems{reason=~"etcd-down|etcd-unknown|paused"}
+            unless on () hcp_problems{reason="api-down"}
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: "The newest changes of {{ $labels.cluster }} are not recorded."
+            runbook_url: docs/ALERTS.md#hcprecordingbehind
         - alert: HcpBackupIncomplete
           expr: |
             max by (cluster, hosted_cluster) (hcp_problems{reason="backup-incomplete", cluster!=""})

@@ -51,6 +51,11 @@ pub enum ObjectsError {
         "the backup has no object below /registry/, /kubernetes.io/ or /openshift.io/; check that it is the etcd of a Kubernetes API with such a prefix"
     )]
     NoObjects,
+    /// The deletion of this namespace had begun, so some of its objects may be gone.
+    #[error(
+        "the namespace {0:?} is already being deleted, and may lack objects; take an older backup or an earlier moment"
+    )]
+    Terminating(String),
 }
 
 impl ObjectsError {

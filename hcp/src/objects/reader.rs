@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use hcp_etcd::backup::{Backup, BackupStore};
+use hcp_etcd::backup::{Backup, BackupStore, Moment};
 use hcp_etcd::snapshot::{self, EncryptionKey, Index, IndexEntry, SnapshotError};
 use serde::Serialize;
 
@@ -66,6 +66,19 @@ impl Objects {
     /// [`ObjectsError`] if the backup is gone or damaged, or the disk is full.
     pub async fn fetch(store: &BackupStore, backup: &Backup) -> Result<Self, ObjectsError> {
         Ok(Self::new(store.index(backup, "/").await?))
+    }
+
+    /// Does the same for a recorded moment, and also returns the description of that state. Writes nothing to the store.
+    ///
+    /// # Errors
+    /// [`ObjectsError`] as for [`BackupStore::fold`].
+    pub async fn fetch_at(
+        store: &BackupStore,
+        cluster: &str,
+        moment: Moment,
+    ) -> Result<(Self, Backup), ObjectsError> {
+        let (index, state) = store.index_at(cluster, moment, "/").await?;
+        Ok((Self::new(index), state))
     }
 
     /// Adds keys for encrypted objects. A backup from the time of a rotation needs both keys.

@@ -112,7 +112,11 @@ impl Matcher<'_> {
         };
         in_namespace
             && self.selector.name.as_ref().is_none_or(|name| *name == id.name)
-            && self.resource.as_ref().is_none_or(|resource| resource.matches(id))
+            && self.has_resource(id)
+    }
+
+    pub(super) fn has_resource(&self, id: &ObjectId) -> bool {
+        self.resource.as_ref().is_none_or(|resource| resource.matches(id))
     }
 
     /// Returns the name of the resource if it is neither built in nor among `ids`. It may be a typing mistake.

@@ -18,7 +18,7 @@ use hcp_core::upgrade::obstacle;
 use hcp_core::upgrade::rollout::{
     RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout, waits_for_nodes,
 };
-use hcp_etcd::backup::{Backup, Schedule};
+use hcp_etcd::backup::{Backup, Recording, Schedule};
 use hcp_etcd::health::{AlarmKind, Observation, ProbeErrorKind};
 use hcp_etcd::kube::Repairer;
 use hcp_etcd::{ClusterState, Report};
@@ -32,6 +32,9 @@ use crate::run_id::RUN;
 
 /// The time after which a backup is missing, unless the next one is due before. If a replica is killed, the others wait for an hour.
 const BACKUP_GRACE: SignedDuration = SignedDuration::from_hours(2);
+
+/// The age of a recovery point that needs attention. A new leader or a new base takes less.
+const RECORDING_GRACE: SignedDuration = SignedDuration::from_mins(2);
 
 /// The time after which a bad condition needs attention. Many end by themselves.
 const CONDITION_GRACE: Duration = Duration::from_secs(10 * 60);
@@ -315,6 +318,24 @@ pub(super) fn of_backups(
     let problem = |reason| move |text| Problem::finding(Scope::Backup, text).because(reason);
     let incomplete = keys.chain(shards).map(problem(Reason::BackupIncomplete));
     missing.map(problem(Reason::BackupMissing)).into_iter().chain(incomplete).collect()
+}
+
+/// Returns the problem of a recorder that has run `since` this time, and has not proved its recovery point lately.
+pub(super) fn of_recording(
+    recording: &Recording,
+    since: Timestamp,
+    now: Timestamp,
+) -> Option<Problem> {
+    let why =
+        recording.problem.as_ref().map(|error| format!(": {}", crate::causes::causes(&**error)));
+    let text = format!("{}{}", recorded_until(recording, now), why.unwrap_or_default());
+    let is_late = now.duration_since(recording.proved.unwrap_or(since)) > RECORDING_GRACE;
+    is_late.then(|| Problem::finding(Scope::Backup, text).because(Reason::RecordingBehind))
+}
+
+pub(super) fn recorded_until(recording: &Recording, now: Timestamp) -> String {
+    let until = |time| format!("changes are recorded until {}", age(time, now));
+    recording.proved.map_or_else(|| "no changes are recorded yet".to_owned(), until)
 }
 
 fn overdue(newest: Option<&Backup>, schedule: &Schedule, now: Timestamp) -> Option<String> {

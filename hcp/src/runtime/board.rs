@@ -10,7 +10,7 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::kube::runtime::reflector::{ObjectRef, Store};
 use hcp_core::kube::runtime::watcher::Event;
 use hcp_etcd::Report;
-use hcp_etcd::backup::{Backup, BackupError, Schedule};
+use hcp_etcd::backup::{Backup, BackupError, Recording, Schedule};
 use hcp_etcd::kube::Repairer;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
@@ -47,6 +47,8 @@ pub(super) struct Notes {
     pub(super) takes_whole_backups: bool,
     pub(super) backup: Option<Receiver<Option<Backup>>>,
     pub(super) backup_problem: Option<Receiver<Option<Arc<BackupError>>>>,
+    /// The state of the recorder, and the time of its start.
+    pub(super) recording: Option<(Receiver<Recording>, Timestamp)>,
     /// The last actions, newest first.
     pub(super) actions: VecDeque<ActionStatus>,
     /// Gets each node pool of the cluster that changes.
@@ -63,7 +65,7 @@ impl Notes {
             Scope::Etcd => (self.etcd_watch, self.etcd, self.etcd_doubt) = (None, None, None),
             Scope::BackupScheduler => {
                 (self.schedule, self.backup, self.backup_problem) = (None, None, None);
-                self.takes_whole_backups = false;
+                (self.takes_whole_backups, self.recording) = (false, None);
             }
             Scope::PoolController => {
                 self.problems.retain(|scope, _| !matches!(scope, Scope::NodePool(_)));
@@ -83,6 +85,9 @@ impl Notes {
         row.backups.are_whole = self.takes_whole_backups;
         if let Some(newest) = &self.backup {
             row.set_backup(newest.borrow().as_ref(), self.schedule.as_ref(), now);
+        }
+        if let Some((recording, since)) = &self.recording {
+            row.set_recording(&recording.borrow(), *since, now);
         }
         let problem = self.backup_problem.as_ref().and_then(|error| error.borrow().clone());
         let problem = problem.map(|error| Problem::failure(Scope::Backup, causes(&*error)));

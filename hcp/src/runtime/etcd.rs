@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
-use futures_util::future::BoxFuture;
-use hcp_etcd::backup::{Backup, BackupStore, Backups};
+use futures_util::future::{BoxFuture, join};
+use hcp_etcd::backup::{Backup, BackupStore, Backups, Recorder as ChangeRecorder};
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook, PodMembers};
 use hcp_etcd::recovery::{ClusterApi, Executor, MemberControl};
 use hcp_etcd::{Client, Clock as _, Monitor, MonitorConfig, Report, SystemClock};
@@ -163,14 +163,22 @@ impl EtcdTask {
         let Some(client) = stop.run_until_cancelled(connecting.boxed()).await else {
             return Ok(());
         };
-        let backups = self.scheduler(store.as_ref().ok_or("backups need a store")?, client?, rule);
+        let (store, client) = (store.as_ref().ok_or("backups need a store")?, client?);
+        let recorder = rule.continuous.map(|time| {
+            let recorder =
+                ChangeRecorder::new(store.clone(), self.cluster.id.clone(), client.clone());
+            recorder.keeping(time).with_metrics(&self.context.metrics)
+        });
+        let backups = self.scheduler(store, client, rule);
         board.note(&self.cluster.id, |notes| {
             notes.schedule = Some(rule.schedule);
             notes.backup = Some(backups.subscribe());
             notes.backup_problem = Some(backups.problem());
+            notes.recording = recorder.as_ref().map(|it| (it.subscribe(), SystemClock.now()));
         });
         let (newest, stop) = (backups.subscribe(), stop.child_token());
-        let mut run = backups.run(stop.clone()).boxed();
+        let recording = record(recorder, newest.clone(), stop.clone());
+        let mut run = join(backups.run(stop.clone()), recording).map(drop).boxed();
         tokio::select! {
             biased;
             () = self.until_runbook(true) => stop.cancel(),
@@ -219,5 +227,18 @@ impl EtcdTask {
                 self.context.recorder.backup(&self.cluster, &backup);
             }
         }
+    }
+}
+
+/// Begins after the first backup. Otherwise, all recorders of a new process would take one at once.
+async fn record(
+    recorder: Option<ChangeRecorder>,
+    mut newest: Receiver<Option<Backup>>,
+    stop: CancellationToken,
+) {
+    let Some(recorder) = recorder else { return };
+    let has_backup = async { newest.wait_for(Option::is_some).await.is_ok() };
+    if stop.run_until_cancelled(has_backup).await == Some(true) {
+        recorder.run(stop).await;
     }
 }

@@ -62,6 +62,8 @@ pub enum Reason {
     WatchStale,
     /// The members cannot be reached from here, or their last probe is old.
     EtcdUnknown,
+    /// The changes of the last minutes are not recorded.
+    RecordingBehind,
 }
 
 impl Severity {
@@ -103,6 +105,7 @@ impl Reason {
             Self::TaskFailed => "task-failed",
             Self::WatchStale => "watch-stale",
             Self::EtcdUnknown => "etcd-unknown",
+            Self::RecordingBehind => "recording-behind",
         }
     }
 
@@ -120,6 +123,7 @@ impl Reason {
             | Self::BackupFailed
             | Self::BackupMissing
             | Self::BackupIncomplete
+            | Self::RecordingBehind
             | Self::SlowDeletion
             | Self::InvalidObject
             | Self::TaskFailed => Severity::Warning,

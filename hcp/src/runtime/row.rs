@@ -11,13 +11,14 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::platform::PlatformType;
 use hcp_core::upgrade::rollout::RolloutPolicy;
 use hcp_core::upgrade::{UpgradeProgress, UpgradeRecord};
-use hcp_etcd::backup::{Backup, Schedule};
+use hcp_etcd::backup::{Backup, Recording, Schedule};
 use hcp_etcd::kube::Repairer;
 use hcp_etcd::recovery::Action;
 use hcp_etcd::{ClusterState, Report};
 
 use super::attention::{
-    ClusterView, backup_age, is_in_runbook, of_backups, of_etcd, pause_marker, unprobed,
+    ClusterView, backup_age, is_in_runbook, of_backups, of_etcd, of_recording, pause_marker,
+    recorded_until, unprobed,
 };
 use super::cluster::Cluster;
 use super::command::{self, BackupSettings, Subject};
@@ -197,9 +198,25 @@ impl Row {
         if newest.is_some_and(|newest| !newest.unsaved_keys.is_empty()) {
             summary.push_str(", but its encryption key is not saved");
         }
-        self.status.backups =
-            Some(BackupStatus { summary, list: newest.into_iter().cloned().collect() });
+        self.status.backups = Some(BackupStatus {
+            summary,
+            recovery_point: None,
+            list: newest.into_iter().cloned().collect(),
+        });
         self.problems.extend(of_backups(newest, schedule, self.has_shards, now));
+    }
+
+    pub(super) fn set_recording(
+        &mut self,
+        recording: &Recording,
+        since: Timestamp,
+        now: Timestamp,
+    ) {
+        if let Some(backups) = &mut self.status.backups {
+            backups.recovery_point = recording.proved;
+            backups.summary = format!("{}; {}", backups.summary, recorded_until(recording, now));
+        }
+        self.problems.extend(of_recording(recording, since, now));
     }
 
     /// Adds the failure of a task, unless it is shown already. The controller of node pools also writes its errors into a condition.
@@ -258,7 +275,7 @@ impl Row {
             Reason::EtcdDown | Reason::EtcdDegraded => self.etcd_action(),
             Reason::EtcdBlocked | Reason::EtcdUnknown => NextAction::InspectEtcd,
             Reason::BackupMissing | Reason::BackupFailed => NextAction::TakeBackup,
-            Reason::BackupIncomplete => NextAction::ListBackups,
+            Reason::BackupIncomplete | Reason::RecordingBehind => NextAction::ListBackups,
             Reason::Paused => NextAction::Unpause,
             Reason::ApiDown | Reason::TaskFailed | Reason::WatchStale => NextAction::RunDoctor,
             Reason::Unavailable

@@ -127,6 +127,9 @@ pub struct BackupStatus {
     pub summary: String,
     /// The backups, newest first. The status of several clusters has only the newest one.
     pub list: Vec<Backup>,
+    /// Each write that was acknowledged before this time is recorded. Only the process with the recorder knows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery_point: Option<Timestamp>,
 }
 
 /// A node pool.

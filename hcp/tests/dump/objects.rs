@@ -5,15 +5,19 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
-use hcp::etcd::backup::{Backup, BackupStore};
-use hcp::objects::{Change, Keys, Objects, ObjectsError, Selector, Unreadable};
+use hcp::etcd::backup::ChangeKind::{Changed, Created, Deleted};
+use hcp::etcd::backup::{Backup, BackupStore, Moment, Recorder};
+use hcp::etcd::{Clock as _, SystemClock};
+use hcp::objects::{Change, Keys, Objects, ObjectsError, Selector, Unreadable, history};
 use hcp_testkit::KubeEnv;
 use kube::Api;
 use kube::runtime::conditions::is_crd_established;
 use kube::runtime::wait::await_condition;
 use serde_json::Value;
 use tempfile::TempDir;
+use tokio::task::JoinSet;
 use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
 
 const DEFINITIONS: &str = include_str!("../data/objects/definitions.yaml");
 const SHOP: &str = include_str!("../data/objects/shop.yaml");
@@ -148,6 +152,63 @@ async fn journeys(prefix: &str) {
     somebody_deleted_one_deployment(&shop, &objects).await;
     secrets_stay_hidden(&shop, &backup).await;
     every_kind_can_be_applied_again(&shop, &objects).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deleted_namespace_comes_back_from_the_revision_before() {
+    let Some(shop) = Shop::start("--etcd-prefix=/kubernetes.io", ENCRYPTION).await else { return };
+    let etcd = shop.env.etcd();
+    let client = hcp::etcd::Client::new(etcd.topology().clone(), etcd.client_options().unwrap());
+    let recorder = Recorder::new(shop.store.clone(), "clusters/prod", client.unwrap());
+    let recorder = recorder.with_period(Duration::from_millis(200));
+    let mut state = recorder.subscribe();
+    let _recording = JoinSet::from_iter([recorder.run(CancellationToken::new())]);
+    let mut caught_up = async || {
+        let now = Some(SystemClock.now());
+        drop(state.wait_for(|state| state.proved > now).await.unwrap());
+    };
+    caught_up().await;
+    // An operator's Secret has data, so it comes back. The pods of a workload do not.
+    let uid = shop.kubectl("get replicaset web-1 -o jsonpath={.metadata.uid}").unwrap();
+    let owner = format!(
+        "ownerReferences: [{{apiVersion: apps/v1, kind: ReplicaSet, name: web-1, uid: {uid}, controller: true}}]"
+    );
+    let late = format!(
+        "{{apiVersion: v1, kind: Secret, metadata: {{name: late, {owner}}}, stringData: {{a: b}}}}\n---\n\
+         {{apiVersion: v1, kind: Pod, metadata: {{name: owned, {owner}}}, spec: {{containers: [{{name: a, image: a}}]}}}}"
+    );
+    shop.with_file("apply", &format!("---\n{late}")).unwrap();
+    let kinds = "deploy,sts,ds,rs,rc,job,cj,pod,svc,ep,cm,secret,sa,pvc,quota,limits,ing,netpol,pdb,hpa,role,rolebinding,databases";
+    let names = || shop.kubectl(&format!("get {kinds} -o name")).unwrap();
+    let before = names();
+
+    // No controller runs, so this does its work.
+    shop.kubectl("delete namespace shop --wait=false").unwrap();
+    shop.kubectl(&format!("delete {kinds},controllerrevisions,endpointslices --all --force"))
+        .unwrap();
+    let emptied = r#"{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"shop"}}"#;
+    shop.with_file("replace --raw /api/v1/namespaces/shop/finalize", emptied).unwrap();
+    shop.kubectl("delete namespace shop --ignore-not-found").unwrap();
+    caught_up().await;
+
+    let writes = async |selector| history(&shop.store, "clusters/prod", &selector).await;
+    let secret = writes(named("secret", "late")).await.unwrap().list;
+    assert_eq!(secret.iter().map(|it| it.kind).collect::<Vec<_>>(), [Created, Deleted]);
+    assert!(matches!(writes(Selector::of("secrte")).await, Err(ObjectsError::UnknownResource(_))));
+    let changes = writes(named("namespace", "shop")).await.unwrap();
+    assert!(changes.is_complete());
+    assert_eq!((changes.list[0].kind, changes.list.last().unwrap().kind), (Changed, Deleted));
+    let at = async |revision| {
+        let fetched = Objects::fetch_at(&shop.store, "clusters/prod", Moment::Revision(revision));
+        let keys = Keys::from_file(shop.dir.path().join("encryption.yaml")).unwrap();
+        let objects = Box::pin(fetched).await.unwrap().0;
+        objects.with_keys(keys).show_secrets(true).namespace_for_apply("shop")
+    };
+    assert!(matches!(at(changes.list[0].revision).await, Err(ObjectsError::Terminating(_))));
+    let yaml = at(changes.list[0].revision - 1).await.unwrap().to_yaml().unwrap();
+    assert!(yaml.contains("# left out pods shop/owned: its owner makes it again"), "{yaml}");
+    shop.with_file("apply", &yaml).unwrap();
+    assert_eq!(names(), before.replace("pod/owned\n", ""));
 }
 
 fn the_yaml_equals_that_of_kubectl(shop: &Shop, objects: &Objects) {

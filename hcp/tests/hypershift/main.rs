@@ -14,6 +14,7 @@ mod etcd;
 mod hub;
 mod interference;
 mod kubevirt;
+mod moments;
 mod moves;
 mod on_premises;
 mod pools;
@@ -181,4 +182,16 @@ async fn a_destination_does_not_start() {
         ),
     ])
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn a_recorded_cluster_goes_back_and_loses_at_most_ten_seconds() {
+    let Some(isolated) = isolate().unwrap() else { return };
+    let cloud = Cloud::start(isolated).await.unwrap();
+    // The first cluster has the webhook for both, so it must be the one that survives.
+    let destination = ManagementCluster::start(&cloud).boxed_local().await.unwrap();
+    let source = ManagementCluster::start(&cloud).boxed_local().await.unwrap();
+    source.create_cluster().boxed_local().await.unwrap();
+    moments::go_back_and_recover(source, &destination).boxed_local().await;
 }

@@ -59,6 +59,9 @@ pub struct BackupRule {
     /// Also saves the objects and keys of the cluster, for a recovery. The store needs recipients. Default: `false`.
     #[serde(default)]
     pub whole: bool,
+    /// Also records every change between the backups, and keeps it for this time, such as `24h`. Default: no recording.
+    #[serde(default, deserialize_with = "duration::read_some")]
+    pub continuous: Option<Duration>,
 }
 
 /// Clusters whose node pools are rolled out. Each pool has its strategy in an annotation. [`Default`] selects all clusters.

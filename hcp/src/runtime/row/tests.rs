@@ -162,6 +162,23 @@ fn a_fresh_error_dead_nodes_of_an_autoscaled_pool_and_shards_need_attention() {
 }
 
 #[test]
+fn a_recording_without_a_recent_proof_needs_attention() {
+    let at = |minute: i64| Timestamp::from_second(1_800_000_000 + 60 * minute).unwrap();
+    for (proved, now, expected) in [
+        (None, 1, None),
+        (None, 3, Some("backup: no changes are recorded yet")),
+        (Some(9), 10, None),
+        (Some(5), 10, Some("backup: changes are recorded until 5 min ago")),
+    ] {
+        let (mut row, mut recording) = (row(SAMPLE), Recording::default());
+        row.problems.clear();
+        recording.proved = proved.map(at);
+        row.set_recording(&recording, at(0), at(now));
+        assert_eq!(row.attention().pop().as_deref(), expected);
+    }
+}
+
+#[test]
 fn a_pool_that_does_not_grow_needs_attention_though_its_conditions_are_good() {
     let fleet = Fleet::from_yaml(SAMPLE).unwrap();
     let mut pool = json!(fleet.clusters().next().unwrap().node_pools[1]);

@@ -27,6 +27,10 @@ const CASES: &[(&str, &str)] = &[
     ("a:unavailable a:rollout a:node-pool", "a:HcpClusterUnavailable"),
     ("a:etcd-degraded a:etcd-blocked", "a:HcpEtcdDegraded"),
     ("a:etcd-blocked b:etcd-unknown b:backup-failed", "a:HcpEtcdUnguarded b:HcpEtcdUnguarded"),
+    (
+        "a:recording-behind b:recording-behind b:etcd-unknown b:paused",
+        "a:HcpRecordingBehind b:HcpClusterPaused",
+    ),
     ("a:backup-missing b:backup-incomplete", "a:HcpBackupFailing b:HcpBackupIncomplete"),
     ("a:paused a:operator-down a:backup-failed a:etcd-blocked", "a:HcpClusterPaused"),
     ("a:rollout b:node-pool", "a:HcpClusterNeedsAttention b:HcpClusterNeedsAttention"),

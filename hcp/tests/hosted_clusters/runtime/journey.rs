@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use hcp::etcd::ClusterState;
+use hcp::etcd::backup::{BackupStore, Moment};
 use hcp::etcd::kube::Access;
-use hcp::runtime::{Config, Reason, Runtime, Severity, StatusError, StatusQuery};
+use hcp::etcd::{Clock as _, ClusterState, SystemClock};
+use hcp::runtime::{ClusterStatus, Config, Reason, Runtime, Severity, StatusError, StatusQuery};
 use hcp_testkit::{Harm, KubeFault, eventually, faulty_client};
 use k8s_openapi::api::core::v1::Event;
 use kube::api::{Api, ListParams};
@@ -196,4 +197,29 @@ async fn expired_backups_and_kept_volumes_give_events() {
             async || Api::<Event>::all(env.client()).list(&chosen).await.unwrap().items.pop();
         eventually(reason, PATIENCE, event).await.unwrap();
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_page_has_the_recovery_point_of_a_recorded_cluster() {
+    let Some(env) = Box::pin(sample::management()).await else { return };
+    let etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
+    let directory = tempfile::tempdir().unwrap();
+    let config = json!({
+        "etcd": { "access": "direct" }, "store": { "url": directory.path() },
+        "backups": [{ "selector": {}, "schedule": "every 8000h", "continuous": "1h" }],
+    });
+    let config = Config::from_yaml(&config.to_string()).unwrap();
+    let served = Served::start(Runtime::from_config(env.client(), &config).unwrap()).await;
+    let point = |prod: &ClusterStatus| prod.backups.as_ref()?.recovery_point;
+    served.until(|prod| point(prod).is_some()).await;
+    etcd.client("etcd-0").await.unwrap().put("late", "write", None).await.unwrap();
+    let written = Some(SystemClock.now());
+    let status = served.until(|prod| point(prod) > written).await;
+    assert!(status.to_string().contains("changes are recorded until"), "{status}");
+    let metrics = get(served.port, "/metrics").await;
+    assert!(metrics.contains("hcp_etcd_backup_recovery_point_timestamp_seconds{"), "{metrics}");
+
+    let store = BackupStore::directory(&directory).unwrap();
+    let backup = store.fold("clusters/prod", Moment::Latest).await.unwrap();
+    assert_eq!(store.read(&backup, "late").await.unwrap().len(), 1);
 }
