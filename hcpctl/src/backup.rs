@@ -1,5 +1,6 @@
 //! `hcpctl backup`
 
+mod continuous;
 mod files;
 mod upkeep;
 
@@ -15,6 +16,8 @@ use hcp::etcd::recovery::Depth;
 use hcp::runbooks::{Salvage, back_up_cluster, backup_gaps};
 use hcp::{BackupGap, NextAction, back_up_etcd};
 
+pub(crate) use self::continuous::fold;
+use self::continuous::{Fold, Record};
 use self::files::{Export, Import};
 use self::upkeep::{Delete, Verify};
 use crate::cluster::{ClusterArg, Connection, Id, Kube, Route};
@@ -22,7 +25,7 @@ use crate::consent::Consent;
 use crate::endpoints::{Endpoints, TlsFiles};
 use crate::exit::Exit;
 use crate::hints::with_hints;
-use crate::objects::{Diff, Get};
+use crate::objects::{Diff, Get, History};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, during};
 use crate::selection::{Answer, Selection};
@@ -75,9 +78,13 @@ pub(crate) enum Command {
     },
     /// Make a backup of a snapshot file, or of a copy of member/snap/db
     Import(Import),
+    /// Store every change, until Ctrl-C
+    Record(Record),
+    /// Make a backup with the state of a recorded moment
+    Fold(Fold),
     /// Write the plain snapshot of a backup, for etcdutl
     Export(Export),
-    /// Read backups to their ends, and check their digests
+    /// Read backups and segments to their ends, and check their digests
     Verify(Verify),
     /// Delete one backup, or a flawed entry of the store
     Delete(Delete),
@@ -85,6 +92,8 @@ pub(crate) enum Command {
     Get(Get),
     /// Compare the objects in two backups
     Diff(Diff),
+    /// List the recorded writes of objects
+    History(History),
 }
 
 #[derive(clap::Args)]
@@ -148,7 +157,11 @@ impl Command {
                             "no backup is usable; before you delete one, check your keys and this program's version",
                         );
                     }
-                    Answer::new(rows(&backups), &backups, Exit::refused_unless(flawed.is_empty()))
+                    // The JSON is a list of backups, so the spans are beside it.
+                    let spans = store.spans(cluster).await?;
+                    spans.iter().for_each(note);
+                    let is_good = flawed.is_empty() && spans.iter().all(|span| !span.breaks_off);
+                    Answer::new(rows(&backups), &backups, Exit::refused_unless(is_good))
                 };
                 each_stored(&clusters, &store, kube, output, list).await
             }
@@ -166,11 +179,14 @@ impl Command {
                 each_stored(&clusters, &store, kube, output, drill).await
             }
             Self::Import(import) => import.run(kube, output).await,
+            Self::Record(record) => Box::pin(record.run(kube, output)).await,
+            Self::Fold(fold) => fold.run(kube, output).await,
             Self::Export(export) => export.run(kube, output).await,
             Self::Verify(verify) => verify.run(kube, output).await,
             Self::Delete(delete) => delete.run(kube, output).await,
             Self::Salvage(save) => Box::pin(save.run(kube, output)).await.map(|()| Exit::Done),
             Self::Get(get) => get.run(kube, output).await.map(|()| Exit::Done),
+            Self::History(history) => history.run(kube, output).await,
             Self::Diff(diff) => diff.run(kube, output).await.map(|()| Exit::Done),
         }
     }

@@ -135,6 +135,7 @@ async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
         Command::Status(it) => Box::pin(it.run(kube, output)).await,
         Command::Doctor(it) => Box::pin(it.run(kube, output)).await,
         Command::Etcd(it) => interruptible(it.run(kube, output), AGAIN).await,
+        Command::Backup(backup::Command::Record(it)) => Box::pin(it.run(kube, output)).await,
         Command::Backup(it) => interruptible(it.run(kube, output), ANEW).await,
         Command::Restore(it) => Box::pin(it.run(kube, output)).await,
         Command::Recover(it) => Box::pin(it.run(kube, output)).await,

@@ -1,10 +1,11 @@
-//! `hcpctl backup get` and `hcpctl backup diff`
+//! `hcpctl backup get`, `diff` and `history`
 
 use std::path::PathBuf;
 
 use anyhow::Result;
-use hcp::etcd::backup::Backup;
-use hcp::objects::{Keys, Objects, Selector};
+use hcp::etcd::backup::{Backup, Moment};
+use hcp::objects::{Keys, Namespace, Objects, Selector, history};
+use serde_json::json;
 
 use crate::cluster::Kube;
 use crate::exit::Exit;
@@ -18,7 +19,10 @@ pub(crate) struct Get {
     /// The backup [default: the newest]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// Print the form that `kubectl apply` accepts (`for_apply`)
+    /// A recorded moment instead: latest, a revision, or a time such as 2026-01-31T03:00:00Z
+    #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
+    at: Option<Moment>,
+    /// Print the form that `kubectl apply` accepts; with only -n, for the whole namespace (`for_apply`)
     #[arg(long)]
     for_apply: bool,
     #[command(flatten)]
@@ -35,6 +39,16 @@ pub(crate) struct Diff {
     to: Option<String>,
     #[command(flatten)]
     source: Source,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct History {
+    /// The hosted cluster: NAMESPACE/NAME
+    cluster: String,
+    /// RESOURCE or RESOURCE/NAME, such as deployment/web [default: all objects]
+    object: Option<String>,
+    #[command(flatten)]
+    store: Store,
 }
 
 #[derive(clap::Args)]
@@ -55,12 +69,20 @@ struct Source {
 
 impl Get {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<()> {
-        let selector = self.source.selector(kube);
-        if self.for_apply && selector.name.is_none() {
-            return Err(Exit::Usage.because("--for-apply needs one object; write RESOURCE/NAME"));
+        let selector = selector(self.source.object.as_deref(), kube);
+        let namespace =
+            selector.namespace.as_ref().filter(|_| self.for_apply && selector.resource.is_none());
+        if self.for_apply && selector.name.is_none() && namespace.is_none() {
+            let problem = "--for-apply needs one object or namespace; write RESOURCE/NAME, or only -n NAMESPACE";
+            return Err(Exit::Usage.because(problem));
         }
-        let objects = self.source.fetch(&self.source.find(self.backup.as_deref()).await?).await?;
-        if selector.name.is_none() {
+        let objects = match self.at {
+            Some(moment) => self.source.fetch_at(moment).await?,
+            None => self.source.fetch(&self.source.find(self.backup.as_deref()).await?).await?,
+        };
+        if let Some(name) = namespace {
+            return print_namespace(&objects.namespace_for_apply(name)?, output);
+        } else if selector.name.is_none() {
             let entries = objects.list(&selector)?;
             return output.either(lines(entries.iter().map(|entry| &entry.id)), &entries);
         }
@@ -73,6 +95,39 @@ impl Get {
     }
 }
 
+fn print_namespace(namespace: &Namespace, output: Output) -> Result<()> {
+    for object in &namespace.objects {
+        object.notes.iter().for_each(|remark| note(format!("note: {}: {remark}", object.id)));
+    }
+    let (count, left_out) = (namespace.objects.len(), namespace.left_out.len());
+    note(format!(
+        "Objects: {count}. Left out, and named in the YAML: {left_out}. Volumes, CRDs and other objects of the whole cluster are not included."
+    ));
+    let items: Vec<_> = namespace.objects.iter().map(|object| &object.content).collect();
+    output.document(
+        namespace.to_yaml()?,
+        &json!({ "apiVersion": "v1", "kind": "List", "items": items }),
+    )
+}
+
+impl History {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let (store, selector) = (self.store.read()?, selector(self.object.as_deref(), kube));
+        let changes =
+            during("reading", Box::pin(history(&store, &self.cluster, &selector))).await?;
+        output.either(lines(&changes.list), &changes)?;
+        changes.spans.iter().for_each(note);
+        changes.unread.iter().for_each(|damage| note(format!("warning: not read: {damage}")));
+        note(match changes.list.last() {
+            Some(last) => {
+                format!("For the state before the last line, use --at {}.", last.revision - 1)
+            }
+            None => format!("No write of {selector} is recorded."),
+        });
+        Ok(Exit::refused_unless(changes.is_complete()))
+    }
+}
+
 impl Diff {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<()> {
         let older = self.source.find(Some(&self.from)).await?;
@@ -82,7 +137,7 @@ impl Diff {
             return Err(Exit::Usage.because(problem));
         }
         let (older, newer) = (self.source.fetch(&older).await?, self.source.fetch(&newer).await?);
-        let differences = older.diff(&newer, &self.source.selector(kube))?;
+        let differences = older.diff(&newer, &selector(self.source.object.as_deref(), kube))?;
         note(format!(
             "Objects that differ: {}. Keys that are no objects of Kubernetes were not compared.",
             differences.len()
@@ -91,25 +146,34 @@ impl Diff {
     }
 }
 
-impl Source {
-    fn selector(&self, kube: &Kube) -> Selector {
-        let mut selector =
-            self.object.as_deref().map_or_else(Selector::all, |text| match text.split_once('/') {
-                Some((resource, name)) => Selector::of(resource).named(name),
-                None => Selector::of(text),
-            });
-        selector.namespace.clone_from(&kube.namespace);
-        selector
-    }
+fn selector(object: Option<&str>, kube: &Kube) -> Selector {
+    let mut selector = object.map_or_else(Selector::all, |text| match text.split_once('/') {
+        Some((resource, name)) => Selector::of(resource).named(name),
+        None => Selector::of(text),
+    });
+    selector.namespace.clone_from(&kube.namespace);
+    selector
+}
 
+impl Source {
     async fn find(&self, id: Option<&str>) -> Result<Backup> {
         find(&self.store.read()?, &self.cluster, id).await
     }
 
     async fn fetch(&self, backup: &Backup) -> Result<Objects> {
         note(backup);
-        let mut objects =
-            during("downloading", Objects::fetch(&self.store.read()?, backup)).await?;
+        self.with_keys(during("downloading", Objects::fetch(&self.store.read()?, backup)).await?)
+    }
+
+    async fn fetch_at(&self, moment: Moment) -> Result<Objects> {
+        let store = self.store.read()?;
+        let folding = Box::pin(Objects::fetch_at(&store, &self.cluster, moment));
+        let (objects, Backup { revision, time, folded, .. }) = during("folding", folding).await?;
+        note(format!("revision {revision}, with all writes before {time:.0}\n{}", lines(folded)));
+        self.with_keys(objects)
+    }
+
+    fn with_keys(&self, mut objects: Objects) -> Result<Objects> {
         for file in &self.key_file {
             objects = objects.with_keys(Keys::from_file(file)?);
         }

@@ -5,12 +5,14 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use hcp::etcd::backup::Moment;
 use hcp::runbooks::{
     Bundle, Delivery, MoveChoices, Plan, Planned, Progress, RecoverChoices, Request,
     RestoreChoices, RunOptions, RunResult, SourceIsOff,
 };
 use serde_json::json;
 
+use crate::backup::fold;
 use crate::cluster::{ClusterArg, Kube, Route};
 use crate::consent::Consent;
 use crate::destination::Destination;
@@ -32,6 +34,9 @@ pub(crate) struct Restore {
     /// The backup [default: that of an unfinished run, or the newest]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
+    /// First fold a backup of this recorded moment: latest, a revision, or a time such as 2026-01-31T03:00:00Z
+    #[arg(long, value_name = "MOMENT", conflicts_with_all = ["backup", "undo"])]
+    at: Option<Moment>,
     /// Replace a restore that can neither end nor be undone; this has no undo
     #[arg(long, conflicts_with = "undo")]
     anew: bool,
@@ -50,6 +55,9 @@ pub(crate) struct Recover {
     /// The backup [default: that of an unfinished run, or the newest whole one]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
+    /// First fold a backup of this recorded moment: latest, a revision, or a time such as 2026-01-31T03:00:00Z
+    #[arg(long, value_name = "MOMENT", conflicts_with_all = ["backup", "undo"])]
+    at: Option<Moment>,
     #[command(flatten)]
     shared: Shared,
 }
@@ -147,7 +155,8 @@ impl Restore {
             compare_settings(&store, &cluster).await;
         }
         let mut choices = RestoreChoices::default();
-        choices.backup.clone_from(&self.backup);
+        choices.backup =
+            self.shared.folded(&cluster, self.at).await?.or_else(|| self.backup.clone());
         choices.anew = self.anew;
         let request = hcp::restore(&management.client, &cluster, &store).choices(choices);
         let planned = self.shared.plan(request).await?;
@@ -165,7 +174,8 @@ impl Recover {
         let store = self.shared.store.read()?;
         let management = kube.connect().await?;
         let mut choices = RecoverChoices::default();
-        choices.backup.clone_from(&self.backup);
+        choices.backup =
+            self.shared.folded(&cluster, self.at).await?.or_else(|| self.backup.clone());
         choices.leave_silent_nodes = self.leave_silent_nodes;
         let request = hcp::recover(&management.client, &cluster, &store, SourceIsOff);
         let planned = self.shared.plan(request.choices(choices)).await?;
@@ -213,6 +223,17 @@ impl Move {
 }
 
 impl Shared {
+    /// Folds a moment into a backup, and returns its id.
+    async fn folded(&self, cluster: &str, moment: Option<Moment>) -> Result<Option<String>> {
+        let Some(moment) = moment else { return Ok(None) };
+        let backup = fold(&self.store.open()?, cluster, moment).await?;
+        note(format!(
+            "{moment} is now the backup {}; to continue this run later, leave out --at",
+            backup.id()
+        ));
+        Ok(Some(backup.id().to_owned()))
+    }
+
     async fn plan<C>(&self, request: Request<C>) -> Result<Planned> {
         let pem = self.ca_file.as_ref().map(std::fs::read_to_string).transpose();
         let mut options = RunOptions::default();

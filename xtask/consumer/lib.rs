@@ -9,7 +9,7 @@ use hcp::core::pause::{
 };
 use hcp::core::upgrade::{Fleet, Release, UpgradePolicy};
 use hcp::dump::Dump;
-use hcp::etcd::backup::{BackupStore, Recipients, S3Config, Schedule};
+use hcp::etcd::backup::{BackupStore, Moment, Recipients, Recorder, S3Config, Schedule};
 use hcp::etcd::kube::HostedEtcd;
 use hcp::etcd::recovery::Depth;
 use hcp::etcd::{DiagnosisPolicy, EtcdMetrics, History, Monitor, diagnose};
@@ -171,6 +171,18 @@ pub async fn print_object(store: BackupStore) -> Result {
     let objects = Objects::fetch(&store, backup).await?; // or Objects::open("backup.db")?
     let web = objects.get(&Selector::of("deployment").in_namespace("shop").named("web"))?;
     print!("{}", web.for_apply()?.to_yaml()?);
+    Ok(())
+}
+
+pub async fn record(
+    store: BackupStore,
+    etcd: hcp::etcd::Client,
+    stop: CancellationToken,
+) -> Result {
+    Recorder::new(store.clone(), "clusters/prod", etcd).run(stop).await;
+    // After a disaster:
+    let backup = store.fold("clusters/prod", Moment::Latest).await?;
+    println!("{}", store.drill(&backup).await?);
     Ok(())
 }
 

@@ -73,12 +73,26 @@ impl Verify {
                 }
             }
         }
+        let mut spans = Vec::new();
+        if self.backup.is_none() {
+            let damage = store.check_segments(cluster).await?;
+            spans = store.spans(cluster).await?;
+            let is_whole = damage.is_empty() && spans.iter().all(|span| !span.breaks_off);
+            exit = exit.max(Exit::refused_unless(is_whole));
+            failed.extend(damage.iter().map(|error| ("segments", error.to_string())));
+        }
         let bad = failed.iter().map(|(id, why)| format!("{}  FAILED: {why}", Printable::new(id)));
         let warnings = flawed.iter().map(|entry| format!("warning: {entry}"));
-        let text = lines(good.iter().map(ToString::to_string).chain(bad).chain(warnings));
+        let read =
+            good.iter().map(ToString::to_string).chain(spans.iter().map(ToString::to_string));
+        let text = lines(read.chain(bad).chain(warnings));
         let failed: Vec<_> =
             failed.iter().map(|(id, why)| json!({ "id": id, "error": why })).collect();
-        Answer::new(text, &json!({ "good": good, "failed": failed, "flawed": flawed }), exit)
+        Answer::new(
+            text,
+            &json!({ "good": good, "failed": failed, "flawed": flawed, "spans": spans }),
+            exit,
+        )
     }
 }
 

@@ -7,6 +7,7 @@ mod commands;
 mod damage;
 #[cfg(target_os = "linux")]
 mod kills;
+mod recorded;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,0 +1,105 @@
+//! `hcpctl backup record` and `hcpctl backup fold`
+
+use std::slice::from_ref;
+use std::time::Duration;
+
+use anyhow::Result;
+use hcp::etcd::backup::{Backup, BackupStore, Moment, Recorder};
+use tokio_util::sync::CancellationToken;
+
+use super::rows;
+use crate::cluster::{Kube, Route};
+use crate::endpoints::{Endpoints, TlsFiles};
+use crate::etcd::duration;
+use crate::exit::{Exit, causes};
+use crate::output::{Output, note};
+use crate::progress::during;
+use crate::signal;
+use crate::store::{Store, compare_settings};
+
+#[derive(clap::Args)]
+pub(crate) struct Record {
+    /// The hosted cluster: NAMESPACE/NAME; with --endpoints, any name for the store
+    cluster: String,
+    /// The time between two segments
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "5s")]
+    period: Duration,
+    /// The time for which each moment stays
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "24h")]
+    keep: Duration,
+    #[command(flatten)]
+    route: Route,
+    #[command(flatten)]
+    endpoints: Endpoints,
+    #[command(flatten)]
+    files: TlsFiles,
+    #[command(flatten)]
+    store: Store,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Fold {
+    /// The cluster's name in the store, such as NAMESPACE/NAME
+    cluster: String,
+    /// latest, a revision, or a time such as 2026-01-31T03:00:00Z
+    #[arg(long, value_name = "MOMENT")]
+    at: Moment,
+    #[command(flatten)]
+    store: Store,
+}
+
+impl Record {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        output.only_text()?;
+        let (name, client) = if let Some(client) = self.endpoints.connect(&self.files).await? {
+            (kube.stored_name(&self.cluster)?, client)
+        } else {
+            self.files.check_unused()?;
+            let (cluster, management) = (kube.id(&self.cluster)?, kube.connect().await?);
+            (cluster.to_string(), self.route.etcd(&management, &cluster).await?.client()?)
+        };
+        let store = self.store.create()?;
+        compare_settings(&store, &name).await;
+        let recorder =
+            Recorder::new(store, &name, client).with_period(self.period).keeping(self.keep);
+        let mut states = recorder.subscribe();
+        let reporting = async {
+            let mut last = String::new();
+            while states.changed().await.is_ok() {
+                let state = states.borrow_and_update().clone();
+                let problem = state.problem.map(|error| causes(&*error).join(": "));
+                let text = problem.map_or_else(
+                    || format!("recording {name}; Ctrl-C ends it"),
+                    |why| format!("warning: the recording waits: {why}"),
+                );
+                if text != last {
+                    note(&text);
+                    last = text;
+                }
+            }
+        };
+        tokio::select! {
+            () = recorder.run(CancellationToken::new()) => {}
+            () = reporting => {}
+            received = signal::received() => received?,
+        }
+        let state = states.borrow().clone();
+        let Some(time) = state.proved else {
+            return Err(Exit::Failed.because("nothing was recorded"));
+        };
+        note(format!("recorded until {time:.0}, revision {}", state.revision));
+        Ok(Exit::refused_unless(state.problem.is_none()))
+    }
+}
+
+impl Fold {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let backup = fold(&self.store.open()?, &kube.stored_name(&self.cluster)?, self.at).await?;
+        output.either(rows(from_ref(&backup)), &backup)?;
+        Ok(Exit::Done)
+    }
+}
+
+pub(crate) async fn fold(store: &BackupStore, cluster: &str, moment: Moment) -> Result<Backup> {
+    Ok(during("folding", Box::pin(store.fold(cluster, moment))).await?)
+}

@@ -1,0 +1,73 @@
+//! The frozen recording of a real etcd: `web` is changed at the revisions 4 and 6, and deleted at 7.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::{SIGNING, Store, TRUSTED, cut};
+use crate::{ends, json};
+
+const FROZEN: &str = "../hcp-etcd/tests/data/released/store-recorded";
+const IDENTITY: &str = "--identity-file hcp-etcd/tests/data/released/store-2/test-key.txt";
+
+/// Copies a folder, and returns the files of segments in it, the oldest first.
+fn copy(from: &Path, to: &Path) -> Vec<PathBuf> {
+    fs::create_dir_all(to).unwrap();
+    let mut files = Vec::new();
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        let target = to.join(entry.file_name());
+        if entry.path().is_dir() {
+            files.extend(copy(&entry.path(), &target));
+        } else {
+            fs::copy(entry.path(), &target).unwrap();
+            files.push(target);
+        }
+    }
+    files.retain(|file| file.extension().is_some_and(|it| it == "segments"));
+    files.sort();
+    files
+}
+
+#[test]
+fn the_frozen_recording_gives_each_moment() {
+    let store = Store::empty();
+    copy(FROZEN.as_ref(), store.directory.path());
+    let run = |line: &str| store.backup(&format!("{line} {IDENTITY} {TRUSTED}"));
+    assert!(ends(&mut run("list clusters/prod"), 0).1.contains("revisions 3 to 7"));
+    let (history, notes) = ends(&mut run("history clusters/prod cm/web -n shop"), 0);
+    let writes: Vec<_> =
+        history.lines().map(|line| line.split_once("revision ").unwrap().1).collect();
+    assert_eq!(
+        writes,
+        ["4  changed", "6  changed", "7  deleted"].map(|it| format!("{it}  configmaps shop/web"))
+    );
+    assert!(notes.contains("--at 6"), "{notes}");
+
+    let get = |moment| run(&format!("get clusters/prod cm/web -n shop --at {moment}"));
+    for (moment, value) in [("3", "1"), ("5", "2"), ("6", "3"), ("2026-12-29T20:35:00Z", "3")] {
+        assert_eq!(json(&mut get(moment), 0)["data"]["a"], value, "{moment}");
+    }
+    assert!(ends(&mut get("latest"), 3).1.contains("hash proves revision 6"));
+    let namespace = json(&mut run("get clusters/prod -n shop --at 6 --for-apply"), 0);
+    let items = namespace["items"].as_array().unwrap();
+    assert!(items.iter().map(|it| &it["metadata"]["name"]).eq(["shop", "leased", "web"]));
+
+    let folded = json(&mut run(&format!("fold clusters/prod --at latest {SIGNING}")), 0);
+    assert_eq!((&folded["revision"], &folded["folded"]["proved_revision"]), (&7.into(), &6.into()));
+    assert!(folded["file"].as_str().unwrap().contains(".age"), "{folded}");
+    ends(&mut run("verify clusters/prod"), 0);
+    assert_eq!(json(&mut run("get clusters/prod cm/web -n shop"), 0)["data"]["a"], "1");
+}
+
+#[test]
+fn a_damaged_segment_is_named_with_the_last_good_revision() {
+    let store = Store::empty();
+    let last = copy(FROZEN.as_ref(), store.directory.path()).pop().unwrap();
+    cut(&last);
+    let name = last.file_name().unwrap().to_str().unwrap();
+    let run = |line: &str| store.backup(&format!("{line} {IDENTITY}"));
+    let error = ends(&mut run("fold clusters/prod --at latest"), 3).1;
+    assert!(error.contains(name) && error.contains("last good revision is 6"), "{error}");
+    assert!(ends(&mut run("history clusters/prod"), 1).1.contains(name));
+    assert!(ends(&mut run("verify clusters/prod"), 1).0.contains(name));
+    ends(&mut run("fold clusters/prod --at 6"), 0);
+}
