@@ -36,6 +36,7 @@ enum Against {
 
 /// All benchmarks.
 pub(crate) const BENCHES: &[Bench] = &[
+    Bench { name: "continuous", against: Against::Etcd },
     Bench { name: "fleet", against: Against::Nothing },
     Bench { name: "quorum", against: Against::Etcd },
     Bench { name: "relabel", against: Against::Peers },

@@ -23,7 +23,7 @@ type Failure = Box<dyn Error + Send + Sync>;
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 fn main() -> Result<(), Failure> {
-    core::pin()?;
+    hcp_benches::pin()?;
     let mut report = Report::new("fleet");
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     match &*arguments {

@@ -1,33 +1,9 @@
-//! Keeps the benchmark on one core, and measures its CPU time. The peers inherit the core.
+//! Measures the CPU time of the benchmark.
 //!
 //! On a shared machine, elapsed time would also measure other processes. The peers measure their CPU time in the same
 //! way.
 
 use std::time::Duration;
-
-use crate::Failure;
-
-/// Keeps this thread, and every process that it starts, on the last core that it may use. Returns the number of the
-/// core.
-#[cfg(target_os = "linux")]
-pub(crate) fn pin() -> Result<Option<usize>, Failure> {
-    use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
-
-    let allowed = sched_getaffinity(None)?;
-    let cpu = (0..CpuSet::MAX_CPU).rev().find(|cpu| allowed.is_set(*cpu));
-    let cpu = cpu.ok_or("no core is allowed")?;
-    let mut one = CpuSet::new();
-    one.set(cpu);
-    sched_setaffinity(None, &one)?;
-    Ok(Some(cpu))
-}
-
-/// Does nothing, because this system cannot keep a process on one core.
-#[cfg(not(target_os = "linux"))]
-#[expect(clippy::unnecessary_wraps, reason = "can fail where it does something")]
-pub(crate) fn pin() -> Result<Option<usize>, Failure> {
-    Ok(None)
-}
 
 /// Returns the CPU time of this process.
 #[cfg(target_os = "linux")]

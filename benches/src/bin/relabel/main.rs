@@ -34,7 +34,7 @@ fn main() -> Result<(), Failure> {
         .install_default()
         .map_err(|_| "two crypto providers")?;
     let mut report = Report::new("relabel");
-    let peers = Peers::new(&argument()?, core::pin()?)?;
+    let peers = Peers::new(&argument()?, hcp_benches::pin()?)?;
     let mut chart = Chart::new(
         "Relabelling and filtering on one core",
         "million series per second, logarithmic; longer is faster",

@@ -17,7 +17,7 @@ const START: Timestamp = Timestamp::constant(1_772_409_600, 0);
 const RUNS: usize = 21;
 
 fn main() -> Result<(), Failure> {
-    core::pin()?;
+    hcp_benches::pin()?;
     let mut report = Report::new("rollout");
     let mut strategy = Strategy::new(Update::Rolling {
         max_surge: "10%".parse()?,

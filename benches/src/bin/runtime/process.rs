@@ -17,8 +17,6 @@ pub(crate) type Failure = Box<dyn std::error::Error + Send + Sync>;
 
 /// The only control plane that exists.
 const REAL: &str = "clusters-prod";
-/// The unit of the times in `/proc`.
-const TICKS_PER_SECOND: f64 = 100.0;
 
 pub(crate) struct Process {
     child: Child,
@@ -51,9 +49,7 @@ impl Process {
 
     /// Returns the time in user mode and in the kernel.
     pub(crate) fn processor_seconds(&self) -> Result<f64, Failure> {
-        let stat = self.read("stat")?;
-        let times = stat.rsplit_once(") ").ok_or("no name in stat")?.1.split(' ').skip(11).take(2);
-        Ok(times.map(str::parse::<f64>).sum::<Result<f64, _>>()? / TICKS_PER_SECOND)
+        hcp_benches::processor_seconds(self.child.id().ok_or("the runtime has ended")?)
     }
 
     fn read(&self, file: &str) -> Result<String, Failure> {
