@@ -79,6 +79,10 @@ impl Container {
         !self.is_running() && self.last_exit.as_ref().is_some_and(|exit| exit["exitCode"] == 0)
     }
 
+    pub(super) fn has_failed(&self) -> bool {
+        self.has_started() && !self.is_running() && !self.has_succeeded()
+    }
+
     /// Returns `true` if the container does not run and has waited long enough after its last failure.
     pub(super) fn is_due(&self) -> bool {
         !self.is_running() && self.due.is_none_or(|due| due <= Instant::now())
@@ -218,6 +222,7 @@ impl Surroundings<'_> {
                 Some("status.podIP") => self.address.to_string(),
                 _ => expand(variable.value.as_deref().unwrap_or_default(), &variables),
             };
+            variables.retain(|(name, _)| *name != variable.name);
             variables.push((variable.name.clone(), value));
         }
         variables

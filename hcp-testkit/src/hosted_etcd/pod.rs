@@ -183,6 +183,7 @@ impl PodRun {
 
     fn phase(&self, pod: &Pod) -> &'static str {
         match self.containers.get(inits(pod)).filter(|main| main.has_started()) {
+            None if runs_once(pod) && self.containers.iter().any(Container::has_failed) => "Failed",
             None => "Pending",
             Some(main) if main.is_running() || !runs_once(pod) => "Running",
             Some(main) if main.has_succeeded() => "Succeeded",
@@ -202,7 +203,8 @@ impl PodRun {
         all.into_iter().map(condition).collect()
     }
 
-    /// Stops the processes, kills them after the grace period, and then finishes the deletion.
+    /// Stops the processes, kills them after the grace period, and then finishes the deletion. A later
+    /// deletion with a shorter period has no effect, as with many real kubelets.
     async fn end(&mut self, round: &Round<'_>, pod: &Pod) -> Result<(), TestkitError> {
         self.ready = false;
         if self.kill_at.is_none() {

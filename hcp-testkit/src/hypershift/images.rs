@@ -17,7 +17,7 @@ use super::registry::release_of_component;
 use super::releases::Release;
 use crate::hosted_etcd::images::Images;
 
-/// The longest time in which a pod may end, in seconds. No load balancer has to drain here.
+/// The longest time in which a pod may end, in seconds. Only an API server gets all its time.
 const LONGEST_GRACE: i64 = 15;
 /// The arguments of the hosted kube-apiserver. OpenShift's own one needs a configuration that the plain one cannot read.
 const API_SERVER_ARGUMENTS: &str = "
@@ -31,7 +31,7 @@ const API_SERVER_ARGUMENTS: &str = "
     --encryption-provider-config=/etc/kas-secret-encryption-config/config.yaml
     --service-cluster-ip-range=172.31.0.0/16 --advertise-address=127.0.0.1 --endpoint-reconciler-type=none
     --disable-admission-plugins=TaintNodesByCondition --enable-priority-and-fairness=false
-    --permit-port-sharing --permit-address-sharing --shutdown-send-retry-after";
+    --permit-port-sharing --permit-address-sharing --shutdown-send-retry-after --shutdown-delay-duration=70s";
 
 /// The Secret with the certificate for the API's internal names. Before 4.17, one certificate has all names.
 const PRIVATE_CERTIFICATE: &str = "kas-server-private-crt";
@@ -69,7 +69,7 @@ impl Program {
             containers.flat_map(|container| &container.image).any(|image| image.contains(name))
         };
         Some(match labels.get("app").or_else(|| labels.get("job-name"))?.as_str() {
-            "etcd" | "hcp-trial" | "hcp-reader" => (Self::Etcd, "etcd"),
+            "etcd" | "hcp-trial" | "hcp-reader" | "hcp-prepare" => (Self::Etcd, "etcd"),
             "etcd-recovery" => (Self::EtcdRecovery, "etcd-recovery"),
             "operator" => (Self::HyperShiftOperator, "operator"),
             "control-plane-operator" => (Self::ControlPlaneOperator, "control-plane-operator"),
@@ -229,8 +229,10 @@ impl Images for RealImages {
                 .extend(container.volume_mounts.iter().flatten().map(|mount| mount.name.clone()));
         }
         spec.volumes.get_or_insert_default().retain(|volume| mounted.contains(&volume.name));
-        let grace = &mut pod.metadata.deletion_grace_period_seconds;
-        *grace = (*grace).min(Some(LONGEST_GRACE));
+        if program != Program::ApiServer {
+            let grace = &mut pod.metadata.deletion_grace_period_seconds;
+            *grace = (*grace).min(Some(LONGEST_GRACE));
+        }
         pod
     }
 

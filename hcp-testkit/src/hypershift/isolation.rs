@@ -15,7 +15,7 @@ const INSIDE: &str = "HCP_TESTKIT_ISOLATED";
 #[derive(Debug)]
 pub struct Isolated(());
 
-/// Runs the calling test again, in a new process with its own network. All processes that it starts end with it.
+/// Runs the calling test or program again, in a new process with its own network. All processes that it starts end with it.
 ///
 /// The new process gets `Some`, and does the work. The first one gets `None` when that has succeeded.
 ///
@@ -28,13 +28,18 @@ pub fn isolate() -> Result<Option<Isolated>, TestkitError> {
     Assets::find(Platform::Aws)?;
     let program = env::current_exe().map_err(TestkitError::io("find", Path::new("this test")))?;
     let thread = thread::current();
-    let test = thread.name().filter(|name| *name != "main");
-    let test = test.ok_or_else(|| TestkitError::Unexpected("call `isolate` in a test".into()))?;
+    let (test, arguments) = match thread.name() {
+        Some("main") => ("the program", env::args_os().skip(1).collect()),
+        Some(test) => {
+            (test, [test, "--exact", "--include-ignored", "--nocapture"].map(Into::into).to_vec())
+        }
+        None => return Err(TestkitError::Unexpected("call `isolate` in a test".into())),
+    };
     let status = Command::new("unshare")
         .args(["--user", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child"])
         .args(["sh", "-ec", r#"ip link set lo up; "$@""#, "sh"])
         .arg(program)
-        .args([test, "--exact", "--include-ignored", "--nocapture"])
+        .args(arguments)
         .env(INSIDE, "1")
         .status()
         .map_err(TestkitError::io("start", Path::new("unshare")))?;
