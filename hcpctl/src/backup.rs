@@ -158,9 +158,10 @@ impl Command {
                         );
                     }
                     // The JSON is a list of backups, so the spans are beside it.
-                    let spans = store.spans(cluster).await?;
-                    spans.iter().for_each(note);
-                    let is_good = flawed.is_empty() && spans.iter().all(|span| !span.breaks_off);
+                    let recorded = store.recorded(cluster, &backups).await?;
+                    recorded.spans.iter().for_each(note);
+                    recorded.unusable.iter().for_each(|files| note(format!("warning: {files}")));
+                    let is_good = flawed.is_empty() && recorded.is_whole();
                     Answer::new(rows(&backups), &backups, Exit::refused_unless(is_good))
                 };
                 each_stored(&clusters, &store, kube, output, list).await

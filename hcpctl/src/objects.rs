@@ -122,7 +122,8 @@ impl History {
             Some(last) => {
                 format!("For the state before the last line, use --at {}.", last.revision - 1)
             }
-            None => format!("No write of {selector} is recorded."),
+            None if changes.is_complete() => format!("No write of {selector} is recorded."),
+            None => format!("No write of {selector} was found, but some changes are missing."),
         });
         Ok(Exit::refused_unless(changes.is_complete()))
     }

@@ -180,11 +180,27 @@ pub(crate) async fn compare_settings(store: &BackupStore, cluster: &str) {
     }
 }
 
+/// Returns the newest backup, and says if a recording has a higher revision.
+async fn newest(store: &BackupStore, cluster: &str) -> Result<Option<Backup>> {
+    let listing = store.listing(cluster).await?;
+    let Some(backup) = listing.newest()? else { return Ok(None) };
+    let spans = store.recorded(cluster, &listing.backups).await?.spans;
+    if let Some(span) = spans.first().filter(|span| span.last_revision > backup.revision) {
+        note(format!(
+            "note: this uses the backup {} with revision {}; changes are recorded up to revision {}, see `hcpctl backup fold`",
+            backup.id(),
+            backup.revision,
+            span.last_revision
+        ));
+    }
+    Ok(Some(backup.clone()))
+}
+
 /// Returns the backup with this id or file, or else the newest one.
 pub(crate) async fn find(store: &BackupStore, cluster: &str, id: Option<&str>) -> Result<Backup> {
     let found = match id {
         Some(id) => store.get(cluster, id).await?,
-        None => store.listing(cluster).await?.newest()?.cloned(),
+        None => newest(store, cluster).await?,
     };
     let name = id.map(|id| format!(" {id:?}")).unwrap_or_default();
     found.with_context(|| {

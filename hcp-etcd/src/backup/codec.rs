@@ -9,7 +9,7 @@ use super::BackupError;
 use super::error::NO_RECIPIENTS;
 #[cfg(feature = "age")]
 use super::keys::{Identities, Recipients};
-use super::pipe::{Tally, copy, copy_with_crc};
+use super::pipe::{copy, copy_with_crc};
 
 /// The settings of a store for compression and encryption.
 #[derive(Clone, Default)]
@@ -121,20 +121,21 @@ impl Codec {
         Ok(())
     }
 
-    /// Writes the decoded `input`, but no more than `limit` bytes, and returns their tally.
+    /// Decodes `input`, and passes each piece to `output` and `observe`. Fails after `limit` bytes.
     pub(super) fn decode(
         &self,
         encoding: &Encoding,
         input: impl Read,
         limit: u64,
         output: impl Write,
-    ) -> io::Result<Tally> {
+        observe: impl FnMut(&[u8]),
+    ) -> io::Result<()> {
         #[cfg(feature = "age")]
         if encoding.is_encrypted() {
             let identities = self.identities.as_ref().ok_or(io::ErrorKind::InvalidInput)?;
-            return decompress(encoding, identities.decrypt(input)?, limit, output);
+            return decompress(encoding, identities.decrypt(input)?, limit, output, observe);
         }
-        decompress(encoding, input, limit, output)
+        decompress(encoding, input, limit, output, observe)
     }
 }
 
@@ -157,18 +158,18 @@ fn decompress(
     input: impl Read,
     limit: u64,
     output: impl Write,
-) -> io::Result<Tally> {
+    observe: impl FnMut(&[u8]),
+) -> io::Result<()> {
     let mut plain: Box<dyn Read> = match encoding {
         #[cfg(feature = "compression")]
         Encoding { zstd: true, .. } => Box::new(zstd::Decoder::new(input)?),
         _ => Box::new(input),
     };
-    let mut tally = Tally::default();
-    copy(plain.by_ref().take(limit), output, |piece| tally.add(piece))?;
+    copy(plain.by_ref().take(limit), output, observe)?;
     if plain.read(&mut [0])? > 0 {
         return Err(io::Error::other(format!("it has more than its {limit} bytes")));
     }
-    Ok(tally)
+    Ok(())
 }
 
 impl Encoding {

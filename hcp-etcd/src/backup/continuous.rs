@@ -13,5 +13,5 @@ pub(super) mod segment;
 mod session;
 
 pub use self::changes::{ChangeKind, Changes, RecordedChange};
-pub use self::moment::{Folded, Moment, Span};
+pub use self::moment::{Folded, Moment, Recorded, Span, Unusable};
 pub use self::recorder::{Recorder, Recording};

@@ -168,6 +168,15 @@ pub enum BackupError {
         /// The newest revision before it that can be folded.
         last_good: Option<u64>,
     },
+    /// An etcd does not have the history of a backup, so no tail is sent.
+    #[error("the {role} etcd {problem}; nothing was written")]
+    #[non_exhaustive]
+    OtherHistory {
+        /// `original` or `restored`.
+        role: &'static str,
+        /// The difference.
+        problem: &'static str,
+    },
 }
 
 impl BackupError {
@@ -194,6 +203,7 @@ impl BackupError {
             | Self::NewestInDoubt(_)
             | Self::Signature { .. }
             | Self::NotRecorded { .. }
+            | Self::OtherHistory { .. }
             | Self::Key { .. }
             | Self::Import { .. } => false,
         }

@@ -20,11 +20,12 @@ pub(crate) struct BackupMetrics {
     unsaved_keys: Family<ClusterLabels, Gauge>,
     failures: Family<ClusterLabels, Counter>,
     recovery_point: Family<ClusterLabels, FloatGauge>,
+    drill: Family<ClusterLabels, FloatGauge>,
 }
 
-/// The metric of one recorder. Dropping the value removes its series.
+/// A time of one cluster. Dropping the value removes its series.
 #[derive(Debug)]
-pub(super) struct RecoveryPoint {
+pub(super) struct TimeMetric {
     all: Family<ClusterLabels, FloatGauge>,
     cluster: ClusterLabels,
 }
@@ -53,14 +54,22 @@ impl BackupMetrics {
         let help = "Each write that was acknowledged before this Unix time is recorded; 0 before the first proof";
         let name = "backup_recovery_point_timestamp";
         registry.register_with_unit(name, help, Unit::Seconds, all.recovery_point.clone());
+        let help = "When a drill has last proved a backup, as Unix time; 0 before the first one";
+        registry.register_with_unit(
+            "backup_drill_timestamp",
+            help,
+            Unit::Seconds,
+            all.drill.clone(),
+        );
         all
     }
 
-    pub(super) fn recovery_point(&self, name: &str) -> RecoveryPoint {
-        let cluster = ClusterLabels { hosted_cluster: name.to_owned() };
-        let metric = RecoveryPoint { all: self.recovery_point.clone(), cluster };
-        metric.set(Timestamp::UNIX_EPOCH);
-        metric
+    pub(super) fn recovery_point(&self, name: &str) -> TimeMetric {
+        TimeMetric::new(&self.recovery_point, name)
+    }
+
+    pub(super) fn drill(&self, name: &str) -> TimeMetric {
+        TimeMetric::new(&self.drill, name)
     }
 
     pub(super) fn of_cluster(&self, name: &str) -> OfCluster {
@@ -103,13 +112,20 @@ impl Drop for OfCluster {
     }
 }
 
-impl RecoveryPoint {
+impl TimeMetric {
+    fn new(all: &Family<ClusterLabels, FloatGauge>, name: &str) -> Self {
+        let cluster = ClusterLabels { hosted_cluster: name.to_owned() };
+        let metric = Self { all: all.clone(), cluster };
+        metric.set(Timestamp::UNIX_EPOCH);
+        metric
+    }
+
     pub(super) fn set(&self, time: Timestamp) {
         self.all.get_or_create(&self.cluster).set(time.as_duration().as_secs_f64());
     }
 }
 
-impl Drop for RecoveryPoint {
+impl Drop for TimeMetric {
     fn drop(&mut self) {
         self.all.remove(&self.cluster);
     }

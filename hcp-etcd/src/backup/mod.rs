@@ -74,11 +74,13 @@ mod codec;
 mod config;
 mod continuous;
 mod drill;
+mod drills;
 mod environment;
 mod error;
 mod findings;
 #[cfg(feature = "gcs")]
 mod gcs;
+mod growing;
 mod http;
 mod imported;
 mod janitor;
@@ -105,6 +107,7 @@ mod signing_keys;
 mod source;
 mod store;
 mod summary;
+mod tail;
 mod unpack;
 
 pub use attachment::Attachment;
@@ -112,9 +115,11 @@ pub use attachment::Attachment;
 pub use azure::AzureConfig;
 pub use config::StoreConfig;
 pub use continuous::{
-    ChangeKind, Changes, Folded, Moment, RecordedChange, Recorder, Recording, Span,
+    ChangeKind, Changes, Folded, Moment, Recorded, RecordedChange, Recorder, Recording, Span,
+    Unusable,
 };
 pub use drill::Drill;
+pub use drills::{DrillState, Drills};
 pub use error::BackupError;
 pub use findings::{Checked, StoreTrial, Unchecked, Weakening};
 #[cfg(feature = "gcs")]
@@ -133,3 +138,4 @@ pub use scratch::Scratch;
 pub use signing_keys::{SigningKey, TrustedKeys};
 pub use store::BackupStore;
 pub use summary::BackupSummary;
+pub use tail::{Tail, send_tail};

@@ -13,7 +13,7 @@ pub(super) const CLUSTER_VERSION: &str =
 
 const NOT_REACHED: &str = "this program cannot reach its members";
 const NOT_COMPARED: &str = "its members could not be compared";
-const NONE_HEALTHY: &str = "no member is healthy";
+pub(super) const NONE_HEALTHY: &str = "no member is healthy";
 
 /// Returns `true` if this reason of [`source`] can pass by itself. `BackupError::Untrusted` cannot
 /// get another field, so the beginning of the text decides.

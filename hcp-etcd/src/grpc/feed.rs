@@ -25,7 +25,7 @@ pub(crate) struct Feed {
     session: Arc<Session>,
     timeout: Duration,
     stream: WatchStream,
-    /// The newest revision, of which more fragments may come.
+    /// The newest revision. It may still be incomplete.
     open: Option<Revision>,
 }
 
@@ -96,7 +96,7 @@ impl Feed {
         Ok(Some(whole))
     }
 
-    /// Returns the revision of which some changes have come, but perhaps not all.
+    /// Returns the number of the revision that may still be incomplete.
     pub(crate) fn open_revision(&self) -> Option<u64> {
         self.open.as_ref().map(|open| open.number)
     }

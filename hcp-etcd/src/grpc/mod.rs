@@ -10,6 +10,8 @@ mod discovery_error;
 pub(crate) mod feed;
 mod health_check;
 mod http1;
+#[cfg(feature = "backup")]
+pub(crate) mod keys;
 mod link;
 mod peers;
 mod probe;

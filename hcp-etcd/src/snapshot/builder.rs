@@ -91,16 +91,19 @@ impl<'a> Builder<'a> {
     }
 
     fn end_leaf(&mut self) -> io::Result<()> {
-        let leaf = std::mem::take(&mut self.leaf);
+        let mut leaf = std::mem::take(&mut self.leaf);
         let first = leaf.bytes[..leaf.lengths.first().map_or(0, |(key, _)| *key)].to_vec();
         let id = self.write_leaf(&leaf, 0)?;
         self.leaves.push((first, id));
+        leaf.bytes.clear();
+        leaf.lengths.clear();
+        self.leaf = leaf;
         Ok(())
     }
 
     fn write_leaf(&mut self, leaf: &Leaf, flags: u32) -> io::Result<u64> {
         // Each position counts from its own entry in the table.
-        let (mut table, mut position) = (Vec::new(), HEADER * leaf.lengths.len());
+        let (mut table, mut position) = (Vec::with_capacity(PAGE), HEADER * leaf.lengths.len());
         for &(key, value) in &leaf.lengths {
             let entry = [flags, small(position)?, small(key)?, small(value)?];
             table.extend(entry.map(u32::to_le_bytes).as_flattened());

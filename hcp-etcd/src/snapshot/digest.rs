@@ -137,22 +137,32 @@ pub(super) fn trailer_and_actual<R: ReadAt + ?Sized>(
     content: u64,
 ) -> io::Result<(Sha256Digest, Sha256Digest, Sha256Digest)> {
     let mut hasher = Hasher::default();
-    let mut buffer = vec![0; WINDOW];
-    let mut offset = 0;
-    while offset < content {
-        let length = usize::try_from(content - offset).map_or(WINDOW, |left| left.min(WINDOW));
-        let Some(piece) = buffer.get_mut(..length) else {
-            break;
-        };
-        source.read_exact_at(piece, offset)?;
-        hasher.update(piece);
-        offset += length as u64;
-    }
+    each_piece(source, content, |piece| hasher.update(piece))?;
     let mut trailer = [0; 32];
     source.read_exact_at(&mut trailer, content)?;
     let actual = hasher.digest();
     hasher.update(&trailer);
     Ok((Sha256Digest(trailer), actual, hasher.digest()))
+}
+
+/// Shows the first `end` bytes of a source to `visit`, in pieces.
+pub(super) fn each_piece<R: ReadAt + ?Sized>(
+    source: &R,
+    end: u64,
+    mut visit: impl FnMut(&[u8]),
+) -> io::Result<()> {
+    let mut buffer = vec![0; WINDOW];
+    let mut offset = 0;
+    while offset < end {
+        let length = usize::try_from(end - offset).map_or(WINDOW, |left| left.min(WINDOW));
+        let Some(piece) = buffer.get_mut(..length) else {
+            break;
+        };
+        source.read_exact_at(piece, offset)?;
+        visit(piece);
+        offset += length as u64;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use super::error::Fault;
 use super::rows::{self, Change, KEYS, Live, each_row, revision_of};
 use crate::health::HashKv;
 
+const BUFFER: usize = 256 << 10;
 const LEASES: &[u8] = b"lease";
 const META: &[u8] = b"meta";
 /// The rows of [`META`] with the revision of the last compaction.
@@ -37,7 +38,7 @@ impl Fold {
     /// `tail` is an empty file for the new rows.
     pub(crate) fn new(base: File, length: u64, tail: File) -> Self {
         let (leases, witnesses) = Default::default();
-        Self { base, length, tail: BufWriter::new(tail), leases, witnesses }
+        Self { base, length, tail: BufWriter::with_capacity(BUFFER, tail), leases, witnesses }
     }
 
     /// Adds the next revision.
@@ -61,8 +62,8 @@ impl Fold {
         self.witnesses.push(witness);
     }
 
-    /// Writes the database into an empty file. It is compacted as the source was at the newest witness, so it is about as
-    /// large. The hash is then taken from the written file.
+    /// Writes the database into an empty file, and compares its hash with the newest witness. The file gets the
+    /// compaction of that witness.
     pub(crate) fn write(mut self, output: &File, name: &Path) -> Result<Written, SnapshotError> {
         let mut write = || {
             self.tail.flush()?;
@@ -121,13 +122,11 @@ impl Fold {
 
     fn add_keys(&self, builder: &mut Builder<'_>, compacted: u64) -> Result<(), Fault> {
         let mut live = Live::default();
-        self.each_revision(|name, row| {
-            if revision_of(name) <= compacted {
-                live.follow(name, row);
-            }
+        self.each_revision(compacted, |name, row| {
+            live.follow(name, row);
             Ok(())
         })?;
-        self.each_revision(|name, row| {
+        self.each_revision(u64::MAX, |name, row| {
             // A deletion at the compacted revision stays, as in etcd. It may be the newest revision.
             if revision_of(name) >= compacted || live.has(name, row) {
                 builder.add(name, row)?;
@@ -136,12 +135,16 @@ impl Fold {
         })
     }
 
+    /// Calls `visit` with each row up to the revision `last`.
     fn each_revision(
         &self,
+        last: u64,
         mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), Fault>,
     ) -> Result<(), Fault> {
-        each_row(&self.base, self.length, KEYS, &mut visit)?;
-        let mut tail = BufReader::with_capacity(1 << 20, self.tail.get_ref());
+        each_row(&self.base, self.length, KEYS, |name, row| {
+            if revision_of(name) <= last { visit(name, row) } else { Ok(()) }
+        })?;
+        let mut tail = BufReader::with_capacity(BUFFER, self.tail.get_ref());
         tail.rewind()?;
         let (mut name, mut row) = (Vec::new(), Vec::new());
         while !tail.fill_buf()?.is_empty() {
@@ -153,6 +156,9 @@ impl Fold {
                     0,
                 );
                 tail.read_exact(part)?;
+            }
+            if revision_of(&name) > last {
+                break;
             }
             visit(&name, &row)?;
         }

@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use super::bolt::Database;
-use super::digest::{SECTOR, TRAILER, content_length, trailer_and_actual};
+use super::digest::{Hasher, SECTOR, TRAILER, content_length, each_piece, trailer_and_actual};
 use super::read::read_as;
 use super::{SnapshotContents, SnapshotError, VerifiedSnapshot, verify_source};
 
@@ -64,6 +64,31 @@ pub(crate) fn complete(
     append_digest()
         .map_err(|error| SnapshotError::io(name, "append a digest to its copy", error))?;
     verify_source(name, copy, length + TRAILER)
+}
+
+/// Checks the structure of a database that has just been written, and appends its digest. Also returns the CRC-32C of the
+/// whole file, which its reader must compare.
+pub(crate) fn seal(
+    name: &Path,
+    file: &File,
+    length: u64,
+) -> Result<(VerifiedSnapshot, u32), SnapshotError> {
+    let contents = SnapshotContents::read(file, length).map_err(|fault| fault.in_file(name))?;
+    let append_digest = || {
+        let (mut hasher, mut crc) = (Hasher::default(), 0);
+        each_piece(file, length, |piece| {
+            hasher.update(piece);
+            crc = crc32c::crc32c_append(crc, piece);
+        })?;
+        let sha256 = hasher.digest();
+        file.write_all_at(sha256.as_bytes(), length)?;
+        hasher.update(sha256.as_bytes());
+        Ok((sha256, hasher.digest(), crc32c::crc32c_append(crc, sha256.as_bytes())))
+    };
+    let (sha256, file_sha256, crc) =
+        append_digest().map_err(|error| SnapshotError::io(name, "append its digest", error))?;
+    let path = name.to_owned();
+    Ok((VerifiedSnapshot { path, size: length + TRAILER, sha256, file_sha256, contents }, crc))
 }
 
 /// Returns a key of the snapshot, or `None` if it does not exist.

@@ -7,6 +7,7 @@ use super::bolt::Database;
 use super::bucket::Leaves;
 use super::error::Fault;
 use super::key::{StoreKey, varint};
+use super::source::ReadAhead;
 use super::tree::Tree;
 
 /// The bucket with all revisions of all keys.
@@ -108,6 +109,7 @@ pub(super) fn each_row(
     bucket: &[u8],
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
+    let file = &ReadAhead::new(file, length);
     let (mut leaves, mut row) = (Leaves::open(file, length, bucket)?, Vec::new());
     while let Some(mut leaf) = leaves.next()? {
         while let Some(element) = leaf.next_element(file)? {
@@ -129,19 +131,22 @@ pub(super) fn hash_kv(
     compacted: u64,
 ) -> Result<u32, Fault> {
     let mut live = Live::default();
-    each_row(file, length, KEYS, |name, row| {
-        if revision_of(name) <= revision {
-            live.follow(name, row);
-        }
-        Ok(())
-    })?;
+    // Only rows up to a compaction depend on later ones.
+    if compacted > 0 {
+        each_row(file, length, KEYS, |name, row| {
+            if revision_of(name) <= revision {
+                live.follow(name, row);
+            }
+            Ok(())
+        })?;
+    }
     let mut hash = crc32c::crc32c(KEYS);
     each_row(file, length, KEYS, |name, row| {
         let main = revision_of(name);
-        let is_deletion = StoreKey::parse(name).is_ok_and(|key| key.tombstone);
+        let is_deletion = || StoreKey::parse(name).is_ok_and(|key| key.tombstone);
         // If no key exists, etcd hashes all rows that the compaction has left.
-        let is_kept = live.has(name, row) || live.0.is_empty() && !is_deletion;
-        if main <= revision && (main > compacted || is_kept) {
+        let is_kept = || live.has(name, row) || live.0.is_empty() && !is_deletion();
+        if main <= revision && (main > compacted || is_kept()) {
             hash = crc32c::crc32c_append(crc32c::crc32c_append(hash, name), row);
         }
         Ok(())

@@ -10,12 +10,14 @@ mod aws;
 mod clouds;
 #[cfg(all(feature = "age", feature = "compression", feature = "signatures"))]
 mod continuous;
+mod drills;
 #[cfg(all(feature = "age", feature = "compression"))]
 mod encoded;
 mod import;
 mod odd_stores;
 #[cfg(feature = "signatures")]
 mod signed;
+mod tail;
 
 use std::fs;
 use std::net::TcpListener;

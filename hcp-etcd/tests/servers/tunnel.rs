@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use hcp_etcd::backup::BackupStore;
+use hcp_etcd::backup::{BackupStore, Moment, Recorder};
 use hcp_etcd::health::ProbeErrorKind as Kind;
 use hcp_etcd::kube::{Access, HostedEtcd};
 use hcp_etcd::recovery::{Depth, RecoveryPolicy, plan};
@@ -56,6 +56,7 @@ async fn hidden_members_are_reached() {
     pods.client("etcd-0").await.unwrap().put("large", vec![7; 1_000_000], None).await.unwrap();
     let store = BackupStore::directory(env.dir().join("backups")).unwrap();
     assert_eq!(store.take("clusters/prod", &client).await.unwrap().keys, 1);
+    Box::pin(records_changes(&pods, &store, &client)).await;
     Box::pin(names_a_missing_permission(&env, &store)).await;
     honours_proxy_variables(&env).await;
     Box::pin(leaves_a_member_behind_a_broken_tunnel_alone(&env)).await;
@@ -166,4 +167,20 @@ async fn proxy(listener: TcpListener, port: u16, connections: &AtomicUsize) {
                 .await
         });
     }
+}
+
+async fn records_changes(pods: &hcp_testkit::HostedEtcd, store: &BackupStore, client: &Client) {
+    let recorder = Recorder::new(store.clone(), "clusters/prod", client.clone());
+    let mut state = recorder.subscribe();
+    let writing = async {
+        state.wait_for(|state| state.proved.is_some()).await.unwrap();
+        let written = pods.client("etcd-0").await.unwrap().put("later", "", None).await.unwrap();
+        let revision = written.header().unwrap().revision().unsigned_abs();
+        state.wait_for(|state| state.revision >= revision).await.unwrap();
+    };
+    tokio::select! {
+        () = recorder.run(CancellationToken::new()) => unreachable!("nobody has stopped it"),
+        written = tokio::time::timeout(TIMEOUT, writing) => written.unwrap(),
+    }
+    assert_eq!(store.fold("clusters/prod", Moment::Latest).await.unwrap().keys, 2);
 }

@@ -3,8 +3,9 @@
 use std::slice::from_ref;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use hcp::etcd::backup::{Backup, BackupStore, Moment, Recorder};
+use hcp::etcd::{Clock as _, SystemClock};
 use tokio_util::sync::CancellationToken;
 
 use super::rows;
@@ -78,17 +79,25 @@ impl Record {
                 }
             }
         };
+        let stop = CancellationToken::new();
+        let mut running = Box::pin(recorder.run(stop.clone()));
         tokio::select! {
-            () = recorder.run(CancellationToken::new()) => {}
+            () = &mut running => bail!("the recorder has ended"),
             () = reporting => {}
             received = signal::received() => received?,
         }
+        let stopped = SystemClock.now();
+        stop.cancel();
+        running.await;
         let state = states.borrow().clone();
         let Some(time) = state.proved else {
             return Err(Exit::Failed.because("nothing was recorded"));
         };
-        note(format!("recorded until {time:.0}, revision {}", state.revision));
-        Ok(Exit::refused_unless(state.problem.is_none()))
+        note(format!("recorded until {time:.3}, revision {}", state.revision));
+        if time < stopped {
+            note("warning: later writes are not recorded");
+        }
+        Ok(Exit::refused_unless(time >= stopped))
     }
 }
 
@@ -96,6 +105,7 @@ impl Fold {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let backup = fold(&self.store.open()?, &kube.stored_name(&self.cluster)?, self.at).await?;
         output.either(rows(from_ref(&backup)), &backup)?;
+        note(format!("To use this fold, add --backup {}.", backup.id()));
         Ok(Exit::Done)
     }
 }

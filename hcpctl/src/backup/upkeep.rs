@@ -76,9 +76,10 @@ impl Verify {
         let mut spans = Vec::new();
         if self.backup.is_none() {
             let damage = store.check_segments(cluster).await?;
-            spans = store.spans(cluster).await?;
-            let is_whole = damage.is_empty() && spans.iter().all(|span| !span.breaks_off);
-            exit = exit.max(Exit::refused_unless(is_whole));
+            let recorded = store.recorded(cluster, &backups).await?;
+            exit = exit.max(Exit::refused_unless(damage.is_empty() && recorded.is_whole()));
+            failed.extend(recorded.unusable.iter().map(|files| ("segments", files.to_string())));
+            spans = recorded.spans;
             failed.extend(damage.iter().map(|error| ("segments", error.to_string())));
         }
         let bad = failed.iter().map(|(id, why)| format!("{}  FAILED: {why}", Printable::new(id)));

@@ -55,6 +55,11 @@ fn the_frozen_recording_gives_each_moment() {
     assert_eq!((&folded["revision"], &folded["folded"]["proved_revision"]), (&7.into(), &6.into()));
     assert!(folded["file"].as_str().unwrap().contains(".age"), "{folded}");
     ends(&mut run("verify clusters/prod"), 0);
+    assert!(
+        ends(&mut run("get clusters/prod cm/web -n shop"), 0)
+            .1
+            .contains("recorded up to revision 7")
+    );
     assert_eq!(json(&mut run("get clusters/prod cm/web -n shop"), 0)["data"]["a"], "1");
 }
 
@@ -70,4 +75,32 @@ fn a_damaged_segment_is_named_with_the_last_good_revision() {
     assert!(ends(&mut run("history clusters/prod"), 1).1.contains(name));
     assert!(ends(&mut run("verify clusters/prod"), 1).0.contains(name));
     ends(&mut run("fold clusters/prod --at 6"), 0);
+}
+
+#[test]
+fn a_renamed_segment_is_named_and_keeps_latest_from_meaning_an_earlier_moment() {
+    let store = Store::empty();
+    let last = copy(FROZEN.as_ref(), store.directory.path()).pop().unwrap();
+    fs::rename(&last, last.with_extension("old")).unwrap();
+    let run = |line: &str| store.backup(&format!("{line} {IDENTITY}"));
+    for command in ["list", "verify", "history"] {
+        let (output, notes) = ends(&mut run(&format!("{command} clusters/prod")), 1);
+        assert!((output + &notes).contains(".old is not named as a recorder"), "{command}");
+    }
+    let error = ends(&mut run("fold clusters/prod --at latest"), 3).1;
+    assert!(error.contains(".old") && error.contains("last good revision is 6"), "{error}");
+}
+
+#[test]
+fn segments_without_a_backup_are_named() {
+    let store = Store::empty();
+    copy(FROZEN.as_ref(), store.directory.path());
+    let files = fs::read_dir(store.directory.path().join("clusters/prod")).unwrap();
+    for file in files.map(|entry| entry.unwrap().path()).filter(|path| path.is_file()) {
+        fs::remove_file(file).unwrap();
+    }
+    for command in ["list", "history"] {
+        let notes = ends(&mut store.backup(&format!("{command} clusters/prod {IDENTITY}")), 1).1;
+        assert!(notes.contains("has segments without a usable backup"), "{command}: {notes}");
+    }
 }

@@ -68,7 +68,8 @@ fn open(directory: &std::path::Path) -> Result<BackupStore, Failure> {
 async fn idle() -> Result<[Row; 2], Failure> {
     let (cluster, store) = start().await?;
     let kib = Recording::start(IDLE, &cluster)?.next_number().await?;
-    let spans = u32::try_from(store.spans(CLUSTER).await?.len())?;
+    let spans =
+        u32::try_from(store.recorded(CLUSTER, &store.list(CLUSTER).await?).await?.spans.len())?;
     Ok([
         Row::within("memory of an idle recorder", "KiB", u32::try_from(kib)?.into(), 1024.0),
         Row::within("spans with its segments", "", spans.into(), 0.0),
@@ -134,7 +135,7 @@ fn key(number: usize) -> String {
     format!("/registry/pods/ns-{}/pod-{number}", number % 100)
 }
 
-/// Returns bytes of which a quarter is random.
+/// Returns a value whose first quarter is random.
 fn value(random: &mut Rng, size: usize) -> Vec<u8> {
     let mut value = vec![b'a'; size];
     random.fill(&mut value[..size / 4]);

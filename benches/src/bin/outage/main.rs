@@ -83,8 +83,8 @@ async fn measure(
 }
 
 /// The API server does not read these keys, so its own start does not grow with them.
-async fn fill(side: &ManagementCluster, size: i64) -> Result<(), Failure> {
-    let mut etcd = side.etcd().client("etcd-0").await?;
+async fn fill(management: &ManagementCluster, size: i64) -> Result<(), Failure> {
+    let mut etcd = management.etcd().client("etcd-0").await?;
     let mut megabyte = 0;
     while etcd.status().await?.db_size() < size {
         fill_etcd(etcd.clone(), megabyte..megabyte + 1).await?;

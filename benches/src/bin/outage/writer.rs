@@ -50,7 +50,8 @@ async fn write(server: kube::Client, acknowledged: Arc<Mutex<Vec<Instant>>>) {
     let options = PatchParams::apply("writer");
     for number in 0_u64.. {
         let data = json!({ "number": number.to_string() });
-        let map = Patch::Apply(json!({ "apiVersion": "v1", "kind": "ConfigMap", "data": data }));
+        let map = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "writer" }, "data": data });
+        let map = Patch::Apply(map);
         if let Ok(Ok(_)) = timeout(WRITE_TIMEOUT, maps.patch("writer", &options, &map)).await {
             locked(&acknowledged).push(Instant::now());
         }

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
 
 use crate::snapshot::rows::Change;
 
@@ -16,6 +17,17 @@ pub(in crate::backup) struct Batch {
     /// The time to live of each lease that a change names, in seconds.
     pub(in crate::backup) leases: BTreeMap<i64, i64>,
     pub(in crate::backup) revisions: Vec<Arrived>,
+    /// The header of the segment stores this.
+    pub(in crate::backup) backlog: Option<Backlog>,
+}
+
+/// Revisions that were written while no recorder listened. Their arrival does not tell their time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::backup) struct Backlog {
+    /// They were all written after this time.
+    pub(in crate::backup) since: Timestamp,
+    /// The last of them.
+    pub(in crate::backup) last: u64,
 }
 
 /// A revision, and the time at which it reached the recorder. It was written before that.
@@ -27,6 +39,13 @@ pub(in crate::backup) struct Arrived {
 }
 
 impl Batch {
+    /// Returns the first revision that may have been written before this time, but arrived later.
+    pub(in crate::backup) fn first_in_doubt(&self, time: Timestamp) -> Option<u64> {
+        let backlog = self.backlog.filter(|backlog| backlog.since < time)?;
+        let later = self.revisions.iter().find(|revision| revision.at > time);
+        later.map(|revision| revision.number).filter(|number| *number <= backlog.last)
+    }
+
     pub(super) fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = (self.leases.len() as u64).to_le_bytes().to_vec();
         for (id, seconds) in &self.leases {

@@ -75,7 +75,7 @@ impl Chain {
                 || self.id.began <= backup.time && Some(backup.time) <= end)
     }
 
-    /// Returns the fewest files that have each revision after `revision`, as far as there is no gap.
+    /// Returns the shortest sequence of files from the next revision up to the first gap.
     pub(in crate::backup) fn after(&self, mut revision: u64) -> Vec<SegmentFile> {
         let (mut cover, mut files) = (Vec::new(), self.files.iter().peekable());
         loop {

@@ -11,9 +11,9 @@ use super::moment::Span;
 pub struct Changes<K> {
     /// The writes, the oldest first.
     pub list: Vec<RecordedChange<K>>,
-    /// The times that are covered, the newest first. Nothing is known about other times.
+    /// The recorded times, the newest first. The list may lack the writes of other times.
     pub spans: Vec<Span>,
-    /// The damage of each file whose writes may be missing from the list.
+    /// The problem of each file that cannot be read or folded. The list may lack its writes.
     pub unread: Vec<String>,
 }
 

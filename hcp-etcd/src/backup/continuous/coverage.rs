@@ -3,9 +3,8 @@
 use jiff::Timestamp;
 
 use super::chain::{Chain, ChainId, SegmentFile};
-use super::moment::{Moment, Span};
+use super::moment::{Moment, Recorded, Span, Unusable};
 use crate::backup::{Backup, BackupError};
-use crate::time::whole_seconds;
 
 /// The revision of an etcd without any write. It has no event, and its snapshot says 0.
 pub(in crate::backup) const EMPTY: u64 = 1;
@@ -18,6 +17,8 @@ const MERGE_BYTES: u64 = 16 << 20;
 pub(in crate::backup) struct Coverage {
     pub(in crate::backup) backups: Vec<Backup>,
     pub(in crate::backup) chains: Vec<Chain>,
+    /// The paths whose names are not those of chains or segments.
+    pub(in crate::backup) unknown: Vec<String>,
 }
 
 /// A span, with its chain and its files.
@@ -29,6 +30,29 @@ pub(in crate::backup) struct Stretch<'a> {
 }
 
 impl Coverage {
+    /// Takes the backups of the cluster. The snapshot of an empty etcd gets its real revision.
+    pub(in crate::backup) fn with_backups(mut self, backups: Vec<Backup>) -> Self {
+        self.backups = backups;
+        for backup in &mut self.backups {
+            backup.revision = backup.revision.max(EMPTY);
+        }
+        self
+    }
+
+    pub(in crate::backup) fn recorded(&self, cluster: &str) -> Recorded {
+        let orphans =
+            self.orphans().map(|chain| Unusable::NoBackup(chain.id.directory(cluster).to_string()));
+        let unknown = self.unknown.iter().cloned().map(Unusable::UnknownName);
+        Recorded {
+            spans: self.stretches().into_iter().map(|stretch| stretch.span).collect(),
+            unusable: orphans.chain(unknown).collect(),
+        }
+    }
+
+    fn orphans(&self) -> impl Iterator<Item = &Chain> {
+        self.chains.iter().filter(|chain| !chain.files.is_empty() && self.bases(chain).is_empty())
+    }
+
     /// Returns all spans, the one that ends last first.
     pub(in crate::backup) fn stretches(&self) -> Vec<Stretch<'_>> {
         let mut all = Vec::new();
@@ -75,7 +99,9 @@ impl Coverage {
         let refuse = |problem, last_good| Err(BackupError::NotRecorded { problem, last_good });
         let has = |Stretch { span, .. }: &Stretch<'_>| match moment {
             Moment::Latest => true,
-            Moment::Time(time) => (span.from..=span.until).contains(&time),
+            Moment::Time(time) => {
+                span.from.as_millisecond() <= time.as_millisecond() && time <= span.until
+            }
             Moment::Revision(it) => (span.first_revision..=span.last_revision).contains(&it),
         };
         let Some(found) = all.iter().position(has).map(|index| all.remove(index)) else {
@@ -99,12 +125,29 @@ impl Coverage {
         if moment == Moment::Latest && found.span.breaks_off {
             return refuse(format!("the segment with revision {} is missing", end + 1), Some(end));
         }
+        if let (Moment::Latest, Some(path)) = (moment, self.unknown.first()) {
+            return refuse(Unusable::UnknownName(path.clone()).to_string(), Some(end));
+        }
+        let is_later =
+            |chain: &&Chain| chain.files.iter().any(|file| file.until > found.span.until);
+        if let (Moment::Latest, Some(chain)) = (moment, self.orphans().find(is_later)) {
+            let folder = chain.id.directory(&found.base.cluster).to_string();
+            return refuse(Unusable::NoBackup(folder).to_string(), Some(end));
+        }
         let mut taken = self.backups.iter().filter(|backup| backup.imported.is_none());
         let is_newer = |it: &&Backup| {
             it.time > found.span.until
                 && (it.revision != end || ChainId::of(it).owner != found.chain.id.owner)
         };
         if let (Moment::Latest, Some(newer)) = (moment, taken.clone().find(is_newer)) {
+            if newer.cluster_id == found.base.cluster_id && newer.revision < end {
+                let problem = format!(
+                    "etcd has lost data after {:.3}, and the backup {} lacks them",
+                    found.span.until,
+                    newer.id()
+                );
+                return refuse(problem, Some(end));
+            }
             return refuse(
                 format!("the backup {} is newer than all that is recorded; name it", newer.id()),
                 None,
@@ -128,8 +171,7 @@ impl Coverage {
             (None, _) | (_, Moment::Time(_)) => Ok(found),
             (Some(time), _) => refuse(
                 format!(
-                    "etcd has lost data after {}, so its revisions have begun again; name a time",
-                    whole_seconds(time)
+                    "etcd has lost data after {time:.3}, so its revisions have begun again; name a time"
                 ),
                 None,
             ),

@@ -7,7 +7,6 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::backup::BackupError;
-use crate::time::whole_seconds;
 
 /// A state of etcd that was recorded. Its text is `latest`, a revision, or a time such as `2026-01-31T03:00:00Z`.
 #[non_exhaustive]
@@ -35,6 +34,50 @@ pub struct Span {
     pub last_revision: u64,
     /// `true` if the segment with the next revision is missing, although later ones are there.
     pub breaks_off: bool,
+}
+
+/// The recorded changes of a cluster, as the names of their files show them.
+#[non_exhaustive]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Recorded {
+    /// The times that are covered, the newest first.
+    pub spans: Vec<Span>,
+    /// The files that belong to no span.
+    pub unusable: Vec<Unusable>,
+}
+
+/// Recorded files that no fold can use.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(tag = "id", content = "path", rename_all = "kebab-case")]
+pub enum Unusable {
+    /// No recorder writes a file or folder of this name. It may be a segment that was renamed.
+    UnknownName(String),
+    /// The segments in this folder have no usable backup to build on.
+    NoBackup(String),
+}
+
+impl Recorded {
+    /// Returns `true` if no segment is missing or unusable.
+    #[must_use]
+    pub fn is_whole(&self) -> bool {
+        self.unusable.is_empty() && self.spans.iter().all(|span| !span.breaks_off)
+    }
+}
+
+impl fmt::Display for Unusable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (path, problem) = match self {
+            Self::UnknownName(path) => {
+                (path, "is not named as a recorder names its files; rename it back, or delete it")
+            }
+            Self::NoBackup(path) => (
+                path,
+                "has segments without a usable backup; if the folder was renamed, or a backup was moved, take that back",
+            ),
+        };
+        write!(f, "{} {problem}", path.escape_debug())
+    }
 }
 
 /// The origin of a backup that was folded from another one and its segments, and its proof.
@@ -76,11 +119,11 @@ impl fmt::Display for Moment {
 
 impl fmt::Display for Span {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { first_revision, last_revision, .. } = self;
-        let [from, until] = [self.from, self.until].map(whole_seconds);
+        // People copy these times, so they must be inside the span.
+        let Self { from, until, first_revision, last_revision, .. } = self;
         write!(
             f,
-            "recorded from {from} to {until}: revisions {first_revision} to {last_revision}"
+            "recorded from {from:.3} to {until:.3}: revisions {first_revision} to {last_revision}"
         )?;
         if self.breaks_off {
             f.write_str("; the next segment is MISSING")?;

@@ -6,6 +6,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -16,7 +17,7 @@ use super::chain::{ChainId, owner};
 use super::coverage::EMPTY;
 use super::session::{Cursor, End, Session};
 #[cfg(feature = "metrics")]
-use crate::backup::metrics::RecoveryPoint;
+use crate::backup::metrics::TimeMetric;
 use crate::backup::source::{compared, openshift_id, source};
 use crate::backup::{Backup, BackupError, BackupStore};
 use crate::clock::{Clock, SystemClock};
@@ -27,6 +28,8 @@ use crate::topology::{ClusterId, MemberName};
 
 /// The number of periods between two looks at the store, and at least between two backups of the recorder itself.
 const PERIODS: u32 = 12;
+/// The time in which a recorder that is stopped must store its last segment.
+const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Stores every change of a cluster in segments, so that it can go back to any [`Moment`](crate::backup::Moment).
 ///
@@ -52,7 +55,7 @@ pub struct Recorder {
     keep: Duration,
     state: watch::Sender<Recording>,
     #[cfg(feature = "metrics")]
-    metric: Option<RecoveryPoint>,
+    metric: Option<TimeMetric>,
 }
 
 /// The state of a [`Recorder`].
@@ -138,39 +141,63 @@ impl Recorder {
         self.state.subscribe()
     }
 
-    /// Records until `stop` is cancelled. The next recorder continues, unless etcd has compacted its history meanwhile.
+    /// Records until `stop` is cancelled, and then takes up to three seconds to store the last writes.
+    /// The next recorder continues, unless etcd has compacted its history meanwhile.
     pub async fn run(self, stop: CancellationToken) {
         let (mut memory, hosted_cluster) = (Memory::default(), self.client.topology().name());
         let working = async {
-            loop {
-                let Err(end) = Box::pin(self.record(&mut memory)).await;
+            while !stop.is_cancelled() {
+                let Err(end) = Box::pin(self.record(&mut memory, &stop)).await;
                 match end {
-                    End::Broken(why) => warn!(hosted_cluster, why, "the recording has a gap"),
+                    End::Stopped => return,
+                    End::Broken(why) => self.report_gap(why),
                     End::Failed(error) => {
                         warn!(hosted_cluster, error = &error as &dyn Error, "the recording waits");
                         self.state.send_modify(|state| state.problem = Some(Arc::new(error)));
                     }
                 }
-                sleep(self.period / 5).await;
+                stop.run_until_cancelled(sleep(self.period / 5)).await;
             }
         };
-        stop.run_until_cancelled(working).await;
+        tokio::select! {
+            () = working => {}
+            () = stop.cancelled().then(|()| sleep(STOP_TIMEOUT)) => {}
+        }
     }
 
-    /// Finds the end of the chain in the store, and goes on from there.
-    async fn record(&self, memory: &mut Memory) -> Result<Infallible, End> {
+    fn report_gap(&self, why: &str) {
+        warn!(hosted_cluster = self.client.topology().name(), why, "the recording has a gap");
+        let problem = format!("{why}, so a new span begins with a new backup");
+        let gap = BackupError::NotRecorded { problem, last_good: None };
+        self.state.send_modify(|state| state.problem = Some(Arc::new(gap)));
+    }
+
+    /// Continues the recording after the last stored revision.
+    async fn record(
+        &self,
+        memory: &mut Memory,
+        stop: &CancellationToken,
+    ) -> Result<Infallible, End> {
         self.store.signatures.check_writable()?;
         let live = self.find_member().await?;
-        let cursor = self.find_cursor(&live, memory).await?;
+        let mut cursor = self.find_cursor(&live, memory).await?;
+        // The store does not know for how long etcd was idle after the last segment.
+        let Recording { proved, revision, .. } = *self.state.borrow();
+        if revision == cursor.revision && memory.broken.is_empty() {
+            cursor.proved = cursor.proved.max(proved.unwrap_or_default());
+        }
         let feed = self.client.feed(&live.member, live.cluster_id, cursor.start()).await?;
         let (witness, chain) = (Mutex::default(), cursor.chain.clone());
         let mut session = Session::new(&self.store, &self.cluster, feed, &witness, cursor);
         let recording = async {
             loop {
-                let next = Instant::now() + self.period;
+                let (next, is_last) = (Instant::now() + self.period, stop.is_cancelled());
                 session.prove().await?;
                 self.report(&session.cursor);
-                session.listen(next).await?;
+                if is_last {
+                    return Err(End::Stopped);
+                }
+                session.listen(next, stop).await?;
             }
         };
         let Err(end): Result<Infallible, End> = tokio::select! {
@@ -211,9 +238,14 @@ impl Recorder {
         Ok(Live { member: member.name.clone(), cluster_id: status.cluster_id, owner, position })
     }
 
-    /// Continues the newest chain, or else begins one at the newest backup, or else at a new backup.
+    /// Chooses the start: the end of the newest chain, the newest backup, or a new backup, in this order.
     async fn find_cursor(&self, live: &Live, memory: &mut Memory) -> Result<Cursor, BackupError> {
         let coverage = self.store.coverage(&self.cluster).await?;
+        let newest = coverage.backups.iter().find(|backup| backup.imported.is_none());
+        if newest.is_some_and(Backup::is_encrypted) && !self.store.has_recipients() {
+            let problem = "its newest backup is encrypted, but the changes would be PLAIN; give it recipients, or take a plain backup first";
+            return Err(BackupError::Config(problem.to_owned()));
+        }
         let may_go_on = |cursor: &Cursor| {
             cursor.chain.owner == live.owner
                 && cursor.revision <= live.position.revision
@@ -238,11 +270,13 @@ impl Recorder {
         // Without `born`, nothing shows that an etcd with a higher revision still has the history of a backup.
         let is_known = |it: &&Backup| it.born.is_some() || it.revision == live.position.revision;
         let is_later = |it: &&Backup| stretch.as_ref().is_none_or(|old| it.time > old.span.until);
-        let newest = coverage.backups.iter().find(|backup| backup.imported.is_none());
         if let Some(cursor) =
             newest.filter(is_known).filter(is_later).map(cursor_at).filter(may_go_on)
         {
             return Ok(cursor);
+        }
+        if stretch.is_some_and(|old| old.span.last_revision > live.position.revision) {
+            self.report_gap("etcd has LOST DATA");
         }
         if let Some(time) = memory.next_base {
             sleep_until(time).await;

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
-use super::batch::{Batch, anchor};
+use super::batch::{Backlog, Batch, anchor};
 use crate::backup::codec::Encoding;
 use crate::backup::pipe::Tally;
 use crate::backup::{BackupError, BackupStore};
@@ -30,6 +30,8 @@ pub(in crate::backup) struct Header {
     pub(in crate::backup) anchor: Option<u32>,
     /// A hash that a majority of the members has reported, for a revision up to `last`.
     pub(in crate::backup) witness: Option<HashKv>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    backlog: Option<Backlog>,
     size: u64,
     sha256: Sha256Digest,
     #[serde(flatten)]
@@ -71,6 +73,7 @@ impl BackupStore {
             until,
             anchor: anchor(&last.changes),
             witness,
+            backlog: batch.backlog,
             size: tally.size,
             sha256: tally.sha256(),
             encoding,
@@ -127,11 +130,12 @@ impl BackupStore {
     ) -> Result<Batch, BackupError> {
         let (Segment { header, content }, mut plain) = (segment, Vec::new());
         self.codec.check_readable(&header.encoding, object.as_ref())?;
-        let decoded = self.codec.decode(&header.encoding, *content, LARGEST, &mut plain);
+        let decoded = self.codec.decode(&header.encoding, *content, LARGEST, &mut plain, |_| ());
         let is_whole = |batch: &Batch| {
             batch.revisions.iter().map(|it| it.number).eq(header.first..=header.last)
         };
-        decoded.ok().and_then(|_| Batch::parse(&plain)).filter(is_whole).ok_or_else(|| {
+        let batch = decoded.ok().and_then(|()| Batch::parse(&plain)).filter(is_whole);
+        batch.map(|batch| Batch { backlog: header.backlog, ..batch }).ok_or_else(|| {
             let problem = "cannot be unpacked, or lacks a revision".to_owned();
             BackupError::Damaged { object: object.to_string(), problem }
         })

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use tokio::time::{Instant, timeout, timeout_at};
+use tokio_util::sync::CancellationToken;
 
-use super::batch::{Arrived, Batch, anchor};
+use super::batch::{Arrived, Backlog, Batch, anchor};
 use super::chain::ChainId;
 use crate::backup::{BackupError, BackupStore};
 use crate::clock::{Clock, SystemClock};
@@ -18,6 +19,8 @@ use crate::health::HashKv;
 const SEGMENT_BYTES: usize = 4 << 20;
 /// The longest silence of a watch that is known to be behind.
 const SILENCE: Duration = Duration::from_secs(30);
+/// The longest time for a proof after which arrivals still count as the times of writes.
+const LONGEST_DELAY: Duration = Duration::from_secs(10);
 /// The time to live for a lease that ended before we could ask for it. A fold before its end still has its keys.
 const ENDED_LEASE: i64 = 60;
 /// The number of leases whose times to live are remembered.
@@ -41,6 +44,8 @@ pub(super) enum End {
     Broken(&'static str),
     /// Another session can try again.
     Failed(BackupError),
+    /// The caller has stopped the recorder, and all earlier writes are stored.
+    Stopped,
 }
 
 pub(super) struct Session<'a> {
@@ -53,6 +58,9 @@ pub(super) struct Session<'a> {
     batch: Batch,
     bytes: usize,
     leases: BTreeMap<i64, i64>,
+    /// The time since which nobody has read the watch.
+    deaf_since: Option<Timestamp>,
+    backlog: Option<Backlog>,
 }
 
 impl Cursor {
@@ -71,7 +79,19 @@ impl<'a> Session<'a> {
         cursor: Cursor,
     ) -> Self {
         let (batch, bytes, leases) = Default::default();
-        Self { store, cluster, feed, witness, cursor, batch, bytes, leases }
+        let deaf_since = Some(cursor.proved);
+        Self {
+            store,
+            cluster,
+            feed,
+            witness,
+            cursor,
+            batch,
+            bytes,
+            leases,
+            deaf_since,
+            backlog: None,
+        }
     }
 
     /// Stores everything up to a linearizable read. The cursor then has the time of that read.
@@ -84,7 +104,9 @@ impl<'a> Session<'a> {
             return Err(End::Broken("etcd has lost data"));
         }
         self.cursor.born = position.born;
-        let mut asked = None;
+        self.backlog =
+            self.deaf_since.take().map(|since| Backlog { since, last: position.revision });
+        let (begun, mut asked) = (Instant::now(), None);
         while self.reached() < position.revision || self.cursor.anchor.is_some() {
             let open = self.feed.open_revision();
             if open >= Some(position.revision) && asked != open {
@@ -97,13 +119,22 @@ impl<'a> Session<'a> {
             });
             self.accept(answer?).await?;
         }
-        self.flush(at).await
+        self.flush(at).await?;
+        self.backlog = None;
+        self.deaf_since = (begun.elapsed() > LONGEST_DELAY).then_some(at);
+        Ok(())
     }
 
-    /// Collects revisions until this time.
-    pub(super) async fn listen(&mut self, end: Instant) -> Result<(), End> {
+    /// Collects revisions until this time, or until `stop` is cancelled. A backlog needs a proof first.
+    pub(super) async fn listen(
+        &mut self,
+        end: Instant,
+        stop: &CancellationToken,
+    ) -> Result<(), End> {
         while Instant::now() < end
-            && let Ok(answer) = timeout_at(end, self.feed.next()).await
+            && self.deaf_since.is_none()
+            && let Some(Ok(answer)) =
+                stop.run_until_cancelled(timeout_at(end, self.feed.next())).await
         {
             self.accept(answer?).await?;
         }
@@ -162,7 +193,8 @@ impl<'a> Session<'a> {
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
                 .take_if(|it| it.revision <= reached);
-            let batch = std::mem::take(&mut self.batch);
+            let backlog = self.backlog.filter(|backlog| backlog.last > self.cursor.revision);
+            let batch = Batch { backlog, ..std::mem::take(&mut self.batch) };
             self.store.put_segment(self.cluster, &self.cursor.chain, batch, until, witness).await?;
         }
         (self.cursor.revision, self.cursor.proved, self.bytes) = (reached, until, 0);

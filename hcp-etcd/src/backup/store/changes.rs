@@ -6,7 +6,7 @@ use object_store::path::Path;
 
 use super::BackupStore;
 use crate::backup::continuous::batch::Arrived;
-use crate::backup::{BackupError, ChangeKind, Changes, RecordedChange};
+use crate::backup::{BackupError, ChangeKind, Changes, Recorded, RecordedChange};
 
 impl BackupStore {
     /// Returns the recorded writes of the keys to which `name` gives a name. Reads all segments, and no backup.
@@ -55,7 +55,8 @@ impl BackupStore {
                 }
             }
         }
-        let spans = coverage.stretches().into_iter().map(|it| it.span).collect();
+        let Recorded { spans, unusable } = coverage.recorded(cluster);
+        unread.extend(unusable.iter().map(ToString::to_string));
         Ok(Changes { list, spans, unread })
     }
 

@@ -1,7 +1,5 @@
 //! Checks backups, and the store itself.
 
-use std::io::Cursor;
-
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use object_store::path::Path;
 use tokio::io::sink;
@@ -68,7 +66,7 @@ impl BackupStore {
         self.prepare_directory(TRIAL)?;
         let path = directory(TRIAL).join(new_file(SystemClock.now()));
         let trying = async {
-            self.put_file(Cursor::new("first"), Encoding::default(), &path).await?;
+            self.put_file("first".into(), Encoding::default(), &path).await?;
             let second = self.create(&path, b"second".to_vec()).await;
             match self.small(&path).await? {
                 Some((content, _)) if content == b"second" => Ok(false),

@@ -55,7 +55,10 @@ impl BackupStore {
         let mut download = Download::new(self, file);
         let ((stored, reader), (writer, mut plain)) = (pipe::to_thread(), pipe::from_thread());
         let (codec, encoding) = (self.codec.clone(), encoding.clone());
-        let decoder = spawn_blocking(move || codec.decode(&encoding, reader, limit, writer));
+        let decoder = spawn_blocking(move || {
+            let mut tally = Tally::default();
+            codec.decode(&encoding, reader, limit, writer, |piece| tally.add(piece)).map(|()| tally)
+        });
         let feeding = async move {
             while let Some(piece) = download.next().await? {
                 // A decoder that has ended reports its own reason.

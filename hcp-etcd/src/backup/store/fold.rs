@@ -1,7 +1,7 @@
 //! Folds a backup and its segments into the state of a later moment.
 
 use std::fs::File;
-use std::io::{Cursor, Seek as _, sink};
+use std::io::Seek as _;
 use std::path::PathBuf;
 
 use jiff::Timestamp;
@@ -14,12 +14,11 @@ use crate::backup::codec::Encoding;
 use crate::backup::continuous::coverage::{Coverage, EMPTY, Stretch};
 use crate::backup::error::unusable_file;
 use crate::backup::manifest::new_file;
-use crate::backup::pipe::copy_with_crc;
 use crate::backup::scratch::unnamed_file;
 use crate::backup::{Backup, BackupError, Folded, Imported, ImportedKind, Moment};
 use crate::clock::{Clock, SystemClock};
 use crate::snapshot::fold::Fold;
-use crate::snapshot::import::complete;
+use crate::snapshot::import::seal;
 use crate::snapshot::{Index, RestoreError};
 
 /// A fold that has reached some revision.
@@ -78,11 +77,10 @@ impl BackupStore {
         {
             let mut sealed = Vec::new();
             self.download(&file, &mut sealed).await?;
-            self.put_file(Cursor::new(sealed), Encoding::default(), &backup.attachment_path())
-                .await?;
+            self.put_file(sealed, Encoding::default(), &backup.attachment_path()).await?;
             backup.attachment.clone_from(&whole.attachment);
         }
-        Box::pin(store.put(backup, snapshot, None)).await
+        Box::pin(store.put(backup, snapshot)).await
     }
 
     /// Does the same as [`index`](Self::index) for a recorded moment, and writes nothing to the store. The returned manifest
@@ -127,6 +125,10 @@ impl BackupStore {
                 loop {
                     let batch = store
                         .open_segment(&path, &store.next_segment(&folder, &path, &mut rest)?)?;
+                    if let Some(doubtful) = batch.first_in_doubt(time) {
+                        let problem = format!("no recorder was listening at {time}, so its revision is unknown; name a revision");
+                        return Err(BackupError::NotRecorded { problem, last_good: Some(doubtful - 1) });
+                    }
                     found = found.max(
                         batch.revisions.iter().filter(|it| it.at <= time).map(|it| it.number).max(),
                     );
@@ -264,7 +266,7 @@ impl Progress {
                 witness.revision
             ));
         }
-        let snapshot = complete(&name, &file, written.size).map_err(RestoreError::from)?;
+        let (snapshot, crc) = seal(&name, &file, written.size).map_err(RestoreError::from)?;
         if snapshot.revision.max(EMPTY) != self.target {
             return wrong(format!("has revision {}, and not {}", snapshot.revision, self.target));
         }
@@ -289,12 +291,7 @@ impl Progress {
             attachment: None,
             ..base.clone()
         };
-        let mut sum = || {
-            file.rewind()?;
-            let crc = copy_with_crc(&file, sink())?;
-            file.rewind().map(|()| crc)
-        };
-        let crc = sum().map_err(unusable_file(scratch))?;
+        file.rewind().map_err(unusable_file(scratch))?;
         Ok((backup, Verified { file, crc }))
     }
 }

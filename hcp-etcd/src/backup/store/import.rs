@@ -83,7 +83,7 @@ impl BackupStore {
         });
         let failed = unusable_file(&self.scratch);
         match examining.await.map_err(|panic| failed(panic.into()))? {
-            Ok((backup, snapshot)) => Box::pin(self.put(backup, snapshot, None)).await,
+            Ok((backup, snapshot)) => Box::pin(self.put(backup, snapshot)).await,
             Err(Failure::Input(problem)) => {
                 Err(BackupError::Import { path: name.to_owned(), problem })
             }

@@ -17,7 +17,7 @@ use crate::time::after;
 use super::BackupStore;
 use super::objects::written_at;
 
-/// The time between the end of an upload and its manifest that is no reason to worry.
+/// The longest normal delay between the end of an upload and its manifest.
 const READING_BACK: Duration = Duration::from_secs(30 * 60);
 
 /// The files of a cluster.

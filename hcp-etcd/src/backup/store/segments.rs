@@ -4,25 +4,28 @@ use futures_util::TryStreamExt as _;
 use jiff::Timestamp;
 use object_store::path::Path;
 use object_store::{Error, ObjectMeta, ObjectStoreExt as _};
-use tokio::task::spawn_blocking;
 use tracing::warn;
 
 use super::BackupStore;
 use crate::backup::continuous::batch::Batch;
 use crate::backup::continuous::chain::{Chain, ChainId, SegmentFile, chains_of};
-use crate::backup::continuous::coverage::{Coverage, EMPTY, to_merge};
+use crate::backup::continuous::coverage::{Coverage, to_merge};
 use crate::backup::continuous::segment::{Header, LARGEST};
-use crate::backup::error::unusable_file;
-use crate::backup::{BackupError, Span};
+use crate::backup::{Backup, BackupError, Recorded};
 use crate::health::HashKv;
 
 impl BackupStore {
-    /// Returns the times that a [`Recorder`](crate::backup::Recorder) has covered, the newest first. Reads only names and manifests.
+    /// Returns the times that a [`Recorder`](crate::backup::Recorder) has covered, and the files that cannot be used.
+    /// `backups` are those of the cluster's [`listing`](Self::listing). Reads only names.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files.
-    pub async fn spans(&self, cluster: &str) -> Result<Vec<Span>, BackupError> {
-        Ok(self.coverage(cluster).await?.stretches().into_iter().map(|it| it.span).collect())
+    pub async fn recorded(
+        &self,
+        cluster: &str,
+        backups: &[Backup],
+    ) -> Result<Recorded, BackupError> {
+        Ok(self.chains(cluster).await?.with_backups(backups.to_vec()).recorded(cluster))
     }
 
     /// Reads all segments, and returns the damage of each file that fails its digest or its signature. Needs no private key.
@@ -31,7 +34,7 @@ impl BackupStore {
     /// [`BackupError::Store`] if the store cannot be read.
     pub async fn check_segments(&self, cluster: &str) -> Result<Vec<BackupError>, BackupError> {
         let mut damage = Vec::new();
-        for chain in self.coverage(cluster).await?.chains {
+        for chain in self.chains(cluster).await?.chains {
             for file in &chain.files {
                 match self.checked_segments(&chain.id.directory(cluster), file).await {
                     Err(error @ BackupError::Store { .. }) => return Err(error),
@@ -43,22 +46,37 @@ impl BackupStore {
     }
 
     pub(in crate::backup) async fn coverage(&self, cluster: &str) -> Result<Coverage, BackupError> {
-        let (folder, mut chains) = (chains_of(cluster), Vec::new());
-        let listed =
-            self.ask("list", &folder, self.objects.list_with_delimiter(Some(&folder))).await?;
+        // A backup that is taken meanwhile must not be missing for its new chain.
+        let chains = self.chains(cluster).await?;
+        Ok(chains.with_backups(self.listing(cluster).await?.backups))
+    }
+
+    /// Returns a coverage without backups.
+    async fn chains(&self, cluster: &str) -> Result<Coverage, BackupError> {
+        let list = async |folder: &Path| {
+            self.ask("list", folder, self.objects.list_with_delimiter(Some(folder))).await
+        };
+        let listed = list(&chains_of(cluster)).await?;
+        let mut unknown: Vec<_> = listed.objects.into_iter().map(|file| file.location).collect();
+        let mut chains = Vec::new();
         for folder in listed.common_prefixes {
-            let Some(id) = folder.filename().and_then(ChainId::parse) else { continue };
-            let listed =
-                self.ask("list", &folder, self.objects.list_with_delimiter(Some(&folder))).await?;
-            let parse =
-                |file: &ObjectMeta| SegmentFile::parse(file.location.filename()?, file.size);
-            chains.push(Chain::new(id, listed.objects.iter().filter_map(parse).collect()));
+            let Some(id) = folder.filename().and_then(ChainId::parse) else {
+                unknown.push(folder);
+                continue;
+            };
+            let listed = list(&folder).await?;
+            unknown.extend(listed.common_prefixes);
+            let mut files = Vec::new();
+            for ObjectMeta { location, size, .. } in listed.objects {
+                match location.filename().and_then(|name| SegmentFile::parse(name, size)) {
+                    Some(file) => files.push(file),
+                    None => unknown.push(location),
+                }
+            }
+            chains.push(Chain::new(id, files));
         }
-        let mut backups = self.listing(cluster).await?.backups;
-        for backup in &mut backups {
-            backup.revision = backup.revision.max(EMPTY);
-        }
-        Ok(Coverage { backups, chains })
+        let unknown = unknown.iter().map(Path::to_string).collect();
+        Ok(Coverage { backups: Vec::new(), chains, unknown })
     }
 
     pub(in crate::backup) async fn put_segment(
@@ -73,8 +91,7 @@ impl BackupStore {
         let [first, last] = [batch.revisions.first(), batch.revisions.last()]
             .map(|it| it.map_or(0, |it| it.number));
         let (store, name) = (self.clone(), folder.clone());
-        let sealed = spawn_blocking(move || store.seal(&name, &batch, until, witness)).await;
-        let bytes = sealed.map_err(|panic| unusable_file(&self.scratch)(panic.into()))??;
+        let bytes = self.blocking(move || store.seal(&name, &batch, until, witness)).await?;
         self.put_segments(&folder, &SegmentFile { first, last, until, size: 0 }, bytes).await
     }
 

@@ -1,11 +1,10 @@
 //! Takes a backup of a running cluster.
 
-use std::io::Seek as _;
-
 use jiff::Timestamp;
 use tracing::warn;
 
 use crate::backup::error::unusable_file;
+use crate::backup::growing::Growing;
 use crate::backup::manifest::{PLAIN_FORMAT, check_name, new_file};
 use crate::backup::scratch::unnamed_file;
 use crate::backup::source::{compared, openshift_id, source};
@@ -16,13 +15,13 @@ use crate::snapshot::{SnapshotWriter, VerifiedSnapshot};
 use crate::topology::{ClusterId, MemberName};
 
 use super::BackupStore;
-use super::upload::Verified;
+use super::upload::Sent;
 
 impl BackupStore {
     /// Takes a backup, and proves that it can be read.
     ///
-    /// The snapshot is stored and verified on this machine before it is sent. Otherwise, the member would have to wait
-    /// for a slow bucket, and its database would grow meanwhile.
+    /// The snapshot goes through a file on this machine. Otherwise, the member would have to wait for a slow bucket, and
+    /// its database would grow meanwhile. The upload begins at once, but ends only for a verified snapshot.
     ///
     /// Dropping the future is safe at any point.
     ///
@@ -65,15 +64,17 @@ impl BackupStore {
             .map_err(|reason| BackupError::Untrusted { cluster: cluster.to_owned(), reason })?;
 
         let openshift_id = openshift_id(client).await?;
-        let mut snapshot = self.receive(client, from, cluster_id).await;
+        let file = new_file(slot);
+        let receive = |from| Box::pin(self.receive(client, from, cluster_id, cluster, &file));
+        let mut snapshot = receive(from).await;
         // A member can serve although a part of its file is damaged.
         if let Err(error @ BackupError::Snapshot(_)) = &snapshot
             && let Ok((other, _)) = source(&observation, &diagnosis, Some(from))
         {
             warn!(%error, %other, "a member gave no good snapshot; asking another one");
-            (from, snapshot) = (other, self.receive(client, other, cluster_id).await);
+            (from, snapshot) = (other, receive(other).await);
         }
-        let (snapshot, content) = snapshot?;
+        let (snapshot, crc, sent) = snapshot?;
 
         let status = observation.members.iter().find(|member| member.name == *from);
         let status = status.and_then(|member| member.status.as_ref().ok());
@@ -93,26 +94,34 @@ impl BackupStore {
             etcd_version: status.map(|status| status.version.clone()).unwrap_or_default(),
             unsaved_keys: Vec::new(),
             encryption_keys: snapshot.contents.encryption_keys,
-            file: new_file(slot),
+            file,
             imported: None,
             folded: None,
             encoded: None,
             attachment: None,
         };
-        self.put(backup, content, attachment).await
+        self.complete(backup, sent, crc, attachment).await
     }
 
-    /// Streams the snapshot of a member into a file without a name.
+    /// Streams the snapshot of a member into a file without a name, and from there to the store. Also returns its CRC-32C.
     async fn receive(
         &self,
         client: &Client,
         from: &MemberName,
-        cluster: ClusterId,
-    ) -> Result<(VerifiedSnapshot, Verified), BackupError> {
-        let (mut file, failed) = (unnamed_file(&self.scratch)?, unusable_file(&self.scratch));
-        let writer = SnapshotWriter::unnamed(file.try_clone().map_err(&failed)?, &self.scratch);
-        let (snapshot, crc) = client.snapshot_into(from, cluster, writer).await?;
-        file.rewind().map_err(failed)?;
-        Ok((snapshot, Verified { file, crc }))
+        id: ClusterId,
+        cluster: &str,
+        name: &str,
+    ) -> Result<(VerifiedSnapshot, u32, Sent), BackupError> {
+        let file = unnamed_file(&self.scratch)?;
+        let (content, end) = Growing::new(file.try_clone().map_err(unusable_file(&self.scratch))?);
+        let writer = SnapshotWriter::unnamed(file, &self.scratch);
+        let receiving = async move {
+            let verified = client.snapshot_into(from, id, writer).await;
+            // An upload that has failed no longer listens.
+            verified.inspect(|_| end.send(()).unwrap_or_default())
+        };
+        let (received, sent) = tokio::join!(receiving, self.send_snapshot(cluster, name, content));
+        let (snapshot, crc) = received?;
+        Ok((snapshot, crc, sent?))
     }
 }

@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::{Cursor, Read};
 
+use jiff::Timestamp;
 use object_store::path::Path;
 use object_store::{ObjectStoreExt, WriteMultipart};
 use tokio::io::sink;
@@ -10,10 +11,11 @@ use tokio::task::spawn_blocking;
 
 use crate::backup::codec::Encoding;
 use crate::backup::error::unusable_file;
-use crate::backup::manifest::{Attached, Encoded, StoredFile};
+use crate::backup::manifest::{Attached, Encoded, StoredFile, directory};
 use crate::backup::pipe::{self, Tally};
 use crate::backup::{Attachment, Backup, BackupError};
 use crate::clock::{Clock, SystemClock};
+use crate::snapshot::Sha256Digest;
 use crate::time::after;
 
 use super::objects::failed;
@@ -30,17 +32,61 @@ pub(super) struct Verified {
     pub(super) crc: u32,
 }
 
+/// A file that was sent, and not yet read back.
+pub(super) struct Sent {
+    path: Path,
+    encoding: Encoding,
+    began: Timestamp,
+    /// The CRC-32C of the plain content.
+    crc: u32,
+    size: u64,
+    /// The digest of an encoded file. That of a plain one is known already.
+    sha256: Option<Sha256Digest>,
+    /// The error of the last request. The file may be complete in spite of it.
+    failure: Option<BackupError>,
+}
+
 impl BackupStore {
     /// Stores a verified snapshot, which `backup` describes as a plain file. Returns the manifest that was written.
     pub(super) async fn put(
         &self,
-        mut backup: Backup,
+        backup: Backup,
         snapshot: Verified,
+    ) -> Result<Backup, BackupError> {
+        match self.send_snapshot(&backup.cluster, &backup.file, snapshot.file).await {
+            Ok(sent) => self.complete(backup, sent, snapshot.crc, None).await,
+            Err(error) => {
+                let _ = self.delete_files(&backup).await;
+                Err(error)
+            }
+        }
+    }
+
+    /// Uploads a snapshot. `file` is its name without `.zst` and `.age`. A read error aborts the upload.
+    pub(super) async fn send_snapshot(
+        &self,
+        cluster: &str,
+        file: &str,
+        content: impl Read + Send + 'static,
+    ) -> Result<Sent, BackupError> {
+        self.prepare_directory(cluster)?;
+        let encoding = self.codec.for_snapshots();
+        let path = directory(cluster).join(format!("{file}{}", encoding.extensions()));
+        Box::pin(self.send_file(content, encoding, path)).await
+    }
+
+    /// Reads a snapshot back, and writes its attachment and its manifest. `crc` is that of the verified snapshot.
+    pub(super) async fn complete(
+        &self,
+        mut backup: Backup,
+        sent: Sent,
+        crc: u32,
         attachment: Option<Attachment>,
     ) -> Result<Backup, BackupError> {
-        let began = SystemClock.now();
-        self.prepare_directory(&backup.cluster)?;
-        if let Err(error) = Box::pin(self.put_files(&mut backup, snapshot, attachment)).await {
+        let began = sent.began;
+        backup.file += &sent.encoding.extensions();
+        if let Err(error) = Box::pin(self.complete_files(&mut backup, sent, crc, attachment)).await
+        {
             let _ = self.delete_files(&backup).await;
             return Err(error);
         }
@@ -55,63 +101,81 @@ impl BackupStore {
         Ok(backup)
     }
 
-    async fn put_files(
+    async fn complete_files(
         &self,
         backup: &mut Backup,
-        snapshot: Verified,
+        sent: Sent,
+        crc: u32,
         attachment: Option<Attachment>,
     ) -> Result<(), BackupError> {
-        let encoding = self.codec.for_snapshots();
-        backup.file += &encoding.extensions();
-        let (crc, encoded) = self.put_file(snapshot.file, encoding, &backup.path()).await?;
         // Without a private key, only this proves that the stored file is made of the verified snapshot.
-        if crc != snapshot.crc || (encoded.encoding.is_plain() && encoded.sha256 != backup.sha256) {
+        if sent.crc != crc {
             let problem = "differs from the snapshot, because the disk of the scratch directory has changed it";
             return Err(BackupError::Damaged {
                 object: backup.path().to_string(),
                 problem: problem.to_owned(),
             });
         }
+        let encoded = self.read_back(sent, backup.sha256).await?;
         backup.encoded = (!encoded.encoding.is_plain()).then(|| Box::new(encoded));
 
         let Some(Attachment { content, saved_keys }) = attachment else { return Ok(()) };
         let (path, encoding) = (backup.attachment_path(), self.codec.for_attachments()?);
-        let stored = self.put_file(Cursor::new(content), encoding, &path).await;
+        let stored = self.put_file(content, encoding, &path).await;
         if stored.is_err() {
             let _ = self.delete_object(&path).await;
         }
-        backup.attachment = Some(Box::new(Attached { encoded: stored?.1, saved_keys }));
+        backup.attachment = Some(Box::new(Attached { encoded: stored?, saved_keys }));
         Ok(())
     }
 
-    /// Encodes and sends one file, and reads it back. Returns the CRC-32C of `content`, and what is stored.
+    /// Encodes and sends a small file, and reads it back.
     pub(super) async fn put_file(
+        &self,
+        content: Vec<u8>,
+        encoding: Encoding,
+        to: &Path,
+    ) -> Result<Encoded, BackupError> {
+        let mut plain = Tally::default();
+        plain.add(&content);
+        let sent = self.send_file(Cursor::new(content), encoding, to.clone()).await?;
+        self.read_back(sent, plain.sha256()).await
+    }
+
+    async fn send_file(
         &self,
         content: impl Read + Send + 'static,
         encoding: Encoding,
-        to: &Path,
-    ) -> Result<(u32, Encoded), BackupError> {
-        let upload = self.ask("write", to, self.objects.put_multipart(to)).await?;
+        path: Path,
+    ) -> Result<Sent, BackupError> {
+        let began = SystemClock.now();
+        let upload = self.ask("write", &path, self.objects.put_multipart(&path)).await?;
         let mut upload = WriteMultipart::new_with_chunk_size(upload, PART);
-        let (crc, stored) = match self.send(content, &encoding, &mut upload, to).await {
+        let (crc, stored) = match self.send(content, &encoding, &mut upload, &path).await {
             Ok(sent) => sent,
             Err(error) => {
                 // Uploaded parts cost money until somebody aborts the upload.
-                let _ = self.ask("abort", to, upload.abort()).await;
+                let _ = self.ask("abort", &path, upload.abort()).await;
                 return Err(error);
             }
         };
-        let finished = self.ask("write", to, upload.finish()).await;
-        self.share(to);
-        let (size, sha256) = (stored.size, stored.sha256());
-        match self.download(&StoredFile { path: to.clone(), size, sha256 }, &mut sink()).await {
-            // The file is complete, even if the last answer was lost.
-            Ok(()) => Ok((crc, Encoded { size, sha256, encoding })),
-            Err(error) => Err(finished.err().unwrap_or(error)),
+        let failure = self.ask("write", &path, upload.finish()).await.err();
+        self.share(&path);
+        let sha256 = (!encoding.is_plain()).then(|| stored.sha256());
+        Ok(Sent { path, encoding, began, crc, size: stored.size, sha256, failure })
+    }
+
+    /// Compares the stored file with what was sent. `plain` is the digest of its content.
+    async fn read_back(&self, sent: Sent, plain: Sha256Digest) -> Result<Encoded, BackupError> {
+        let Sent { path, encoding, size, failure, .. } = sent;
+        let sha256 = sent.sha256.unwrap_or(plain);
+        match self.download(&StoredFile { path, size, sha256 }, &mut sink()).await {
+            Ok(()) => Ok(Encoded { size, sha256, encoding }),
+            Err(error) => Err(failure.unwrap_or(error)),
         }
     }
 
-    /// Returns the CRC-32C of the content, and the tally of what was sent.
+    /// Returns the CRC-32C of the content, and the tally of what was sent. A plain file is only counted.
     async fn send(
         &self,
         content: impl Read + Send + 'static,
@@ -125,8 +189,12 @@ impl BackupStore {
         let mut stored = Tally::default();
         while let Some(piece) = pieces.recv().await {
             upload.wait_for_capacity(PARTS).await.map_err(|error| failed("write", to, &error))?;
-            upload.write(&piece);
-            stored.add(&piece);
+            if encoding.is_plain() {
+                stored.size += piece.len() as u64;
+            } else {
+                stored.add(&piece);
+            }
+            upload.put(piece.into());
         }
         let crc = encoder.await.unwrap_or_else(|panic| Err(panic.into()));
         Ok((crc.map_err(unusable_file(&self.scratch))?, stored))
@@ -154,7 +222,7 @@ mod tests {
     async fn a_snapshot_that_has_changed_on_the_disk_is_not_stored() {
         let store = BackupStore::new(std::sync::Arc::new(InMemory::new())).with_compression();
         let changed = Verified { file: File::open("tests/data/small.db").unwrap(), crc: 1 };
-        let error = store.put(backup(0, 1, true), changed, None).await.unwrap_err();
+        let error = store.put(backup(0, 1, true), changed).await.unwrap_err();
         assert!(error.to_string().contains("differs from the snapshot"), "{error}");
         assert_eq!(store.files("clusters/prod").await.unwrap(), []);
     }

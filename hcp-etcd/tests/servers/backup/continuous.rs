@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use etcd_client::{DeleteOptions, GetOptions, PutOptions, Txn, TxnOp};
 use hcp_etcd::backup::{
-    BackupStore, Identities, Moment, Recorder, Recording, SigningKey, TrustedKeys,
+    BackupError, BackupStore, Identities, Moment, Recorder, Recording, SigningKey, TrustedKeys,
 };
 use hcp_etcd::snapshot::RestoreMember;
 use hcp_etcd::{Client, Clock as _, SystemClock};
@@ -147,7 +147,7 @@ async fn folds_equal_their_source_whatever_is_killed() {
     let long = etcd.lease_grant(900, None).await.unwrap().id();
     etcd.put("/leased", "a", Some(PutOptions::new().with_lease(long))).await.unwrap();
     third.caught_up().await;
-    assert_eq!(store.spans(PROD).await.unwrap().len(), 1, "one chain has outlasted all of this");
+    assert_eq!(spans(&store).await.len(), 1, "one chain has outlasted all of this");
 
     let mut proved = 0;
     for (revision, state) in &states {
@@ -156,9 +156,11 @@ async fn folds_equal_their_source_whatever_is_killed() {
         proved += usize::from(backup.folded.unwrap().proved_revision.is_some());
     }
     assert!(proved >= 3, "only {proved} folds had a hash");
-    assert!(
-        store.index_at(PROD, Moment::Time(before), "").await.unwrap().1.revision <= states[6].0
-    );
+    let earlier = match store.index_at(PROD, Moment::Time(before), "").await {
+        Err(BackupError::NotRecorded { last_good, .. }) => last_good.unwrap(),
+        found => found.unwrap().1.revision,
+    };
+    assert!(earlier <= states[6].0);
     for file in files(&server.bucket()) {
         let bytes = std::fs::read(file).unwrap();
         assert!(!bytes.windows(7).any(|name| name == b"/leased"));
@@ -239,13 +241,10 @@ async fn an_idle_etcd_is_proved_but_a_gap_a_loss_or_a_dead_etcd_is_not_idle() {
     std::fs::remove_dir_all(cluster.data_dir(0).join("member")).unwrap();
     cluster.control().start_new(cluster.name(0)).await.unwrap();
     cluster.leader().await.unwrap();
-    let old = store.spans(PROD).await.unwrap().remove(0);
+    let old = spans(&store).await.remove(0);
     write(&cluster, 0, 120, &mut fastrand::Rng::with_seed(9)).await;
     Running::start(&store, &client).caught_up().await;
-    assert_eq!(
-        (store.spans(PROD).await.unwrap().remove(0), store.list(PROD).await.unwrap().len()),
-        (old, 3)
-    );
+    assert_eq!((spans(&store).await.remove(0), store.list(PROD).await.unwrap().len()), (old, 3));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -324,4 +323,40 @@ async fn at_most_ten_seconds_of_writes_are_lost_with_all_members() {
     println!("{} of {} writes are lost, those of {seconds:?} s", lost.len(), acknowledged.len());
     assert!(lost.iter().all(|at| Some(*at) >= state.borrow().proved && *at >= latest.time));
     assert!(seconds < Some(10.0) && lost.len() < acknowledged.len() / 2);
+}
+
+async fn spans(store: &BackupStore) -> Vec<hcp_etcd::backup::Span> {
+    store.recorded(PROD, &store.list(PROD).await.unwrap()).await.unwrap().spans
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stopped_recorder_stores_the_last_write_and_the_time_without_it_is_refused() {
+    let (cluster, client) = single().await;
+    let plain = BackupStore::directory(cluster.dir().join("backups")).unwrap();
+    let store = protected(plain.clone());
+    let mut etcd = cluster.client(0).await.unwrap();
+    let recorder = Recorder::new(store.clone(), PROD, client.clone()).with_period(PATIENCE);
+    let (mut state, stop) = (recorder.subscribe(), CancellationToken::new());
+    let writing = async {
+        state.wait_for(|state| state.proved.is_some()).await.unwrap();
+        let written = etcd.put("last", "", None).await.unwrap();
+        stop.cancel();
+        written.header().unwrap().revision().unsigned_abs()
+    };
+    let ((), last) = tokio::join!(recorder.run(stop.clone()), writing);
+    assert_eq!(spans(&store).await[0].last_revision, last);
+
+    etcd.put("unseen", "", None).await.unwrap();
+    let during = SystemClock.now();
+    let unencrypted = Running::start(&plain, &client);
+    let refused =
+        eventually("the refusal", PATIENCE, async || unencrypted.state.borrow().problem.clone());
+    assert!(refused.await.unwrap().to_string().contains("would be PLAIN"));
+    drop(unencrypted);
+    Running::start(&store, &client).caught_up().await;
+    let refused = store.fold(PROD, Moment::Time(during)).await.unwrap_err().to_string();
+    assert!(
+        refused.contains("no recorder was listening") && refused.ends_with(&format!("is {last}")),
+        "{refused}"
+    );
 }

@@ -18,7 +18,7 @@ fn store(backups: &[(i64, u64)], chains: &[(usize, Files<'_>)]) -> Coverage {
     let chain = |&(base, files): &(usize, Files<'_>)| {
         Chain::new(ChainId::of(&backups[base]), files.iter().copied().map(file).collect())
     };
-    Coverage { chains: chains.iter().map(chain).collect(), backups }
+    Coverage { chains: chains.iter().map(chain).collect(), backups, unknown: Vec::new() }
 }
 
 fn answer(coverage: &Coverage, moment: Moment) -> String {
@@ -36,6 +36,7 @@ fn no_earlier_or_other_state_is_chosen_in_silence() {
     let healed = store(&[(0, 10), (12, 35)], &[(0, &[(11, 20, 5), (31, 40, 15)])]);
     let overtaken = store(&[(0, 10), (60, 99)], &[(0, &[(11, 20, 5)])]);
     let idle = store(&[(0, 10), (60, 20)], &[(0, &[(11, 20, 5)])]);
+    let just_wiped = store(&[(0, 10), (60, 1)], &[(0, &[(11, 20, 5)])]);
     let wiped = store(&[(0, 10), (60, 12)], &[(0, &[(11, 20, 5)]), (1, &[(13, 30, 65)])]);
     for (coverage, moment, expected) in [
         (&whole, Moment::Latest, "10 to 30"),
@@ -49,6 +50,7 @@ fn no_earlier_or_other_state_is_chosen_in_silence() {
         (&healed, Moment::Time(at(8)), "the last good revision is 20"),
         (&overtaken, Moment::Latest, "is newer than all that is recorded"),
         (&idle, Moment::Latest, "10 to 20"),
+        (&just_wiped, Moment::Latest, "lacks them; the last good revision is 20"),
         (&wiped, Moment::Latest, "etcd has lost data"),
         (&wiped, Moment::Revision(15), "etcd has lost data"),
         (&wiped, Moment::Time(at(5)), "10 to 20"),
@@ -88,4 +90,13 @@ fn only_files_of_the_same_finished_ten_minutes_without_a_gap_are_merged() {
     let firsts: Vec<Vec<_>> =
         groups.iter().map(|it| it.iter().map(|it| it.first).collect()).collect();
     assert_eq!(firsts, [[1, 3], [6, 8]]);
+}
+
+#[test]
+fn latest_is_refused_if_newer_segments_have_lost_their_backup() {
+    let mut coverage = store(&[(0, 10), (60, 25)], &[(0, &[(11, 20, 5)]), (1, &[(26, 30, 65)])]);
+    coverage.backups.pop();
+    assert!(answer(&coverage, Moment::Latest).contains("without a usable backup"));
+    assert!(!coverage.recorded("clusters/prod").is_whole());
+    assert_eq!(answer(&coverage, Moment::Revision(20)), "10 to 20");
 }

@@ -1,0 +1,120 @@
+//! [`Drills`]: tries the newest backup of one cluster on a schedule.
+
+use std::error::Error;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use tokio::sync::{Semaphore, watch};
+use tokio_util::sync::CancellationToken;
+use tracing::{info, warn};
+
+#[cfg(feature = "metrics")]
+use super::metrics::TimeMetric;
+use super::{Backup, BackupError, BackupStore, Schedule};
+use crate::clock::{Clock as _, SystemClock};
+
+/// The longest pause after a failure, and while the store has no backup.
+const RETRY_INTERVAL: Duration = Duration::from_secs(60 * 60);
+
+/// Runs a [`drill`](BackupStore::drill) with the newest backup of one cluster: at once, and then on a schedule.
+///
+/// It needs `etcd` and `etcdutl`, and the private key if the snapshots are encrypted.
+#[derive(Debug)]
+pub struct Drills {
+    store: BackupStore,
+    cluster: String,
+    schedule: Schedule,
+    permits: Arc<Semaphore>,
+    state: watch::Sender<DrillState>,
+    #[cfg(feature = "metrics")]
+    metric: Option<TimeMetric>,
+}
+
+/// The results of [`Drills`].
+#[non_exhaustive]
+#[derive(Debug, Clone, Default)]
+pub struct DrillState {
+    /// The time of the last drill that has succeeded.
+    pub proved: Option<Timestamp>,
+    /// The error of the last drill, if it has failed.
+    pub problem: Option<Arc<BackupError>>,
+}
+
+impl Drills {
+    /// Creates the drills. `cluster` is the name in the store.
+    #[must_use]
+    pub fn new(store: BackupStore, cluster: impl Into<String>, schedule: Schedule) -> Self {
+        Self {
+            store,
+            cluster: cluster.into(),
+            schedule,
+            permits: Arc::new(Semaphore::new(1)),
+            state: watch::Sender::default(),
+            #[cfg(feature = "metrics")]
+            metric: None,
+        }
+    }
+
+    /// Holds a permit during each drill. Share the permits between clusters, because each drill runs an etcd.
+    #[must_use]
+    pub fn with_permits(mut self, permits: Arc<Semaphore>) -> Self {
+        self.permits = permits;
+        self
+    }
+
+    /// Keeps the time of the last good drill in a metric. `hosted_cluster` is its label.
+    #[cfg(feature = "metrics")]
+    #[must_use]
+    pub fn with_metrics(mut self, metrics: &crate::EtcdMetrics, hosted_cluster: &str) -> Self {
+        self.metric = Some(metrics.backup.drill(hosted_cluster));
+        self
+    }
+
+    /// Returns a channel with the results.
+    #[must_use]
+    pub fn subscribe(&self) -> watch::Receiver<DrillState> {
+        self.state.subscribe()
+    }
+
+    /// Runs drills until `stop` is cancelled. After a failure, it tries again within an hour.
+    pub async fn run(self, stop: CancellationToken) {
+        let working = async {
+            loop {
+                let longest = if self.turn().await { Duration::MAX } else { RETRY_INTERVAL };
+                let now = SystemClock.now();
+                let pause = self.schedule.next(now).duration_since(now).unsigned_abs();
+                tokio::time::sleep(pause.min(longest)).await;
+            }
+        };
+        stop.run_until_cancelled(working).await;
+    }
+
+    /// Returns `true` if a backup is proved.
+    async fn turn(&self) -> bool {
+        let _permit = self.permits.acquire().await;
+        let cluster = &self.cluster;
+        match Box::pin(self.drill_newest()).await {
+            Ok(None) => false,
+            Ok(Some(backup)) => {
+                info!(cluster, backup = backup.id(), "a drill has proved the backup");
+                let now = SystemClock.now();
+                #[cfg(feature = "metrics")]
+                self.metric.iter().for_each(|metric| metric.set(now));
+                let _ = self.state.send_replace(DrillState { proved: Some(now), problem: None });
+                true
+            }
+            Err(error) => {
+                warn!(cluster, error = &error as &dyn Error, "a drill has failed");
+                self.state.send_modify(|state| state.problem = Some(Arc::new(error)));
+                false
+            }
+        }
+    }
+
+    async fn drill_newest(&self) -> Result<Option<Backup>, BackupError> {
+        let listing = self.store.listing(&self.cluster).await?;
+        let Some(newest) = listing.newest()? else { return Ok(None) };
+        Ok(Some(self.store.drill(newest).await?.backup))
+    }
+}
