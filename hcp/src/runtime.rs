@@ -261,6 +261,7 @@ impl Runtime {
             starts: Semaphore::new(STARTS),
             probes: Semaphore::new(PROBES),
             backups: Arc::new(Semaphore::new(BACKUPS)),
+            drills: Arc::new(Semaphore::new(1)),
             repairers: Mutex::default(),
             board: Arc::clone(&board),
             client,

@@ -10,7 +10,7 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::kube::runtime::reflector::{ObjectRef, Store};
 use hcp_core::kube::runtime::watcher::Event;
 use hcp_etcd::Report;
-use hcp_etcd::backup::{Backup, BackupError, Recording, Schedule};
+use hcp_etcd::backup::{Backup, BackupError, DrillState, Recording, Schedule};
 use hcp_etcd::kube::Repairer;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
@@ -49,6 +49,7 @@ pub(super) struct Notes {
     pub(super) backup_problem: Option<Receiver<Option<Arc<BackupError>>>>,
     /// The state of the recorder, and the time of its start.
     pub(super) recording: Option<(Receiver<Recording>, Timestamp)>,
+    pub(super) drills: Option<Receiver<DrillState>>,
     /// The last actions, newest first.
     pub(super) actions: VecDeque<ActionStatus>,
     /// Gets each node pool of the cluster that changes.
@@ -66,6 +67,7 @@ impl Notes {
             Scope::BackupScheduler => {
                 (self.schedule, self.backup, self.backup_problem) = (None, None, None);
                 (self.takes_whole_backups, self.recording) = (false, None);
+                self.drills = None;
             }
             Scope::PoolController => {
                 self.problems.retain(|scope, _| !matches!(scope, Scope::NodePool(_)));
@@ -88,6 +90,9 @@ impl Notes {
         }
         if let Some((recording, since)) = &self.recording {
             row.set_recording(&recording.borrow(), *since, now);
+        }
+        if let Some(drills) = &self.drills {
+            row.set_drills(&drills.borrow(), now);
         }
         let problem = self.backup_problem.as_ref().and_then(|error| error.borrow().clone());
         let problem = problem.map(|error| Problem::failure(Scope::Backup, causes(&*error)));

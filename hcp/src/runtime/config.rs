@@ -161,6 +161,18 @@ impl Config {
                 );
             }
         }
+        let cannot_read = |store: &StoreConfig| {
+            let is_encrypted = !store.recipients.is_empty() || store.recipients_file.is_some();
+            is_encrypted && !store.plain_snapshots && store.identity_file.is_none()
+        };
+        if self.backups.iter().any(|rule| rule.drill.is_some())
+            && self.store.iter().any(cannot_read)
+        {
+            return refuse(
+                "backups.drill",
+                "a drill must decrypt the backup; set store.identity_file",
+            );
+        }
         if self.etcd.parallel_replacements == 0 {
             return refuse(
                 "etcd.parallel_replacements",

@@ -36,6 +36,7 @@ pub(super) struct Context {
     pub(super) starts: Semaphore,
     pub(super) probes: Semaphore,
     pub(super) backups: Arc<Semaphore>,
+    pub(super) drills: Arc<Semaphore>,
     /// The repairer for each number of members, with the time of the question.
     pub(super) repairers: Mutex<std::collections::BTreeMap<usize, (Instant, Repairer)>>,
 }

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, join};
-use hcp_etcd::backup::{Backup, BackupStore, Backups, Recorder as ChangeRecorder};
+use futures_util::future::{BoxFuture, OptionFuture, join};
+use hcp_etcd::backup::{Backup, BackupStore, Backups, Drills, Recorder as ChangeRecorder};
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook, PodMembers};
 use hcp_etcd::recovery::{ClusterApi, Executor, MemberControl};
 use hcp_etcd::{Client, Clock as _, Monitor, MonitorConfig, Report, SystemClock};
@@ -169,16 +169,25 @@ impl EtcdTask {
                 ChangeRecorder::new(store.clone(), self.cluster.id.clone(), client.clone());
             recorder.keeping(time).with_metrics(&self.context.metrics)
         });
+        let drills = rule.drill.map(|schedule| {
+            Drills::new(store.clone(), self.cluster.id.clone(), schedule)
+                .with_permits(Arc::clone(&self.context.drills))
+                .with_metrics(&self.context.metrics, client.topology().name())
+        });
         let backups = self.scheduler(store, client, rule);
         board.note(&self.cluster.id, |notes| {
             notes.schedule = Some(rule.schedule);
             notes.backup = Some(backups.subscribe());
             notes.backup_problem = Some(backups.problem());
             notes.recording = recorder.as_ref().map(|it| (it.subscribe(), SystemClock.now()));
+            notes.drills = drills.as_ref().map(Drills::subscribe);
         });
         let (newest, stop) = (backups.subscribe(), stop.child_token());
-        let recording = record(recorder, newest.clone(), stop.clone());
-        let mut run = join(backups.run(stop.clone()), recording).map(drop).boxed();
+        let recording = recorder.map(|recorder| recorder.run(stop.clone()));
+        let drilling = drills.map(|drills| drills.run(stop.clone()));
+        let others = join(OptionFuture::from(recording), OptionFuture::from(drilling));
+        let others = after_first_backup(others.map(drop), newest.clone(), stop.clone());
+        let mut run = join(backups.run(stop.clone()), others).map(drop).boxed();
         tokio::select! {
             biased;
             () = self.until_runbook(true) => stop.cancel(),
@@ -230,15 +239,14 @@ impl EtcdTask {
     }
 }
 
-/// Begins after the first backup. Otherwise, all recorders of a new process would take one at once.
-async fn record(
-    recorder: Option<ChangeRecorder>,
+/// Otherwise, all recorders of a new process would take a backup at once, and a drill would find none.
+async fn after_first_backup(
+    work: impl Future<Output = ()>,
     mut newest: Receiver<Option<Backup>>,
     stop: CancellationToken,
 ) {
-    let Some(recorder) = recorder else { return };
     let has_backup = async { newest.wait_for(Option::is_some).await.is_ok() };
     if stop.run_until_cancelled(has_backup).await == Some(true) {
-        recorder.run(stop).await;
+        work.await;
     }
 }

@@ -11,7 +11,7 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::platform::PlatformType;
 use hcp_core::upgrade::rollout::RolloutPolicy;
 use hcp_core::upgrade::{UpgradeProgress, UpgradeRecord};
-use hcp_etcd::backup::{Backup, Recording, Schedule};
+use hcp_etcd::backup::{Backup, DrillState, Recording, Schedule};
 use hcp_etcd::kube::Repairer;
 use hcp_etcd::recovery::Action;
 use hcp_etcd::{ClusterState, Report};
@@ -201,6 +201,7 @@ impl Row {
         self.status.backups = Some(BackupStatus {
             summary,
             recovery_point: None,
+            drilled: None,
             list: newest.into_iter().cloned().collect(),
         });
         self.problems.extend(of_backups(newest, schedule, self.has_shards, now));
@@ -217,6 +218,19 @@ impl Row {
             backups.summary = format!("{}; {}", backups.summary, recorded_until(recording, now));
         }
         self.problems.extend(of_recording(recording, since, now));
+    }
+
+    pub(super) fn set_drills(&mut self, drills: &DrillState, now: Timestamp) {
+        if let Some(backups) = &mut self.status.backups {
+            backups.drilled = drills.proved;
+            let proved = |time| format!("a drill proved a backup {}", age(time, now));
+            let proved = drills.proved.map_or_else(|| "no drill has passed yet".to_owned(), proved);
+            backups.summary = format!("{}; {proved}", backups.summary);
+        }
+        if let Some(error) = &drills.problem {
+            let text = format!("the last drill has failed: {}", crate::causes::causes(&**error));
+            self.add_failure(Problem::failure(Scope::Backup, text));
+        }
     }
 
     /// Adds the failure of a task, unless it is shown already. The controller of node pools also writes its errors into a condition.

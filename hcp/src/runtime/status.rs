@@ -130,6 +130,9 @@ pub struct BackupStatus {
     /// Each write that was acknowledged before this time is recorded. Only the process with the recorder knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery_point: Option<Timestamp>,
+    /// The time of the last drill that has proved a backup. Only the process with the drills knows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drilled: Option<Timestamp>,
 }
 
 /// A node pool.

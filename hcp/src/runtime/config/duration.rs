@@ -33,6 +33,12 @@ pub(super) fn read_schedule<'de, D: Deserializer<'de>>(from: D) -> Result<Schedu
     })
 }
 
+pub(super) fn read_some_schedule<'de, D: Deserializer<'de>>(
+    from: D,
+) -> Result<Option<Schedule>, D::Error> {
+    read_schedule(from).map(Some)
+}
+
 fn parse(text: &str) -> Option<Duration> {
     let duration = Duration::try_from(text.parse::<SignedDuration>().ok()?).ok()?;
     (1..=YEAR).contains(&duration.as_secs()).then_some(duration)

@@ -62,6 +62,9 @@ pub struct BackupRule {
     /// Also records every change between the backups, and keeps it for this time, such as `24h`. Default: no recording.
     #[serde(default, deserialize_with = "duration::read_some")]
     pub continuous: Option<Duration>,
+    /// Also restores the newest backup into a temporary etcd, at the start and at these times. Needs `etcd` and `etcdutl`. Default: no drills.
+    #[serde(default, deserialize_with = "duration::read_some_schedule")]
+    pub drill: Option<Schedule>,
 }
 
 /// Clusters whose node pools are rolled out. Each pool has its strategy in an annotation. [`Default`] selects all clusters.

@@ -179,6 +179,19 @@ fn a_recording_without_a_recent_proof_needs_attention() {
 }
 
 #[test]
+fn a_failed_drill_needs_attention_and_the_last_good_one_is_shown() {
+    let at = |minute: i64| Timestamp::from_second(1_800_000_000 + 60 * minute).unwrap();
+    let (mut row, mut drills) = (row(SAMPLE), DrillState::default());
+    row.set_backup(None, None, at(5));
+    row.problems.clear();
+    drills.proved = Some(at(0));
+    drills.problem = Some(hcp_etcd::backup::BackupError::Config("a cause".into()).into());
+    row.set_drills(&drills, at(5));
+    assert!(row.attention().concat().contains("the last drill has failed"));
+    assert!(row.status.backups.unwrap().summary.ends_with("a drill proved a backup 5 min ago"));
+}
+
+#[test]
 fn a_pool_that_does_not_grow_needs_attention_though_its_conditions_are_good() {
     let fleet = Fleet::from_yaml(SAMPLE).unwrap();
     let mut pool = json!(fleet.clusters().next().unwrap().node_pools[1]);
