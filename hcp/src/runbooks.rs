@@ -66,6 +66,7 @@ mod move_cluster;
 mod notice;
 mod options;
 mod order;
+mod outage;
 mod permissions;
 mod planned;
 mod process;

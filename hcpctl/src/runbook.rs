@@ -114,7 +114,7 @@ struct Shared {
     /// The CA of the store in PEM, for members that download from it
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// Leave out the trial pod, and the trial cluster of a move
+    /// Leave out the trial pod, the pods that shorten the outage of a restore, and the trial cluster of a move
     #[arg(long)]
     skip_trial: bool,
     #[command(flatten)]
@@ -324,10 +324,14 @@ impl Shared {
             return Ok(Exit::refused_unless(!recovered.has_no_node()));
         }
         let end = if result.is_undone { "undone" } else { "finished" };
-        let RunResult { backup, notes, .. } = result;
-        let json = json!({ "cluster": cluster, "result": end, "backup": backup, "notes": notes });
+        let RunResult { backup, notes, outage_seconds, .. } = result;
+        let json = json!({ "cluster": cluster, "result": end, "backup": backup, "notes": notes, "outage_seconds": outage_seconds });
+        let outage = outage_seconds.map(|seconds| format!("; the API was down for {seconds} s"));
         let notes = lines(notes.iter().map(|note| format!("note: {note}")));
-        output.either(format!("the {runbook} of {cluster} is {end}\n{notes}"), &json)?;
+        output.either(
+            format!("the {runbook} of {cluster} is {end}{}\n{notes}", outage.unwrap_or_default()),
+            &json,
+        )?;
         Ok(Exit::Done)
     }
 }

@@ -30,6 +30,8 @@ enum Against {
     Etcd,
     /// etcd and Kubernetes, from [`Tools::everything`].
     Kubernetes,
+    /// The same, and the operators in `HYPERSHIFT_ASSETS`.
+    HyperShift,
     /// `hcp-peers`, with the code of Prometheus and `VictoriaMetrics`.
     Peers,
 }
@@ -38,6 +40,7 @@ enum Against {
 pub(crate) const BENCHES: &[Bench] = &[
     Bench { name: "continuous", against: Against::Etcd },
     Bench { name: "fleet", against: Against::Nothing },
+    Bench { name: "outage", against: Against::HyperShift },
     Bench { name: "quorum", against: Against::Etcd },
     Bench { name: "relabel", against: Against::Peers },
     Bench { name: "rollout", against: Against::Nothing },
@@ -66,6 +69,7 @@ pub(crate) fn run(name: &str) -> Result<()> {
         }
         Against::Etcd => program.with_assets(&tools.with_etcd()?),
         Against::Kubernetes => program.with_assets(&tools.everything()?),
+        Against::HyperShift => program.args(["--features", name]).with_assets(&tools.everything()?),
         Against::Peers => {
             tools.protoc()?;
             program.args(["--", "--peers"]).args([tools.need_peers()?])

@@ -213,6 +213,8 @@ impl Surroundings<'_> {
         let mut variables = vec![
             ("PATH".to_owned(), self.node.path()),
             ("HOSTNAME".to_owned(), self.pod.name_any()),
+            // The kubelet's server recognises a process by this ending. A pod may replace `HOSTNAME`.
+            ("POD_HOSTNAME".to_owned(), self.pod.name_any()),
         ];
         for variable in spec.env.iter().flatten() {
             let source = variable.value_from.as_ref().and_then(|source| source.field_ref.as_ref());

@@ -16,6 +16,7 @@ pub(crate) mod observe;
 mod pausing;
 mod permissions;
 mod pool_status;
+mod preparers;
 pub(crate) mod reader;
 mod remove;
 mod saved_roots;

@@ -192,6 +192,8 @@ parts! {
     ListeningSince listening_since: Option<Timestamp>,
     /// `true` if this process has lately written the URL. An earlier one may have had wrong settings.
     UrlIsFresh url_is_fresh: bool,
+    /// `true` if the caller wants no pods besides those of etcd.
+    SkipsTrial skips_trial: bool,
     /// `true` if the caller has named a place for bundles.
     WantsBundle wants_bundle: bool,
     /// `true` if the store has recipients, so that it can keep whole backups.
@@ -335,10 +337,15 @@ impl<'a> Site<'a> {
     }
 
     fn backup_of(self, effect: Effect) -> Decision<&'a Arc<Backup>> {
-        match self.outcome(&effect).get(|| Next::Act(self.side, vec![effect]))? {
+        match self.outcome_of(effect)? {
             Outcome::BackedUp(backup) => Ok(backup),
-            Outcome::Changed | Outcome::Unchanged => refuse(Refusal::NoBackupOnRecord),
+            _ => refuse(Refusal::NoBackupOnRecord),
         }
+    }
+
+    /// Asks for an effect. Returns its result when this attempt has applied it.
+    pub(crate) fn outcome_of(self, effect: Effect) -> Decision<&'a Outcome> {
+        self.outcome(&effect).get(|| Next::Act(self.side, vec![effect]))
     }
 
     fn outcome(self, effect: &Effect) -> &'a Seen<Outcome> {

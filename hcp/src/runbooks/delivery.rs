@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Delivery {
-    /// [`PresignedUrl`](Self::PresignedUrl) for a plain backup in S3, because the API is down
-    /// during the transfer, and the line of a laptop is slow. Otherwise [`ApiServer`](Self::ApiServer).
+    /// [`PresignedUrl`](Self::PresignedUrl) for a plain backup in S3, because the line of a
+    /// laptop is slow. Otherwise [`ApiServer`](Self::ApiServer).
     #[default]
     Auto,
     /// This process reads the store, and sends the data through `pods/exec`. This works with every

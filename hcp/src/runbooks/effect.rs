@@ -25,6 +25,8 @@ pub(crate) enum Effect {
         name: String,
         uid: String,
     },
+    /// Deletes these pods, and lets the kubelet kill them after a second.
+    EndPods(Vec<String>),
 
     SuspendRecoveryJob,
     ResumeRecoveryJob,
@@ -48,6 +50,14 @@ pub(crate) enum Effect {
     AddScript(ScriptArguments),
     RemoveScript,
     DisarmAlarms,
+    /// Starts a pod beside each of these members, which unpacks the backup on its volume.
+    StartPreparers(ScriptArguments, Vec<String>),
+    /// Lets these pods put their data in the place of the members' data. etcd must be stopped.
+    SwapData(Vec<String>),
+    /// Deletes these pods. Each removes its data, unless they are in use.
+    DeletePreparers(Vec<String>),
+    /// Gives etcd the writes that the other side has got since this backup.
+    SendTail(Arc<Backup>),
 
     CreateNamespaces,
     /// Copies the Lease of the run, which keeps other runbooks away from the destination.
@@ -99,6 +109,16 @@ pub(crate) enum Outcome {
     Changed,
     Unchanged,
     BackedUp(Arc<Backup>),
+    TailSent(Handover),
+    /// The API server does not accept an object that the run can do without.
+    Declined(String),
+}
+
+/// The revisions at which both sides of a move have the same data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Handover {
+    pub(crate) source: u64,
+    pub(crate) destination: u64,
 }
 
 /// The operators that must confirm a pause.
@@ -133,6 +153,13 @@ pub(crate) struct ScriptArguments {
     pub(crate) undo: bool,
 }
 
+impl ScriptArguments {
+    /// Returns a text that differs for different data.
+    pub(crate) fn identity(&self) -> String {
+        format!("{} {}", self.directory, self.revision)
+    }
+}
+
 /// The place of a root's original.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Origin {
@@ -162,7 +189,9 @@ impl Effect {
             | Self::ProtectHosts(objects)
             | Self::ForgetHosts(Removal { objects, .. })
             | Self::Delete(objects) => objects.is_empty(),
-            Self::RestartNetwork(pods) => pods.is_empty(),
+            Self::RestartNetwork(pods) | Self::EndPods(pods) | Self::DeletePreparers(pods) => {
+                pods.is_empty()
+            }
             Self::Scale(workloads) => workloads.is_empty(),
             _ => false,
         }
@@ -186,6 +215,8 @@ impl Effect {
                 | Self::TryCluster(_)
                 | Self::WriteUrl(_)
                 | Self::SendBackup(..)
+                | Self::SwapData(_)
+                | Self::DeletePreparers(_)
                 | Self::DeleteUrl
                 | Self::RemoveSide(_)
                 | Self::DeleteLease(_)
@@ -212,6 +243,13 @@ impl fmt::Display for Effect {
             Self::SetMachinePause(objects, None) => write!(f, "unpause {}", joined(objects)),
             Self::Scale(workloads) => write!(f, "scale {}", joined(workloads)),
             Self::DeletePod { name, .. } => write!(f, "delete pod {name}"),
+            Self::EndPods(pods) => write!(f, "end {} without their delay", joined(pods)),
+            Self::StartPreparers(script, members) => {
+                write!(f, "unpack {} beside {}", script.backup.file, joined(members))
+            }
+            Self::SwapData(pods) => write!(f, "put the data of {} in place", joined(pods)),
+            Self::DeletePreparers(pods) => write!(f, "delete {}", joined(pods)),
+            Self::SendTail(base) => write!(f, "send the writes since {}", base.file),
             Self::SuspendRecoveryJob => f.write_str("suspend Job etcd-recovery"),
             Self::ResumeRecoveryJob => f.write_str("resume Job etcd-recovery"),
             Self::SetHandsOff(Some(_)) => f.write_str("forbid automatic repairs of etcd"),

@@ -80,7 +80,7 @@ async fn act(
     for effect in effects {
         let outcome = failures.see(side, apply::apply(connections.to(side, run), &effect).await);
         match &outcome {
-            Seen::Known(Outcome::Changed | Outcome::BackedUp(_)) => {
+            Seen::Known(Outcome::Changed | Outcome::BackedUp(_) | Outcome::TailSent(_)) => {
                 info!(%side, change = %effect, "changed");
                 if !effect.keeps_views() {
                     views.sites[side.index()] = SiteView::default();
@@ -89,7 +89,7 @@ async fn act(
             Seen::Unreachable(failure) => {
                 warn!(%side, change = %effect, error = failure.text, "a change has failed, and may be partly made");
             }
-            Seen::Known(Outcome::Unchanged)
+            Seen::Known(Outcome::Unchanged | Outcome::Declined(_))
             | Seen::Unread
             | Seen::Refused(_)
             | Seen::Pending(_) => {}

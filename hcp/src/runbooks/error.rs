@@ -254,7 +254,11 @@ impl Fault {
                 RunbookError::Refused(_)
                 | RunbookError::Taken { .. }
                 | RunbookError::Stuck { .. }
-                | RunbookError::Backup(BackupError::Config(_) | BackupError::Key { .. }) => true,
+                | RunbookError::Backup(
+                    BackupError::Config(_)
+                    | BackupError::Key { .. }
+                    | BackupError::OtherHistory { .. },
+                ) => true,
                 RunbookError::Pause(error) => !error.is_retryable(),
                 RunbookError::Api { .. } | RunbookError::Backup(_) | RunbookError::Etcd(_) => false,
             },

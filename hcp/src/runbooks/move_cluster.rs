@@ -14,6 +14,7 @@ pub(super) mod phase;
 pub(super) mod plan;
 pub(super) mod state;
 pub(super) mod table;
+mod tail;
 pub(super) mod turn;
 mod undo;
 
@@ -33,7 +34,7 @@ use serde_json::json;
 
 use self::look::{Look, wanted_nodes};
 use self::state::{Event, MoveState};
-use self::table::Step;
+use self::table::{Step, Transfer};
 use super::adapter::connection::Connections;
 use super::bundle::Bundle;
 use super::decision::{Decision, Views};
@@ -46,6 +47,7 @@ use super::journal::{Journal, new_run};
 use super::location::Location;
 use super::notice::Notice;
 use super::options::MoveChoices;
+use super::outage::Estimate;
 use super::reason::Refusal;
 use super::result::RunResult;
 use super::steps::{Direction, Progress, RunState as _, Steps};
@@ -68,6 +70,8 @@ pub struct MoveCluster {
     /// `true` if step 12 restarts the OVN pods, unless the caller leaves that out.
     uses_ovn: bool,
     notices: Vec<Notice>,
+    /// The expected outage, unless it has begun.
+    estimate: Option<Estimate>,
 }
 
 /// The result of [`MoveCluster::try_plan`].
@@ -133,16 +137,24 @@ impl MoveCluster {
             let look = Look::new(&state, choices, views, now);
             let notices = plan::notices(look)?;
             let uses_ovn = look.source.cluster()?.is_some_and(|cluster| cluster.uses_ovn);
-            Ok(Some((state, notices, uses_ovn)))
+            let estimate = outage::estimate(look)?;
+            Ok(Some((state, notices, uses_ovn, estimate)))
         });
-        let Some((state, notices, uses_ovn)) = planned.await? else {
+        let Some((state, notices, uses_ovn, estimate)) = planned.await? else {
             return Ok(MovePlan::Finished);
         };
         connections.location.target.uid = Some(state.uid.clone());
         let backs_up_whole = connections.store.has_recipients();
         let shell = Shell::new(connections, state, begun.is_some());
         let choices = choices.unwrap_or_default();
-        Ok(MovePlan::Ready(Box::new(Self { shell, choices, backs_up_whole, uses_ovn, notices })))
+        Ok(MovePlan::Ready(Box::new(Self {
+            shell,
+            choices,
+            backs_up_whole,
+            uses_ovn,
+            notices,
+            estimate,
+        })))
     }
 
     /// Sets all choices of the move, such as a limit for the outage. This replaces earlier ones.
@@ -180,9 +192,9 @@ impl MoveCluster {
         self
     }
 
-    /// Also saves the objects of the cluster with each backup of the source, for a person who must rebuild the cluster later. The move
-    /// itself copies the objects directly. The backups are steps 2 and 5, so call this again when you continue a move before
-    /// step 6. Later, it has no effect.
+    /// Also saves the objects of the cluster with the backup of the source, for a person who must rebuild the cluster later. The move
+    /// itself copies the objects directly. That backup is step 2, so call this again when you continue a move before
+    /// step 3. Later, it has no effect.
     #[must_use]
     #[deprecated(
         since = "0.1.1",
@@ -208,7 +220,7 @@ impl MoveCluster {
     }
 
     /// Lets [`run`](Self::run) or [`undo`](Self::undo) go on with the data of the destination, though the source has got writes
-    /// since step 5. **These writes are lost.** First end the API server that makes them. Once an undo has finished the start of the source, this
+    /// since its stop. **These writes are lost.** First end the API server that makes them. Once an undo has finished the start of the source, this
     /// has no effect.
     #[must_use]
     pub const fn giving_up_source(mut self) -> Self {
@@ -324,7 +336,7 @@ impl MoveCluster {
         if self.uses_ovn && self.choices.skip_network_restart {
             writeln!(f, "The OVN pods are not restarted, so new workloads may not start.")?;
         } else if self.uses_ovn {
-            let step = Step::StartPools.number();
+            let step = state.number_of(Step::StartPools);
             writeln!(f, "Step {step} restarts all OVN pods of the hosted cluster.")?;
         }
         match self.choices.max_outage_seconds {
@@ -408,6 +420,7 @@ impl Runbook for MoveCluster {
     }
 
     fn conclude(&self, state: MoveState, mut result: RunResult) -> Work<'_, RunResult> {
+        result.outage_seconds = state.downtime.longest;
         let note = if state.is_undo() { state.went_back_for } else { state.network_left };
         result.notes.extend(note.inspect(|note| tracing::warn!("{note}")));
         ready(Ok(result)).boxed()
@@ -432,6 +445,7 @@ impl Serialize for MoveCluster {
             "backs_up_whole": self.backs_up_whole,
             "restarts_network": self.uses_ovn && !self.choices.skip_network_restart,
             "max_outage_seconds": self.choices.max_outage_seconds,
+            "estimated_outage_seconds": self.estimate,
             "notices": self.notices,
         });
         state.planned(&connections.location, *is_continued, details).serialize(to)
@@ -441,8 +455,9 @@ impl Serialize for MoveCluster {
 impl fmt::Display for MoveCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { shell: Shell { connections, state, .. }, choices, backs_up_whole, .. } = self;
-        let trial = Step::TryStore.number();
-        let backup = Step::BackUp.number();
+        let trial = state.number_of(Step::TryStore);
+        let is_whole = state.transfer == Transfer::Whole;
+        let backup = state.number_of(if is_whole { Step::BackUp } else { Step::StartPools });
         let what = if state.is_undo() { "undo the move of" } else { "move" };
         writeln!(f, "{what} {} to another management cluster", connections.location.target)?;
         self.steps().fmt(f)?;
@@ -451,12 +466,12 @@ impl fmt::Display for MoveCluster {
                 let directory = bundle.directory.display();
                 writeln!(
                     f,
-                    "Steps {trial} and {backup} write bundles to {directory}; keep the newest."
+                    "Each backup of the source writes a bundle to {directory}; keep the newest."
                 )?;
             } else if *backs_up_whole {
                 writeln!(
                     f,
-                    "Steps {trial} and {backup} take whole backups, for a recovery if the source dies."
+                    "Steps {trial} and {backup} take whole backups, for a recovery if a side dies."
                 )?;
             } else {
                 writeln!(
@@ -473,7 +488,7 @@ impl fmt::Display for MoveCluster {
             writeln!(f, "Ready nodes that NodePool {pool} must get back: {nodes}.")?;
         }
         if choices.give_up_source {
-            writeln!(f, "All writes on the source since step {backup} are lost.")?;
+            writeln!(f, "All writes on the source since its stop are lost.")?;
         }
         f.write_str(if choices.give_up_destination || state.stays_given_up() {
             "`undo` loses all writes on the destination. Afterwards, restart the kubelets and all \
@@ -486,11 +501,14 @@ impl fmt::Display for MoveCluster {
         } else {
             return write!(
                 f,
-                "The API is down from step {} to step {}. Until step {} has ended, `undo` brings \
+                "The API is down from step {} to step {}{}. Until step {} has ended, `undo` brings \
                  the cluster back.",
-                Step::StopSource.number(),
-                Step::Unpublish.number(),
-                Step::StartPools.number()
+                state.number_of(Step::StopSource),
+                state.number_of(Step::Unpublish),
+                self.estimate
+                    .map(|it| format!(", for {it} and until DNS follows"))
+                    .unwrap_or_default(),
+                state.number_of(Step::StartPools)
             );
         })
     }

@@ -19,7 +19,7 @@ pub struct RunOptions {
     pub store_ca: Option<String>,
     /// The way of this program to the members of etcd.
     pub access: Access,
-    /// Leaves out the trial pod, and the trial cluster of a move. A fault then shows only when the API is down.
+    /// Leaves out the trial pod, the pods that unpack the backup of a restore early, and the trial cluster of a move. A fault may then show only when the API is down.
     pub skip_trial: bool,
 }
 

@@ -24,7 +24,7 @@ use serde_json::json;
 use self::hindrance::Hindrance;
 use self::plan::{Unfinished, etcd_generation};
 use self::state::{Event, Phase, RestoreState};
-use self::table::Step;
+use self::table::{Step, Way};
 use super::adapter::connection::Connections;
 use super::decision::{Decision, Site, Views};
 use super::delivery::Delivery;
@@ -33,6 +33,7 @@ use super::engine;
 use super::error::{Fault, RunbookError, Stopped};
 use super::journal::new_run;
 use super::location::{Location, Side};
+use super::outage::{Downtime, Estimate, Starts};
 use super::reason::{Refusal, Remedy, rust_names};
 use super::result::RunResult;
 use super::rules::contents;
@@ -64,6 +65,9 @@ pub struct RestoreInPlace {
     survivors: Option<Box<Survivors>>,
     /// The data that do not go back with etcd.
     unsaved: Option<BackupGap>,
+    starts: Starts,
+    /// The reason why the backup cannot be unpacked before the stop.
+    why_unprepared: Option<&'static str>,
 }
 
 impl RestoreInPlace {
@@ -145,6 +149,11 @@ impl RestoreInPlace {
         });
         let (hindrances, etcd_generation, survivors, unsaved) =
             surroundings.await.map_err(describe)?;
+        let timing = engine::attempt(&connections, &run, |views, now| {
+            let site = views.site(Side::Only, now);
+            Ok((Starts::of(site.workloads()?), plan::why_unprepared(site)?))
+        });
+        let (starts, why_unprepared) = timing.await.map_err(describe)?;
         let found = claim(&connections).unfinished::<RestoreState>().await.map_err(describe)?;
         let found = found.map(|entry| entry.state);
         let is_continued = found.is_some();
@@ -162,7 +171,7 @@ impl RestoreInPlace {
         connections.location.target.uid = Some(state.uid.clone());
         let survivors = survivors.filter(|_| !state.has_begun()).map(Box::new);
         let shell = Shell { obstacle, ..Shell::new(connections, state, is_continued) };
-        Ok(Self { shell, etcd_generation, hindrances, survivors, unsaved })
+        Ok(Self { shell, etcd_generation, hindrances, survivors, unsaved, starts, why_unprepared })
     }
 
     /// Chooses the way of the backup to the members. The default is [`Delivery::Auto`].
@@ -186,10 +195,14 @@ impl RestoreInPlace {
         self
     }
 
-    /// Leaves out the [trial pod](super), for example if a policy forbids it. A fault on the way of the data then shows only when the API is down.
+    /// Leaves out the [trial pod](super), and the pods that unpack the backup early, for example if a policy forbids them.
+    /// The outage is longer then, and a fault on the way of the data shows only when the API is down.
     #[must_use]
     pub const fn skipping_trial(mut self) -> Self {
         self.shell.connections.options.skip_trial = true;
+        if matches!(self.shell.state.phase, Phase::Forward(Step::Pause)) {
+            self.shell.state.way = Way::Script;
+        }
         self
     }
 
@@ -251,7 +264,7 @@ impl RestoreInPlace {
     /// then, `undo` first backs up the writes that the restored data have got. Each volume also keeps them, in `data.restored-….undone`.
     /// If the store has a backup of the undone data, `undo` tries to back up the old data at its end. From then on, you must name the backup of a restore.
     ///
-    /// If etcd had no quorum, the restore cannot be undone after step 3: members that have lost their volumes could start an empty cluster.
+    /// If etcd had no quorum, the restore cannot be undone after the stop of the API: members that have lost their volumes could start an empty cluster.
     /// `undo` needs a majority of members with their old data. It waits five minutes for a pod that cannot start, and does not repair its member.
     ///
     /// If the old data are gone, for example because somebody has deleted the volumes, the API stays down. Use
@@ -280,6 +293,28 @@ impl RestoreInPlace {
     fn attempt<T: Send + 'static>(&self, state: RestoreState, decide: Decide<T>) -> Work<'_, T> {
         self.shell
             .attempt(state, move |state, views, now| decide(state, views.site(Side::Only, now)))
+    }
+
+    /// Returns the expected outage, unless it has begun.
+    fn estimate(&self) -> Option<Estimate> {
+        let state = &self.shell.state;
+        let estimate = match state.way {
+            Way::Prepared => self.starts.prepared_restore(state.backup.size),
+            Way::Script => self.starts.plain_restore(state.backup.size),
+        };
+        (!state.is_undo() && state.downtime == Downtime::default()).then_some(estimate)
+    }
+
+    fn write_outage(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let state = &self.shell.state;
+        let [stop, start] = [Step::StopServers, Step::StartServers].map(|it| state.number_of(it));
+        write!(f, "The API is down from step {stop} to step {start}")?;
+        self.estimate().iter().try_for_each(|estimate| write!(f, ", for {estimate}"))?;
+        let unprepared = self.why_unprepared.filter(|_| !state.has_begun());
+        match state.detour.as_deref().or(unprepared) {
+            Some(cause) => writeln!(f, ". The backup is transferred meanwhile, because {cause}."),
+            None => writeln!(f, "."),
+        }
     }
 
     /// Returns `true` if a member may have newer data than the backup.
@@ -358,7 +393,15 @@ impl Runbook for RestoreInPlace {
         decide::decide(state, views.site(Side::Only, now))
     }
 
-    fn conclude(&self, state: RestoreState, result: RunResult) -> Work<'_, RunResult> {
+    fn conclude(&self, state: RestoreState, mut result: RunResult) -> Work<'_, RunResult> {
+        result.outage_seconds = state.downtime.longest;
+        result.notes.extend(
+            state
+                .detour
+                .iter()
+                .filter(|_| !state.is_undo())
+                .map(|cause| format!("the outage was longer than planned, because {cause}")),
+        );
         self.attempt(state, resume::outdate_undone_backup).map_ok(|()| result).boxed()
     }
 
@@ -374,6 +417,7 @@ impl Serialize for RestoreInPlace {
         let details = json!({
             "backup": *state.backup,
             "needed_space": needed_space(&state.backup),
+            "estimated_outage_seconds": self.estimate(),
             "hindrances": self.hindrances,
             "survivors": self.survivors,
             "unsaved": self.unsaved,
@@ -421,8 +465,8 @@ impl fmt::Display for RestoreInPlace {
         self.unsaved.iter().try_for_each(|gap| writeln!(f, "{gap}"))?;
         let space = needed_space(backup).div_ceil(1_000_000);
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;
-        let stop = Step::StopServers.number();
-        write!(f, "The API is down from step {stop} to step {}. ", Step::StartServers.number())?;
+        self.write_outage(f)?;
+        let stop = state.number_of(Step::StopServers);
         if state.attempts > 0 {
             f.write_str("This restore replaces another one, and cannot be undone.")
         } else if state.had_quorum() {
@@ -430,8 +474,8 @@ impl fmt::Display for RestoreInPlace {
                 f,
                 "`undo` gives the members their old data back, until step {} is done. An hour \
                  after step {}, it refuses if the API serves again.",
-                Step::Unpause.number(),
-                Step::StopEtcd.number()
+                state.number_of(Step::Unpause),
+                state.number_of(Step::StopEtcd)
             )
         } else {
             write!(

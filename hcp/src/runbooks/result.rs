@@ -16,7 +16,11 @@ pub struct RunResult {
     pub backup: Option<String>,
     /// The report of a recovery. It says what is left for a person to do.
     pub recovered: Option<Recovered>,
-    /// Sentences that a person must read: the work that a move has left, or the reason why it has gone back.
+    /// The longest time from a stop of the API until it was ready again, in seconds. `None` for a
+    /// recovery, and if the run has not stopped the API. After a move, DNS must still follow.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outage_seconds: Option<u64>,
+    /// Sentences that a person must read: the work that a move has left, the reason why it has gone back, or the cause of a longer outage.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
 }

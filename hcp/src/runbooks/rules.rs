@@ -9,6 +9,7 @@ pub(crate) mod fitness;
 pub(crate) mod hosts;
 pub(crate) mod hub;
 pub(crate) mod machines;
+pub(crate) mod preparation;
 pub(crate) mod refill;
 pub(crate) mod removal;
 pub(crate) mod repairs;

@@ -117,6 +117,8 @@ impl RunStatus {
         } else {
             (RunPhase::Finished, "finished")
         };
+        let outage =
+            result.outage_seconds.map(|seconds| format!("the API was down for {seconds} s"));
         let has_no_node = result.recovered.as_ref().is_some_and(Recovered::has_no_node);
         let ended = if has_no_node {
             "the control plane runs, but no node has reported".to_owned()
@@ -125,7 +127,7 @@ impl RunStatus {
         };
         Self {
             phase,
-            message: [vec![ended], result.notes].concat().join("; "),
+            message: [vec![ended], Vec::from_iter(outage), result.notes].concat().join("; "),
             backup: result.backup,
             recovered: result.recovered,
             ..Self::default()

@@ -10,6 +10,7 @@ pub(crate) mod marks;
 pub(crate) mod network;
 pub(crate) mod object;
 pub(crate) mod platform;
+pub(crate) mod preparers;
 pub(crate) mod roots;
 pub(crate) mod settings;
 pub(crate) mod survivors;

@@ -28,6 +28,8 @@ use crate::played_operator::{Specs, paused_until};
 use crate::two_sides::{NAMESPACE, PATIENCE, Side, World};
 use crate::{change_record, forget_the_dead, keys};
 
+const SEND_TAIL: &str = "send the last writes to the destination";
+
 type Listener<'a> = Box<dyn FnMut(&Progress<'_>) + Send + 'a>;
 
 /// Returns `true` if the health check may delete machines.
@@ -511,7 +513,7 @@ impl World {
 
     /// Moves until step 9, while each side writes its own CA into the namespace. A CA of the control plane must be the same on both.
     async fn keeps_injected_objects(&self) {
-        self.killed_at("start etcd again, without the backup", true).await;
+        self.killed_at(SEND_TAIL, true).await;
         let [old, new] = [&self.source, &self.destination].map(|it| it.objects("v1", "ConfigMap"));
         let owners = json!([{
             "apiVersion": "hypershift.openshift.io/v1beta1", "kind": "HostedControlPlane", "name": "prod",
@@ -802,7 +804,7 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
         clusters.delete("prod", &DeleteParams::default()).await.unwrap();
 
         // The destination dies. The cluster works on the source again, though nobody repairs the destination.
-        world.killed_at("start etcd on the destination", true).await;
+        world.killed_at(SEND_TAIL, true).await;
         let (dead, _) = faulty_client(&destination, |_| Some(KubeFault::Before(Harm::Hang)));
         let plan = world.plan(&source, &dead).await.unwrap();
         let (works, working) = tokio::sync::oneshot::channel();
@@ -1051,7 +1053,7 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         assert!(refused.unwrap_err().to_string().contains("another Secret clusters/ssh-key"));
         assert!(world.source.serves().await);
         overwrite(&world.destination, "ssh-key", "ssh-key").await;
-        world.killed_at("start etcd again, without the backup", true).await;
+        world.killed_at(SEND_TAIL, true).await;
         world.warns_without_the_record("a move or a restore has paused").await;
         refuses_new_key(&old, "source").await;
         // A person replaces the key on purpose. The move must protect the new one.
@@ -1132,10 +1134,10 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         world.old.fail_starts("etcd-2", false).await.unwrap();
 
         // An undo has just begun, and somebody deletes an object of Cluster API. The move can still go on.
-        world.killed_at("back up etcd", true).await;
+        world.killed_at(SEND_TAIL, true).await;
         change_record(&world.source.env, |it| {
             (it["undo"], it["step"]) = (true.into(), "start-source".into());
-            it["work"]["turned_at"] = "add-script".into();
+            it["work"]["turned_at"] = "copy-machines".into();
         })
         .await;
         let (machines, create) = (world.source.machines(), PostParams::default());
@@ -1167,7 +1169,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         world.stays_paused_without_its_key().await;
 
         // The namespace on the destination is now that of another move.
-        world.killed_at("back up etcd", true).await;
+        world.killed_at(SEND_TAIL, true).await;
         change_record(&world.source.env, |it| it["work"]["namespace"] = "other".into()).await;
         let namespaces = Api::<Namespace>::all(destination.clone());
         let mark = async |annotations: Value| {
@@ -1190,13 +1192,13 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("continue the move"), "{refused}");
 
-        // The same loss just before the backup must not reach the destination.
-        change_record(&world.source.env, |record| record["step"] = "back-up".into()).await;
+        // The same loss just before the last writes are sent must not reach the destination.
+        change_record(&world.source.env, |record| record["step"] = "send-tail".into()).await;
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("lost data during this move"), "{refused}");
         // Nor may the way back start the control plane on the empty etcd.
-        change_record(&world.source.env, |record| record["work"]["moved"] = Value::Null).await;
+        change_record(&world.source.env, |record| record["work"]["tail"] = Value::Null).await;
         let plan = world.plan(&source, &destination).await.unwrap();
         let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("has lost its data during this run"), "{refused}");
@@ -1295,7 +1297,7 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let test = async {
         world.is_ready().await;
-        world.killed_at("back up etcd", true).await;
+        world.killed_at(SEND_TAIL, true).await;
         put(&world.old, "early").await;
         let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains(r#"written "early""#), "{refused}");
@@ -1319,7 +1321,7 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
         let mut old = world.old.client("etcd-0").await.unwrap();
         let lease = old.lease_grant(3600, None).await.unwrap().id();
         old.put("event", "", Some(etcd_client::PutOptions::new().with_lease(lease))).await.unwrap();
-        world.killed_at("back up etcd", true).await;
+        world.killed_at(SEND_TAIL, true).await;
         old.lease_revoke(lease).await.unwrap();
         let note = Patch::Merge(json!({ "metadata": { "annotations": { "ticket": "1" } } }));
         let deployments = world.source.objects("apps/v1", "Deployment");

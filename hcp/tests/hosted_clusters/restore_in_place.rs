@@ -3,6 +3,7 @@
 mod beside_operators;
 mod from_anything;
 mod operator;
+mod prepared;
 
 use std::time::Duration;
 

@@ -48,6 +48,8 @@ pub(crate) async fn restore(bed: &Bed, ctl: &Ctl) -> Printed {
     ctl.ends("backup take clusters/prod", 0).await;
     writer.wait_for_more().await;
     let printed = ctl.ends("restore clusters/prod --yes", 0).await;
+    assert!(printed.out.contains("the API was down for") && !printed.out.contains("note:"));
+    assert!(printed.err.contains("put the backup in place: done"));
     let lost = writer.lost_by(&hosted).await;
     assert!(!lost.is_empty() && lost.is_disjoint(&before_backup));
     bed.management.wait_settled().await.unwrap();

@@ -1,20 +1,21 @@
 //! Applies one effect.
 
 use futures_util::future::try_join_all;
+use hcp_etcd::{Clock as _, SystemClock};
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::connection::{Connection, boxed};
 use super::{
-    capture, copy, etcd, hub, network, pausing, remove, saved_roots, script, send, trial,
-    trial_cluster,
+    capture, copy, etcd, hub, network, pausing, preparers, remove, saved_roots, script, send,
+    side_pod, trial, trial_cluster,
 };
 use crate::runbooks::effect::{Effect, Outcome, Scale};
 use crate::runbooks::error::Fault;
 use crate::runbooks::view::hosts::protection;
 use crate::runbooks::view::machines::PAUSED;
 use crate::runbooks::view::object::{CAPI_CLUSTER, HAS_BEEN_AVAILABLE, ObjectId, RUN};
-use crate::runbooks::view::workloads::{RECOVERY_JOB, RESTORE, STOPPED_REPLICAS};
+use crate::runbooks::view::workloads::{RECOVERY_JOB, RESTORE, STOPPED_AT, STOPPED_REPLICAS};
 
 /// The annotation of a Job that a runbook has suspended. Its value is the number of this format.
 const SUSPENDED: &str = "hcp/suspended";
@@ -27,6 +28,14 @@ pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome
         Effect::BackUp => return boxed(|| etcd::back_up(at)).await,
         Effect::BackUpWhole(objects) => return boxed(|| capture::back_up(at, objects)).await,
         Effect::SendBackup(backup, pods) => return boxed(|| send::to_pods(at, backup, pods)).await,
+        Effect::SendTail(base) => return boxed(|| etcd::send_tail(at, base)).await,
+        Effect::StartPreparers(script, members) => {
+            return boxed(|| preparers::start(at, script, members)).await;
+        }
+        Effect::SwapData(pods) => boxed(|| preparers::swap(at, pods)),
+        Effect::DeletePreparers(pods) => boxed(|| delete_pods(at, pods, None)),
+        // With 0, the API server would remove a pod before its process has ended.
+        Effect::EndPods(pods) => boxed(|| delete_pods(at, pods, Some(1))),
         Effect::RunTrial(_) | Effect::TryCluster(_) if at.all.options.skip_trial => {
             return Ok(Outcome::Unchanged);
         }
@@ -127,7 +136,8 @@ async fn scale(at: Connection<'_>, Scale { kind, name, replicas }: &Scale) -> Re
         return Ok(());
     }
     let before = (*replicas == 0).then(|| before.to_string());
-    let metadata = json!({ "annotations": { STOPPED_REPLICAS: before } });
+    let time = before.as_ref().map(|_| SystemClock.now());
+    let metadata = json!({ "annotations": { STOPPED_REPLICAS: before, STOPPED_AT: time } });
     workloads
         .update(&workload, json!({ "metadata": metadata, "spec": { "replicas": replicas } }))
         .await
@@ -153,6 +163,11 @@ async fn delete(at: Connection<'_>, objects: &[ObjectId]) -> Result<(), Fault> {
         at.collection_of(object).delete(&object.name, Some(&object.uid)).await?;
     }
     Ok(())
+}
+
+async fn delete_pods(at: Connection<'_>, pods: &[String], grace: Option<u32>) -> Result<(), Fault> {
+    let requests: Vec<_> = pods.iter().map(|pod| side_pod::delete_within(at, pod, grace)).collect();
+    try_join_all(requests).await.map(drop)
 }
 
 async fn delete_in_plane(

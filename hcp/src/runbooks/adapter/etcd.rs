@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use hcp_etcd::backup::Backup;
 use hcp_etcd::health::AlarmKind;
 use hcp_etcd::recovery::{ClusterApi as _, Depth, LogbookStore as _, Maintenance, hands_off};
 use hcp_etcd::{Clock as _, Diagnosis, DiagnosisPolicy, History, SystemClock, diagnose};
 use tokio::time::timeout;
 
 use super::connection::Connection;
-use crate::runbooks::effect::Outcome;
+use crate::runbooks::effect::{Handover, Outcome};
 use crate::runbooks::error::Fault;
 use crate::runbooks::timing::REQUEST_TIMEOUT;
 use crate::runbooks::view::etcd::{Etcd, Repairs};
@@ -56,6 +57,13 @@ pub(super) async fn live_nodes(at: Connection<'_>) -> Result<BTreeSet<String>, F
 pub(super) async fn back_up(at: Connection<'_>) -> Result<Outcome, Fault> {
     let backup = at.all.store.take(&at.cluster_name(), &at.etcd().await?).await?;
     Ok(Outcome::BackedUp(backup.into()))
+}
+
+pub(super) async fn send_tail(at: Connection<'_>, base: &Backup) -> Result<Outcome, Fault> {
+    let source = at.other().etcd().await.map_err(|fault| fault.on(at.side.other()))?;
+    let tail = hcp_etcd::backup::send_tail(base, &source, &at.etcd().await?).await?;
+    tracing::info!(keys = tail.keys, "the destination has the last writes");
+    Ok(Outcome::TailSent(Handover { source: tail.original, destination: tail.restored }))
 }
 
 /// Ends all alarms. Until then, etcd refuses writes.

@@ -113,6 +113,7 @@ pub(crate) async fn read(
         Part::UrlIsFresh => {
             view.url_is_fresh = Seen::Known(script::url_is_fresh(at).await);
         }
+        Part::SkipsTrial => view.skips_trial = Seen::Known(at.all.options.skip_trial),
         Part::WantsBundle => view.wants_bundle = Seen::Known(at.all.bundle.is_some()),
         Part::KeepsSecrets => view.keeps_secrets = Seen::Known(at.all.store.has_recipients()),
         Part::Backups | Part::FlawedBackups => {

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use super::connection::Connection;
 use super::exec::Container;
-use super::side_pod::{self, phase};
+use super::side_pod::{self, named, phase};
 use crate::runbooks::error::Fault;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::timing::{POLL_INTERVAL, STEP_TIMEOUT};
@@ -55,15 +55,9 @@ async fn start(at: Connection<'_>, name: &str, member: &str) -> Result<(), Fault
     let pod =
         side_pod::like_etcd(&set, json!({ "name": name }), READER, include_str!("read_volume.sh"));
     let mut pod = pod.ok_or(Refusal::NoEtcdContainer { side: at.side })?;
+    side_pod::mount_volume(at, &mut pod, member).await?;
     let spec = &mut pod["spec"];
     spec["activeDeadlineSeconds"] = STEP_TIMEOUT.as_secs().into();
-    // A volume can be mounted twice, but only on one node.
-    if let Some(running) = at.in_plane("v1", "Pod").get(member).await? {
-        spec["nodeName"] = running.data["spec"]["nodeName"].clone();
-    }
-    for volume in named(&mut spec["volumes"], "data") {
-        *volume = json!({ "name": "data", "persistentVolumeClaim": { "claimName": format!("data-{member}") } });
-    }
     let container = &mut spec["containers"][0];
     for mount in named(&mut container["volumeMounts"], "data") {
         mount["readOnly"] = true.into();
@@ -79,10 +73,6 @@ async fn start(at: Connection<'_>, name: &str, member: &str) -> Result<(), Fault
     let created =
         at.typed::<Pod>().patch(name, &PatchParams::apply(MANAGER), &Patch::Apply(pod)).await;
     created.map(drop).map_err(Fault::api(format!("start pod {}/{name}", at.namespace)))
-}
-
-fn named<'a>(list: &'a mut Value, name: &'a str) -> impl Iterator<Item = &'a mut Value> {
-    list.as_array_mut().into_iter().flatten().filter(move |item| item["name"] == name)
 }
 
 /// Waits for the result of the script.

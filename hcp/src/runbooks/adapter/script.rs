@@ -22,6 +22,7 @@ pub(super) const URL_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
 /// The age at which a URL is replaced. It ends with the credentials that have signed it, and
 /// temporary ones may have only five minutes left.
 const URL_RENEWAL: Duration = Duration::from_secs(60);
+pub(super) const RESTORE_SCRIPT: &str = include_str!("restore_member.sh");
 /// The name of the volume on the node's disk.
 const SCRATCH: &str = "hcp-restore-scratch";
 
@@ -131,7 +132,18 @@ fn without_restore(set: &DynamicObject) -> Value {
 
 /// The restore comes first: `reset-member` must find the restored data.
 fn with_restore(set: &DynamicObject, data: &ScriptArguments) -> Option<Value> {
-    let mut restore = script_container(set, include_str!("restore_member.sh"))?;
+    let restore = restore_container(set, data, "")?;
+    let init_containers = [vec![restore], list(set, "initContainers")].concat();
+    Some(template(&init_containers, &[list(set, "volumes"), script_volumes(RESTORE)].concat()))
+}
+
+/// Returns the container that runs `restore_member.sh`, after the lines of `prologue`.
+pub(super) fn restore_container(
+    set: &DynamicObject,
+    data: &ScriptArguments,
+    prologue: &str,
+) -> Option<Value> {
+    let mut restore = script_container(set, &[prologue, RESTORE_SCRIPT].concat())?;
     restore["env"].as_array_mut()?.extend(
         [
             ("RESTORE_RUN", data.directory.clone()),
@@ -142,8 +154,7 @@ fn with_restore(set: &DynamicObject, data: &ScriptArguments) -> Option<Value> {
         ]
         .map(|(name, value)| json!({ "name": name, "value": value })),
     );
-    let init_containers = [vec![restore], list(set, "initContainers")].concat();
-    Some(template(&init_containers, &[list(set, "volumes"), script_volumes(RESTORE)].concat()))
+    Some(restore)
 }
 
 /// Returns a container like that of etcd, which runs a script and mounts the [`script_volumes`].

@@ -1,12 +1,14 @@
 //! Helper pods that run a script in the image of etcd.
 
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, Pod};
+use kube::ResourceExt as _;
 use kube::api::{DeleteParams, DynamicObject};
 use serde_json::{Value, json};
 
 use super::connection::Connection;
 use super::script::{list, script_container, script_volumes};
 use crate::runbooks::error::Fault;
+use crate::runbooks::location::JOURNAL_LEASE;
 use crate::runbooks::view::workloads::ETCD;
 
 /// Returns a pod with the image, the certificates and the nodes of etcd, but without its data and its place in the cluster.
@@ -46,8 +48,47 @@ pub(super) fn like_etcd(
     Some(json!({ "apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec }))
 }
 
+/// Gives a pod of [`like_etcd`] the volume of a member. A volume can be mounted twice, but only on one node.
+pub(super) async fn mount_volume(
+    at: Connection<'_>,
+    pod: &mut Value,
+    member: &str,
+) -> Result<(), Fault> {
+    let spec = &mut pod["spec"];
+    if let Some(running) = at.in_plane("v1", "Pod").get(member).await? {
+        spec["nodeName"] = running.data["spec"]["nodeName"].clone();
+    }
+    for volume in named(&mut spec["volumes"], "data") {
+        *volume = json!({ "name": "data", "persistentVolumeClaim": { "claimName": format!("data-{member}") } });
+    }
+    Ok(())
+}
+
+pub(super) fn named<'a>(list: &'a mut Value, name: &'a str) -> impl Iterator<Item = &'a mut Value> {
+    list.as_array_mut().into_iter().flatten().filter(move |item| item["name"] == name)
+}
+
+/// Returns the run's Lease as an owner. If this process is killed, Kubernetes deletes a helper with the Lease.
+pub(super) async fn owners(at: Connection<'_>) -> Result<Value, Fault> {
+    let leases = at.leases();
+    let owner = leases.get(JOURNAL_LEASE).await?.map(|lease| {
+        json!({ "apiVersion": leases.collection.resource.api_version, "kind": "Lease", "name": JOURNAL_LEASE, "uid": lease.uid() })
+    });
+    Ok(owner.into_iter().collect())
+}
+
 pub(super) async fn delete(at: Connection<'_>, name: &str) -> Result<(), Fault> {
-    match at.typed::<Pod>().delete(name, &DeleteParams::default().grace_period(0)).await {
+    delete_within(at, name, Some(0)).await
+}
+
+/// Deletes a pod with this grace period in seconds, or else with its own.
+pub(super) async fn delete_within(
+    at: Connection<'_>,
+    name: &str,
+    grace_period_seconds: Option<u32>,
+) -> Result<(), Fault> {
+    let options = DeleteParams { grace_period_seconds, ..DeleteParams::default() };
+    match at.typed::<Pod>().delete(name, &options).await {
         Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
         deleted => deleted.map(drop).map_err(Fault::api(format!("delete pod {name}"))),
     }

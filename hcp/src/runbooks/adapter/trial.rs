@@ -22,7 +22,6 @@ use super::side_pod::{self, phase};
 use crate::NextAction;
 use crate::causes::causes;
 use crate::runbooks::error::Fault;
-use crate::runbooks::location::JOURNAL_LEASE;
 use crate::runbooks::options::RunOptions;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::view::object::MANAGER;
@@ -70,12 +69,9 @@ async fn start(at: Connection<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<(
         Some(_) => side_pod::delete(at, TRIAL).await?,
         None => {}
     }
-    // The Lease owns the pod and the Secret. If this process is killed, Kubernetes deletes them with the Lease.
-    let lease = at.leases();
-    let owner = lease.get(JOURNAL_LEASE).await?.map(|found| {
-        json!({ "apiVersion": lease.collection.resource.api_version, "kind": "Lease", "name": JOURNAL_LEASE, "uid": found.uid() })
-    });
-    let metadata = json!({ "name": TRIAL, "ownerReferences": owner.as_slice(), "annotations": { TRIES: settings } });
+    let owners = side_pod::owners(at).await?;
+    let metadata =
+        json!({ "name": TRIAL, "ownerReferences": owners, "annotations": { TRIES: settings } });
     write_url(at, metadata.clone(), backup, LIFETIME).await?;
     let pod = pod(&at.etcd_set().await?, metadata, backup)
         .ok_or(Refusal::NoEtcdContainer { side: at.side })?;

@@ -1,4 +1,4 @@
-//! Format 10 of the record in the Lease. No module outside the journal knows the stored form.
+//! Formats 10 and 11 of the record in the Lease. No module outside the journal knows the stored form.
 //!
 //! A record has the name of the step that comes next. So a table can get new steps, but a step must
 //! keep its name.
@@ -15,23 +15,32 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::migrate::migrate;
+use crate::runbooks::effect::Handover;
 use crate::runbooks::move_cluster::phase::{Phase as MovePhase, Route};
 use crate::runbooks::move_cluster::state::{Backups, Baseline, Copies, MoveState, Stops};
-use crate::runbooks::move_cluster::table::Step as MoveStep;
+use crate::runbooks::move_cluster::table::{Step as MoveStep, Transfer};
+use crate::runbooks::outage::Downtime;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::recover::state::RecoverState;
 use crate::runbooks::recover::table::Step as RecoverStep;
 use crate::runbooks::restore::state::{OldData, Phase as RestorePhase, Reached, RestoreState};
-use crate::runbooks::restore::table::Step as RestoreStep;
+use crate::runbooks::restore::table::{Step as RestoreStep, Way as RestoreWay};
 use crate::runbooks::steps::RunState;
 use crate::runbooks::view::etcd::Health;
 
 const FORMAT: u32 = 10;
+/// The format of a run that sends its data before the stop. An older version would misjudge where they are.
+const EARLY_FORMAT: u32 = 11;
 
 /// A state that the journal can keep.
 pub(crate) trait Stored: RunState<Step: Serialize + DeserializeOwned> {
     /// The stored form of all values besides the position.
     type Work: Serialize + DeserializeOwned;
+
+    /// Returns the lowest format that has this state.
+    fn format(&self) -> u32 {
+        FORMAT
+    }
 
     fn work(&self) -> Self::Work;
     fn from_record(run: String, undo: bool, step: Self::Step, work: Self::Work) -> Self;
@@ -58,7 +67,7 @@ struct Record<Step, Work> {
 
 pub(crate) fn encode<S: Stored>(state: &S, key: Option<&str>) -> serde_json::Result<String> {
     serde_json::to_string(&Record {
-        format: FORMAT,
+        format: state.format(),
         runbook: S::RUNBOOK.to_owned(),
         run: state.run().to_owned(),
         key: key.map(str::to_owned),
@@ -71,7 +80,8 @@ pub(crate) fn encode<S: Stored>(state: &S, key: Option<&str>) -> serde_json::Res
 /// Opens a record of this or an earlier format.
 pub(crate) fn decode<S: Stored>(text: &str) -> Result<Entry<S>, Refusal> {
     let found = serde_json::from_str(text).ok().and_then(migrate);
-    let found = found.filter(|found| found["format"] == FORMAT).ok_or(Refusal::OtherFormat)?;
+    let is_known = |found: &Value| found["format"] == FORMAT || found["format"] == EARLY_FORMAT;
+    let found = found.filter(is_known).ok_or(Refusal::OtherFormat)?;
     if found["runbook"] != S::RUNBOOK {
         return Err(Refusal::OtherRunbook);
     }
@@ -124,6 +134,15 @@ pub(crate) struct Move {
     went_back_for: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     network_left: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outage_seconds: Option<u64>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    sends_tail: bool,
+    /// The revisions of the source and of the destination.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tail: Option<(u64, u64)>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    arrived: Option<Backup>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -134,6 +153,7 @@ enum Way {
 }
 
 #[derive(Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the fields of a stored format")]
 pub(crate) struct Restore {
     uid: String,
     replicas: BTreeMap<String, i32>,
@@ -151,6 +171,14 @@ pub(crate) struct Restore {
     generation: Option<i64>,
     attempts: u32,
     history: History,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_prepared: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    detour: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    down_since: Option<Timestamp>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outage_seconds: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -171,6 +199,10 @@ pub(crate) struct Recovery {
 impl Stored for MoveState {
     type Work = Move;
 
+    fn format(&self) -> u32 {
+        if self.transfer == Transfer::Whole { FORMAT } else { EARLY_FORMAT }
+    }
+
     fn work(&self) -> Move {
         let Self {
             run: _,
@@ -182,7 +214,8 @@ impl Stored for MoveState {
             stops,
             destination_is_given_up,
             unpaused,
-            down_since,
+            transfer,
+            downtime,
             went_back_for,
             network_left,
         } = self.clone();
@@ -219,9 +252,13 @@ impl Stored for MoveState {
             keys: before.keys,
             signers: copies.signers,
             has_shield: copies.has_shield,
-            down_since,
+            down_since: downtime.since,
             went_back_for,
             network_left,
+            outage_seconds: downtime.longest,
+            sends_tail: transfer == Transfer::BaseAndTail,
+            tail: backups.tail.map(|tail| (tail.source, tail.destination)),
+            arrived: backups.arrived.map(Arc::unwrap_or_clone),
         }
     }
 
@@ -271,6 +308,8 @@ impl Stored for MoveState {
             },
             backups: Backups {
                 trial: work.trial.map(Arc::new),
+                tail: work.tail.map(|(source, destination)| Handover { source, destination }),
+                arrived: work.arrived.map(Arc::new),
                 moved: work.moved.map(Arc::new),
                 returned: work.returned.map(Arc::new),
                 refills: work.refills,
@@ -279,7 +318,8 @@ impl Stored for MoveState {
             stops: Stops { source: work.generation, destination: work.generation_back },
             destination_is_given_up: work.is_given_up,
             unpaused: work.unpaused,
-            down_since: work.down_since,
+            transfer: if work.sends_tail { Transfer::BaseAndTail } else { Transfer::Whole },
+            downtime: Downtime { since: work.down_since, longest: work.outage_seconds },
             went_back_for: work.went_back_for,
             network_left: work.network_left,
         }
@@ -288,6 +328,10 @@ impl Stored for MoveState {
 
 impl Stored for RestoreState {
     type Work = Restore;
+
+    fn format(&self) -> u32 {
+        if self.way == RestoreWay::Script { FORMAT } else { EARLY_FORMAT }
+    }
 
     fn work(&self) -> Restore {
         let Self {
@@ -303,6 +347,9 @@ impl Stored for RestoreState {
             old,
             api_generation,
             attempts,
+            way,
+            detour,
+            downtime,
         } = self.clone();
         let (is_untouched, has_stopped) = match phase {
             RestorePhase::Forward(_) => (false, false),
@@ -331,6 +378,10 @@ impl Stored for RestoreState {
             generation: api_generation,
             attempts,
             history: old.history,
+            is_prepared: way == RestoreWay::Prepared,
+            detour,
+            down_since: downtime.since,
+            outage_seconds: downtime.longest,
         }
     }
 
@@ -365,6 +416,9 @@ impl Stored for RestoreState {
             } else {
                 RestorePhase::Forward(step)
             },
+            way: if work.is_prepared { RestoreWay::Prepared } else { RestoreWay::Script },
+            detour: work.detour,
+            downtime: Downtime { since: work.down_since, longest: work.outage_seconds },
             backup: Arc::new(work.backup),
             is_named,
             since,

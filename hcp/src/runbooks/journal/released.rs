@@ -108,6 +108,21 @@ fn a_record_of_format_10_keeps_its_step_and_its_key() {
 }
 
 #[test]
+fn records_of_format_11_keep_their_way_and_their_values() {
+    fn open<S: Stored>(name: &str, step: &str) -> S {
+        let text = fs::read_to_string(format!("tests/data/formats/journal-11-{name}.json")).unwrap();
+        let state: S = decode(&text).unwrap().state;
+        assert_eq!(state.rows()[state.done() - 1].name, step);
+        let written = encode(&state, None).unwrap();
+        assert_eq!(from_str::<Value>(&written).unwrap(), from_str::<Value>(&text).unwrap());
+        state
+    }
+    assert!(open::<RestoreState>("restore", "put the backup in place").downtime.since.is_some());
+    let backups = open::<MoveState>("move", "start the control plane on the destination").backups;
+    assert!(backups.of_destination() > backups.of_source().pop());
+}
+
+#[test]
 fn every_record_of_a_recovery_resumes_and_undoes() {
     for (name, too_late) in [("recover", 3), ("recover-undo", 0)] {
         let mut found = 0;
@@ -189,8 +204,11 @@ fn every_record_of_a_move_resumes_and_undoes() {
         run.world.frozen = last.backups.clone();
         run.source().cluster().root.meta.id.uid.clone_from(&last.uid);
         (*run.destination().identity).clone_from(&last.copies.management_cluster);
-        run.state =
-            MoveState { uid: last.uid, ..MoveState::new(last.run, last.copies.management_cluster) };
+        run.state = MoveState {
+            uid: last.uid,
+            transfer: last.transfer,
+            ..MoveState::new(last.run, last.copies.management_cluster)
+        };
         if let Phase::Undo { route, turned_at, .. } = last.phase {
             run = run.until(Direction::Run, turned_at);
             run.world.settle();

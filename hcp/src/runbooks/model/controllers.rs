@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::samples::{self, CLUSTER_API, DEPLOYMENTS, MACHINES};
 use super::world::{Broken, DESTINATION, Data, SOURCE, World};
+use crate::runbooks::effect::ScriptArguments;
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::{Meta, Object as _};
 use crate::runbooks::view::roots::Availability;
@@ -118,6 +119,12 @@ impl World {
     }
 
     fn kubelets(&mut self, side: usize) {
+        if self.hidden[side].url.is_some() {
+            for preparer in &mut self.views.sites[side].workloads.preparers {
+                preparer.pod.script = Script::Succeeded;
+                preparer.is_done = !preparer.pod.has_ended;
+            }
+        }
         let etcd = self.views.sites[side].workloads.etcd_workload();
         if let Some(etcd) = etcd.filter(|etcd| etcd.observed_generation < etcd.generation) {
             let starts =
@@ -144,19 +151,26 @@ impl World {
     /// Plays `restore_member.sh`. Returns `false` if the download fails.
     fn run_script(&mut self, side: usize) -> bool {
         let hidden = &mut self.hidden[side];
-        let Some(script) = &hidden.script else { return true };
+        let Some(script) = hidden.script.clone() else { return true };
         if script.undo {
             hidden.data = hidden.replaced.remove(&script.directory).unwrap_or(hidden.data);
-        } else if !hidden.replaced.contains_key(&script.directory) {
-            if hidden.url.as_ref() != Some(&script.backup) {
-                return false;
-            }
+        } else if hidden.url.as_ref() == Some(&script.backup) {
+            self.put_in_place(side, &script);
+        } else {
+            return hidden.replaced.contains_key(&script.directory);
+        }
+        true
+    }
+
+    /// Gives the members the data of the script's backup, unless they have got them before.
+    pub(super) fn put_in_place(&mut self, side: usize, script: &ScriptArguments) {
+        let hidden = &mut self.hidden[side];
+        if !hidden.replaced.contains_key(&script.directory) {
             let (_, saved) =
                 self.store.iter().rfind(|(backup, _)| *backup == script.backup).unwrap();
             hidden.replaced.insert(script.directory.clone(), hidden.data);
             hidden.data = Data { revision: script.revision, ..*saved };
         }
-        true
     }
 
     /// DNS changes only when the side that it leads to has no load balancer. A person leads the

@@ -8,15 +8,16 @@ use serde_json::json;
 
 use super::samples;
 use super::surroundings::protect;
-use super::world::{Broken, Hidden, World};
+use super::world::{Broken, DESTINATION, Data, Hidden, SOURCE, World};
 use crate::runbooks::decision::{Failure, Seen, SiteView};
-use crate::runbooks::effect::{Effect, Origin, Outcome, ScriptArguments};
+use crate::runbooks::effect::{Effect, Handover, Origin, Outcome, ScriptArguments};
 use crate::runbooks::location::Side;
 use crate::runbooks::reason::Wait;
 use crate::runbooks::view::machines::COPY_PAUSE;
 use crate::runbooks::view::object::{Meta, Namespace, Object, ObjectId};
+use crate::runbooks::view::preparers::{PREPARER, Preparer};
 use crate::runbooks::view::roots::{Availability, COPY_PAUSED_UNTIL, Root, RunPause};
-use crate::runbooks::view::workloads::RecoveryJob;
+use crate::runbooks::view::workloads::{PodView, RecoveryJob, Script};
 
 impl World {
     pub(super) fn apply(&mut self, side: Side, effect: &Effect, run: &str) -> Seen<Outcome> {
@@ -31,6 +32,14 @@ impl World {
             }
             Effect::BackUp | Effect::BackUpWhole(_) => {
                 return Seen::Known(Outcome::BackedUp(self.back_up(index)));
+            }
+            Effect::SendTail(_) => return self.send_tail(),
+            Effect::StartPreparers(script, members) => {
+                start_preparers(view, hidden, script, members);
+            }
+            Effect::SwapData(_) => self.swap(index),
+            Effect::DeletePreparers(names) => {
+                view.workloads.preparers.retain(|found| !names.contains(&found.pod.name));
             }
             Effect::Pause(_) => return pause(view, side, Some(run)),
             Effect::Unpause => return pause(view, side, None),
@@ -80,12 +89,7 @@ impl World {
             Effect::Mark(_) => mark(&mut view.cluster().root.meta, run),
             Effect::ForgetAvailability(_) => view.cluster().has_been_available = false,
             Effect::LabelPlane(..) => view.unlabelled_planes.clear(),
-            Effect::SaveRoots(_) => {
-                view.saved_roots.cluster.clone_from(&view.roots.cluster);
-                if !view.roots.pools.is_empty() {
-                    view.saved_roots.pools.clone_from(&view.roots.pools);
-                }
-            }
+            Effect::SaveRoots(_) => save_roots(view),
             Effect::DeleteSavedRoots => drop(take(&mut *view.saved_roots)),
             Effect::Delete(ids) => {
                 view.load_balancers.retain(|service| !ids.contains(&service.id));
@@ -105,6 +109,7 @@ impl World {
             Effect::DeleteNamespace(_) => self.delete_namespace(index),
             // Only the tests on real servers cover these effects.
             Effect::DeletePod { .. }
+            | Effect::EndPods(_)
             | Effect::ResumeRecoveryJob
             | Effect::AcceptCluster
             | Effect::SetRepairHistory(_)
@@ -115,6 +120,28 @@ impl World {
             | Effect::SetOwners(..) => {}
         }
         Seen::Known(Outcome::Changed)
+    }
+
+    fn send_tail(&mut self) -> Seen<Outcome> {
+        let is_down = |side: usize| {
+            self.hidden[side].outage > 0 || self.views.sites[side].etcd.health.revision.is_none()
+        };
+        if is_down(SOURCE) || is_down(DESTINATION) {
+            return Seen::Unreachable(Failure::default());
+        }
+        let source = self.hidden[SOURCE].data;
+        let revision = self.hidden[DESTINATION].data.revision + 1;
+        self.hidden[DESTINATION].data = Data { revision, last_write: revision, ..source };
+        self.show_data(DESTINATION);
+        Seen::Known(Outcome::TailSent(Handover { source: source.revision, destination: revision }))
+    }
+
+    fn swap(&mut self, side: usize) {
+        let script = self.hidden[side].preparing.clone().unwrap();
+        if self.views.sites[side].workloads.ready_members() > 0 {
+            self.break_promise(Broken::WriteLost);
+        }
+        self.put_in_place(side, &script);
     }
 
     fn remove(&mut self, side: usize, ids: &[ObjectId]) {
@@ -165,6 +192,9 @@ impl World {
             Effect::RemoveRoots(removal) | Effect::RemoveSide(removal) => {
                 removal.objects.truncate(count);
             }
+            Effect::StartPreparers(_, names) | Effect::DeletePreparers(names) => {
+                names.truncate(count);
+            }
             Effect::Scale(changes) => {
                 self.rng.shuffle(changes);
                 changes.truncate(count);
@@ -172,6 +202,27 @@ impl World {
             _ => {}
         }
         (self.rng.u8(..3) > 0).then_some(part)
+    }
+}
+
+fn start_preparers(
+    view: &mut SiteView,
+    hidden: &mut Hidden,
+    script: &ScriptArguments,
+    members: &[String],
+) {
+    hidden.preparing = Some(script.clone());
+    view.workloads.preparers.extend(members.iter().map(|member| {
+        let name = format!("{PREPARER}-{member}");
+        let pod = PodView { name, script: Script::Running, ..PodView::default() };
+        Preparer { pod, data: script.identity(), is_done: false }
+    }));
+}
+
+fn save_roots(view: &mut SiteView) {
+    view.saved_roots.cluster.clone_from(&view.roots.cluster);
+    if !view.roots.pools.is_empty() {
+        view.saved_roots.pools.clone_from(&view.roots.pools);
     }
 }
 

@@ -12,9 +12,9 @@ use crate::runbooks::effect::Effect;
 use crate::runbooks::move_cluster::plan::plan;
 use crate::runbooks::move_cluster::state::MoveState;
 use crate::runbooks::move_cluster::table::Step::{
-    self, AddScript, BackUp, BackUpDestination, CopyConfiguration, CopyMachines, RemoveDestination,
-    RemoveSource, StartChecks, StartCluster, StartEtcd, StartPools, StartSource, StopEtcd,
-    StopSource, TryStore, Unpause, Unpublish,
+    self, AddBase, AddScript, BackUpDestination, CopyConfiguration, CopyMachines,
+    RemoveDestination, RemoveSource, SendTail, StartChecks, StartCluster, StartEtcd, StartPools,
+    StartSource, StopEtcd, StopSource, TryStore, Unpause, Unpublish,
 };
 use crate::runbooks::options::MoveChoices;
 use crate::runbooks::view::addresses::ExternalDns;
@@ -147,15 +147,20 @@ const DURING_MOVE: &[(Step, &str, Change)] = &[
         |run| run.source().roots.pools[0].is_updating = true),
     (StopSource, "name-taken: Secret clusters/ssh-key", overwrite_ssh_key),
     (StopSource, "signer-lost: on the source", |run| overwrite_signer(run.source())),
-    (BackUp, "source-lost-data", |run| run.world.wipe(SOURCE)),
-    (AddScript, "late-writes", |run| run.world.write(SOURCE)),
-    (AddScript, "history-hidden", stop_source_etcd),
-    (AddScript, "", |run| run.source().workload(API_SERVER).generation += 1),
-    (AddScript, "etcd-gone", |run| run.destination().workloads.etcd = None),
-    (AddScript, "object-differs: replaced namespace", |run| {
+    (StopSource, "data-lost: undo the move", |run| run.world.wipe(DESTINATION)),
+    (StopSource, "members-unhealthy", |run| run.destination().etcd.health.healthy = 2),
+    (StopSource, "base-outdated", |run| run.source().etcd.health.revision = Some(u64::MAX)),
+    (SendTail, "", |run| run.world.write(SOURCE)),
+    (SendTail, "data-lost: undo the move", |run| run.world.wipe(DESTINATION)),
+    (SendTail, "source-lost-data", |run| run.world.wipe(SOURCE)),
+    (CopyMachines, "late-writes", |run| run.world.write(SOURCE)),
+    (CopyMachines, "history-hidden", stop_source_etcd),
+    (CopyMachines, "", |run| run.source().workload(API_SERVER).generation += 1),
+    (AddBase, "etcd-gone", |run| run.destination().workloads.etcd = None),
+    (AddBase, "object-differs: replaced namespace", |run| {
         *run.destination().namespace = Some(Namespace { uid: "a".into(), ..Namespace::default() });
     }),
-    (AddScript, "", |run| run.destination().namespace.as_mut().unwrap().run = None),
+    (CopyMachines, "", |run| run.destination().namespace.as_mut().unwrap().run = None),
     (CopyMachines, "signer-lost", |run| overwrite_signer(run.source())),
     (CopyMachines, "name-taken: root-ca",
         |run| run.destination().plane_settings[0] = secret("root-ca", "own")),
@@ -216,12 +221,12 @@ const AT_TURN: &[(Step, &str, Change)] = &[
     (TryStore, "object-differs: clusters/key on the source", |run| overwrite_key(run.source())),
     (TryStore, "", |run| run.destination().roots.cluster = Some(stranger())),
     (StopSource, "signer-lost", |run| lose_signer(run.source())),
-    (BackUp, "data-lost: restore", |run| run.world.wipe(SOURCE)),
-    (AddScript, "data-lost: continue the move", |run| run.world.wipe(SOURCE)),
-    (AddScript, "etcd-unfit", stop_source_etcd),
-    (AddScript, "", |run| lose_signer(run.source())),
-    (AddScript, "another-cluster", |run| run.destination().roots.cluster = Some(stranger())),
-    (AddScript, "object-differs: no way back",
+    (SendTail, "data-lost: restore", |run| run.world.wipe(SOURCE)),
+    (CopyMachines, "data-lost: continue the move", |run| run.world.wipe(SOURCE)),
+    (CopyMachines, "etcd-unfit", stop_source_etcd),
+    (CopyMachines, "", |run| lose_signer(run.source())),
+    (CopyMachines, "another-cluster", |run| run.destination().roots.cluster = Some(stranger())),
+    (CopyMachines, "object-differs: no way back",
         |run| run.source().machines[0].meta.is_deleted = true),
     (StartCluster, "signer-lost", |run| overwrite_signer(run.source())),
     (StartPools, "taken-over", |run| *run.destination().lease = None),
@@ -369,4 +374,15 @@ fn a_destination_that_does_not_start_is_quoted_and_ends_the_move_at_the_limit() 
     limited.start(Undo, &mut |_, _, _| false).unwrap();
     limited.finish(Direction::Run).unwrap();
     assert_eq!(limited.world.check_end(SOURCE), Ok(()));
+}
+
+#[test]
+fn the_api_serves_until_the_destination_has_its_base_and_a_backup_gets_the_tail() {
+    let mut run = Move::at(StopSource);
+    assert!(run.world.serves(SOURCE) && run.destination().etcd.health.healthy == 3);
+    run.world.write(SOURCE);
+    let sent = run.world.acknowledged;
+    run.finish(Direction::Run).unwrap();
+    assert!(run.world.store.last().unwrap().1.writes >= sent);
+    assert!(run.state.downtime.longest > Some(0) && run.state.downtime.since.is_none());
 }

@@ -222,8 +222,8 @@ fn without_agents_and_on_kubevirt_only_the_control_plane_comes_back() {
     let cluster = kubevirt.views.sites[SOURCE].cluster();
     cluster.platform = PlatformType::KubeVirt;
     cluster.node_home = NodeHome::ManagementCluster;
-    for (world, nodes) in [(without_agents, Nodes::Unmanaged), (kubevirt, Nodes::Lost)] {
-        let world = RecoverState::prepare(world);
+    for (world, nodes) in [(&without_agents, Nodes::Unmanaged), (&kubevirt, Nodes::Lost)] {
+        let world = RecoverState::prepare(world.clone());
         let mut run = Recovery::plan(world).unwrap();
         run.finish(RUN).unwrap();
         run.world.settle();

@@ -4,14 +4,14 @@ use hcp_core::jiff::SignedDuration;
 use serde_json::{from_value, json};
 
 use super::process::Direction::{self, Undo};
-use super::process::{Run, assert_rows};
+use super::process::{Modelled as _, Run, assert_rows};
 use super::samples;
-use super::world::SOURCE;
+use super::world::{SOURCE, World};
 use crate::runbooks::decision::{Probe, Seen};
 use crate::runbooks::restore::state::{OldData, RestoreState};
 use crate::runbooks::restore::table::Step::{
-    self, AddScript, AllowRepairs, End, ForbidRepairs, Pause, RemoveScript, StartEtcd, StopEtcd,
-    StopServers, Unpause,
+    self, AddScript, AllowRepairs, End, ForbidRepairs, Pause, Prepare, RemoveScript, StartEtcd,
+    StopEtcd, StopServers, Swap, Unpause,
 };
 use crate::runbooks::view::etcd::{Member, MemberStatus};
 use crate::runbooks::view::workloads::{API_SERVER, Disk, ETCD, RecoveryJob, Script};
@@ -186,4 +186,50 @@ fn the_ban_of_a_person_on_repairs_outlasts_the_run() {
     run.source().repairs.hands_off = Some("do not touch".into());
     run.finish(RUN).unwrap();
     assert_eq!(run.source().repairs.hands_off.as_deref(), Some("do not touch"));
+}
+
+#[rustfmt::skip]
+const DETOURS: &[(Step, Option<&str>, Change)] = &[
+    (Prepare, None, |_| {}),
+    (Prepare, Some("the trial is left out"), |run| *run.source().skips_trial = true),
+    (Prepare, Some("pods/exec"), |run| drop(run.source().disks.pop())),
+    (Prepare, Some("hcp-prepare-etcd-0 has failed: no space"), |run| {
+        run.step(&mut |_, _, _| false).unwrap();
+        run.state.phase = crate::runbooks::restore::state::Phase::Forward(Prepare);
+        let preparer = &mut run.source().workloads.preparers[0];
+        preparer.is_done = false;
+        preparer.pod.has_ended = true;
+        preparer.pod.failure = Some("has failed: no space".into());
+    }),
+    (StopServers, Some("have passed the revision"), |run| {
+        run.world.hidden[SOURCE].data.revision = run.state.revision;
+        run.world.show_data(SOURCE);
+    }),
+    (Swap, Some("has ended"), |run| drop(run.source().workloads.preparers.pop())),
+    (Swap, None, |run| run.source().workload(ETCD).scale(3)),
+];
+
+#[test]
+fn the_script_does_what_a_preparation_cannot_and_the_cause_is_kept() {
+    for (step, expected, change) in DETOURS {
+        let mut run = Restore::plan(World::with_exec()).unwrap().until(RUN, *step);
+        change(&mut run);
+        run.finish(RUN).unwrap();
+        assert_eq!(run.state.check_end(&run.world), Ok(()), "{expected:?}");
+        let found = run.state.detour.unwrap_or_default();
+        assert!(
+            expected.map_or(found.is_empty(), |text| found.contains(text)),
+            "{expected:?}: {found}"
+        );
+        assert!(run.state.downtime.longest.is_some());
+    }
+}
+
+#[test]
+fn members_that_lose_their_volumes_after_the_swap_get_the_backup_again() {
+    let mut run = Restore::plan(World::with_exec()).unwrap().until(RUN, StartEtcd);
+    run.world.wipe(SOURCE);
+    run.finish(RUN).unwrap();
+    assert!(run.world.hidden[SOURCE].data.revision >= run.state.revision);
+    assert_eq!(run.state.detour.as_deref(), Some("a member has lost its new data"));
 }

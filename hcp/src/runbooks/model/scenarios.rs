@@ -13,11 +13,11 @@ use crate::runbooks::effect::Effect;
 use crate::runbooks::journal::record::{decode, encode};
 use crate::runbooks::move_cluster::phase::{Phase, Route};
 use crate::runbooks::move_cluster::state::MoveState;
-use crate::runbooks::move_cluster::table::{Guard, Step};
+use crate::runbooks::move_cluster::table::{Guard, Step, Transfer};
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::recover::state::RecoverState;
 use crate::runbooks::restore::state::RestoreState;
-use crate::runbooks::restore::table::Step as RestoreStep;
+use crate::runbooks::restore::table::{Step as RestoreStep, Way};
 use crate::runbooks::view::workloads::API_SERVER;
 
 const SCENARIOS: u64 = 10_000;
@@ -47,7 +47,13 @@ type Meddler<S> = fn(&mut World, &S) -> bool;
 fn meddle_with_move(world: &mut World, state: &MoveState) -> bool {
     let is_filling = matches!(
         state.phase,
-        Phase::Forward(Step::AddScript | Step::StartEtcd | Step::RemoveScript | Step::CopyMachines)
+        Phase::Forward(
+            Step::AddScript
+                | Step::StartEtcd
+                | Step::RemoveScript
+                | Step::SendTail
+                | Step::CopyMachines
+        )
     );
     let is_refilling = matches!(
         state.phase,
@@ -226,8 +232,7 @@ fn scenario<S: Modelled>(
 }
 
 /// Returns an undisturbed run at the begin of each step, also of those of a late undo.
-fn starts<S: Modelled>(serving: World) -> Vec<Run<S>> {
-    let planned = Run::<S>::plan(S::prepare(serving)).unwrap();
+fn starts<S: Modelled>(planned: &Run<S>) -> Vec<Run<S>> {
     let rows = planned.state.rows().iter();
     let mut starts: Vec<Run<S>> =
         rows.map(|row| planned.clone().until(Direction::Run, row.step)).collect();
@@ -241,8 +246,12 @@ fn starts<S: Modelled>(serving: World) -> Vec<Run<S>> {
     starts
 }
 
-fn assert_promises<S: Modelled>(serving: World, scenarios: u64, meddler: Option<Meddler<S>>) {
-    let starts = starts::<S>(serving);
+fn planned<S: Modelled>(serving: World) -> Run<S> {
+    Run::plan(S::prepare(serving)).unwrap()
+}
+
+fn assert_promises<S: Modelled>(planned: &Run<S>, scenarios: u64, meddler: Option<Meddler<S>>) {
+    let starts = starts(planned);
     let mut struck = HashSet::new();
     let mut failures: Vec<_> = (0..scenarios)
         .zip(starts.iter().cycle())
@@ -285,27 +294,41 @@ fn assert_promises<S: Modelled>(serving: World, scenarios: u64, meddler: Option<
 
 #[test]
 fn a_move_keeps_its_promises_with_faults_at_every_effect() {
-    assert_promises::<MoveState>(World::new(), SCENARIOS, Some(meddle_with_move));
+    assert_promises::<MoveState>(&planned(World::new()), SCENARIOS, Some(meddle_with_move));
 }
 
 #[test]
 fn a_restore_keeps_its_promises_with_faults_at_every_effect() {
-    assert_promises::<RestoreState>(World::new(), SCENARIOS, None);
+    assert_promises::<RestoreState>(&planned(World::new()), SCENARIOS, None);
+}
+
+#[test]
+fn a_prepared_restore_keeps_its_promises_with_faults_at_every_effect() {
+    let run = planned::<RestoreState>(World::with_exec());
+    assert_eq!(run.state.way, Way::Prepared);
+    assert_promises(&run, SCENARIOS, None);
+}
+
+#[test]
+fn a_move_of_an_older_version_keeps_its_promises_with_faults_at_every_effect() {
+    let mut run = planned::<MoveState>(World::new());
+    run.state.transfer = Transfer::Whole;
+    assert_promises(&run, SCENARIOS / 2, Some(meddle_with_move));
 }
 
 #[test]
 fn a_recovery_keeps_its_promises_with_faults_at_every_effect() {
-    assert_promises::<RecoverState>(World::new(), SCENARIOS, None);
+    assert_promises::<RecoverState>(&planned(World::new()), SCENARIOS, None);
 }
 
 #[test]
 fn a_move_keeps_hosts_and_hub_with_faults_at_every_effect() {
-    assert_promises::<MoveState>(bare_metal::world(), SCENARIOS / 4, None);
+    assert_promises::<MoveState>(&planned(bare_metal::world()), SCENARIOS / 4, None);
 }
 
 #[test]
 fn a_recovery_keeps_hosts_with_faults_at_every_effect() {
-    assert_promises::<RecoverState>(bare_metal::world(), SCENARIOS / 4, None);
+    assert_promises::<RecoverState>(&planned(bare_metal::world()), SCENARIOS / 4, None);
 }
 
 #[test]
@@ -319,7 +342,7 @@ fn the_model_fails_without_any_one_of_these_guards() {
         (Guard::SourcePaused, Broken::Detour),
         (Guard::SourceUnpublished, Broken::Detour),
     ] {
-        let mut starts = starts::<MoveState>(World::new());
+        let mut starts = starts::<MoveState>(&planned(World::new()));
         for start in &mut starts {
             start.options.without = Some(guard);
         }

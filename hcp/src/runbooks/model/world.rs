@@ -57,6 +57,8 @@ pub(crate) struct Hidden {
     /// The directories `data.before-…`.
     pub(crate) replaced: BTreeMap<String, Data>,
     pub(crate) script: Option<ScriptArguments>,
+    /// The arguments of the pods beside the members.
+    pub(crate) preparing: Option<ScriptArguments>,
     /// The backup that the script can get, from its URL or from the runbook.
     pub(crate) url: Option<Arc<Backup>>,
     /// The number of ticks until the side answers again.
@@ -152,6 +154,19 @@ impl World {
             world
         });
         SETTLED.clone()
+    }
+
+    /// Returns the same cluster, with members that `pods/exec` reaches.
+    #[cfg(test)]
+    pub(crate) fn with_exec() -> Self {
+        let mut world = Self::new();
+        let disk = |ordinal| crate::runbooks::view::workloads::Disk {
+            member: format!("etcd-{ordinal}"),
+            free: u64::MAX,
+            left_over: 0,
+        };
+        world.views.sites[SOURCE].disks.extend((0..3).map(disk));
+        world
     }
 
     /// Lets the source die after this whole backup. Its views stay as they were, and play the archive.
@@ -287,6 +302,7 @@ impl World {
             && view.machines.iter().all(|object| object.paused_by.is_none())
             && view.repairs.hands_off.is_none()
             && view.lease.is_none()
+            && view.workloads.preparers.is_empty()
             && self.hidden[side].script.is_none()
             && self.hidden[side].url.is_none();
         let works = view.workloads.serves_api() && self.dns == side;

@@ -4,7 +4,7 @@ use super::guards::{expected, holds, needs, ownership, signers, writes};
 use super::look::Look;
 use super::state::Event;
 use super::table::{Guard, Step};
-use super::{forward, obstacles, outage, plan, undo};
+use super::{forward, obstacles, outage, plan, tail, undo};
 use crate::runbooks::decision::Decision;
 use crate::runbooks::rules::addresses;
 use crate::runbooks::steps::RunState as _;
@@ -24,8 +24,10 @@ pub(crate) fn decide_with(look: Look<'_>, guards: &[Guard]) -> Decision<Event> {
         Step::TryStore => forward::try_store(look),
         Step::CopyConfiguration => forward::copy_configuration(look),
         Step::BackUp => forward::back_up(look),
-        Step::AddScript => forward::add_script(look),
-        Step::StartEtcd => forward::start_etcd(look),
+        Step::SendTail => tail::send(look),
+        Step::RestartBase => tail::restart_base(look),
+        Step::AddBase | Step::AddScript => forward::add_script(look),
+        Step::StartBase | Step::StartEtcd => forward::start_etcd(look),
         Step::RemoveScript => forward::remove_script(look),
         Step::CopyMachines => forward::copy_machines(look),
         Step::StartCluster => forward::start_cluster(look),
@@ -39,7 +41,10 @@ pub(crate) fn decide_with(look: Look<'_>, guards: &[Guard]) -> Decision<Event> {
         Step::StartChecks => undo::start_checks(look),
         Step::RemoveDestination => undo::remove_destination(look),
         // The goal of these steps is their last guard, which all later steps keep.
-        Step::StopSource => Ok(Event::SourceStopped(look.source.now)),
+        Step::StopSource => {
+            let stopped = look.source.workloads()?.api_stopped_at();
+            Ok(Event::SourceStopped(stopped.unwrap_or(look.source.now)))
+        }
         Step::Unpublish | Step::End => Ok(Event::Done),
     }
 }
@@ -48,6 +53,7 @@ fn check(guard: Guard, look: Look<'_>) -> Decision {
     match guard {
         Guard::PlanHolds => plan::holds(look),
         Guard::Movable => plan::is_still_movable(look),
+        Guard::BaseServes => tail::base_serves(look),
         Guard::SameDestination => ownership::same_destination(look),
         Guard::NoTakeover => ownership::no_takeover(look),
         Guard::NoOtherCluster => ownership::no_other_cluster(look),

@@ -6,7 +6,8 @@ use hcp_etcd::backup::Backup;
 
 use super::guards::{expected, nodes, ownership, signers};
 use super::look::Look;
-use super::state::Event;
+use super::state::{Baseline, Event};
+use super::table::Transfer;
 use super::{machines, network};
 use crate::runbooks::decision::{Decision, Probe, Site, refuse};
 use crate::runbooks::effect::{Effect, Origin};
@@ -63,18 +64,23 @@ pub(super) fn copy_configuration(look: Look<'_>) -> Decision<Event> {
     })
 }
 
-/// Backs up the stopped source. The move may have stood still for days, so this notes its state again.
+/// Backs up the stopped source.
 pub(super) fn back_up(look: Look<'_>) -> Decision<Event> {
-    let Look { state, source, .. } = look;
-    let generation = source.workloads()?.api_generation();
-    let roots = source.roots()?;
-    let hands_off = source.repairs()?.hands_off.clone();
+    let generation = look.source.workloads()?.api_generation();
+    let before = baseline_at_stop(look)?;
     let backup = back_up_source(look)?;
-    if let Some(trial) = state.backups.trial.as_ref().filter(|trial| has_lost(trial, &backup)) {
+    if let Some(trial) = look.state.backups.trial.as_ref().filter(|trial| has_lost(trial, &backup))
+    {
         return refuse(Refusal::SourceLostData { remedy: Remedy::RestoreTrial(trial.clone()) });
     }
-    let mut before = state.before.clone();
-    before.hands_off = hands_off;
+    Ok(Event::SourceBackedUp { backup, before, generation })
+}
+
+/// Notes the stopped source again, because the move may have stood still for days.
+pub(super) fn baseline_at_stop(look: Look<'_>) -> Decision<Baseline> {
+    let roots = look.source.roots()?;
+    let mut before = look.state.before.clone();
+    before.hands_off.clone_from(&look.source.repairs()?.hands_off);
     // A pool that is gone by now may have left its machines behind.
     before.nodes.retain(|_, nodes| *nodes > 0);
     for pool in &roots.pools {
@@ -90,7 +96,7 @@ pub(super) fn back_up(look: Look<'_>) -> Decision<Event> {
         // The cluster was upgraded while the move stood still.
         before.releases = Some(cluster.releases.clone());
     }
-    Ok(Event::SourceBackedUp { backup, before, generation })
+    Ok(before)
 }
 
 pub(super) fn add_script(look: Look<'_>) -> Decision<Event> {
@@ -153,7 +159,7 @@ pub(super) fn start_cluster(look: Look<'_>) -> Decision<Event> {
     }
     start::assist(destination, copy)?;
     nodes::api_is_available(look, destination)?;
-    Ok(Event::Done)
+    Ok(Event::ApiStarted(destination.now))
 }
 
 /// Creates the pools and then the cluster, paused. Those that an undo has saved come back as they were.
@@ -205,7 +211,12 @@ pub(super) fn start_pools(look: Look<'_>) -> Decision<Event> {
     nodes::are_served(look)?;
     let network_left = network::restart(look)?;
     set_pause(destination, checks, None)?;
-    Ok(Event::PoolsStarted { network_left })
+    // No backup has the tail yet, and the next step deletes its original.
+    let backup = match look.state.transfer {
+        Transfer::BaseAndTail => Some(best_backup(destination)?.clone()),
+        Transfer::Whole => None,
+    };
+    Ok(Event::PoolsStarted { network_left, backup })
 }
 
 pub(super) fn remove_source(look: Look<'_>) -> Decision<Event> {
@@ -263,13 +274,17 @@ fn copy_missing_status(destination: Site<'_>, origin: Origin, originals: &[Pool]
         .apply_all(lacking.map(|original| Effect::CopyPoolStatus(origin, original.id().clone())))
 }
 
-/// Takes a whole backup if the store can keep one. A recovery needs it if the source dies.
-fn back_up_source(look: Look<'_>) -> Decision<Arc<Backup>> {
-    let backup = if *look.source.keeps_secrets()? {
-        look.source.back_up_whole(contents::objects(look.source)?)?
+/// Takes a whole backup if the store can keep one. A recovery needs it if the side dies.
+fn best_backup(site: Site<'_>) -> Decision<&Arc<Backup>> {
+    if *site.keeps_secrets()? {
+        site.back_up_whole(contents::objects(site)?)
     } else {
-        look.source.back_up()?
-    };
+        site.back_up()
+    }
+}
+
+fn back_up_source(look: Look<'_>) -> Decision<Arc<Backup>> {
+    let backup = best_backup(look.source)?;
     if *look.source.wants_bundle()? {
         let objects =
             [configuration::moving(look.source)?, machines_and_roots(look.source)?].concat();
@@ -286,6 +301,6 @@ fn copy_settings(look: Look<'_>) -> Decision {
     configuration::copy(look.sides())
 }
 
-fn refill(look: Look<'_>) -> Decision<Refill> {
+pub(super) fn refill(look: Look<'_>) -> Decision<Refill> {
     look.state.refill().map_or_else(|| refuse(Refusal::NoBackupOnRecord), Ok)
 }

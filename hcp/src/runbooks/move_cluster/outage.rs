@@ -1,4 +1,4 @@
-//! The limit for the outage: a move whose destination has not served goes back by itself.
+//! The estimate of the outage, and its limit: a move whose destination has not served goes back by itself.
 
 use std::time::Duration;
 
@@ -6,14 +6,28 @@ use hcp_core::jiff::{SignedDuration, Timestamp};
 
 use super::look::Look;
 use super::state::{Event, MoveState};
-use super::table::Step;
-use crate::runbooks::decision::{Decision, Next, refuse};
+use super::table::{Step, Transfer};
+use crate::runbooks::decision::{Decision, Next, if_answered, refuse};
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::Location;
 use crate::runbooks::options::MoveChoices;
+use crate::runbooks::outage::{Estimate, Starts};
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::timing::ATTEMPT_TIMEOUT;
+
+/// Returns the expected outage of a move that has not stopped the API yet.
+pub(super) fn estimate(look: Look<'_>) -> Decision<Option<Estimate>> {
+    let state = look.state;
+    if state.is_undo() || state.transfer == Transfer::Whole || state.phase.has_reached(Step::BackUp)
+    {
+        return Ok(None);
+    }
+    let members = if_answered(look.source.etcd())?.into_iter().flat_map(|etcd| &etcd.members);
+    let size = members.filter_map(|member| Some(member.status.as_ref().ok()?.db_size)).max();
+    let starts = Starts::of(look.source.workloads()?);
+    Ok(size.map(|size| starts.moving(size)))
+}
 
 /// Returns the end of the caller's patience, while the API is down and the destination has not served.
 fn deadline(state: &MoveState, choices: &MoveChoices) -> Option<Timestamp> {
@@ -22,7 +36,7 @@ fn deadline(state: &MoveState, choices: &MoveChoices) -> Option<Timestamp> {
         return None;
     }
     // An older version has not noted the stop.
-    let since = state.down_since.or_else(|| state.backup().map(|backup| backup.time))?;
+    let since = state.downtime.since.or_else(|| state.backup().map(|backup| backup.time))?;
     since.checked_add(SignedDuration::from_secs(choices.max_outage_seconds?.into())).ok()
 }
 
@@ -47,7 +61,7 @@ pub(super) fn time_left(
 ) -> Option<(Duration, Refusal)> {
     let left =
         Duration::try_from(deadline(state, choices)?.duration_since(now)).unwrap_or_default();
-    let cause = format!("step {} is still at work", state.step().number());
+    let cause = format!("step {} is still at work", state.number_of(state.step()));
     Some((left.max(ATTEMPT_TIMEOUT), Refusal::OutageTooLong { cause }))
 }
 

@@ -1,6 +1,6 @@
 //! [`Phase`]: the direction of a move, and its next step.
 
-use super::table::{FORWARD, Row, Step, UNDO_EARLY, UNDO_WITH_OWN_DATA, UNDO_WITH_REFILL};
+use super::table::{Row, Step, UNDO_EARLY, UNDO_WITH_OWN_DATA, UNDO_WITH_REFILL};
 use crate::runbooks::steps::position;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,13 +54,6 @@ impl Phase {
         Self::Undo { route, step: route.rows()[0].step, turned_at: self.reached() }
     }
 
-    pub(crate) const fn rows(self) -> &'static [Row] {
-        match self {
-            Self::Forward(_) => FORWARD,
-            Self::Undo { route, .. } => route.rows(),
-        }
-    }
-
     pub(crate) const fn step(self) -> Step {
         let (Self::Forward(step) | Self::Undo { step, .. }) = self;
         step
@@ -85,8 +78,9 @@ impl Phase {
         }
     }
 
-    pub(crate) fn next(self) -> Self {
-        let next = self.rows().get(position(self.rows(), &self.step()) + 1);
+    /// Returns the phase after this step of a table.
+    pub(crate) fn next(self, rows: &[Row]) -> Self {
+        let next = rows.get(position(rows, &self.step()) + 1);
         self.at(next.map_or(Step::End, |row| row.step))
     }
 
@@ -98,7 +92,7 @@ impl Phase {
 
     /// Returns `true` if this step of the move may have begun.
     pub(crate) fn has_reached(self, step: Step) -> bool {
-        position(FORWARD, &self.reached()) >= position(FORWARD, &step)
+        self.reached() >= step
     }
 
     /// Returns `true` if the undo has finished this step of its route.
@@ -112,7 +106,7 @@ impl Phase {
         let is_refilling = self.route() == Some(Route::Refill);
         match (choice, is_refilling) {
             (DataChoice::Keep, true) if self.has_undone(Step::StopDestination) => {
-                self.turned(Route::OwnData).next()
+                self.turned(Route::OwnData).next(UNDO_WITH_OWN_DATA)
             }
             (DataChoice::Keep, true) => self.turned(Route::OwnData),
             (DataChoice::New, true) if self.has_undone(Step::BackUpDestination) => {
@@ -141,7 +135,8 @@ mod tests {
                 );
                 let own = phase.following(DataChoice::Keep);
                 assert!(
-                    own.route() != Some(Route::Refill) && position(own.rows(), &own.step()) <= done
+                    own.route() != Some(Route::Refill)
+                        && position(own.route().unwrap().rows(), &own.step()) <= done
                 );
                 assert_eq!(
                     own.has_undone(Step::StopDestination),

@@ -8,11 +8,12 @@ use hcp_etcd::backup::Backup;
 use hcp_etcd::snapshot::{Sha256Digest, raised_revision};
 use serde_json::Value;
 
-use super::phase::Phase;
-use super::table::{Guard, Row, Step};
-use crate::runbooks::effect::ScriptArguments;
+use super::phase::{Phase, Route};
+use super::table::{Guard, Row, Step, Transfer};
+use crate::runbooks::effect::{Handover, ScriptArguments};
+use crate::runbooks::outage::Downtime;
 use crate::runbooks::rules::refill::Refill;
-use crate::runbooks::steps::RunState;
+use crate::runbooks::steps::{RunState, number};
 use crate::runbooks::view::workloads::ETCD;
 
 pub(crate) type Hashes = BTreeMap<String, Sha256Digest>;
@@ -24,6 +25,7 @@ pub(crate) struct MoveState {
     /// The UID of the `HostedCluster` on the source.
     pub(crate) uid: String,
     pub(crate) phase: Phase,
+    pub(crate) transfer: Transfer,
     pub(crate) before: Baseline,
     pub(crate) copies: Copies,
     pub(crate) backups: Backups,
@@ -32,8 +34,7 @@ pub(crate) struct MoveState {
     pub(crate) destination_is_given_up: bool,
     /// The time at which the undo unpaused the source. An older status says nothing about the nodes.
     pub(crate) unpaused: Option<Timestamp>,
-    /// The time at which the API had stopped on the source.
-    pub(crate) down_since: Option<Timestamp>,
+    pub(crate) downtime: Downtime,
     /// The cause for which the move has begun its undo by itself.
     pub(crate) went_back_for: Option<String>,
     /// The note for a person who must restart the OVN pods.
@@ -75,9 +76,13 @@ pub(crate) struct Copies {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Backups {
-    /// The backup with which the store was tried.
+    /// The backup with which the store was tried. It is the base of [`Transfer::BaseAndTail`].
     pub(crate) trial: Option<Arc<Backup>>,
-    /// The last backup of the source.
+    /// The end of the writes that were sent after that base.
+    pub(crate) tail: Option<Handover>,
+    /// The first backup of the destination, which has these writes.
+    pub(crate) arrived: Option<Arc<Backup>>,
+    /// The backup of the stopped source, for [`Transfer::Whole`].
     pub(crate) moved: Option<Arc<Backup>>,
     /// The last backup of the destination, which an undo gives to the source.
     pub(crate) returned: Option<Arc<Backup>>,
@@ -115,16 +120,24 @@ pub(crate) enum Event {
         before: Baseline,
         generation: Option<i64>,
     },
+    TailSent {
+        tail: Handover,
+        before: Baseline,
+        generation: Option<i64>,
+    },
     ScriptAdded,
+    ApiStarted(Timestamp),
     MachinesCopied {
         machines: Vec<String>,
         signers: Hashes,
     },
     PoolsStarted {
         network_left: Option<String>,
+        backup: Option<Arc<Backup>>,
     },
     /// The destination may have got its first write during its stop, so the route can change.
     DestinationStopped {
+        at: Timestamp,
         phase: Phase,
         stops: Stops,
     },
@@ -141,13 +154,14 @@ impl MoveState {
             run,
             uid: String::new(),
             phase: Phase::Forward(Step::Pause),
+            transfer: Transfer::BaseAndTail,
             before: Baseline::default(),
             copies: Copies { management_cluster: destination, ..Copies::default() },
             backups: Backups::default(),
             stops: Stops::default(),
             destination_is_given_up: false,
             unpaused: None,
-            down_since: None,
+            downtime: Downtime::default(),
             went_back_for: None,
             network_left: None,
         }
@@ -155,6 +169,19 @@ impl MoveState {
 
     pub(crate) fn replicas_of(&self, workload: &str) -> i32 {
         self.before.replicas.get(workload).copied().unwrap_or(0)
+    }
+
+    /// Returns the number of a step in the plan of the move.
+    pub(crate) fn number_of(&self, step: Step) -> usize {
+        number(self.transfer.rows(), &step)
+    }
+
+    /// Returns the backup with which etcd starts on the destination.
+    pub(crate) const fn base(&self) -> Option<&Arc<Backup>> {
+        match self.transfer {
+            Transfer::BaseAndTail => self.backups.trial.as_ref(),
+            Transfer::Whole => self.backups.moved.as_ref(),
+        }
     }
 
     /// Returns `true` if the writes of the destination stay given up in later calls. Until its stop,
@@ -171,7 +198,7 @@ impl MoveState {
             let directory = format!("{}-back-{}", self.run, backup.time.as_millisecond());
             (backup, directory)
         } else {
-            (self.backups.moved.clone()?, self.run.clone())
+            (self.base()?.clone(), self.run.clone())
         };
         let script =
             ScriptArguments { directory, revision: start_of(&backup), backup, undo: false };
@@ -181,19 +208,22 @@ impl MoveState {
 }
 
 impl Backups {
-    /// Returns the revisions of the source whose data the destination also has.
-    pub(crate) fn of_source(&self) -> Vec<u64> {
-        self.refills
-            .iter()
-            .copied()
-            .chain(self.moved.as_ref().map(|backup| backup.revision))
-            .collect()
+    /// Returns `None` until the last write of the source is safe.
+    pub(crate) fn handover(&self) -> Option<Handover> {
+        let whole =
+            |moved: &Backup| Handover { source: moved.revision, destination: start_of(moved) };
+        self.tail.or_else(|| self.moved.as_deref().map(whole))
     }
 
-    /// Returns the revision of the destination up to which a backup has its writes.
+    /// Returns the revisions of the source whose data the destination also has.
+    pub(crate) fn of_source(&self) -> Vec<u64> {
+        self.refills.iter().copied().chain(self.handover().map(|last| last.source)).collect()
+    }
+
+    /// Returns the revision of the destination up to which the source or a backup has its writes.
     pub(crate) fn of_destination(&self) -> Option<u64> {
         let returned = self.returned.as_ref().map(|backup| backup.revision);
-        returned.or_else(|| self.moved.as_deref().map(start_of))
+        returned.or_else(|| self.handover().map(|last| last.destination))
     }
 }
 
@@ -218,11 +248,11 @@ impl RunState for MoveState {
     }
 
     fn backup(&self) -> Option<&Backup> {
-        self.backups.moved.as_deref()
+        self.backups.arrived.as_ref().or_else(|| self.base()).map(AsRef::as_ref)
     }
 
     fn rows(&self) -> &'static [Row] {
-        self.phase.rows()
+        self.phase.route().map_or_else(|| self.transfer.rows(), Route::rows)
     }
 
     fn step(&self) -> Step {
@@ -242,8 +272,17 @@ impl RunState for MoveState {
                 working.retain(|name| !self.before.working.contains(name));
                 self.before.working.extend(working);
             }
-            Event::SourceStopped(time) => self.down_since = Some(time),
-            Event::PoolsStarted { network_left } => self.network_left = network_left,
+            Event::SourceStopped(time) => self.downtime.begin(time),
+            Event::ApiStarted(time) => self.downtime.end(time),
+            Event::PoolsStarted { network_left, backup } => {
+                self.network_left = network_left;
+                self.backups.arrived = backup;
+            }
+            Event::TailSent { tail, before, generation } => {
+                self.backups.tail = Some(tail);
+                self.before = before;
+                self.stops.source = generation;
+            }
             Event::SourceBackedUp { backup, before, generation } => {
                 self.backups.moved = Some(backup);
                 self.before = before;
@@ -254,7 +293,8 @@ impl RunState for MoveState {
                 self.copies.machines = Some(machines);
                 self.copies.signers = signers;
             }
-            Event::DestinationStopped { phase, stops } => {
+            Event::DestinationStopped { at, phase, stops } => {
+                self.downtime.begin(at);
                 self.phase = phase;
                 self.stops = stops;
             }
@@ -265,7 +305,7 @@ impl RunState for MoveState {
             }
             Event::Unpaused(time) => self.unpaused = Some(time),
         }
-        self.phase = self.phase.next();
+        self.phase = self.phase.next(self.rows());
     }
 
     fn reopen(&mut self) {

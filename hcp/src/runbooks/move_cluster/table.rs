@@ -3,26 +3,30 @@
 use serde::{Deserialize, Serialize};
 
 use self::Guard::{
-    AddressesFollow, AsExpected, DestinationDown, Fit, Movable, NoLateWrites, NoOtherCluster,
-    NoTakeover, PlanHolds, RouteHolds, SameDestination, SignersKept, SourceEtcdUp, SourcePaused,
-    SourceStopped, SourceUnpublished,
+    AddressesFollow, AsExpected, BaseServes, DestinationDown, Fit, Movable, NoLateWrites,
+    NoOtherCluster, NoTakeover, PlanHolds, RouteHolds, SameDestination, SignersKept, SourceEtcdUp,
+    SourcePaused, SourceStopped, SourceUnpublished,
 };
 use crate::runbooks::steps::{self, row};
 
 pub(crate) type Row = steps::Row<Step, Guard>;
 
-/// A step. Only the tables below give steps an order. The journal stores these names.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A step. Those of a move are in their order. The journal stores these names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Step {
     Pause,
     TryStore,
     CopyConfiguration,
+    AddBase,
+    StartBase,
+    RestartBase,
     StopSource,
     BackUp,
     AddScript,
     StartEtcd,
     RemoveScript,
+    SendTail,
     CopyMachines,
     StartCluster,
     Unpublish,
@@ -39,10 +43,21 @@ pub(crate) enum Step {
     End,
 }
 
-impl Step {
-    /// Returns the number of this step in the plan.
-    pub(crate) fn number(self) -> usize {
-        steps::number(FORWARD, &self)
+/// The way in which the destination gets the data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Transfer {
+    /// It starts with a backup while the source serves, and gets only the later writes after the stop.
+    BaseAndTail,
+    /// It gets a backup after the stop. Only runs that an older version has begun do this.
+    Whole,
+}
+
+impl Transfer {
+    pub(crate) const fn rows(self) -> &'static [Row] {
+        match self {
+            Self::BaseAndTail => FORWARD,
+            Self::Whole => &FORWARD_WHOLE,
+        }
     }
 }
 
@@ -53,6 +68,8 @@ pub(crate) enum Guard {
     PlanHolds,
     /// While the source serves, the cluster is still one that can move.
     Movable,
+    /// While the source serves, etcd on the destination is ready for the last writes.
+    BaseServes,
     /// The destination answers, and is the management cluster of the plan.
     SameDestination,
     /// Nobody has released or rebuilt the cluster on the destination.
@@ -106,7 +123,7 @@ const LEAVING: &[Guard] = &[
 ];
 
 #[rustfmt::skip]
-pub(crate) const FORWARD: &[Row] = &[
+const FORWARD_WHOLE: [Row; 13] = [
     row(Step::Pause, "pause the cluster", &[PlanHolds, SameDestination, SourcePaused, AsExpected])
         .until("the operators confirm the pause"),
     row(Step::TryStore, "back up etcd, to try the store", PREPARING).until(BACKUP_VERIFIED).slow(),
@@ -136,6 +153,34 @@ pub(crate) const FORWARD: &[Row] = &[
         &[SameDestination, NoOtherCluster, NoLateWrites, SourcePaused, SourceStopped, AsExpected,
           SignersKept, SourceUnpublished, Fit]).slow(),
 ];
+
+#[rustfmt::skip]
+const FORWARD: &[Row] = &{
+    const SENDING: &[Guard] = &[SameDestination, NoTakeover, AsExpected, SourcePaused];
+    let [pause, try_store, copy_configuration, mut stop_source, .., copy_machines, start_cluster,
+         unpublish, start_pools, remove_source] = FORWARD_WHOLE;
+    stop_source.guards =
+        &[SameDestination, NoTakeover, AsExpected, SourcePaused, Movable, BaseServes, SourceStopped];
+    [
+        pause,
+        try_store,
+        copy_configuration,
+        row(Step::AddBase, "give the backup to etcd on the destination", SENDING),
+        row(Step::StartBase, "start etcd on the destination", SENDING).until(DATA_IN_PLACE).slow(),
+        row(Step::RestartBase, "start etcd again, without the backup", SENDING)
+            .until(HASHES_EQUAL).slow(),
+        stop_source,
+        row(Step::SendTail, "send the last writes to the destination", STOPPING)
+            .until("both sides have the same keys").slow(),
+        copy_machines,
+        start_cluster,
+        unpublish,
+        start_pools
+            .until("all Deployments run, the machines are the same, their nodes have found the \
+                    destination, and it has a backup").slow(),
+        remove_source,
+    ]
+};
 
 const STOP_DESTINATION: Row = row(
     Step::StopDestination,

@@ -42,7 +42,7 @@ pub(crate) fn forward(look: Look<'_>) -> Decision<MoveState> {
     state.stops.destination = None;
     state.destination_is_given_up = false;
     state.went_back_for = None;
-    state.down_since = state.down_since.and(Some(look.source.now));
+    state.downtime.since = state.phase.has_reached(Step::BackUp).then_some(look.source.now);
     Ok(state)
 }
 
@@ -171,9 +171,9 @@ fn all_members_are_ready(look: Look<'_>) -> Decision {
 }
 
 fn source_has_its_data(look: Look<'_>) -> Decision {
-    match (&look.state.backups.moved, &look.state.backups.trial) {
+    match (look.state.backups.handover(), &look.state.backups.trial) {
         (Some(_), _) if writes::source_is_left_down(look)? => Ok(()),
-        (Some(moved), _) => Needs::data(moved.revision, Remedy::ContinueMove)
+        (Some(last), _) => Needs::data(last.source, Remedy::ContinueMove)
             .are_met_now(look.source, Remedy::ContinueMove),
         (None, Some(trial)) if look.state.phase.has_reached(Step::StopSource) => {
             // The move cannot go on without etcd either, so only a loss stops the undo.
@@ -195,7 +195,7 @@ fn try_refill(look: Look<'_>) -> Decision {
     }
     source_can_read_data(look)?;
     workloads::no_claim_is_deleted(source)?;
-    let Some(mut backup) = state.backups.moved.as_ref() else { return Ok(()) };
+    let Some(mut backup) = state.base() else { return Ok(()) };
     if destination
         .cluster()?
         .is_some_and(|copy| copy.availability == Availability::Available && !copy.meta().is_deleted)

@@ -8,7 +8,7 @@ use super::machines;
 use super::phase::Route;
 use super::state::{Event, Stops};
 use super::table::Step;
-use crate::runbooks::decision::{Decision, Next, refuse, wait};
+use crate::runbooks::decision::{Decision, Next, if_answered, refuse, wait};
 use crate::runbooks::effect::{Effect, Removal};
 use crate::runbooks::reason::{Refusal, Remedy, Wait};
 use crate::runbooks::rules::configuration::{self, roots_of};
@@ -17,7 +17,7 @@ use crate::runbooks::rules::{addresses, hosts, hub, removal, repairs, workloads}
 use crate::runbooks::view::object::{Object as _, ids};
 use crate::runbooks::view::roots::Cluster;
 use crate::runbooks::view::settings::trial_cluster;
-use crate::runbooks::view::workloads::API_SERVER;
+use crate::runbooks::view::workloads::{API_SERVER, Workloads};
 
 /// The time after which the pools of the source show the state of their nodes again. A health check
 /// acts on this state, not on heartbeats.
@@ -37,7 +37,8 @@ pub(super) fn stop_destination(look: Look<'_>) -> Decision<Event> {
     if phase.route() == Some(Route::OwnData) {
         stops.destination = Some(destination.workloads()?.api_generation().unwrap_or(0));
     }
-    Ok(Event::DestinationStopped { phase, stops })
+    let stopped = if_answered(destination.workloads())?.and_then(Workloads::api_stopped_at);
+    Ok(Event::DestinationStopped { at: stopped.unwrap_or(destination.now), phase, stops })
 }
 
 /// Backs up the stopped destination. Refuses if the backup lacks data that the source has.
@@ -95,7 +96,7 @@ pub(super) fn start_source(look: Look<'_>) -> Decision<Event> {
         let needed = i32::from(needs_api && workload.name == API_SERVER);
         workloads::has_ready_pods(source, workload, needed.min(workload.replicas))?;
     }
-    Ok(Event::Done)
+    Ok(Event::ApiStarted(source.now))
 }
 
 pub(super) fn unpause(look: Look<'_>) -> Decision<Event> {

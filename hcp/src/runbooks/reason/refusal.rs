@@ -470,6 +470,13 @@ reasons! {
         remedy: "{remedy}",
         next: remedy.actions(),
     }
+    BaseOutdated = "base-outdated" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "the source has got so many writes since the first backup of this move that the \
+            destination would have lower revisions",
+        remedy: "undo the move, and begin again",
+        next: [Undo],
+    }
     NoBackupOnRecord = "no-backup-on-record" {
         place: "Lease {namespace}/hcp-runbook on the source",
         problem: "the run has no backup",

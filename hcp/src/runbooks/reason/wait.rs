@@ -114,6 +114,10 @@ reasons! {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "hcp-restore has not ended{problems}",
     }
+    BackupUnpacks { pods: String } = "backup-unpacks" {
+        place: "Namespace {namespace}",
+        problem: "the backup is on its way to {pods}; the API is not stopped yet",
+    }
     DownloadUntrusted { side: Side, pod: String } = "download-untrusted" {
         place: "Pod {namespace}/{pod} on the {side}",
         problem: "{pod} cannot download the backup",

@@ -1,11 +1,12 @@
 //! The decision of a restore: the guards of its step, then the work of that step.
 
 use super::state::{Event, OldData, Phase, Reached, RestoreState};
-use super::table::{Guard, Step};
+use super::table::{Guard, Step, Way};
 use crate::runbooks::decision::{Decision, Next, Site, if_answered, refuse, wait};
 use crate::runbooks::effect::{Effect, PauseProof};
 use crate::runbooks::reason::{Refusal, Wait};
 use crate::runbooks::rules::fitness::{health, keys_are_known};
+use crate::runbooks::rules::preparation::{self, Preparation};
 use crate::runbooks::rules::{repairs, workloads};
 use crate::runbooks::steps::RunState as _;
 
@@ -22,17 +23,27 @@ pub(crate) fn decide(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
             return Ok(Event::OldDataSeen(OldData { history, ..state.old.clone() }));
         }
         Step::ForbidRepairs => return forbid_repairs(state, site),
+        Step::Prepare => return state.refill().prepare(site).map(event_of),
         Step::StopServers => return note_stop(state, site),
         Step::StopEtcd if state.is_undo() => workloads::stop_etcd(site)?,
         Step::StopEtcd => return workloads::stop_etcd(site).map(|()| Event::EtcdStopped(site.now)),
-        Step::AddScript => state.refill().add_script(site)?,
+        Step::Swap => return state.refill().swap(site).map(event_of),
+        Step::AddScript => {
+            preparation::end(site)?;
+            state.refill().add_script(site)?;
+        }
+        Step::StartEtcd if state.way == Way::Prepared && !state.is_undo() => {
+            return state.refill().start_prepared(site).map(event_of);
+        }
         Step::StartEtcd if state.reached() == Reached::Data => {
             state.refill().start_with_script(site)?;
         }
         Step::StartEtcd => state.refill().start(site)?,
         Step::RemoveScript => state.refill().remove_script(site)?,
         Step::AllowRepairs => allow_repairs(state, site)?,
-        Step::StartServers => start_servers(state, site)?,
+        Step::StartServers => {
+            return start_servers(state, site).map(|()| Event::ServersStarted(site.now));
+        }
         Step::Unpause => {
             site.apply(Effect::Unpause)?;
             // The operators may have to repair the rest, so this comes after the pause.
@@ -48,14 +59,16 @@ fn check(guard: Guard, state: &RestoreState, site: Site<'_>) -> Decision {
         Guard::Paused if state.has_begun() => site.apply(Effect::Pause(PauseProof::ControlPlane)),
         Guard::Paused => site.apply(Effect::Pause(PauseProof::UnblockedPools)),
         Guard::RecoveryJobSuspended => repairs::suspend_recovery_job(site),
-        // `kube-apiserver` stops first, while the servers behind it still answer.
-        Guard::ServersStopped => site
-            .workloads()?
-            .servers()
-            .into_iter()
-            .try_for_each(|server| workloads::stop(site, std::iter::once(server))),
+        Guard::ServersStopped => workloads::stop(site, site.workloads()?.servers().into_iter()),
         Guard::HasData if state.is_undo() => has_old_data(state, site),
         Guard::HasData => state.needs().are_met(site),
+    }
+}
+
+fn event_of(preparation: Preparation) -> Event {
+    match preparation {
+        Preparation::Done => Event::Done,
+        Preparation::GivenUp(cause) => Event::PreparationGivenUp(cause),
     }
 }
 
@@ -85,7 +98,7 @@ fn forbid_repairs(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
         // HyperShift may have deleted a claim since the plan.
         workloads::no_claim_is_deleted(site)?;
         // An undo during the next step must know the data, too.
-        Event::OldDataSeen(state.old.with_health(health(site)?))
+        Event::RepairsForbidden(state.old.with_health(health(site)?), site.now)
     };
     repairs::forbid(site, &format!("restores the backup of {}", state.backup.time))?;
     Ok(event)
@@ -94,8 +107,9 @@ fn forbid_repairs(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
 /// Notes the old data when nothing writes to them any more.
 fn note_stop(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
     let generation = site.workloads()?.api_generation();
+    let at = site.workloads()?.api_stopped_at().unwrap_or(site.now);
     if state.is_undo() {
-        return Ok(Event::ServersStopped { generation, old: state.old.clone() });
+        return Ok(Event::ServersStopped { at, generation, old: state.old.clone() });
     }
     let mut old = state.old.with_health(health(site)?);
     old.ready = site.workloads()?.ready_members();
@@ -103,7 +117,7 @@ fn note_stop(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
         // A broken etcd must not stop its own restore.
         old.last_write = if_answered(site.last_write())?.copied().flatten();
     }
-    Ok(Event::ServersStopped { generation, old })
+    Ok(Event::ServersStopped { at, generation, old })
 }
 
 fn allow_repairs(state: &RestoreState, site: Site<'_>) -> Decision {
@@ -113,7 +127,10 @@ fn allow_repairs(state: &RestoreState, site: Site<'_>) -> Decision {
         Phase::Undo { reached: Reached::Data, .. } => {
             site.apply(Effect::SetRepairHistory(Box::new(state.old.history.clone())))?;
         }
-        Phase::Undo { reached: Reached::Servers | Reached::Etcd, .. } => {}
+        Phase::Undo { reached: Reached::Servers | Reached::Etcd, .. } => {
+            preparation::end(site)?;
+            site.apply(Effect::DeleteUrl)?;
+        }
     }
     repairs::allow(site, None)
 }

@@ -5,8 +5,9 @@ use std::fmt;
 use hcp_core::OPERATOR_NAMESPACE;
 use serde::Serialize;
 
-use super::table::Step;
+use super::table::{Step, WITH_SCRIPT};
 use crate::runbooks::decision::{Decision, Site, if_answered};
+use crate::runbooks::steps::number;
 use crate::runbooks::view::object::Object as _;
 
 /// A problem outside etcd. The plan reports it, and still allows the restore.
@@ -46,8 +47,8 @@ pub(super) fn all(site: Site<'_>) -> Decision<Vec<Hindrance>> {
 
 impl fmt::Display for Hindrance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let pause = Step::Pause.number();
-        let unpause = Step::Unpause.number();
+        let pause = number(WITH_SCRIPT, &Step::Pause);
+        let unpause = number(WITH_SCRIPT, &Step::Unpause);
         match self {
             Self::ClusterBlocked { condition } => write!(
                 f,

@@ -4,11 +4,12 @@ use hcp_etcd::backup::Backup;
 
 use super::choice::choose;
 use super::state::{OldData, Phase, RestoreState};
-use super::table::Step;
+use super::table::{Step, Way};
 use crate::runbooks::decision::{Decision, Site, all_of, if_answered, refuse, refuse_each};
+use crate::runbooks::outage::Downtime;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::rules::fitness::{ESSENTIAL, health};
-use crate::runbooks::rules::survivors;
+use crate::runbooks::rules::{preparation, survivors};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::survivors::Survivors;
 use crate::runbooks::view::workloads::{API_SERVER, ETCD, SERVERS};
@@ -37,6 +38,9 @@ pub(crate) fn plan(
                 let mut state = RestoreState {
                     backup: choose(site, named)?,
                     phase: Phase::Forward(Step::ForbidRepairs),
+                    // The API is usually down already.
+                    way: Way::Script,
+                    detour: None,
                     attempts: begun.attempts + 1,
                     ..begun.clone()
                 };
@@ -74,6 +78,9 @@ fn survey(named: Option<&Backup>, run: &str, site: Site<'_>) -> Decision<Restore
         run: run.to_owned(),
         uid: site.reconciliation()?.uid.clone(),
         phase: Phase::Forward(Step::Pause),
+        way: if preparation::obstacle(site)?.is_some() { Way::Script } else { Way::Prepared },
+        detour: None,
+        downtime: Downtime::default(),
         backup: chosen?,
         is_named: named.is_some(),
         since: site.now,
@@ -97,6 +104,11 @@ fn replicas_are_known(site: Site<'_>) -> Decision {
             found.map_or([API_SERVER, ETCD].contains(name), |workload| workload.replicas == 0)
         });
     refuse_each(unknown.map(|(name, _)| Refusal::NoReplicas { name }))
+}
+
+/// Returns the reason why a new restore cannot unpack the backup before the stop.
+pub(super) fn why_unprepared(site: Site<'_>) -> Decision<Option<&'static str>> {
+    if site.workloads()?.etcd.is_none() { Ok(None) } else { preparation::obstacle(site) }
 }
 
 /// Returns the generation of etcd's StatefulSet. Every restore changes it.

@@ -10,7 +10,7 @@ use crate::runbooks::effect::Effect;
 use crate::runbooks::reason::{Refusal, Remedy};
 use crate::runbooks::rules::fitness::health;
 use crate::runbooks::rules::refill::{can_deliver, etcd_set};
-use crate::runbooks::rules::{repairs, workloads};
+use crate::runbooks::rules::{preparation, repairs, workloads};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::workloads::API_SERVER;
 
@@ -64,6 +64,7 @@ pub(crate) fn release(state: &RestoreState, site: Site<'_>) -> Decision<Refusal>
         site.apply(Effect::AcceptCluster)?;
     }
     repairs::allow(site, None)?;
+    preparation::end(site)?;
     without_waiting(site.apply_all([Effect::DeleteUrl, Effect::Unpause]))?;
     outdate_undone_backup(state, site)?;
     let run = if state.is_undo() { "the undo of the restore" } else { "the restore" };
@@ -92,7 +93,7 @@ pub(crate) fn forward(state: &RestoreState, site: Site<'_>) -> Decision<RestoreS
         site.apply(Effect::RunTrial(state.backup.clone()))?;
     } else if state.is_stale(site.now) {
         let has_script = etcd_set(site)?.has_script;
-        if has_script || state.has_passed(Step::AddScript) {
+        if has_script || state.has_passed(Step::AddScript) || state.has_passed(Step::Swap) {
             restored_data_are_unused(state, site)?;
         }
         if !has_script && !state.has_passed(Step::StartEtcd) {

@@ -8,12 +8,13 @@ use hcp_etcd::History;
 use hcp_etcd::backup::Backup;
 use hcp_etcd::snapshot::raised_revision;
 
-use super::table::{Guard, RESTORE, Row, Step, UNDO};
+use super::table::{Guard, PREPARED, Row, Step, UNDO, WITH_SCRIPT, Way};
 use crate::runbooks::effect::ScriptArguments;
+use crate::runbooks::outage::Downtime;
 use crate::runbooks::reason::Remedy;
 use crate::runbooks::rules::fitness::{ESSENTIAL, Needs};
 use crate::runbooks::rules::refill::Refill;
-use crate::runbooks::steps::{RunState, position};
+use crate::runbooks::steps::{RunState, number, position};
 use crate::runbooks::view::etcd::Health;
 use crate::runbooks::view::workloads::ETCD;
 
@@ -43,6 +44,10 @@ pub(crate) struct RestoreState {
     /// The UID of the `HostedCluster`.
     pub(crate) uid: String,
     pub(crate) phase: Phase,
+    pub(crate) way: Way,
+    /// The reason why the run has left the way [`Way::Prepared`].
+    pub(crate) detour: Option<String>,
+    pub(crate) downtime: Downtime,
     pub(crate) backup: Arc<Backup>,
     /// `true` if a person has chosen the backup.
     pub(crate) is_named: bool,
@@ -81,11 +86,16 @@ pub(crate) enum Event {
     /// The step has no values for the journal.
     Done,
     OldDataSeen(OldData),
+    RepairsForbidden(OldData, Timestamp),
     ServersStopped {
+        at: Timestamp,
         generation: Option<i64>,
         old: OldData,
     },
     EtcdStopped(Timestamp),
+    /// The script must do the work after all.
+    PreparationGivenUp(String),
+    ServersStarted(Timestamp),
 }
 
 impl OldData {
@@ -101,7 +111,12 @@ impl RestoreState {
 
     /// Returns `true` if the run is past this step, in its present direction.
     pub(super) fn has_passed(&self, step: Step) -> bool {
-        position(RESTORE, &step) < self.done()
+        position(self.rows(), &step) < self.done()
+    }
+
+    /// Returns the number of a step in the plan.
+    pub(super) fn number_of(&self, step: Step) -> usize {
+        number(self.rows(), &step)
     }
 
     pub(super) fn reached(&self) -> Reached {
@@ -136,7 +151,7 @@ impl RestoreState {
             (Phase::Forward(_), _) => {
                 Needs { writes: true, ..Needs::data(self.revision, Remedy::RestoreAnew) }
             }
-            // The undo began before step 3, or etcd did not serve before the run.
+            // The undo began before the stop of the API, or etcd did not serve before the run.
             (Phase::Undo { reached: Reached::Servers, .. }, None) => Needs::default(),
             (Phase::Undo { .. }, highest) => Needs::data(
                 highest.unwrap_or(self.backup.revision),
@@ -175,6 +190,22 @@ impl RestoreState {
         Refill { script, replicas, ready }
     }
 
+    fn note_stop_of_etcd(&mut self, now: Timestamp) {
+        if self.way == Way::Prepared && self.old.highest >= Some(self.revision) {
+            self.take_detour("the old data have passed the revision of the unpacked ones".into());
+        }
+        match self.way {
+            Way::Prepared => self.since = now,
+            // Another restore may have ended since the plan.
+            Way::Script => self.stamp(now),
+        }
+    }
+
+    fn take_detour(&mut self, cause: String) {
+        self.way = Way::Script;
+        self.detour = Some(cause);
+    }
+
     const fn go_to(&mut self, next: Step) {
         let (Phase::Forward(step) | Phase::Undo { step, .. }) = &mut self.phase;
         *step = next;
@@ -201,7 +232,11 @@ impl RunState for RestoreState {
     }
 
     fn rows(&self) -> &'static [Row] {
-        if self.is_undo() { UNDO } else { RESTORE }
+        match (self.phase, self.way) {
+            (Phase::Undo { .. }, _) => UNDO,
+            (Phase::Forward(_), Way::Prepared) => PREPARED,
+            (Phase::Forward(_), Way::Script) => WITH_SCRIPT,
+        }
     }
 
     fn step(&self) -> Step {
@@ -213,12 +248,25 @@ impl RunState for RestoreState {
         match event {
             Event::Done => {}
             Event::OldDataSeen(old) => self.old = old,
-            Event::ServersStopped { generation, old } => {
+            Event::RepairsForbidden(old, now) => {
+                self.old = old;
+                if self.way == Way::Prepared {
+                    // The unpacked data have their revision, so it cannot wait for etcd's stop.
+                    self.stamp(now);
+                }
+            }
+            Event::ServersStopped { at, generation, old } => {
+                self.downtime.begin(at);
                 self.api_generation = generation;
                 self.old = old;
             }
-            // Another restore may have ended since the plan.
-            Event::EtcdStopped(now) => self.stamp(now),
+            Event::EtcdStopped(now) => self.note_stop_of_etcd(now),
+            Event::PreparationGivenUp(cause) => {
+                let is_early = self.step() == Step::Prepare;
+                self.take_detour(cause);
+                return self.go_to(if is_early { Step::StopServers } else { Step::AddScript });
+            }
+            Event::ServersStarted(now) => self.downtime.end(now),
         }
         self.go_to(self.rows().get(self.done() + 1).map_or(Step::End, |row| row.step));
     }

@@ -13,8 +13,10 @@ pub(crate) type Row = steps::Row<Step, Guard>;
 pub(crate) enum Step {
     Pause,
     ForbidRepairs,
+    Prepare,
     StopServers,
     StopEtcd,
+    Swap,
     AddScript,
     StartEtcd,
     RemoveScript,
@@ -25,11 +27,13 @@ pub(crate) enum Step {
     End,
 }
 
-impl Step {
-    /// Returns the number of this step in the plan.
-    pub(crate) fn number(self) -> usize {
-        steps::number(RESTORE, &self)
-    }
+/// The way in which the members get the backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Way {
+    /// Pods beside the members unpack it while the API serves.
+    Prepared,
+    /// An init container of etcd's pods does that while the API is down. An undo always uses it.
+    Script,
 }
 
 /// A condition of a step. Somebody may have undone an earlier step, so each attempt checks again.
@@ -44,7 +48,32 @@ pub(crate) enum Guard {
 
 const API_DOWN: &[Guard] = &[Paused, RecoveryJobSuspended, ServersStopped];
 
-pub(crate) const RESTORE: &[Row] = &rows("add the restore to etcd's pods", &[Paused, HasData]);
+const SCRIPT: [Row; 10] = rows("add the restore to etcd's pods", &[Paused, HasData]);
+pub(super) const WITH_SCRIPT: &[Row] = &SCRIPT;
+pub(super) const PREPARED: &[Row] = &{
+    let [pause, forbid_repairs, stop_servers, stop_etcd, .., allow_repairs, start_servers, unpause] =
+        SCRIPT;
+    [
+        pause,
+        forbid_repairs,
+        row(
+            Step::Prepare,
+            "unpack the backup beside the live data",
+            &[Paused, RecoveryJobSuspended],
+        )
+        .until("each volume has it")
+        .slow(),
+        stop_servers,
+        stop_etcd,
+        row(Step::Swap, "put the backup in place", API_DOWN),
+        row(Step::StartEtcd, "start etcd", API_DOWN)
+            .until("the members serve, and their hashes are equal")
+            .slow(),
+        allow_repairs,
+        start_servers,
+        unpause,
+    ]
+};
 /// An undo starts the API without the operators, which may be the reason for it.
 pub(super) const UNDO: &[Row] = &rows("give the members their old data back", &[HasData]);
 

@@ -103,13 +103,16 @@ impl Refill {
 
     /// Sends the backup to the pods that wait for it, unless they download it themselves.
     fn send(&self, site: Site<'_>) -> Decision {
-        let set = etcd_set(site)?;
+        self.send_to(site, etcd_set(site)?.workload.pods.iter())
+    }
+
+    pub(super) fn send_to<'a>(
+        &self,
+        site: Site<'_>,
+        pods: impl Iterator<Item = &'a PodView>,
+    ) -> Decision {
         let backup = &self.script.backup;
-        let pods = set
-            .workload
-            .pods
-            .iter()
-            .filter(|pod| pod.script == Script::Running && pod.deleted.is_none());
+        let pods = pods.filter(|pod| pod.script == Script::Running && pod.deleted.is_none());
         let pods: Vec<_> = pods.map(|pod| pod.name.clone()).collect();
         if self.script.undo || pods.is_empty() || site.probe(Probe::UsesUrl(backup.clone()))? {
             return Ok(());

@@ -3,7 +3,7 @@
 use crate::runbooks::decision::{Decision, Site, all_of, refuse_each, wait};
 use crate::runbooks::effect::{Effect, Scale, joined};
 use crate::runbooks::reason::{Refusal, Wait};
-use crate::runbooks::view::workloads::{ETCD, PodView, STATEFUL_SET, Script, Workload};
+use crate::runbooks::view::workloads::{ETCD, PodView, SERVERS, STATEFUL_SET, Script, Workload};
 
 /// Stops these workloads, and waits until their pods have ended.
 pub(crate) fn stop<'a>(
@@ -11,7 +11,14 @@ pub(crate) fn stop<'a>(
     workloads: impl Iterator<Item = &'a Workload> + Clone,
 ) -> Decision {
     keeps_volumes(site, workloads.clone())?;
-    scale(site, workloads.clone().map(|workload| (workload, 0)))?;
+    let stop = scaling(workloads.clone().map(|workload| (workload, 0)));
+    // An API server needs 70 seconds to shut down, and load balancers drop it early. So it is killed.
+    // This must precede the scale-down, because a kubelet may ignore a second, shorter deletion.
+    let servers = workloads.clone().filter(|workload| SERVERS.contains(&workload.name.as_str()));
+    let pods = servers.filter(|server| server.replicas > 0).flat_map(|server| &server.pods);
+    let pods = pods.filter(|pod| pod.deleted.is_none()).map(|pod| pod.name.clone());
+    site.apply_all([Effect::EndPods(pods.collect()), stop.clone()])?;
+    site.enforce(&stop)?;
     let running: Vec<_> =
         workloads.flat_map(|workload| &workload.pods).filter(|pod| !pod.has_ended).collect();
     if running.is_empty() {
@@ -48,13 +55,17 @@ pub(crate) fn scale<'a>(
     site: Site<'_>,
     wanted: impl IntoIterator<Item = (&'a Workload, i32)>,
 ) -> Decision {
+    site.enforce(&scaling(wanted))
+}
+
+fn scaling<'a>(wanted: impl IntoIterator<Item = (&'a Workload, i32)>) -> Effect {
     let wrong = wanted.into_iter().filter(|(workload, replicas)| workload.replicas != *replicas);
     let changes = wrong.map(|(workload, replicas)| Scale {
         kind: workload.kind,
         name: workload.name.clone(),
         replicas,
     });
-    site.enforce(&Effect::Scale(changes.collect()))
+    Effect::Scale(changes.collect())
 }
 
 /// Starts each workload besides etcd that a runbook has stopped. No operator does this for a

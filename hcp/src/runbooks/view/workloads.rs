@@ -10,6 +10,7 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::object::{items, text};
+use super::preparers::Preparer;
 
 pub(crate) const DEPLOYMENT: &str = "Deployment";
 pub(crate) const STATEFUL_SET: &str = "StatefulSet";
@@ -24,6 +25,8 @@ pub(crate) const SERVERS: [&str; 3] =
 pub(crate) const RESTORE: &str = "hcp-restore";
 /// The annotation with the number of replicas that a workload had before a runbook stopped it.
 pub(crate) const STOPPED_REPLICAS: &str = "hcp/stopped-replicas";
+/// The annotation with the time of that stop.
+pub(crate) const STOPPED_AT: &str = "hcp/stopped-at";
 
 /// Everything that runs in a control plane.
 #[derive(Clone, Debug, Default)]
@@ -32,6 +35,7 @@ pub(crate) struct Workloads {
     pub(crate) others: Vec<Workload>,
     /// The running pods of API servers. They may outlive their Deployment.
     pub(crate) server_pods: Vec<String>,
+    pub(crate) preparers: Vec<Preparer>,
 }
 
 /// A Deployment or a StatefulSet.
@@ -50,6 +54,7 @@ pub(crate) struct Workload {
     pub(crate) ready: i32,
     /// The earlier number of replicas, if a runbook has stopped the workload.
     pub(crate) stopped_replicas: Option<i32>,
+    pub(crate) stopped_at: Option<Timestamp>,
     /// `true` if Kubernetes deletes the volumes when the pods are stopped.
     pub(crate) deletes_volumes: bool,
     pub(crate) pods: Vec<PodView>,
@@ -77,6 +82,8 @@ pub(crate) struct PodView {
     /// `true` for an evicted pod, which nobody deletes.
     pub(crate) has_ended: bool,
     pub(crate) is_ready: bool,
+    /// The time from its creation until it was ready, if that can have been a start.
+    pub(crate) start_seconds: Option<u64>,
     /// The reason that Kubernetes gives for a pod that is not ready.
     pub(crate) failure: Option<String>,
     /// `true` if a new pod of the StatefulSet would get another template.
@@ -137,6 +144,7 @@ impl Workloads {
             etcd: etcd.first().map(|set| EtcdSet::read(set, pods)),
             others: deployments.chain(sets).collect(),
             server_pods: pods.iter().filter(is_server).map(Pod::name_any).collect(),
+            preparers: pods.iter().filter_map(Preparer::read).collect(),
         }
     }
 
@@ -170,6 +178,11 @@ impl Workloads {
     /// Returns the generation of the API server, or `None` if its Deployment is missing.
     pub(crate) fn api_generation(&self) -> Option<i64> {
         self.deployment(API_SERVER).map(|server| server.generation)
+    }
+
+    /// Returns the time at which a runbook has stopped the API server.
+    pub(crate) fn api_stopped_at(&self) -> Option<Timestamp> {
+        self.deployment(API_SERVER)?.stopped_at
     }
 
     pub(crate) fn etcd_workload(&self) -> Option<&Workload> {
@@ -206,6 +219,7 @@ impl Workload {
             updated: count(&status["updatedReplicas"]).unwrap_or(0),
             ready: count(&status["readyReplicas"]).unwrap_or(0),
             stopped_replicas: stopped.and_then(|before| before.parse().ok()),
+            stopped_at: stopped.and_then(|_| object.annotations().get(STOPPED_AT)?.parse().ok()),
             deletes_volumes: spec["persistentVolumeClaimRetentionPolicy"]["whenScaled"] == "Delete",
             pods: pods.map(|pod| PodView::read(pod, newest)).collect(),
         }
@@ -238,7 +252,7 @@ impl EtcdSet {
 }
 
 impl PodView {
-    fn read(pod: &Pod, newest_template: Option<&str>) -> Self {
+    pub(super) fn read(pod: &Pod, newest_template: Option<&str>) -> Self {
         let template = pod.labels().get("controller-revision-hash");
         let script = containers(pod).find(|container| container.name == RESTORE);
         let exit = script.and_then(|script| script.state.as_ref()?.terminated.as_ref());
@@ -251,6 +265,7 @@ impl PodView {
             deleted: pod.metadata.deletion_timestamp.as_ref().map(|time| time.0),
             has_ended: !runs(pod),
             is_ready: is_ready(pod),
+            start_seconds: start_seconds(pod),
             failure: failure(pod),
             is_outdated: template.zip(newest_template).is_some_and(|(own, newest)| own != newest),
             script: if exit.is_some_and(|exit| exit.exit_code == 0) {
@@ -303,7 +318,15 @@ pub(super) fn is_ready(pod: &Pod) -> bool {
     conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
 }
 
-fn containers(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
+fn start_seconds(pod: &Pod) -> Option<u64> {
+    let mut conditions = pod.status.iter().flat_map(|status| &status.conditions).flatten();
+    let ready =
+        conditions.find(|condition| condition.type_ == "Ready" && condition.status == "True")?;
+    let took = ready.last_transition_time.as_ref()?.0.duration_since(pod.creation_timestamp()?.0);
+    u64::try_from(took.as_secs()).ok().filter(|seconds| *seconds <= 5 * 60)
+}
+
+pub(super) fn containers(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
     pod.status
         .iter()
         .flat_map(|status| status.init_container_statuses.iter().chain(&status.container_statuses))

@@ -6,7 +6,7 @@ use hcp::runbooks::MoveCluster;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 
-use super::{World, checks_machines, put};
+use super::{SEND_TAIL, World, checks_machines, put};
 use crate::keys;
 
 const START: &str = "start the control plane on the destination";
@@ -26,8 +26,8 @@ async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
         reports_two_obstacles_at_once(&world).await;
         assert!(plan().await.undo_steps().await.unwrap_err().has("nothing-to-undo"));
 
-        // An API server without a pod writes after the last backup.
-        world.killed_at("back up etcd", true).await;
+        // An API server without a pod writes after the last writes were sent.
+        world.killed_at(SEND_TAIL, true).await;
         assert_eq!(plan().await.undo_steps().await.unwrap().steps.len(), 3);
         put(&world.old, "early").await;
         let stopped = plan().await.try_run(|_| {}).await.unwrap_err();
@@ -54,7 +54,7 @@ async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
     let log = fs::read_to_string(log.path()).unwrap();
     let parts = [
         "hosted_cluster=clusters/prod",
-        "number=4 undo=false",
+        "number=7 undo=false",
         "changed side=source",
         "kube-apiserver to 0",
     ];

@@ -54,7 +54,7 @@ async fn a_broken_cluster_with_hidden_pods_is_restored_while_hypershift_repairs(
     eventually("the pod of the Job", PATIENCE, job_pod).await.unwrap();
 
     let restoring = async {
-        for step in ["forbid automatic repairs of etcd", "remove the restore from etcd's pods"] {
+        for step in ["forbid automatic repairs of etcd", "start etcd"] {
             drop(world.stalled_after_step(step).await);
             assert_eq!(job_pod().await, None, "{step}");
             crate::released::is_suspended_alike(&jobs.get("etcd-recovery").await.unwrap());

@@ -50,7 +50,7 @@ fn during_move(look: Look<'_>) -> Decision {
     if !state.phase.has_reached(Step::StartCluster) {
         expect(look, destination, Expected::NoCluster, &Remedy::UndoMove)?;
     }
-    if state.phase.has_reached(Step::StopSource) && own_copy(look)?.is_none() {
+    if state.phase.has_reached(Step::AddBase) && own_copy(look)?.is_none() {
         expect(look, destination, Expected::OwnNamespace, &Remedy::UndoMove)?;
         // The copy gets the spec of the source, unless an undo has saved one. Its operator takes it
         // for a new installation, and so checks no upgrade and rotates no key.
@@ -58,7 +58,7 @@ fn during_move(look: Look<'_>) -> Decision {
         {
             expect(look, source, Expected::Encryption, &Remedy::WriteEncryptionBack)?;
             if let Some(images) = &state.before.releases
-                && state.backups.moved.is_some()
+                && state.backups.handover().is_some()
             {
                 expect(
                     look,

@@ -17,7 +17,13 @@ use crate::runbooks::view::workloads::ETCD;
 pub(crate) fn source_paused(look: Look<'_>) -> Decision {
     let proof = match look.state.phase {
         Phase::Forward(Step::Pause) => PauseProof::AllPools,
-        Phase::Forward(Step::TryStore | Step::CopyConfiguration) => PauseProof::ControlPlane,
+        Phase::Forward(
+            Step::TryStore
+            | Step::CopyConfiguration
+            | Step::AddBase
+            | Step::StartBase
+            | Step::RestartBase,
+        ) => PauseProof::ControlPlane,
         Phase::Forward(step) if cannot_be_paused(look, step)? => return Ok(()),
         Phase::Forward(_) | Phase::Undo { .. } => PauseProof::StoppedControlPlane,
     };

@@ -31,12 +31,13 @@ pub(crate) const fn trust(state: &MoveState, step: Step) -> Trust {
 
 /// Returns the state that the control plane must have before this step.
 pub(crate) fn of_step(state: &MoveState, step: Step) -> Needs<'_> {
-    let Backups { trial, moved, returned, .. } = &state.backups;
+    let Backups { trial, returned, .. } = &state.backups;
+    let last = state.backups.handover();
     let (revision, members) = match state.phase.route() {
-        None => (moved.as_deref().map(start_of), state.replicas_of(ETCD)),
+        None => (last.map(|last| last.destination), state.replicas_of(ETCD)),
         Some(Route::Refill) => (returned.as_deref().map(start_of), state.replicas_of(ETCD)),
         Some(Route::Early | Route::OwnData) => {
-            (moved.as_ref().or(trial.as_ref()).map(|backup| backup.revision), 1)
+            (last.map(|last| last.source).or_else(|| Some(trial.as_ref()?.revision)), 1)
         }
     };
     let remedy = match step {

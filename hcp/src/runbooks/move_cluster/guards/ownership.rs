@@ -88,7 +88,7 @@ pub(crate) fn is_taken_over(look: Look<'_>) -> Decision<bool> {
         return Ok(false);
     }
     if has_own_lease(look)? {
-        let may_serve = state.backups.moved.is_some() && !state.phase.is_early_undo();
+        let may_serve = state.backups.handover().is_some() && !state.phase.is_early_undo();
         return Ok(!may_serve && !state.destination_is_given_up && has_started(look.destination)?);
     }
     // A choice from before the takeover says nothing about the writes since.

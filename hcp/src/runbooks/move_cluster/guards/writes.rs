@@ -205,7 +205,7 @@ pub(crate) fn stop_of_source(look: Look<'_>) -> Decision<Option<i64>> {
 fn on_source(look: Look<'_>, question: Question) -> Decision<Option<&str>> {
     let Look { state, source, .. } = look;
     let is_given_up = look.choices.give_up_source && !state.phase.has_undone(Step::StartSource);
-    if state.backups.moved.is_none() || is_given_up {
+    if state.backups.handover().is_none() || is_given_up {
         return Ok(None);
     }
     match history(look, source, &state.backups.of_source(), question)? {

@@ -1,0 +1,140 @@
+//! Unpacks a backup beside the live data, so that the outage has no transfer and one start of etcd.
+//!
+//! This only saves time. If anything is in the way, the script in etcd's own pods does the work.
+
+use super::refill::{Refill, etcd_set};
+use super::workloads::{has_ready_pods, scale, states_of, stop_etcd};
+use crate::runbooks::decision::{Decision, Next, Site, if_answered, wait};
+use crate::runbooks::effect::{Effect, Outcome, joined};
+use crate::runbooks::reason::Wait;
+use crate::runbooks::view::preparers::{PREPARER, Preparer};
+use crate::runbooks::view::workloads::{ETCD, PodView, Script};
+
+/// The minutes in which a pod must have started.
+const START_MINUTES: i64 = 2;
+
+/// The end of a part of the preparation.
+#[derive(Debug, PartialEq)]
+pub(crate) enum Preparation {
+    Done,
+    /// The script must do the work, for this reason.
+    GivenUp(String),
+}
+
+/// Returns the reason why no pods can run beside the members.
+pub(crate) fn obstacle(site: Site<'_>) -> Decision<Option<&'static str>> {
+    let etcd = &etcd_set(site)?.workload;
+    let reached = || Ok(if_answered(site.disks())?.map_or(0, Vec::len));
+    Ok(if *site.skips_trial()? {
+        Some("the trial is left out")
+    } else if etcd.ready < etcd.replicas {
+        // Its node may be dead, and the API may be down already.
+        Some("a member is not ready")
+    } else if i32::try_from(reached()?).is_ok_and(|reached| reached < etcd.replicas) {
+        Some("pods/exec does not reach every member")
+    } else {
+        None
+    })
+}
+
+/// Deletes the preparers, and does not wait for their end.
+pub(crate) fn end(site: Site<'_>) -> Decision {
+    delete(site, site.workloads()?.preparers.iter())
+}
+
+impl Refill {
+    /// Waits until each volume has the new data beside the old ones.
+    pub(crate) fn prepare(&self, site: Site<'_>) -> Decision<Preparation> {
+        let preparers = &site.workloads()?.preparers;
+        let wanted = self.script.identity();
+        let old = preparers.iter().filter(|old| old.data != wanted || old.pod.deleted.is_some());
+        if old.clone().next().is_some() {
+            delete(site, old.clone())?;
+            let pods = joined(old.map(|old| &old.pod.name));
+            return wait(Wait::PodsMustEnd { side: site.side, pods });
+        }
+        let has_preparer = |member: &String| {
+            preparers.iter().any(|found| found.pod.name == format!("{PREPARER}-{member}"))
+        };
+        let members = (0..self.replicas).map(|ordinal| format!("{ETCD}-{ordinal}"));
+        let lacking: Vec<_> = members.filter(|member| !has_preparer(member)).collect();
+        if !lacking.is_empty() {
+            return self.start_preparers(site, lacking);
+        }
+        let pods = preparers.iter().filter(|found| !found.is_done).map(|found| &found.pod);
+        let has_failed =
+            |pod: &&PodView| pod.has_ended || (pod.script == Script::Pending && is_late(site, pod));
+        if let Some(pod) = pods.clone().find(has_failed) {
+            let failure = pod.failure.as_deref().unwrap_or("does not start");
+            return Ok(Preparation::GivenUp(format!("pod {} {failure}", pod.name)));
+        }
+        self.send_to(site, pods.clone())?;
+        match joined(pods.map(|pod| &pod.name)) {
+            pods if pods.is_empty() => Ok(Preparation::Done),
+            pods => wait(Wait::BackupUnpacks { pods }),
+        }
+    }
+
+    fn start_preparers(&self, site: Site<'_>, members: Vec<String>) -> Decision<Preparation> {
+        if let Some(cause) = obstacle(site)? {
+            return Ok(Preparation::GivenUp(cause.to_owned()));
+        }
+        site.apply(Effect::WriteUrl(self.script.backup.clone()))?;
+        let start = Effect::StartPreparers(self.script.clone(), members);
+        match site.outcome_of(start.clone())? {
+            Outcome::Declined(cause) => Ok(Preparation::GivenUp(cause.clone())),
+            _ => wait(Wait::ChangeReverted { side: site.side, change: start.to_string() }),
+        }
+    }
+
+    /// Puts the new data in place. The script can finish a swap that has stopped at any point.
+    pub(crate) fn swap(&self, site: Site<'_>) -> Decision<Preparation> {
+        // A member that somebody has started since would write into both directories.
+        stop_etcd(site)?;
+        let wanted = self.script.identity();
+        let holders =
+            site.workloads()?.preparers.iter().filter(|found| {
+                found.is_done && found.data == wanted && found.pod.deleted.is_none()
+            });
+        let pods: Vec<_> = holders.map(|found| found.pod.name.clone()).collect();
+        if i32::try_from(pods.len()) != Ok(self.replicas) {
+            return Ok(Preparation::GivenUp(format!("a pod {PREPARER} has ended")));
+        }
+        match site.apply(Effect::SwapData(pods)) {
+            Err(Next::Unreachable(failure)) => Ok(Preparation::GivenUp(failure.text)),
+            swapped => swapped.map(|()| Preparation::Done),
+        }
+    }
+
+    /// Starts the members after the swap, and waits until they hold the same data.
+    pub(crate) fn start_prepared(&self, site: Site<'_>) -> Decision<Preparation> {
+        let etcd = &etcd_set(site)?.workload;
+        end(site)?;
+        scale(site, [(etcd, self.replicas)])?;
+        let failing = etcd.pods.iter().filter(|pod| pod.failure.is_some() && is_late(site, pod));
+        if failing.clone().next().is_some() {
+            return Ok(Preparation::GivenUp(format!("etcd does not start{}", states_of(failing))));
+        }
+        has_ready_pods(site, etcd, self.replicas)?;
+        let found = site.hashed_etcd()?;
+        let revisions = found.members.iter().filter_map(|member| member.status.as_ref().ok());
+        let mut revisions = revisions.map(|status| status.revision).chain(found.health.revision);
+        if revisions.any(|revision| revision < self.script.revision) {
+            return Ok(Preparation::GivenUp("a member has lost its new data".to_owned()));
+        } else if found.health.has_alarm {
+            // Only after a second start has etcd surely removed the history that fills it.
+            return Ok(Preparation::GivenUp("the backup has an alarm".to_owned()));
+        }
+        self.start(site)?;
+        site.apply(Effect::DeleteUrl).map(|()| Preparation::Done)
+    }
+}
+
+fn delete<'a>(site: Site<'_>, preparers: impl Iterator<Item = &'a Preparer>) -> Decision {
+    let pods = preparers.map(|found| &found.pod).filter(|pod| pod.deleted.is_none());
+    site.apply(Effect::DeletePreparers(pods.map(|pod| pod.name.clone()).collect()))
+}
+
+fn is_late(site: Site<'_>, pod: &PodView) -> bool {
+    pod.created.is_some_and(|created| site.now.duration_since(created).as_mins() >= START_MINUTES)
+}
