@@ -25,8 +25,8 @@ pub(crate) enum Effect {
         name: String,
         uid: String,
     },
-    /// Deletes these pods, and lets the kubelet kill them after a second.
-    EndPods(Vec<String>),
+    /// Scales API servers to zero, and lets the kubelet kill these pods after a second.
+    KillServers(Vec<Scale>, Vec<String>),
 
     SuspendRecoveryJob,
     ResumeRecoveryJob,
@@ -189,10 +189,9 @@ impl Effect {
             | Self::ProtectHosts(objects)
             | Self::ForgetHosts(Removal { objects, .. })
             | Self::Delete(objects) => objects.is_empty(),
-            Self::RestartNetwork(pods) | Self::EndPods(pods) | Self::DeletePreparers(pods) => {
-                pods.is_empty()
-            }
+            Self::RestartNetwork(pods) | Self::DeletePreparers(pods) => pods.is_empty(),
             Self::Scale(workloads) => workloads.is_empty(),
+            Self::KillServers(servers, pods) => servers.is_empty() && pods.is_empty(),
             _ => false,
         }
     }
@@ -243,7 +242,9 @@ impl fmt::Display for Effect {
             Self::SetMachinePause(objects, None) => write!(f, "unpause {}", joined(objects)),
             Self::Scale(workloads) => write!(f, "scale {}", joined(workloads)),
             Self::DeletePod { name, .. } => write!(f, "delete pod {name}"),
-            Self::EndPods(pods) => write!(f, "end {} without their delay", joined(pods)),
+            Self::KillServers(servers, pods) => {
+                write!(f, "scale [{}], and kill [{}]", joined(servers), joined(pods))
+            }
             Self::StartPreparers(script, members) => {
                 write!(f, "unpack {} beside {}", script.backup.file, joined(members))
             }

@@ -1,8 +1,9 @@
 //! Applies one effect.
 
-use futures_util::future::try_join_all;
+use futures_util::future::{try_join, try_join_all};
 use hcp_etcd::{Clock as _, SystemClock};
 use kube::ResourceExt as _;
+use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
 use super::connection::{Connection, boxed};
@@ -15,7 +16,9 @@ use crate::runbooks::error::Fault;
 use crate::runbooks::view::hosts::protection;
 use crate::runbooks::view::machines::PAUSED;
 use crate::runbooks::view::object::{CAPI_CLUSTER, HAS_BEEN_AVAILABLE, ObjectId, RUN};
-use crate::runbooks::view::workloads::{RECOVERY_JOB, RESTORE, STOPPED_AT, STOPPED_REPLICAS};
+use crate::runbooks::view::workloads::{
+    DEPLOYMENT, RECOVERY_JOB, RESTORE, STOPPED_AT, STOPPED_REPLICAS,
+};
 
 /// The annotation of a Job that a runbook has suspended. Its value is the number of this format.
 const SUSPENDED: &str = "hcp/suspended";
@@ -34,8 +37,7 @@ pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome
         }
         Effect::SwapData(pods) => boxed(|| preparers::swap(at, pods)),
         Effect::DeletePreparers(pods) => boxed(|| delete_pods(at, pods, None)),
-        // With 0, the API server would remove a pod before its process has ended.
-        Effect::EndPods(pods) => boxed(|| delete_pods(at, pods, Some(1))),
+        Effect::KillServers(servers, pods) => boxed(|| kill_servers(at, servers, pods)),
         Effect::RunTrial(_) | Effect::TryCluster(_) if at.all.options.skip_trial => {
             return Ok(Outcome::Unchanged);
         }
@@ -131,16 +133,32 @@ async fn scale_all(at: Connection<'_>, workloads: &[Scale]) -> Result<(), Fault>
 async fn scale(at: Connection<'_>, Scale { kind, name, replicas }: &Scale) -> Result<(), Fault> {
     let workloads = at.in_plane("apps/v1", kind);
     let Some(workload) = workloads.get(name).await? else { return Ok(()) };
-    let before = &workload.data["spec"]["replicas"];
-    if before == replicas {
+    if workload.data["spec"]["replicas"] == *replicas {
         return Ok(());
     }
-    let before = (*replicas == 0).then(|| before.to_string());
+    workloads.update(&workload, scaled(&workload, *replicas)).await
+}
+
+/// Sends all requests at once. If ours were the second deletion, a kubelet might ignore its shorter
+/// grace period. If it came before the scale-down, new pods would start.
+async fn kill_servers(at: Connection<'_>, servers: &[Scale], pods: &[String]) -> Result<(), Fault> {
+    let deployments = at.in_plane("apps/v1", DEPLOYMENT);
+    let reads: Vec<_> = servers.iter().map(|server| deployments.get(&server.name)).collect();
+    let found = try_join_all(reads).await?;
+    let running = found.iter().flatten().filter(|server| server.data["spec"]["replicas"] != 0);
+    let names: Vec<_> = running.map(|server| (server.name_any(), scaled(server, 0))).collect();
+    let stops: Vec<_> =
+        names.iter().map(|(name, change)| deployments.merge(name, change.clone())).collect();
+    // With 0, the API server would remove a pod before its process has ended.
+    try_join(try_join_all(stops), delete_pods(at, pods, Some(1))).await.map(drop)
+}
+
+/// Returns the patch that scales a workload. A stop notes the earlier replicas, and its time.
+fn scaled(workload: &DynamicObject, replicas: i32) -> Value {
+    let before = (replicas == 0).then(|| workload.data["spec"]["replicas"].to_string());
     let time = before.as_ref().map(|_| SystemClock.now());
     let metadata = json!({ "annotations": { STOPPED_REPLICAS: before, STOPPED_AT: time } });
-    workloads
-        .update(&workload, json!({ "metadata": metadata, "spec": { "replicas": replicas } }))
-        .await
+    json!({ "metadata": metadata, "spec": { "replicas": replicas } })
 }
 
 /// Lets the Job go on, if a runbook has suspended it.

@@ -110,7 +110,8 @@ fn a_record_of_format_10_keeps_its_step_and_its_key() {
 #[test]
 fn records_of_format_11_keep_their_way_and_their_values() {
     fn open<S: Stored>(name: &str, step: &str) -> S {
-        let text = fs::read_to_string(format!("tests/data/formats/journal-11-{name}.json")).unwrap();
+        let text =
+            fs::read_to_string(format!("tests/data/formats/journal-11-{name}.json")).unwrap();
         let state: S = decode(&text).unwrap().state;
         assert_eq!(state.rows()[state.done() - 1].name, step);
         let written = encode(&state, None).unwrap();

@@ -51,7 +51,7 @@ impl World {
                     object.paused_by.clone_from(value);
                 }
             }
-            Effect::Scale(changes) => {
+            Effect::Scale(changes) | Effect::KillServers(changes, _) => {
                 for change in changes {
                     view.workload(&change.name).scale(change.replicas);
                 }
@@ -109,7 +109,6 @@ impl World {
             Effect::DeleteNamespace(_) => self.delete_namespace(index),
             // Only the tests on real servers cover these effects.
             Effect::DeletePod { .. }
-            | Effect::EndPods(_)
             | Effect::ResumeRecoveryJob
             | Effect::AcceptCluster
             | Effect::SetRepairHistory(_)
@@ -195,7 +194,7 @@ impl World {
             Effect::StartPreparers(_, names) | Effect::DeletePreparers(names) => {
                 names.truncate(count);
             }
-            Effect::Scale(changes) => {
+            Effect::Scale(changes) | Effect::KillServers(changes, _) => {
                 self.rng.shuffle(changes);
                 changes.truncate(count);
             }

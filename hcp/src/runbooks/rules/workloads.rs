@@ -11,14 +11,9 @@ pub(crate) fn stop<'a>(
     workloads: impl Iterator<Item = &'a Workload> + Clone,
 ) -> Decision {
     keeps_volumes(site, workloads.clone())?;
-    let stop = scaling(workloads.clone().map(|workload| (workload, 0)));
-    // An API server needs 70 seconds to shut down, and load balancers drop it early. So it is killed.
-    // This must precede the scale-down, because a kubelet may ignore a second, shorter deletion.
     let servers = workloads.clone().filter(|workload| SERVERS.contains(&workload.name.as_str()));
-    let pods = servers.filter(|server| server.replicas > 0).flat_map(|server| &server.pods);
-    let pods = pods.filter(|pod| pod.deleted.is_none()).map(|pod| pod.name.clone());
-    site.apply_all([Effect::EndPods(pods.collect()), stop.clone()])?;
-    site.enforce(&stop)?;
+    kill(site, &servers)?;
+    scale(site, workloads.clone().map(|workload| (workload, 0)))?;
     let running: Vec<_> =
         workloads.flat_map(|workload| &workload.pods).filter(|pod| !pod.has_ended).collect();
     if running.is_empty() {
@@ -55,17 +50,33 @@ pub(crate) fn scale<'a>(
     site: Site<'_>,
     wanted: impl IntoIterator<Item = (&'a Workload, i32)>,
 ) -> Decision {
-    site.enforce(&scaling(wanted))
+    site.enforce(&Effect::Scale(changes(wanted)))
 }
 
-fn scaling<'a>(wanted: impl IntoIterator<Item = (&'a Workload, i32)>) -> Effect {
+fn changes<'a>(wanted: impl IntoIterator<Item = (&'a Workload, i32)>) -> Vec<Scale> {
     let wrong = wanted.into_iter().filter(|(workload, replicas)| workload.replicas != *replicas);
-    let changes = wrong.map(|(workload, replicas)| Scale {
+    let change = |(workload, replicas): (&Workload, i32)| Scale {
         kind: workload.kind,
         name: workload.name.clone(),
         replicas,
+    };
+    wrong.map(change).collect()
+}
+
+/// Stops API servers without their 70 seconds of shutdown, in which load balancers drop them anyway.
+fn kill<'a>(site: Site<'_>, servers: &(impl Iterator<Item = &'a Workload> + Clone)) -> Decision {
+    let pods = servers.clone().flat_map(|server| {
+        // A new pod that the controller has deleted has all its time again.
+        let has_time = move |pod: &&PodView| {
+            pod.deleted
+                .map_or(server.replicas > 0, |end| end.duration_since(site.now).as_secs() > 5)
+        };
+        server.pods.iter().filter(has_time).map(|pod| pod.name.clone())
     });
-    Effect::Scale(changes.collect())
+    site.apply(Effect::KillServers(
+        changes(servers.clone().map(|server| (server, 0))),
+        pods.collect(),
+    ))
 }
 
 /// Starts each workload besides etcd that a runbook has stopped. No operator does this for a
