@@ -255,7 +255,7 @@ fn a_recovery_whose_api_has_not_started_can_be_undone_until_the_first_write() {
     assert_eq!(stuck.finish(RUN).unwrap_err().reasons()[0].id, "cluster-unseen");
     stuck.destination().workloads.others.push(samples::workload(DEPLOYMENT, API_SERVER, 3));
     stuck.start(Undo, &mut |_, _, _| false).unwrap();
-    stuck.step(&mut |_, _, effect| matches!(effect, Effect::Scale(_))).unwrap_err();
+    stuck.step(&mut |_, _, effect| matches!(effect, Effect::KillServers(..))).unwrap_err();
     stuck.world.is_still = false;
 
     let mut undone = stuck.clone();
