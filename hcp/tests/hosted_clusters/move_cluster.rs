@@ -282,7 +282,7 @@ impl World {
         deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
         // The way back takes a second backup if it cannot read the first one.
         self.killed_in(MoveCluster::undo, "back up the destination's etcd", true).await;
-        change_record(&self.source.env, |record| record["step"] = "pause".into()).await;
+        change_record(&self.source.env, |record| record["step"] = "stop-destination".into()).await;
         // An impatient person starts the old API server while its etcd waits for the data. That gives the source no writes to keep.
         self.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
         let one = Patch::Merge(json!({ "spec": { "replicas": 1 } }));
@@ -323,7 +323,7 @@ impl World {
         lease.metadata.resource_version = None;
         leases.create(&PostParams::default(), &lease).await.unwrap();
 
-        change_record(&self.source.env, |record| record["step"] = "pause".into()).await;
+        change_record(&self.source.env, |record| record["step"] = "stop-destination".into()).await;
         assert!(undo().await.unwrap_err().to_string().contains("secretEncryption has changed"));
         let abandon = |plan: MoveCluster, listener| plan.abandoning_undo().run(listener);
         self.killed_in(abandon, "start the control plane on the destination", true).await;
@@ -1310,8 +1310,10 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
         scale(0).await;
         world.waits_with("does not tell this program").await;
         scale(3).await;
+        // A ready pod may not have a leader yet.
         let has_started = async || {
-            (sets.get("etcd").await.ok()?.data["status"]["readyReplicas"] == 3).then_some(())
+            (sets.get("etcd").await.ok()?.data["status"]["readyReplicas"] == 3).then_some(())?;
+            world.old.client("etcd-0").await.ok()?.get("early", None).await.ok()
         };
         eventually("the start of etcd", PATIENCE, has_started).await.unwrap();
         world.undo_without_waiting().await.unwrap();

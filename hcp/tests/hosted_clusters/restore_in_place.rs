@@ -572,7 +572,7 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
     namesake.openshift_id = Some("c0ffee00-0000-4000-8000-000000000000".to_owned());
     refuses(&namesake, "the backup is of clusters/prod (OpenShift id c0ffee00").await;
     let mut large = world.back_up().await;
-    large.size = 5 << 30;
+    large.size = 8 << 30;
     refuses(&large, "claim clusters-prod/data-etcd-0 has 8589 MB").await;
     let mut unreadable = world.back_up().await;
     let key = |name: &str| json!([{ "provider": "aescbc", "name": name }]);
