@@ -55,7 +55,7 @@ pub struct RecoverChoices {
 #[serde(default, rename_all = "camelCase")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a choice of its own")]
 pub struct MoveChoices {
-    /// Continues although the source has got writes since its last backup. They are lost.
+    /// Continues although the source has writes that the destination lacks. They are lost.
     pub give_up_source: bool,
     /// Lets an undo go back to the data of the source. All writes on the destination are lost.
     pub give_up_destination: bool,

@@ -80,7 +80,7 @@ pub(crate) enum Guard {
     AsExpected,
     /// The side that stays has each CA and signing key.
     SignersKept,
-    /// The source has got no write since its last backup.
+    /// The source has no write that the destination lacks.
     NoLateWrites,
     /// The route of the undo still gives the source the newest writes.
     RouteHolds,

@@ -491,7 +491,7 @@ reasons! {
     }
     WritesOnBothSides { write: String, remedy: Remedy } = "writes-on-both-sides" {
         place: "StatefulSet {namespace}/etcd on both sides",
-        problem: "{cluster} has served on the destination, and since its backup also on the source \
+        problem: "{cluster} has served on the destination, and after its stop also on the source \
             ({write}), so both sides may have new writes",
         remedy: "two control planes may be running now, so choose at once, which stops one of \
             them: {remedy}",

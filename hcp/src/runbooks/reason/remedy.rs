@@ -13,7 +13,7 @@ pub(super) const GIVE_UP: &str = "undo and give up the destination, which loses 
 pub(super) const TOUCH_NOTHING: &str = "do not unpause, start or delete anything yet, because \
     another management cluster may serve the same nodes";
 const GIVE_UP_SOURCE: &str =
-    "go on and give up the source, which loses the writes there since its last backup";
+    "go on and give up the source, which loses its writes that the destination lacks";
 
 /// The way in which an object differs from what a run expects.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -150,7 +150,7 @@ pub(crate) fn route_holds(look: Look<'_>) -> Decision {
     refuse(Refusal::WritesDuringUndo)
 }
 
-/// Refuses to go forward with `step` if the source has got writes since its last backup.
+/// Refuses to go forward with `step` if the source has writes that the destination lacks.
 pub(crate) fn none_is_late(look: Look<'_>, step: Step) -> Decision {
     let is_final =
         matches!(step, Step::StartCluster | Step::RemoveSource) && !source_is_left_down(look)?;
