@@ -53,6 +53,7 @@
 //! | task | use |
 //! | --- | --- |
 //! | see what a change does to the nodes | [`preview_all`], [`preview()`], [`check_tuning`] |
+//! | find fields in the wrong place; see whether nodes have their profile | [`check_config`], [`PoolTuning::check_applied`] |
 //! | decide the next actions of a rollout or a drain | [`rollout`], [`drain`] |
 //! | find out why a rollout is stuck | [`diagnosis`] |
 //! | give a pool to the controller, and back | [`Handover`] |
@@ -87,7 +88,7 @@ pub mod scale;
 pub mod simulate;
 mod tuning;
 
-pub use config::{ConfigError, Manifests, hypershift_hash};
+pub use config::{ConfigError, ManifestRule, Manifests, check_config, hypershift_hash};
 #[cfg(feature = "kube")]
 pub use futures_util;
 pub use handover::Handover;
@@ -98,7 +99,9 @@ pub use k8s_openapi;
 pub use kube_core;
 pub use preview::{Change, Effect, PoolError, Preview, Previews, preview, preview_all};
 pub use serde_json;
-pub use tuning::{PoolTuning, TuningRule, check_tuning};
+pub use tuning::{
+    AppliedRule, AppliedTuning, PoolTuning, TuningRule, check_tuning, check_tuning_of_each,
+};
 
 #[cfg(all(doctest, feature = "kube"))]
 #[doc = include_str!("../README.md")]

@@ -124,8 +124,12 @@ impl Document {
 
     /// An error in the line of a field.
     pub(crate) fn error_at(&self, path: &JsonPath, cause: String) -> ConfigError {
-        let line = self.parsed.as_ref().map_or(1, |parsed| parsed.place_of(path).line);
-        self.error(self.line + line as u64, cause)
+        self.error(self.line_of(path), cause)
+    }
+
+    /// The line of a field in the text of the key.
+    pub(super) fn line_of(&self, path: &JsonPath) -> u64 {
+        self.line + self.parsed.as_ref().map_or(1, |parsed| parsed.place_of(path).line) as u64
     }
 
     pub(crate) fn error(&self, line: u64, cause: impl Into<String>) -> ConfigError {

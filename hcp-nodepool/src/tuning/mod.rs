@@ -1,5 +1,6 @@
 //! `TuneD` profiles: the one that each pool gets, and what is wrong with them.
 
+mod applied;
 mod performance;
 mod profiles;
 mod rule;
@@ -13,6 +14,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::config::{ConfigError, Document, Manifests, State};
+pub use applied::{AppliedRule, AppliedTuning};
 use profiles::{Match, PoolProfiles};
 pub use rule::TuningRule;
 
@@ -35,6 +37,9 @@ pub struct PoolTuning {
     pub pool: String,
     /// The profile of all nodes that no rule with labels selects.
     pub profile: String,
+    /// The profiles that rules with labels give to some nodes instead.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub by_label: Vec<String>,
     /// Profiles that will not do what they were written for, by place in the `NodePool`.
     pub findings: Vec<Finding<TuningRule>>,
 }
@@ -61,7 +66,22 @@ impl fmt::Display for PoolTuning {
 ///
 /// [`ConfigError`] if a `ConfigMap` of a pool is missing or cannot be read.
 pub fn check_tuning(manifests: &Manifests) -> Result<Vec<PoolTuning>, ConfigError> {
-    check_each(&State::new(manifests)).into_iter().collect()
+    check_tuning_of_each(manifests).into_iter().collect()
+}
+
+/// Does the same as [`check_tuning`], with a result for each of [`Manifests::pools`], in their
+/// order. A pool that cannot be read does not hide the others.
+#[must_use]
+pub fn check_tuning_of_each(manifests: &Manifests) -> Vec<Result<PoolTuning, ConfigError>> {
+    check_each(&State::new(manifests))
+}
+
+/// Fails if HyperShift refuses a `Tuned` or a `PerformanceProfile`.
+pub(crate) fn check_strictly(document: &Document) -> Result<(), ConfigError> {
+    if document.kind().1 == "Tuned" {
+        return profiles::check_readable(document);
+    }
+    performance::check(std::slice::from_ref(document))
 }
 
 /// Fails if the configuration or the tuning of a pool cannot be used.
@@ -103,7 +123,10 @@ pub(crate) fn check_each<'a>(state: &State<'a>) -> Vec<Result<PoolTuning, Config
         }
         findings.extend(check_rules(pool, &profiles));
         let profile = profiles.rules[profiles.winner()].1.profile.clone();
-        Ok(PoolTuning { namespace: pool.metadata.namespace.clone(), pool: name, profile, findings })
+        let earlier = &profiles.rules[..profiles.winner()];
+        let by_label = earlier.iter().map(|(_, rule)| rule.profile.clone()).collect();
+        let namespace = pool.metadata.namespace.clone();
+        Ok(PoolTuning { namespace, pool: name, profile, by_label, findings })
     };
     state.manifests.pools.iter().map(check).collect()
 }

@@ -157,6 +157,11 @@ impl PoolProfiles {
     }
 }
 
+/// Fails if a `Tuned` does not fit its type.
+pub(super) fn check_readable(tuned: &Document) -> Result<(), ConfigError> {
+    tuned.parse::<Tuned>().map(drop)
+}
+
 /// The start of the name of the profile that the Node Tuning Operator makes of a `PerformanceProfile`.
 const GENERATED: &str = "openshift-node-performance-";
 /// Parts of the names of profiles that come with `TuneD` and set kernel arguments.

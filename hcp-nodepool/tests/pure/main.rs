@@ -1,10 +1,12 @@
 //! The tests that need no other program.
 
+mod applied;
 mod changes;
 mod cluster_api;
 mod diagnosis;
 mod drain;
 mod edits;
+mod fields;
 mod files;
 mod manifests;
 mod rollout;
