@@ -198,7 +198,7 @@ pub fn compare_backups() -> Result {
 
 pub fn dashboard() -> Result {
     let cluster = HostedClusterRef::new("clusters", "prod", "6b6cbd9e-91a3-4b0a-9fbd-0d0a3a6f2c11");
-    let config_map = Template::shipped().render(&cluster, NameStyle::Deployed)?;
+    let config_map = Template::shipped().for_console().render(&cluster, NameStyle::Deployed)?;
     println!("{config_map:?}");
     Ok(())
 }

@@ -97,6 +97,8 @@ impl<'a> TemplateSource<'a> {
 
 impl Template {
     /// Returns the template of this crate. It shows CPU, memory, the API server and etcd.
+    ///
+    /// Its panels are for Grafana. The console of OpenShift needs [`Self::for_console`].
     #[must_use]
     pub fn shipped() -> Self {
         Self { text: SHIPPED.to_owned() }
@@ -117,6 +119,27 @@ impl Template {
                 Err(TemplateError::Json { line: error.line(), column: error.column(), message })
             }
         }
+    }
+
+    pub(super) fn of_model(model: &serde_json::Value) -> Self {
+        Self { text: format!("{model:#}\n") }
+    }
+
+    pub(super) fn model(&self) -> serde_json::Value {
+        // Every constructor has made sure that the text is JSON.
+        serde_json::from_str(&self.text).unwrap_or_default()
+    }
+
+    /// Returns the ConfigMap [`TemplateSource::CONFIG_MAP`], from which the operator in this
+    /// namespace makes the dashboards of all clusters.
+    #[must_use]
+    pub fn config_map(&self, namespace: &str) -> serde_json::Value {
+        serde_json::json!({
+            "apiVersion": "v1",
+            "kind": "ConfigMap",
+            "metadata": { "name": TemplateSource::CONFIG_MAP, "namespace": namespace },
+            "data": { TemplateSource::KEY: self.text },
+        })
     }
 
     /// Returns texts such as `__CLUSTER_NAME__` that look like a placeholder, but are not one. They are probably misspelt.
