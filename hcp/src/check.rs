@@ -1,4 +1,7 @@
-//! Checks identity providers, feature sets, tuning and metric rules in files, for example before a merge.
+//! Checks identity providers, feature sets, machine configuration, tuning, SR-IOV, dashboards and
+//! metric rules. [`check_all`] reads files, for example before a merge. With the feature `runtime`,
+//! `ClusterCheck` and `check_dashboards` read a management cluster. [`check_operator`] says whether
+//! another HyperShift operator supports a fleet.
 //!
 //! ```no_run
 //! let input = hcp::core::input::Input::read(["clusters/"])?;
@@ -8,16 +11,35 @@
 //! # Ok::<(), hcp::core::input::InputError>(())
 //! ```
 
+mod fact;
+mod feature_set;
+#[cfg(feature = "runtime")]
+mod live;
+mod login;
+mod operator;
+mod pools;
+mod rule;
+mod sriov;
+
+use std::collections::BTreeSet;
 use std::error::Error;
 use std::{fmt, iter};
 
 use hcp_core::input::{Document, Input, InputError, InputRule};
-use hcp_core::{Finding, FindingRow, Rule, Severity, features, oauth};
+use hcp_core::{Finding, FindingRow, Rule, Severity};
+use hcp_metrics::dashboards::{Setting, TemplateSource, check_install_flags};
 use hcp_metrics::files::{FileError, RuleFiles};
-use hcp_nodepool::{Manifests, check_tuning};
+use hcp_nodepool::check_config;
 use serde::Serialize;
 
-/// The result of [`check_all`]. Prints one line for each finding.
+pub use fact::Fact;
+#[cfg(feature = "runtime")]
+pub use live::{CheckError, ClusterCheck, check_dashboards};
+pub use operator::check_operator;
+pub use rule::CheckRule;
+pub use sriov::sriov_operator_config;
+
+/// The result of a check. Prints one line for each finding, and then one for each fact.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Checks {
@@ -27,8 +49,11 @@ pub struct Checks {
     pub findings: Vec<FindingRow>,
     /// The parts that could not be checked, each with its place and the cause.
     pub unreadable: Vec<String>,
-    /// The names of the files that have nothing to check.
+    /// The names of the files that have nothing to check. For a change of a live cluster, they
+    /// are those of the objects that do not belong to it.
     pub passed_over: Vec<String>,
+    /// The answers that need no action, such as redirect URLs.
+    pub facts: Vec<Fact>,
 }
 
 /// The kinds that a check reads, apart from those with metric rules.
@@ -43,6 +68,8 @@ const KINDS: [&str; 8] = [
     "SealedSecret",
 ];
 
+const DASHBOARDS: &str = "dashboards";
+
 type Outcome = Result<(), Box<dyn Error>>;
 
 /// Runs each check for which the input has objects. An unreadable object does not stop the other checks.
@@ -52,25 +79,28 @@ type Outcome = Result<(), Box<dyn Error>>;
 pub fn check_all(input: &Input) -> Result<Checks, InputError> {
     let objects: Vec<_> = input.objects().flatten().collect();
     let mut checks = Checks::default();
-    let mut outcomes = vec![checks.providers(input)];
-    outcomes.extend(objects.iter().map(|object| checks.feature_set(object)));
-    outcomes.extend([checks.tuning(input, &objects), checks.metric_rules(input)]);
+    let mut outcomes = vec![checks.providers(input, &objects)];
+    outcomes.extend(objects.iter().map(|object| checks.object(object)));
+    outcomes.extend([checks.pools(input, &objects), checks.metric_rules(input)]);
     for error in outcomes.into_iter().filter_map(Result::err) {
-        let causes = iter::successors(Some(&*error), |&error| error.source());
-        checks.unreadable.push(causes.map(ToString::to_string).collect::<Vec<_>>().join(": "));
+        checks.fail(&*error);
     }
-    checks.unreadable.dedup();
-    checks.checked.dedup();
     if checks.checked.is_empty() && checks.unreadable.is_empty() {
-        return Err(input.lacks("HostedCluster, OAuth, NodePool or list of metric rules"));
+        return Err(input
+            .lacks("HostedCluster, OAuth, NodePool, manifest for nodes or list of metric rules"));
     }
     checks.passed_over =
         input.files().filter(has_nothing).map(|file| file.name().to_owned()).collect();
-    Ok(checks)
+    Ok(checks.finish())
 }
 
 fn has_nothing(file: &Input) -> bool {
-    file.objects().all(|object| object.is_ok_and(|object| !KINDS.contains(&object.kind())))
+    let is_checked = |object: Document| {
+        KINDS.contains(&object.kind())
+            || sriov::is_subscription(&object)
+            || check_config(&[object]).is_some()
+    };
+    file.objects().all(|object| object.is_ok_and(|object| !is_checked(object)))
         && matches!(
             RuleFiles::find(file),
             Err(FileError::Input(error)) if matches!(error.rule, InputRule::Nothing { .. })
@@ -95,51 +125,51 @@ impl Checks {
         subject: &'static str,
         findings: impl IntoIterator<Item = Finding<R>>,
     ) {
-        self.checked.push(subject);
+        self.mention(subject);
         self.findings.extend(findings.into_iter().map(|finding| finding.row()));
     }
 
-    fn providers(&mut self, input: &Input) -> Outcome {
-        let checks = match oauth::check_input(input, None) {
-            Err(error) if matches!(error.rule, InputRule::Nothing { .. }) => return Ok(()),
-            other => other?,
+    fn mention(&mut self, subject: &'static str) {
+        if !self.checked.contains(&subject) {
+            self.checked.push(subject);
+        }
+    }
+
+    fn fail(&mut self, error: &(dyn Error + 'static)) {
+        let causes = iter::successors(Some(error), |&error| error.source());
+        self.unreadable.push(causes.map(ToString::to_string).collect::<Vec<_>>().join(": "));
+    }
+
+    /// Several checks may have failed at the same object.
+    fn finish(mut self) -> Self {
+        let mut seen = BTreeSet::new();
+        self.unreadable.retain(|line| seen.insert(line.clone()));
+        self
+    }
+
+    /// Runs the checks that need only one object.
+    fn object(&mut self, object: &Document) -> Outcome {
+        let place = object.place().to_string();
+        let report = match (object.kind(), object.text_at("metadata.name")) {
+            ("HostedCluster" | "HostedControlPlane", _) => {
+                return self.feature_set(&place, &object.to_json_lossy(), None);
+            }
+            ("ConfigMap", Some(TemplateSource::CONFIG_MAP)) => {
+                let text = object.text_at("data.template");
+                text.map_or(TemplateSource::NoKey, TemplateSource::Text).check()
+            }
+            ("ConfigMap", Some(Setting::CONFIG_MAP)) => {
+                let data = object.get("data").filter(|data| !data.is_null());
+                check_install_flags(&data.map(|data| data.parse()).transpose()?.unwrap_or_default())
+            }
+            _ if sriov::is_subscription(object) => {
+                let subscription = object.to_json()?;
+                self.sriov_subscription(&subscription, |path| object.place_of(path).to_string());
+                return Ok(());
+            }
+            _ => return Ok(()),
         };
-        self.unreadable.extend(checks.unreadable.iter().map(ToString::to_string));
-        for check in checks.objects {
-            self.add("identity providers", check.findings.findings);
-        }
-        Ok(())
-    }
-
-    fn feature_set(&mut self, object: &Document) -> Outcome {
-        if !matches!(object.kind(), "HostedCluster" | "HostedControlPlane") {
-            return Ok(());
-        }
-        let json = object.to_json_lossy();
-        if let Some(spec) =
-            json.pointer("/spec/configuration/featureGate").filter(|spec| !spec.is_null())
-        {
-            let place = object.place().to_string();
-            let spec = serde_json::from_value(spec.clone()).map_err(|error| {
-                format!("{place}: correct spec.configuration.featureGate: {error}")
-            })?;
-            self.add(
-                "feature sets",
-                features::check(&spec).findings.into_iter().map(|finding| finding.of(&place)),
-            );
-        }
-        Ok(())
-    }
-
-    fn tuning(&mut self, input: &Input, objects: &[Document]) -> Outcome {
-        if objects.iter().any(|object| object.kind() == "NodePool") {
-            let manifests = Manifests::from_input(input)?;
-            self.unreadable.extend(manifests.unreadable.iter().map(ToString::to_string));
-            self.add(
-                "tuning",
-                check_tuning(&manifests)?.into_iter().flat_map(|pool| pool.findings),
-            );
-        }
+        self.add(DASHBOARDS, report.findings.into_iter().map(|finding| finding.of(&place)));
         Ok(())
     }
 
@@ -154,6 +184,7 @@ impl Checks {
 
 impl fmt::Display for Checks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.findings.iter().try_for_each(|finding| writeln!(f, "{finding}"))
+        self.findings.iter().try_for_each(|finding| writeln!(f, "{finding}"))?;
+        self.facts.iter().try_for_each(|fact| writeln!(f, "{fact}"))
     }
 }

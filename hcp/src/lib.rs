@@ -26,7 +26,7 @@
 //! | feature | adds |
 //! | --- | --- |
 //! | `age`, `signatures`, `compression`, `azure`, `gcs` | the features of `hcp-etcd` with these names: encrypted, signed and compressed backups, and more stores |
-//! | `check` | `check`: runs all checks of manifests that need no cluster |
+//! | `check` | `check`: checks manifests in files; with `runtime`, also live clusters |
 //! | `dump` | `dump`: collects objects, events and logs of a hosted cluster for support |
 //! | `etcd` | `etcd`: the crate `hcp-etcd`, which repairs etcd |
 //! | `fake` | `runbooks::FakeCluster`: a hosted cluster without servers, for the tests of your controller |
