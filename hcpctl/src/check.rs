@@ -1,20 +1,48 @@
 //! `hcpctl check`
 
+mod operator;
+
 use std::path::PathBuf;
 
-use anyhow::Result;
-use hcp::check::check_all;
-use hcp::core::Printable;
+use anyhow::{Context as _, Result};
+use hcp::check::{Checks, ClusterCheck, check_all, check_dashboards};
 use hcp::core::input::Input;
+use hcp::core::{ClusterName, Printable};
 
+use self::operator::Choice;
+use crate::cluster::{Connection, Kube};
 use crate::exit::{Exit, Strictness};
 use crate::output::{Output, lines, note};
 
 #[derive(clap::Args)]
+#[command(group = clap::ArgGroup::new("subject").required(true).multiple(true).args(["files", "filename", "cluster", "operator", "dashboards"]))]
+#[command(group = clap::ArgGroup::new("inside").multiple(true).args(["nodes", "sriov"]).requires("cluster").conflicts_with_all(["files", "filename", "operator", "dashboards"]))]
 pub(crate) struct Check {
-    /// Files, directories, or - for standard input
-    #[arg(long, short, required = true, num_args = 1.., value_name = "FILE")]
+    /// Files, directories, or - for standard input; never the name of a cluster
+    #[arg(value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// The same as FILE
+    #[arg(long, short, num_args = 1.., value_name = "FILE")]
     filename: Vec<PathBuf>,
+    /// Check a live cluster, NAMESPACE/NAME; with files, as it will be after they are applied
+    #[arg(long)]
+    cluster: Option<String>,
+    /// With --cluster: check that the nodes have applied their tuning
+    #[arg(long)]
+    nodes: bool,
+    /// With --cluster: check that the SR-IOV operator is ready
+    #[arg(long)]
+    sriov: bool,
+    /// A kubeconfig for --nodes and --sriov [default: the one that HyperShift has written]
+    #[arg(long, value_name = "FILE", requires = "inside")]
+    hosted_kubeconfig: Option<PathBuf>,
+    /// Check only whether this HyperShift operator supports all clusters, live or in files:
+    /// next, 4.18, or OLDEST..NEWEST
+    #[arg(long, value_name = "VERSION", conflicts_with = "cluster")]
+    operator: Option<Choice>,
+    /// Check only the dashboards of the management cluster, and their setting
+    #[arg(long, conflicts_with_all = ["files", "filename", "cluster", "operator"])]
+    dashboards: bool,
     #[command(flatten)]
     strictness: Strictness,
 }
@@ -27,10 +55,19 @@ pub(crate) fn note_passed_over(reason: &str, files: &[String]) {
 }
 
 impl Check {
-    pub(crate) fn run(self, output: Output) -> Result<Exit> {
-        let results = check_all(&Input::read(&self.filename)?)?;
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let mut reason = "there is nothing to check";
+        let results = match (&self.cluster, self.operator, self.input()?) {
+            (Some(cluster), _, change) => {
+                reason = "they are not part of this check";
+                Box::pin(self.live(kube, cluster, change)).await?
+            }
+            (None, Some(operator), input) => Box::pin(operator.check(kube, input)).await?,
+            (None, None, Some(input)) => check_all(&input)?,
+            (None, None, None) => Box::pin(check_dashboards(&kube.connect().await?.client)).await?,
+        };
         output.show(&results)?;
-        note_passed_over("there is nothing to check", &results.passed_over);
+        note_passed_over(reason, &results.passed_over);
         if !results.unreadable.is_empty() {
             return Err(Exit::Failed.because(lines(&results.unreadable)));
         }
@@ -40,5 +77,40 @@ impl Check {
             results.findings.len()
         ));
         Ok(self.strictness.judge(results.worst()))
+    }
+
+    /// Reads the files, if there are any.
+    fn input(&self) -> Result<Option<Input>> {
+        let paths: Vec<_> = self.files.iter().chain(&self.filename).collect();
+        if paths.is_empty() {
+            return Ok(None);
+        }
+        let missing = self.files.iter().filter(|path| !path.exists());
+        let mut names = missing.filter_map(|path| path.to_str()?.parse::<ClusterName>().ok());
+        let input = Input::read(paths);
+        Ok(Some(match names.find(|name| !name.name().contains('.')) {
+            Some(name) => input.with_context(|| {
+                format!("there is no file {name}; for the live cluster, write --cluster {name}")
+            })?,
+            None => input?,
+        }))
+    }
+
+    async fn live(&self, kube: &Kube, cluster: &str, change: Option<Input>) -> Result<Checks> {
+        let cluster = kube.id(cluster)?.cluster()?;
+        let mut check = ClusterCheck::new(&kube.connect().await?.client, cluster);
+        if let Some(files) = change {
+            check = check.with_change(files);
+        }
+        if self.nodes {
+            check = check.with_nodes();
+        }
+        if self.sriov {
+            check = check.with_sriov();
+        }
+        if let Some(file) = &self.hosted_kubeconfig {
+            check = check.with_hosted_client(&Connection::open(Some(file), None).await?.client);
+        }
+        Ok(check.run().await?)
     }
 }

@@ -6,6 +6,7 @@ mod clean_up;
 mod cluster;
 mod colour;
 mod consent;
+mod dashboard;
 mod destination;
 mod doctor;
 mod dump;
@@ -25,6 +26,7 @@ mod runbook;
 mod selection;
 mod serve;
 mod signal;
+mod sriov;
 mod status;
 mod store;
 mod upgrade;
@@ -84,7 +86,7 @@ enum Command {
     Unpause(pause::Unpause),
     /// Collect objects, events and logs for support, without Secrets
     Dump(dump::Collect),
-    /// Check identity providers, feature sets, tuning and metric rules in files
+    /// Check logins, feature sets, node configuration and monitoring, in files or live
     Check(check::Check),
     /// Check, plan and run upgrades
     #[command(subcommand)]
@@ -92,7 +94,7 @@ enum Command {
     /// Explain stuck node pools, preview changes, or scale to zero and back
     #[command(subcommand)]
     Pool(pool::Command),
-    /// Apply, check and derive relabel rules
+    /// Apply, check and derive relabel rules; render dashboards
     #[command(subcommand)]
     Metrics(metrics::Command),
     /// Look after all clusters, and serve the status page and metrics
@@ -144,13 +146,14 @@ async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
         Command::Pause(it) => interruptible(it.run(kube, output), pause::CONTINUE).await,
         Command::Unpause(it) => interruptible(it.run(kube, output), AGAIN).await,
         Command::Dump(it) => interruptible(it.run(kube, output), ANEW).await,
-        Command::Check(it) => it.run(output),
+        Command::Check(check) => Box::pin(check.run(kube, output)).await,
         Command::Upgrade(it) => interruptible(it.run(kube, output), upgrade::CONTINUE).await,
         Command::Pool(pool::Command::Preview(it)) => it.run(output),
+        Command::Pool(pool::Command::Sriov(sriov)) => sriov.run(output),
         Command::Pool(pool::Command::OnCluster(it)) => {
             interruptible(it.run(kube, output), AGAIN).await
         }
-        Command::Metrics(it) => it.run(output),
+        Command::Metrics(metrics) => Box::pin(metrics.run(kube, output)).await,
         Command::Serve(it) => Box::pin(it.run(kube, output)).await,
         Command::Completion { shell } => {
             output.only_text()?;

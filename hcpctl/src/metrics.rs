@@ -13,6 +13,8 @@ use hcp_metrics::sets::Component;
 use hcp_metrics::usage::{Scrape, Usage};
 
 use crate::check::note_passed_over;
+use crate::cluster::Kube;
+use crate::dashboard::Dashboard;
 use crate::exit::{Exit, Strictness};
 use crate::output::{Output, note};
 
@@ -51,6 +53,8 @@ pub(crate) enum Command {
     },
     /// Print a sre-metric-set that keeps only what your queries need
     Derive(Needs),
+    /// Print the dashboard of a cluster, or the template for all clusters
+    Dashboard(Dashboard),
 }
 
 #[derive(clap::Args)]
@@ -94,8 +98,9 @@ struct TargetLabel {
 }
 
 impl Command {
-    pub(crate) fn run(self, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         match self {
+            Self::Dashboard(dashboard) => dashboard.run(kube, output).await,
             Self::Filter { rules, payload, out, list, labels } => {
                 let rules = rules.read(RuleFiles::find)?;
                 let options = FilterOptions::default().with_compat(labels.compat());

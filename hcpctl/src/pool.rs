@@ -20,6 +20,8 @@ use crate::output::Output;
 pub(crate) enum Command {
     /// Explain what a change of manifests does to the nodes
     Preview(Preview),
+    /// Print the manifests that install the SR-IOV operator in a hosted cluster
+    Sriov(crate::sriov::Sriov),
     #[command(flatten)]
     OnCluster(OnCluster),
 }

@@ -1,6 +1,7 @@
 //! Runs the program on files. No test has a kubeconfig, so none can reach a cluster.
 #![cfg(test)]
 
+mod checks;
 #[cfg(target_os = "linux")]
 mod etcd;
 mod help;

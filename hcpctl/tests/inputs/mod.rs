@@ -3,7 +3,7 @@
 use super::{ends, hcpctl};
 
 /// Writes the files, and checks the exit code and some words of each command.
-fn run(files: &[(&str, &str)], commands: &[(&str, i32, &str)]) {
+pub(crate) fn run(files: &[(&str, &str)], commands: &[(&str, i32, &str)]) {
     let directory = tempfile::tempdir().unwrap();
     for (name, text) in files {
         let path = directory.path().join(name);

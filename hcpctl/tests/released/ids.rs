@@ -33,6 +33,7 @@ fn released_ids_are_kept() {
     let source = source_in(Path::new("../hcp/src"));
     let events = EVENTS.iter().filter(|reason| source.contains(&format!("\"{reason}\"")));
     let kinds = [
+        ("check::CheckRule", owned(hcp::check::CheckRule::IDS)),
         ("core::FeatureRule", owned(core::features::FeatureRule::IDS)),
         ("core::InputRule", owned(core::input::InputRule::IDS)),
         ("core::OAuthRule", owned(core::oauth::OAuthRule::IDS)),
@@ -52,9 +53,12 @@ fn released_ids_are_kept() {
         ("etcd::ProbeErrorKind", variants::<etcd::health::ProbeErrorKind>(json!("?"))),
         ("etcd::Reason", etcd_reasons()),
         ("etcd::snapshot::Rule", variants::<etcd::snapshot::Rule>(json!("?"))),
+        ("metrics::DashboardRule", owned(metrics::dashboards::DashboardRule::IDS)),
         ("metrics::Lint", owned(metrics::lint::Lint::IDS)),
         ("metrics::PayloadForm", owned(metrics::files::PayloadForm::IDS)),
+        ("nodepool::AppliedRule", owned(nodepool::AppliedRule::IDS)),
         ("nodepool::Cause", causes()),
+        ("nodepool::ManifestRule", owned(nodepool::ManifestRule::IDS)),
         ("nodepool::RolloutRule", rollout_rules()),
         ("nodepool::State", variants::<nodepool::diagnosis::State>(json!("?"))),
         ("nodepool::TuningRule", owned(nodepool::TuningRule::IDS)),
