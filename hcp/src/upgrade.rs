@@ -26,6 +26,7 @@ mod marks;
 mod offers;
 mod plan;
 mod planner;
+mod pools;
 mod progress;
 mod schedule;
 #[cfg(feature = "schemars")]

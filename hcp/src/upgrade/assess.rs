@@ -13,6 +13,7 @@ use super::gitops::{patches, pool_of};
 use super::marks;
 use super::offers::Offers;
 use super::plan::{ClusterPlan, Standing};
+use super::pools::{PoolCheck, PoolUpgrade, narrowed};
 
 /// A readable cluster, and the result of its check.
 struct Subject<'a> {
@@ -22,6 +23,8 @@ struct Subject<'a> {
     target: &'a ReleaseVersion,
     policy: &'a UpgradePolicy,
     offers: &'a Offers<'a>,
+    /// The only pools that should change, if the control plane stays as it is.
+    chosen: Option<&'a [&'a NodePool]>,
     now: Timestamp,
 }
 
@@ -50,19 +53,27 @@ pub(super) fn assess(
     }
     plan.steps = check.steps().to_vec();
     plan.patches = patches(cluster, &plan.steps);
-    let subject = Subject { cluster, object, plan: &plan, target, policy, offers, now };
-    let standing = subject.standing();
-    let taken_back = subject.taken_back().filter(|_| standing == Standing::Due);
-    plan.is_unproven = standing == Standing::Blocked && subject.is_unproven();
-    plan.standing = if taken_back.is_some() { Standing::Blocked } else { standing };
-    plan.findings.extend(taken_back);
-    match plan.standing {
-        Standing::Finished { .. } => plan.findings.clear(),
-        // A rollout restarts etcd, and degrades the control plane for a while.
-        Standing::Rolling { .. } => plan.findings.retain(|it| it.severity < Severity::Refusal),
-        _ => {}
+    Subject { cluster, object, plan: &plan, target, policy, offers, chosen: None, now }.conclude()
+}
+
+/// Plans some pools of a cluster. The plan has no record, because that speaks of the whole cluster.
+pub(super) fn assess_pools(upgrade: &PoolUpgrade<'_>) -> ClusterPlan {
+    let &PoolUpgrade { cluster, names, policy, now, .. } = upgrade;
+    let target = upgrade.target.version();
+    let chosen = narrowed(cluster, names).node_pools;
+    let PoolCheck { findings, steps } = upgrade.check();
+    let mut plan = blocked(cluster, findings);
+    let Ok(object) = cluster.hosted_cluster else { return plan };
+    let is_newer =
+        |pool: &&NodePool| pool.version().parse().is_ok_and(|own: ReleaseVersion| own > *target);
+    if !chosen.is_empty() && chosen.iter().all(is_newer) {
+        return ClusterPlan { standing: Standing::Ahead, findings: Vec::new(), ..plan };
     }
-    plan
+    plan.patches = patches(cluster, &steps);
+    plan.steps = steps;
+    let offers = &Offers::default();
+    let chosen = Some(&*chosen);
+    Subject { cluster, object, plan: &plan, target, policy, offers, chosen, now }.conclude()
 }
 
 /// Plans a cluster that is blocked by these findings, unless it needs no upgrade.
@@ -71,16 +82,18 @@ pub(super) fn without_steps(
     findings: Vec<Finding<UpgradeRule>>,
     target: &ReleaseVersion,
 ) -> ClusterPlan {
-    let version = cluster.version();
-    let (standing, findings) = if version.as_ref() > Some(target) {
-        (Standing::Ahead, Vec::new())
+    if cluster.version().as_ref() > Some(target) {
+        ClusterPlan { standing: Standing::Ahead, ..blocked(cluster, Vec::new()) }
     } else {
-        (Standing::Blocked, findings)
-    };
+        blocked(cluster, findings)
+    }
+}
+
+pub(super) fn blocked(cluster: &Cluster<'_>, findings: Vec<Finding<UpgradeRule>>) -> ClusterPlan {
     ClusterPlan {
         cluster: cluster.name(),
-        version,
-        standing,
+        version: cluster.version(),
+        standing: Standing::Blocked,
         findings,
         steps: Vec::new(),
         patches: Vec::new(),
@@ -90,6 +103,25 @@ pub(super) fn without_steps(
 }
 
 impl Subject<'_> {
+    /// Returns the plan with its standing.
+    fn conclude(&self) -> ClusterPlan {
+        let mut plan = self.plan.clone();
+        let standing = self.standing();
+        let taken_back = self.taken_back().filter(|_| standing == Standing::Due);
+        plan.is_unproven = standing == Standing::Blocked && self.is_unproven();
+        plan.standing = if taken_back.is_some() { Standing::Blocked } else { standing };
+        plan.findings.extend(taken_back);
+        match plan.standing {
+            Standing::Finished { .. } => plan.findings.clear(),
+            // A rollout restarts etcd, and degrades the control plane for a while.
+            Standing::Rolling { .. } => {
+                plan.findings.retain(|finding| finding.severity < Severity::Refusal);
+            }
+            _ => {}
+        }
+        plan
+    }
+
     fn standing(&self) -> Standing {
         // Without nodes, no rollout ends.
         if self.plan.findings.iter().any(|finding| finding.rule == UpgradeRule::NoNodes) {
@@ -116,6 +148,7 @@ impl Subject<'_> {
     /// Returns `true` if this upgrade can be the cause of a fault of a pool or of the control plane.
     fn is_touched(&self, pool: Option<&NodePool>) -> bool {
         self.plan.is_under_way()
+            || self.chosen.is_some()
             || self.plan.version.as_ref() == Some(self.target)
             || self.has_offered_release(pool)
     }
@@ -182,7 +215,8 @@ impl Subject<'_> {
         }
     }
 
-    /// Returns `true` if the cluster and all pools have the target. A paused pool has no step, but is not done.
+    /// Returns `true` if the cluster and all pools, or the chosen pools, have the target.
+    /// A paused pool has no step, but is not done.
     fn is_complete(&self) -> bool {
         let has_all_pools = self.cluster.unreadable.is_empty()
             && (self.cluster.complete || !self.cluster.node_pools.is_empty());
@@ -192,9 +226,9 @@ impl Subject<'_> {
             is_healthy
                 && pool.version().parse().is_ok_and(|own: ReleaseVersion| own >= *self.target)
         };
-        let mut pools = self.cluster.node_pools.iter();
+        let mut pools = self.chosen.unwrap_or(&self.cluster.node_pools).iter();
         has_all_pools
-            && self.plan.version.as_ref() == Some(self.target)
+            && (self.chosen.is_some() || self.plan.version.as_ref() == Some(self.target))
             && pools.all(|pool| pool.metadata.deletion_timestamp.is_some() || is_done(pool))
     }
 

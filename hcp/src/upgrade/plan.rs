@@ -39,6 +39,8 @@ pub enum Choice {
     SaferThan(ReleaseVersion),
     /// An unfinished upgrade has given it to this cluster.
     Continued(String),
+    /// Only node pools change, and their control plane runs it.
+    OfControlPlane,
 }
 
 /// The state of one wave.
@@ -112,7 +114,7 @@ pub enum Standing {
         /// The end of the upgrade.
         at: Timestamp,
     },
-    /// The control plane is newer than the target, so the cluster stays as it is.
+    /// The control plane, or each chosen pool, is newer than the target, and stays as it is.
     Ahead,
 }
 
@@ -236,6 +238,7 @@ impl fmt::Display for UpgradePlan {
         write!(f, "upgrade to {}", self.version)?;
         match &self.choice {
             Choice::Named => Ok(()),
+            Choice::OfControlPlane => f.write_str(", the release of the control plane"),
             Choice::Newest => write!(f, ", the newest release of {}", self.version.minor()),
             Choice::SaferThan(newest) => {
                 write!(

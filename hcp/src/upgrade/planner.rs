@@ -9,11 +9,13 @@ use hcp_core::upgrade::{
     UpgradeRecord, UpgradeRule,
 };
 use hcp_core::version::{Minor, ReleaseVersion};
+use kube::ResourceExt as _;
 use serde::{Deserialize, Serialize};
 
-use super::assess::{assess, without_steps};
+use super::assess::{assess, assess_pools, blocked, without_steps};
 use super::offers::Offers;
-use super::plan::{Choice, UpgradePlan, WavePlan};
+use super::plan::{Choice, ClusterPlan, UpgradePlan, WavePlan};
+use super::pools::{PoolUpgrade, running_release};
 use super::schedule::schedule;
 use super::waves::Waves;
 use super::written;
@@ -37,6 +39,10 @@ pub struct Upgrade {
     /// Limits the upgrade to these clusters, each as `NAMESPACE/NAME`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only: Option<BTreeSet<String>>,
+    /// Limits the upgrade to the node pools with these names. No control plane changes then, so
+    /// the target must not be newer than the control plane.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pools: Option<BTreeSet<String>>,
 }
 
 /// An upgrade cannot be planned.
@@ -58,6 +64,9 @@ pub enum PlanError {
     /// A wave, or [`Upgrade::only`], names a cluster that is not there.
     #[error("there is no HostedCluster {0:?}; write NAMESPACE/NAME")]
     NoCluster(String),
+    /// [`Upgrade::pools`] names a pool that none of the clusters has.
+    #[error("no chosen cluster has a NodePool {0:?}; write its name without the namespace")]
+    NoPool(String),
 }
 
 /// The check of a cluster, or the reason why the graphs have no release for it.
@@ -67,7 +76,7 @@ impl Upgrade {
     /// Creates an upgrade of all clusters, one after another.
     #[must_use]
     pub fn new(target: Target) -> Self {
-        Self { target, policy: usual_policy(), waves: Waves::default(), only: None }
+        Self { target, policy: usual_policy(), waves: Waves::default(), only: None, pools: None }
     }
 
     /// Chooses the version, finds the steps of each cluster, and decides which ones are due now.
@@ -77,28 +86,99 @@ impl Upgrade {
     pub fn plan(&self, clusters: &[Cluster<'_>], now: Timestamp) -> Result<UpgradePlan, PlanError> {
         let (members, left_out) = self.members(clusters)?;
         let mut finder = PathFinder::new(&self.policy, now);
-        let (version, choice) = self.choose(&mut finder, &members.concat())?;
-        let mut check = |cluster: &Cluster<'_>| self.check_one(&mut finder, cluster, &version);
-        let checks: Vec<Vec<_>> =
-            members.iter().map(|wave| wave.iter().map(&mut check).collect()).collect();
-        let offers = Offers::of(checks.iter().flatten().flatten().flat_map(UpgradeCheck::steps));
-        let plan_cluster = |(cluster, check): (&Cluster<'_>, &Checked)| match check {
-            Ok(check) => assess(cluster, check, &version, &self.policy, &offers, now),
-            Err(refusal) => without_steps(cluster, vec![(**refusal).clone()], &version),
+        let all = members.concat();
+        let (version, choice) = match self.version_of_control_planes(&all) {
+            Some(version) => (version, Choice::OfControlPlane),
+            None => self.choose(&mut finder, &all)?,
         };
-        let waves = self.waves.waves.iter().zip(&members).zip(&checks);
-        let waves = waves.map(|((wave, members), checks)| WavePlan {
+        let plans = match &self.pools {
+            Some(names) => self.plan_pools(&finder, &all, names, &version, now)?,
+            None => self.plan_clusters(&mut finder, &all, &version, now),
+        };
+        let mut plans = plans.into_iter();
+        let waves = self.waves.waves.iter().zip(&members).map(|(wave, members)| WavePlan {
             name: wave.name.clone(),
             concurrency: wave.concurrency.get(),
             soak: wave.soak,
-            clusters: members.iter().zip(checks).map(plan_cluster).collect(),
+            clusters: plans.by_ref().take(members.len()).collect(),
         });
         let mut waves: Vec<_> = waves.collect();
         schedule(&self.waves.waves, &mut waves, now);
         Ok(UpgradePlan { version, choice, waves, left_out })
     }
 
-    /// Chooses the version, and checks whether each cluster may get it in one step. The waves do not matter.
+    /// Returns `false` if only pools change, and the target names the release that their control
+    /// planes run. The plan needs no update graph then.
+    #[must_use]
+    pub fn needs_graphs(&self, clusters: &[Cluster<'_>]) -> bool {
+        self.version_of_control_planes(clusters).is_none()
+    }
+
+    fn version_of_control_planes(&self, clusters: &[Cluster<'_>]) -> Option<ReleaseVersion> {
+        self.pools.as_ref()?;
+        let version = clusters.first()?.version()?;
+        let is_named = match &self.target {
+            Target::Minor(minor) => *minor == version.minor(),
+            Target::Version(named) => *named == version,
+            _ => false,
+        };
+        let is_shared = clusters.iter().all(|cluster| cluster.version().as_ref() == Some(&version));
+        (is_named && is_shared).then_some(version)
+    }
+
+    fn plan_clusters(
+        &self,
+        finder: &mut PathFinder<'_>,
+        clusters: &[Cluster<'_>],
+        version: &ReleaseVersion,
+        now: Timestamp,
+    ) -> Vec<ClusterPlan> {
+        let checks: Vec<_> =
+            clusters.iter().map(|cluster| self.check_one(finder, cluster, version)).collect();
+        let offers = Offers::of(checks.iter().flatten().flat_map(UpgradeCheck::steps));
+        let plan = |(cluster, check): (&Cluster<'_>, &Checked)| match check {
+            Ok(check) => assess(cluster, check, version, &self.policy, &offers, now),
+            Err(refusal) => without_steps(cluster, vec![(**refusal).clone()], version),
+        };
+        clusters.iter().zip(&checks).map(plan).collect()
+    }
+
+    fn plan_pools(
+        &self,
+        finder: &PathFinder<'_>,
+        clusters: &[Cluster<'_>],
+        names: &BTreeSet<String>,
+        version: &ReleaseVersion,
+        now: Timestamp,
+    ) -> Result<Vec<ClusterPlan>, PlanError> {
+        let pools = clusters.iter().flat_map(|cluster| &cluster.node_pools);
+        let known: BTreeSet<_> = pools.map(|pool| pool.name_any()).collect();
+        // A pool that cannot be read blocks its cluster, with the better message.
+        let is_readable =
+            |cluster: &Cluster<'_>| cluster.hosted_cluster.is_ok() && cluster.unreadable.is_empty();
+        if let Some(name) = names.difference(&known).next()
+            && clusters.iter().all(is_readable)
+        {
+            return Err(PlanError::NoPool(name.clone()));
+        }
+        let plan = |cluster: &Cluster<'_>| {
+            let running = running_release(cluster).filter(|own| own.version() == version);
+            let release = match (&self.target, running) {
+                (Target::Release(given), _) => Ok(given.clone()),
+                (_, Some(running)) => Ok(running),
+                (_, None) => finder.release(cluster, version),
+            };
+            let policy = &self.policy;
+            match &release {
+                Ok(target) => assess_pools(&PoolUpgrade { cluster, names, target, policy, now }),
+                Err(refusal) => blocked(cluster, vec![(**refusal).clone()]),
+            }
+        };
+        Ok(clusters.iter().map(plan).collect())
+    }
+
+    /// Chooses the version, and checks whether each cluster may get it in one step. The waves and
+    /// [`pools`](Self::pools) do not matter.
     ///
     /// # Errors
     /// [`PlanError`] if the graphs have no release of the target for a cluster.

@@ -150,8 +150,10 @@ impl Upgrader {
     async fn load_graphs(&mut self, fleet: &Fleet) -> Result<(), UpgradeError> {
         let Some(source) = &self.graphs else { return Ok(()) };
         let (members, _) = self.upgrade.members(&fleet.clusters().collect::<Vec<_>>())?;
-        let minor = self.upgrade.target.minor();
-        self.upgrade.policy.graphs = source.load(&members.concat(), minor).await?;
+        let members = members.concat();
+        if self.upgrade.needs_graphs(&members) {
+            self.upgrade.policy.graphs = source.load(&members, self.upgrade.target.minor()).await?;
+        }
         Ok(())
     }
 }

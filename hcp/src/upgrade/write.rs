@@ -38,7 +38,6 @@ pub(super) async fn write(
             UpgradeRecord::ANNOTATION: json!(record).to_string(), FAILED: null, HANDED_OVER: null,
         },
     } });
-    let spec = |step: &Step| json!({ "release": { "image": step.image } });
     match change {
         Change::Image(step) if step.node_pool.is_none() => own["spec"] = spec(step),
         Change::HandOver(step) if step.node_pool.is_none() => {
@@ -47,6 +46,15 @@ pub(super) async fn write(
         _ => {}
     }
     patch(client, object, own).await?;
+    write_pool(client, cluster, change).await
+}
+
+/// Writes the part of a change that belongs to a pool.
+pub(super) async fn write_pool(
+    client: &Client,
+    cluster: &Cluster<'_>,
+    change: Change<'_>,
+) -> Result<(), UpgradeError> {
     if let Change::Image(step) = change
         && let Some(pool) = pool_of(cluster, step)
     {
@@ -55,6 +63,10 @@ pub(super) async fn write(
         patch(client, pool, json!({ "metadata": metadata, "spec": spec(step) })).await?;
     }
     Ok(())
+}
+
+fn spec(step: &Step) -> Value {
+    json!({ "release": { "image": step.image } })
 }
 
 /// Marks the release of a pool, or else of the control plane, as failed.

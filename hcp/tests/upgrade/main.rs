@@ -4,6 +4,7 @@
 mod due;
 mod fleets;
 mod played;
+mod pools;
 #[cfg(feature = "schemars")]
 mod resource;
 mod rules;

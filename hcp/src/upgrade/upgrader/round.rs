@@ -17,7 +17,7 @@ use crate::upgrade::marks::{self, HANDED_OVER};
 use crate::upgrade::plan::{ClusterPlan, Standing, UpgradePlan};
 use crate::upgrade::progress::Progress;
 use crate::upgrade::transfers::{Delivered, Need};
-use crate::upgrade::write::{Change, mark_failure, unmark_pools, write};
+use crate::upgrade::write::{Change, mark_failure, unmark_pools, write, write_pool};
 
 const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -73,8 +73,8 @@ impl Upgrader {
             if round.need.is_some() {
                 break;
             }
-            let record = record_for(own, step, &plan, now);
-            self.begin(cluster, own, step, &record, audience.as_deref_mut()).await?;
+            let record = self.upgrade.pools.is_none().then(|| record_for(own, step, &plan, now));
+            self.begin(cluster, own, step, record.as_ref(), audience.as_deref_mut()).await?;
             records.insert(own.cluster.clone(), record);
         }
         self.abandon_backups(&plan, round.need.as_ref());
@@ -88,7 +88,8 @@ impl Upgrader {
 
     /// Puts recent graphs into the policy, or says that they are needed.
     fn use_graphs(&mut self, members: &[Cluster<'_>]) -> Option<Need> {
-        let request = self.graphs.as_ref()?.request(members, self.upgrade.target.minor());
+        let source = self.graphs.as_ref().filter(|_| self.upgrade.needs_graphs(members))?;
+        let request = source.request(members, self.upgrade.target.minor());
         let need = Need::Graphs(request);
         let Some(Delivered::Graphs(graphs)) = self.transfers.result(&need) else {
             return Some(need);
@@ -157,7 +158,7 @@ impl Upgrader {
         cluster: &Cluster<'_>,
         own: &ClusterPlan,
         step: &Step,
-        record: &UpgradeRecord,
+        record: Option<&UpgradeRecord>,
         audience: Option<&mut Audience<'_>>,
     ) -> Result<(), UpgradeError> {
         let object =
@@ -167,7 +168,10 @@ impl Upgrader {
             Some(patch) => (Change::HandOver(step), Progress::HandedOver { cluster: name, patch }),
             None => (Change::Image(step), Progress::Began { cluster: name, step: step.clone() }),
         };
-        write(&self.writer(), cluster, object, record, change).await?;
+        match record {
+            Some(record) => write(&self.writer(), cluster, object, record, change).await?,
+            None => write_pool(&self.writer(), cluster, change).await?,
+        }
         match audience {
             Some(audience) => {
                 audience.handed_over.extend(own.next_patch().cloned());
@@ -207,10 +211,10 @@ fn record_for(own: &ClusterPlan, step: &Step, plan: &UpgradePlan, now: Timestamp
 }
 
 /// Brings a plan up to date with the steps that were taken, by the names of their clusters.
-fn show_steps(plan: &mut UpgradePlan, mut records: BTreeMap<String, UpgradeRecord>) {
+fn show_steps(plan: &mut UpgradePlan, mut records: BTreeMap<String, Option<UpgradeRecord>>) {
     for own in plan.waves.iter_mut().flat_map(|wave| &mut wave.clusters) {
         let Some(record) = records.remove(&own.cluster) else { continue };
-        own.record = Some(record);
+        own.record = record;
         if own.next_patch().is_none()
             && let Some(step) = own.steps.first_mut()
         {
