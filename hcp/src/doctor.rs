@@ -25,9 +25,10 @@ use crate::runtime::{FleetStatus, Reason, StatusQuery};
 /// The time limit of a request. A person is waiting.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 const CLUSTERS: &str = "hosted clusters";
-const TASKS: [(&str, Task); 3] = [
+const TASKS: [(&str, Task); 4] = [
     ("may repair etcd", Task::RepairEtcd),
     ("may pause", Task::Pause),
+    ("may write Events", Task::WriteEvents),
     ("is administrator", Task::Administer),
 ];
 

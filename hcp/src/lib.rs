@@ -39,6 +39,10 @@
 //! | `schemars` | `JsonSchema` for options and results, so that they fit into your custom resources |
 //! | `upgrade` | `upgrade`: upgrades clusters and their node pools, in waves |
 //!
+//! `runtime` and `upgrade` each add `events`, which leaves an Event on a changed cluster, and
+//! `scaling`, which takes pools to zero and back. `runbooks` and `runtime` each add
+//! `connect_hosted`.
+//!
 //! All features but `check`, `dump`, `layer`, `metrics`, `nodepool` and `schemars` need `protoc` to build.
 //! If you need other features of these crates, add the crates to your own dependencies as well.
 #![cfg_attr(docsrs, feature(doc_cfg))]
@@ -49,10 +53,14 @@ pub mod check;
 pub mod doctor;
 #[cfg(feature = "dump")]
 pub mod dump;
+#[cfg(any(feature = "runtime", feature = "upgrade"))]
+pub mod events;
 #[cfg(feature = "objects")]
 pub mod objects;
 #[cfg(feature = "runbooks")]
 pub mod permissions;
+#[cfg(any(feature = "runtime", feature = "upgrade"))]
+pub mod scaling;
 
 #[cfg(feature = "runbooks")]
 pub use backup::back_up_etcd;

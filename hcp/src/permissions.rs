@@ -27,6 +27,8 @@ pub enum Task {
     Pause,
     /// Do anything.
     Administer,
+    /// Leave an Event on a cluster that a command has changed.
+    WriteEvents,
 }
 
 /// A kind of request to an API server. Prints as the arguments of `kubectl auth can-i`, without the namespace.
@@ -71,6 +73,7 @@ impl Task {
                 ("patch", "nodepools.hypershift.openshift.io"),
             ],
             Self::Administer => &[("*", "*.*")],
+            Self::WriteEvents => &[("create", "events")],
         }
     }
 }

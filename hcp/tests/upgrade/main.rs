@@ -11,5 +11,6 @@ mod rules;
 mod runs;
 #[path = "../sample/mod.rs"]
 mod sample;
+mod scaling;
 mod service;
 mod turns;

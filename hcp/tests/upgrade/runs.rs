@@ -200,6 +200,7 @@ async fn the_doctor_names_what_cannot_be_seen(env: &KubeEnv) {
         "operator-down      FAILED: HyperShift operator: has no ready pod",
         // These clusters have no etcd.
         "clusters/a         FAILED: etcd",
+        "may write Events   yes\n",
         "is administrator   yes\n",
         "store              can be listed; writing was not tried\n",
     ] {

@@ -1,0 +1,55 @@
+//! The reasons for which pools cannot be scaled.
+
+use hcp_core::ClusterName;
+use hcp_nodepool::scale::BeforeZeroError;
+
+/// Pools cannot be scaled. Those that have their new size keep it, and the next run continues.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ScaleError {
+    /// No pool names this cluster.
+    #[error("no NodePool belongs to {0}; check the name and the namespace")]
+    NoPools(ClusterName),
+    /// The recorded size cannot be read.
+    #[error(transparent)]
+    Size(#[from] BeforeZeroError),
+    /// The recorded drain timeout cannot be read.
+    #[error(
+        "NodePool {pool}: the annotation {} is not a record of format 1; set nodeDrainTimeout by hand, and remove the annotation",
+        super::drain_timeout::ANNOTATION
+    )]
+    DrainTimeout {
+        /// `NAMESPACE/NAME`.
+        pool: String,
+    },
+    /// A pool does not fit the API.
+    #[error("NodePool {pool} cannot be read; correct it")]
+    Unreadable {
+        /// `NAMESPACE/NAME`.
+        pool: String,
+        /// The cause.
+        #[source]
+        cause: serde_json::Error,
+    },
+    /// Another pool has taken the name of a planned one.
+    #[error("NodePool {pool} was deleted and created again; make a new plan")]
+    Replaced {
+        /// `NAMESPACE/NAME`.
+        pool: String,
+    },
+    /// A request has failed.
+    #[error("cannot {action}")]
+    Request {
+        /// The verb and its object.
+        action: String,
+        /// The cause.
+        #[source]
+        cause: Box<kube::Error>,
+    },
+}
+
+impl ScaleError {
+    pub(super) fn request(action: String) -> impl FnOnce(kube::Error) -> Self {
+        move |cause| Self::Request { action, cause: cause.into() }
+    }
+}
