@@ -1,5 +1,6 @@
 //! Collects what support needs to know about a hosted cluster.
 
+mod archive;
 mod collect;
 mod index;
 mod known;
@@ -19,7 +20,8 @@ use kube::Client;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use self::collect::Source;
+use self::archive::Archive;
+use self::collect::{Source, is_missing};
 use self::known::Known;
 use self::output::Output;
 use crate::NextAction;
@@ -54,7 +56,8 @@ const CLUSTER_VERSION: &str = "/apis/config.openshift.io/v1/clusterversions/vers
 #[non_exhaustive]
 pub struct Dump {
     management: Client,
-    hosted: Option<Client>,
+    /// The client of the hosted cluster, or the reason why there is none.
+    hosted: Result<Client, String>,
     cluster: String,
     /// The total time. The default is 10 minutes.
     pub time: Duration,
@@ -66,6 +69,8 @@ pub struct Dump {
     /// The users' namespaces in the hosted cluster whose logs, settings and messages are collected, too. Read these parts of the dump
     /// before you pass it on.
     pub namespaces: Vec<String>,
+    /// A new file that also gets the whole directory, as `.tar.gz`. An empty dump gets none.
+    pub archive: Option<PathBuf>,
 }
 
 /// The result of a dump.
@@ -74,6 +79,8 @@ pub struct Dump {
 pub struct Report {
     /// The directory of the dump.
     pub directory: PathBuf,
+    /// The archive, if one was written.
+    pub archive: Option<PathBuf>,
     /// The number of files.
     pub files: usize,
     /// The number of bytes.
@@ -119,13 +126,28 @@ pub enum DumpError {
         #[source]
         cause: io::Error,
     },
+    /// The archive could not be written.
+    #[error("cannot write the archive {}; choose a new file outside of the dump, on a disk with free space", file.display())]
+    Archive {
+        /// The file.
+        file: PathBuf,
+        /// The cause.
+        #[source]
+        cause: io::Error,
+    },
+    /// Neither the `HostedCluster` nor the namespace of its control plane exists.
+    #[error(
+        "there is no HostedCluster {0}, and no namespace of its control plane; check the name and the management cluster"
+    )]
+    Unknown(ClusterName),
 }
 
 impl DumpError {
-    /// Returns `true` if you must not write to the directory. A refused request is a [`Gap`], not an error.
+    /// Returns `true` if you must not write to the directory or the archive. A refused request is
+    /// a [`Gap`], not an error.
     #[must_use]
     pub fn is_forbidden(&self) -> bool {
-        matches!(self, Self::Write { cause, .. } if cause.kind() == io::ErrorKind::PermissionDenied)
+        matches!(self, Self::Write { cause, .. } | Self::Archive { cause, .. } if cause.kind() == io::ErrorKind::PermissionDenied)
     }
 }
 
@@ -135,12 +157,13 @@ impl Dump {
     pub fn new(management: Client, cluster: impl Into<String>) -> Self {
         Self {
             management,
-            hosted: None,
+            hosted: Err("there is no client for the hosted cluster".to_owned()),
             cluster: cluster.into(),
             time: Duration::from_secs(600),
             size: 2 << 30,
             log_lines: 10_000,
             namespaces: Vec::new(),
+            archive: None,
         }
     }
 
@@ -148,23 +171,71 @@ impl Dump {
     /// `clusterID`. If an id cannot be read, a gap says so.
     #[must_use]
     pub fn hosted(mut self, client: Client) -> Self {
-        self.hosted = Some(client);
+        self.hosted = Ok(client);
         self
+    }
+
+    /// Does the same as [`hosted`](Self::hosted) with the client of
+    /// [`connect_hosted`](crate::connect_hosted). If that fails, a gap says why: a dump is most
+    /// needed when the API server is down.
+    #[cfg(any(feature = "runbooks", feature = "runtime"))]
+    pub async fn connect_hosted(mut self, access: hcp_etcd::kube::Access) -> Self {
+        if let Ok(cluster) = self.name() {
+            let connected = crate::connect_hosted(&self.management, &cluster, access).await;
+            self.hosted = connected.map_err(|error| error.to_string());
+        }
+        self
+    }
+
+    /// Checks the name before anything is written. A cluster that is half deleted passes, and so
+    /// does one that cannot be read.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the name is not valid, or if neither the `HostedCluster` nor the
+    /// namespace of its control plane exists.
+    pub async fn check_name(&self) -> Result<(), DumpError> {
+        let cluster = self.name()?;
+        let control_plane = format!("/api/v1/namespaces/{}", cluster.control_plane_namespace());
+        let missing = join(
+            is_missing(&self.management, &url_of(&cluster)),
+            is_missing(&self.management, &control_plane),
+        )
+        .await;
+        if missing == (true, true) { Err(DumpError::Unknown(cluster)) } else { Ok(()) }
     }
 
     /// Writes the dump into a new directory.
     ///
     /// # Errors
     ///
-    /// Returns an error if the hosted cluster has no valid name, if the directory exists, or if nothing can be written there. Everything
-    /// else that fails is in [`Report::gaps`].
+    /// Returns an error if the hosted cluster has no valid name, if the directory or the archive
+    /// exists, or if nothing can be written there. Everything else that fails is in
+    /// [`Report::gaps`].
     #[tracing::instrument(skip_all, fields(hosted_cluster = self.cluster))]
     pub async fn write_to(&self, directory: impl AsRef<Path>) -> Result<Report, DumpError> {
         let directory = directory.as_ref();
-        let cluster: ClusterName = self.cluster.parse().map_err(|error| match error {
+        let cluster = self.name()?;
+        let Some(file) = &self.archive else { return self.collect(&cluster, directory).await };
+        let failed = |cause| DumpError::Archive { file: file.clone(), cause };
+        // A wrong path must not show only after ten minutes.
+        let archive = Archive::create(file).map_err(failed)?;
+        let mut report = self.collect(&cluster, directory).await?;
+        if !report.is_empty {
+            archive.fill(directory).await.map_err(failed)?;
+            report.archive = Some(file.clone());
+        }
+        Ok(report)
+    }
+
+    fn name(&self) -> Result<ClusterName, DumpError> {
+        self.cluster.parse().map_err(|error| match error {
             NameError::NoNamespace { value } => DumpError::Cluster(value),
             other => DumpError::Name(other),
-        })?;
+        })
+    }
+
+    async fn collect(&self, cluster: &ClusterName, directory: &Path) -> Result<Report, DumpError> {
         let namespace = cluster.namespace();
         let name = cluster.name();
         let control_plane = cluster.control_plane_namespace();
@@ -181,7 +252,7 @@ impl Dump {
                 log_lines: self.log_lines,
                 namespaces: None,
             };
-            let hosted = self.hosted.clone().map(|client| Source {
+            let hosted = self.hosted.clone().ok().map(|client| Source {
                 client,
                 directory: format!("hostedcluster-{name}/"),
                 deadline: begun + hosted_time,
@@ -192,9 +263,9 @@ impl Dump {
         };
         // The logs of the control plane can contain secrets of the hosted cluster, which may not answer.
         let (management, hosted) = sources(Known::default(), time / 4);
-        let url = format!("{HYPERSHIFT}/namespaces/{namespace}/hostedclusters/{name}");
+        let url = url_of(cluster);
         let (doubt, is_wanted) = match &hosted {
-            None => (Some("there is no client for the hosted cluster"), false),
+            None => (self.hosted.as_ref().err().map(String::as_str), false),
             Some(hosted) => {
                 match join(management.cluster_id(&url), hosted.cluster_id(CLUSTER_VERSION)).await {
                     (Some(ours), Some(theirs)) if ours == theirs => (None, true),
@@ -240,6 +311,10 @@ impl Dump {
     }
 }
 
+fn url_of(cluster: &ClusterName) -> String {
+    format!("{HYPERSHIFT}/namespaces/{}/hostedclusters/{}", cluster.namespace(), cluster.name())
+}
+
 impl fmt::Debug for Dump {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Dump").field("cluster", &self.cluster).finish_non_exhaustive()
@@ -252,6 +327,7 @@ impl fmt::Display for Report {
         const SHOWN: usize = 10;
         let (directory, size) = (self.directory.display(), self.bytes >> 10);
         writeln!(f, "{directory}: {} files, {size} KiB", self.files)?;
+        self.archive.iter().try_for_each(|file| writeln!(f, "archive: {}", file.display()))?;
         write!(f, "{} problems: open {directory}/index.html", self.problems)?;
         for gap in self.gaps.iter().take(SHOWN) {
             write!(f, "\nnot collected: {}: {}", gap.what, gap.why)?;

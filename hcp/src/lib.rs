@@ -76,6 +76,8 @@ pub use hcp_metrics as metrics;
 #[cfg(feature = "nodepool")]
 pub use hcp_nodepool as nodepool;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
+pub use hosted_api::{HostedApiError, connect_hosted};
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
 pub use k8s_openapi;
 #[cfg(any(feature = "dump", feature = "runbooks", feature = "runtime"))]
 pub use kube;
@@ -105,6 +107,8 @@ mod causes;
 mod conditions;
 #[cfg(feature = "runbooks")]
 mod error;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+mod hosted_api;
 #[cfg(any(feature = "dump", feature = "runtime"))]
 mod html;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]

@@ -27,6 +27,10 @@ pub struct Login {
     pub kubeconfig: Option<PathBuf>,
     /// The context. `None` takes the current one.
     pub context: Option<String>,
+    /// The user or service account to act as, like `kubectl --as`.
+    pub as_user: Option<String>,
+    /// The groups of that user, like `kubectl --as-group`. They count only with `as_user`.
+    pub as_groups: Vec<String>,
 }
 
 /// A [`Login`] that gives no client.
@@ -72,6 +76,15 @@ impl Login {
 
     /// Returns the configuration, and the name of its context.
     async fn config(&self) -> Result<(Config, Option<String>), LoginError> {
+        let (mut config, context) = self.own_config().await?;
+        if self.as_user.is_some() {
+            config.auth_info.impersonate.clone_from(&self.as_user);
+            config.auth_info.impersonate_groups = Some(self.as_groups.clone());
+        }
+        Ok((config, context))
+    }
+
+    async fn own_config(&self) -> Result<(Config, Option<String>), LoginError> {
         let is_chosen = self.kubeconfig.is_some()
             || self.context.is_some()
             || std::env::var_os("KUBECONFIG").is_some_and(|it| !it.is_empty());

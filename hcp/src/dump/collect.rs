@@ -513,6 +513,13 @@ impl Source {
     }
 }
 
+/// Returns `true` if the server says that this object does not exist.
+pub(super) async fn is_missing(client: &Client, url: &str) -> bool {
+    let Ok(request) = Request::new(url).list(&ListParams::default()) else { return false };
+    let answer = timeout_at(Instant::now() + TIMEOUT, client.request_text(request)).await;
+    matches!(answer, Ok(Err(kube::Error::Api(status))) if status.code == 404)
+}
+
 /// Returns the path of an API version.
 fn root(version: &str) -> String {
     format!("{}/{version}", if version == "v1" { "/api" } else { "/apis" })

@@ -104,6 +104,7 @@ impl Output {
         let is_empty = !essentials.iter().any(|place| self.root.join(place).exists());
         Ok(Report {
             directory: self.root.clone(),
+            archive: None,
             files,
             bytes,
             problems: findings.len(),
