@@ -7,14 +7,17 @@ mod upkeep;
 use std::path::PathBuf;
 use std::slice::from_ref;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use hcp::core::Printable;
+use hcp::core::api::HostedCluster;
 use hcp::etcd::Client;
 use hcp::etcd::backup::{Backup, BackupStore, Listing};
 use hcp::etcd::health::ProbeErrorKind;
 use hcp::etcd::recovery::Depth;
+use hcp::events::Reason;
 use hcp::runbooks::{Salvage, back_up_cluster, backup_gaps};
 use hcp::{BackupGap, NextAction, back_up_etcd};
+use kube::Api;
 
 pub(crate) use self::continuous::fold;
 use self::continuous::{Fold, Record};
@@ -23,6 +26,7 @@ use self::upkeep::{Delete, Verify};
 use crate::cluster::{ClusterArg, Connection, Id, Kube, Route};
 use crate::consent::Consent;
 use crate::endpoints::{Endpoints, TlsFiles};
+use crate::events::Events;
 use crate::exit::Exit;
 use crate::hints::with_hints;
 use crate::objects::{Diff, Get, History};
@@ -138,6 +142,7 @@ impl Command {
                         taken
                             .with_context(|| format!("cannot back up {cluster} on {management}"))?
                     };
+                    record_backup(&management, &name, &backup).await;
                     name_gaps(&management, &name, whole).await;
                     Answer::new(rows(from_ref(&backup)), &backup, Exit::Done)
                 };
@@ -150,7 +155,13 @@ impl Command {
                     for entry in &flawed {
                         note(format!("warning: {entry}"));
                     }
+                    let recorded = store.recorded(cluster, &backups).await?;
                     if backups.is_empty() && flawed.is_empty() {
+                        let has_segments =
+                            !recorded.spans.is_empty() || !recorded.unusable.is_empty();
+                        if clusters.name().is_some() && !has_segments {
+                            require_cluster(kube, cluster).await?;
+                        }
                         note(format!("the store has no backup of {cluster}"));
                     } else if backups.is_empty() {
                         note(
@@ -158,7 +169,6 @@ impl Command {
                         );
                     }
                     // The JSON is a list of backups, so the spans are beside it.
-                    let recorded = store.recorded(cluster, &backups).await?;
                     recorded.spans.iter().for_each(note);
                     recorded.unusable.iter().for_each(|files| note(format!("warning: {files}")));
                     let is_good = flawed.is_empty() && recorded.is_whole();
@@ -220,6 +230,7 @@ impl Save {
         };
         note(&salvage);
         let backup = during("saving the member", salvage.save(member)).await?;
+        record_backup(&management, &cluster, &backup).await;
         output.either(rows(from_ref(&backup)), &backup)?;
         note(format!(
             "next, with the same store, and its --identity-file if it is encrypted: hcpctl restore {cluster} --backup {}",
@@ -227,6 +238,26 @@ impl Save {
         ));
         Ok(())
     }
+}
+
+/// Fails unless the `HostedCluster` exists. An empty list for a misspelt name would look like a
+/// cluster that has lost its backups.
+async fn require_cluster(kube: &Kube, cluster: &str) -> Result<()> {
+    let id = kube.id(cluster)?;
+    let unchecked = || format!("the store has no backup of {id}, and the name cannot be checked");
+    let management = kube.connect().await.with_context(unchecked)?;
+    let clusters = Api::<HostedCluster>::namespaced(management.impatient(), &id.namespace);
+    let found = clusters.get_metadata_opt(&id.name).await.with_context(unchecked)?;
+    ensure!(
+        found.is_some(),
+        "the store has no backup of {id}, and {management} has no such HostedCluster; check the name and the store"
+    );
+    Ok(())
+}
+
+async fn record_backup(management: &Connection, cluster: &str, backup: &Backup) {
+    let message = format!("backup {} with revision {}", backup.id(), backup.revision);
+    Events::of_cluster(&management.client, cluster).write(Reason::BackupTaken, message).await;
 }
 
 /// Says what a backup that is taken lacks.

@@ -1,11 +1,13 @@
 //! `hcpctl clean-up`
 
 use anyhow::Result;
+use hcp::events::Reason;
 use serde_json::json;
 
 use crate::cluster::{ClusterArg, Kube};
 use crate::consent::Consent;
 use crate::destination::Destination;
+use crate::events::Events;
 use crate::exit::Exit;
 use crate::output::Output;
 use crate::runbook::reporter;
@@ -31,7 +33,12 @@ impl CleanUp {
             if !self.consent.ask(sides.place(), &plan, &plan, output).await? {
                 return Ok(Exit::Done);
             }
-            plan.run(reporter(&cluster, false)).await?;
+            let events = Events::of_cluster(destination, &cluster).or_on(source);
+            events
+                .unless_stopped("the clean-up", plan.run(reporter(&cluster, false)).await)
+                .await?;
+            let message = format!("the old copy on {} is removed", sides.source);
+            events.write(Reason::CleanUpFinished, message).await;
         }
         let json = json!({ "cluster": cluster, "result": "finished" });
         output.either(format!("the source has nothing of {cluster}"), &json)?;

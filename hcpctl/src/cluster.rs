@@ -63,6 +63,18 @@ impl Kube {
         Connection::open(self.kubeconfig.as_deref(), self.context.as_deref()).await
     }
 
+    /// Connects as another user, if one is given.
+    pub(crate) async fn connect_as(
+        &self,
+        user: Option<&str>,
+        groups: &[String],
+    ) -> Result<Connection> {
+        let mut login = login(self.kubeconfig.as_deref(), self.context.as_deref());
+        login.as_user = user.map(str::to_owned);
+        login.as_groups = groups.to_vec();
+        Connection::of(&login).await
+    }
+
     /// Returns the name of a cluster in a store. A program may have stored any name, so only -n adds to it.
     pub(crate) fn stored_name(&self, text: &str) -> Result<String> {
         Ok(if self.is_free_name(text) { text.to_owned() } else { self.id(text)?.to_string() })
@@ -93,13 +105,17 @@ impl Kube {
 
 impl Connection {
     pub(crate) async fn open(file: Option<&Path>, context: Option<&str>) -> Result<Self> {
-        let mut login = Login::default();
-        (login.kubeconfig, login.context) = (file.map(Path::to_owned), context.map(str::to_owned));
+        Self::of(&login(file, context)).await
+    }
+
+    async fn of(login: &Login) -> Result<Self> {
         let (client, url) = login.connect().await?;
         // A URL can have a password before its host.
         let server = url.authority().and_then(|it| it.as_str().rsplit('@').next());
-        let context = context.map(|name| format!(" (context {name})")).unwrap_or_default();
-        Ok(Self { client, description: format!("{}{context}", server.unwrap_or_default()) })
+        let context = login.context.as_ref().map(|name| format!(" (context {name})"));
+        let user = login.as_user.as_ref().map(|name| format!(", as {name}"));
+        let description = [server, context.as_deref(), user.as_deref()].into_iter().flatten();
+        Ok(Self { client, description: description.collect() })
     }
 
     /// Returns a client for single requests, for which a person waits.
@@ -136,6 +152,13 @@ impl Route {
         let failed = || format!("cannot find the etcd of {cluster} on {management}");
         Ok(etcd.with_context(failed)?.with_access(self.access()))
     }
+}
+
+fn login(file: Option<&Path>, context: Option<&str>) -> Login {
+    let mut login = Login::default();
+    login.kubeconfig = file.map(Path::to_owned);
+    login.context = context.map(str::to_owned);
+    login
 }
 
 impl fmt::Display for Connection {

@@ -13,11 +13,13 @@ use anyhow::Result;
 use hcp::core::jiff::SignedDuration;
 use hcp::etcd::ClusterState;
 use hcp::etcd::recovery::{Depth, Outcome, Progress, RecoveryError, RecoveryPolicy, Turn};
+use hcp::events::Reason;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::Kube;
 use crate::consent::Consent;
+use crate::events::Events;
 use crate::exit::{Exit, causes};
 use crate::output::{Output, lines};
 use crate::progress::Bar;
@@ -88,7 +90,8 @@ impl Repair {
         let executor = etcd.executor(&self.directory)?;
         let mut executor =
             executor.with_policy(policy).with_deadline(self.replace_after + PATIENCE);
-        let (text, json) = describe(&Box::pin(executor.look(Depth::Everyone)).await, &subject);
+        let turn = Box::pin(executor.look(Depth::Everyone)).await;
+        let (text, json) = describe(&turn, &subject);
         let plan = format!(
             "Repair the etcd of {subject}.\n{text}\n\nThe plan follows the state of the members. One that has failed for {:#} \
              (--replace-after) is replaced\nif the others have a quorum, after a snapshot into {}.",
@@ -98,8 +101,24 @@ impl Repair {
         if !self.consent.ask(&management, plan, &json, output).await? {
             return Ok(Exit::Done);
         }
+        let events = subject.events(&management);
+        events.write(Reason::EtcdRepairStarted, format!("plan: {}", turn.plan.action)).await;
         let report = reporter(format!("repairing the etcd of {subject}"));
-        conclude(Box::pin(executor.run(&CancellationToken::new(), report)).await, &subject, output)
+        let ended = Box::pin(executor.run(&CancellationToken::new(), report)).await;
+        record_end(&events, "the repair of etcd", Reason::EtcdRepaired, &ended).await;
+        conclude(ended, &subject, output)
+    }
+}
+
+async fn record_end(
+    events: &Events,
+    work: &str,
+    success: Reason,
+    ended: &Result<Outcome, RecoveryError>,
+) {
+    match ended {
+        Ok(outcome @ Outcome::Healthy(_)) => events.write(success, outcome).await,
+        _ => events.stopped(work).await,
     }
 }
 

@@ -55,7 +55,7 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::ShowSecrets => "to show the values of Secrets, add --show-secrets",
         NextAction::GiveEncryptionKey => "to give the key, add --key-file FILE",
         NextAction::GiveHostedCluster => {
-            "to collect from the hosted cluster too, add its --hosted-kubeconfig FILE"
+            "to collect from the hosted cluster too, add --hosted, or its --hosted-kubeconfig FILE"
         }
         NextAction::InspectEtcd => "run `hcpctl etcd status`",
         NextAction::RepairEtcd => "run `hcpctl etcd repair`",

@@ -12,6 +12,7 @@ mod doctor;
 mod dump;
 mod endpoints;
 mod etcd;
+mod events;
 mod exit;
 mod hints;
 mod metrics;

@@ -10,12 +10,14 @@ use hcp::core::pause::{
     stop_provider, unpause, wait_unpaused,
 };
 use hcp::etcd::{Clock as _, SystemClock};
+use hcp::events::Reason;
 use hcp::runbooks::is_runbook;
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::json;
 
 use crate::cluster::{Id, Kube};
 use crate::consent::Consent;
+use crate::events::Events;
 use crate::exit::Exit;
 use crate::output::{Output, lines, note};
 use crate::progress::during;
@@ -52,16 +54,23 @@ struct Shared {
 
 impl Pause {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        let end =
-            self.until.map_or_else(|| "without an end".to_owned(), |time| format!("until {time}"));
         let work = async |client: &Client, target: &Target| self.pause(client, target).await;
-        self.shared.run(kube, &format!("pause {end}"), output, work).await
+        self.shared.run(kube, &self.action(), output, work).await
+    }
+
+    fn action(&self) -> String {
+        let until = self.until.map(|time| format!("pause until {time}"));
+        until.unwrap_or_else(|| "pause without an end".to_owned())
     }
 
     async fn pause(&self, client: &Client, target: &Target) -> Result<Answer> {
         let until = self.until.map_or(PausedUntil::Indefinite, PausedUntil::Until);
         let request = PauseRequest::new(self.shared.owner.clone(), until);
         let paused = pause(client, target, &request, now).await?;
+        if !paused.written.is_empty() {
+            let message = format!("{}, as the owner {}", self.action(), request.owner);
+            events_of(client, target).write(Reason::PauseSet, message).await;
+        }
         note(format!("waiting for the operators of {target}"));
         let (expected, options) = (paused.expectation(), WaitOptions::default());
         let proof = during("pausing", stop_provider(client, target, &expected, &options, now))
@@ -87,6 +96,10 @@ impl Unpause {
 
     async fn unpause(&self, client: &Client, target: &Target) -> Result<Answer> {
         let unpaused = unpause(client, target, &self.shared.owner).await?;
+        if !unpaused.written.is_empty() {
+            let message = format!("the pause of the owner {} is removed", self.shared.owner);
+            events_of(client, target).write(Reason::PauseRemoved, message).await;
+        }
         if unpaused.left.is_empty() {
             during("unpausing", wait_unpaused(client, target, &WaitOptions::default(), now))
                 .await
@@ -158,6 +171,10 @@ impl Shared {
             ));
         }
     }
+}
+
+fn events_of(client: &Client, target: &Target) -> Events {
+    Events::of_cluster(client, &format!("{}/{}", target.namespace, target.name))
 }
 
 fn now() -> Timestamp {

@@ -1,18 +1,19 @@
 //! `hcpctl pool`
 
+mod scale;
+
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 use hcp::core::api::NodePool;
 use hcp::core::input::Input;
-use hcp::core::platform::PlatformType;
 use hcp::nodepool::diagnosis::State;
-use hcp::nodepool::{Effect, Manifests, preview_all, scale};
+use hcp::nodepool::{Effect, Manifests, preview_all};
 use hcp::runtime::PoolStatus;
-use kube::api::{Api, Patch, PatchParams};
+use kube::api::Api;
 
+use self::scale::Scale;
 use crate::cluster::{Connection, Kube};
-use crate::consent::Consent;
 use crate::exit::Exit;
 use crate::output::Output;
 
@@ -31,7 +32,7 @@ pub(crate) enum Command {
 pub(crate) enum OnCluster {
     /// Say why the rollout of a pool is stuck; changes nothing
     Status(Status),
-    /// Scale a pool to zero nodes, or back to its earlier size
+    /// Scale a pool, or all pools of a cluster, to zero nodes or back to the earlier size
     Scale(Scale),
 }
 
@@ -50,23 +51,6 @@ pub(crate) struct Preview {
     before: PathBuf,
     /// The same after the change
     after: PathBuf,
-}
-
-#[derive(clap::Args)]
-pub(crate) struct Scale {
-    /// The pool: NAMESPACE/NAME, or NAME with -n
-    pool: String,
-    /// The new size
-    #[arg(long)]
-    to: Size,
-    #[command(flatten)]
-    consent: Consent,
-}
-
-#[derive(Clone, Copy, clap::ValueEnum)]
-enum Size {
-    Zero,
-    Previous,
 }
 
 impl Preview {
@@ -106,46 +90,5 @@ impl Status {
             State::Unknown => Exit::Failed,
             state => Exit::refused_unless(state != State::Stuck),
         })
-    }
-}
-
-impl Scale {
-    async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        let id = kube.id(&self.pool)?;
-        let management = kube.connect().await?;
-        let pools = Api::<NodePool>::namespaced(management.impatient(), &id.namespace);
-        let pool = pools
-            .get(&id.name)
-            .await
-            .with_context(|| format!("cannot read NodePool {id} on {management}"))?;
-        let is_metal = pool.spec.platform.kind == PlatformType::Agent;
-        let (patch, goal) = match self.to {
-            Size::Zero if is_metal => (
-                scale::to_zero(&pool),
-                "zero, which deletes all its nodes and unbinds their hosts. They boot into discovery, \
-                 and any pool can then take and overwrite them",
-            ),
-            Size::Previous if is_metal => {
-                (scale::restore(&pool)?, "its earlier size, which installs free hosts anew")
-            }
-            Size::Zero => (scale::to_zero(&pool), "zero, which deletes all its nodes"),
-            Size::Previous => (scale::restore(&pool)?, "its earlier size"),
-        };
-        let Some(patch) = patch else {
-            output.either(format!("NodePool {id} keeps its size"), &serde_json::json!({}))?;
-            return Ok(Exit::Done);
-        };
-        let patch = patch.merge_patch();
-        let plan = format!("Scale NodePool {id} to {goal}. The patch:\n{patch:#}");
-        if self.consent.ask(&management, plan, &patch, output).await? {
-            let patched =
-                pools.patch(&id.name, &PatchParams::default(), &Patch::Merge(&patch)).await;
-            patched.context(
-                "cannot scale the pool; if it has changed meanwhile, run the command again",
-            )?;
-            output
-                .either(format!("NodePool {id} has its new size; the nodes will follow"), &patch)?;
-        }
-        Ok(Exit::Done)
     }
 }

@@ -1,11 +1,13 @@
 //! `hcpctl restore`, `hcpctl recover` and `hcpctl move`
 
+use std::fmt;
 use std::path::PathBuf;
 use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use hcp::etcd::backup::Moment;
+use hcp::events::Reason;
 use hcp::runbooks::{
     Bundle, Delivery, MoveChoices, Plan, Planned, Progress, RecoverChoices, Request,
     RestoreChoices, RunOptions, RunResult, SourceIsOff,
@@ -17,6 +19,7 @@ use crate::cluster::{ClusterArg, Kube, Route};
 use crate::consent::Consent;
 use crate::destination::Destination;
 use crate::etcd::duration;
+use crate::events::Events;
 use crate::exit::Exit;
 use crate::hints::with_hints;
 use crate::output::{Output, lines, note};
@@ -132,11 +135,19 @@ enum Way {
     PresignedUrl,
 }
 
+#[derive(Clone, Copy)]
+enum Runbook {
+    Restore,
+    Recovery,
+    Move,
+}
+
 /// A planned runbook, and the words for it.
 struct Prepared {
     planned: Planned,
-    runbook: &'static str,
+    runbook: Runbook,
     cluster: String,
+    events: Events,
     /// The management clusters on which it acts.
     place: String,
 }
@@ -160,7 +171,9 @@ impl Restore {
         choices.anew = self.anew;
         let request = hcp::restore(&management.client, &cluster, &store).choices(choices);
         let planned = self.shared.plan(request).await?;
-        Ok(Prepared { planned, runbook: "restore", cluster, place: management.to_string() })
+        let events = Events::of_cluster(&management.client, &cluster);
+        let place = management.to_string();
+        Ok(Prepared { planned, runbook: Runbook::Restore, cluster, events, place })
     }
 }
 
@@ -179,7 +192,9 @@ impl Recover {
         choices.leave_silent_nodes = self.leave_silent_nodes;
         let request = hcp::recover(&management.client, &cluster, &store, SourceIsOff);
         let planned = self.shared.plan(request.choices(choices)).await?;
-        Ok(Prepared { planned, runbook: "recovery", cluster, place: management.to_string() })
+        let events = Events::of_cluster(&management.client, &cluster);
+        let place = management.to_string();
+        Ok(Prepared { planned, runbook: Runbook::Recovery, cluster, events, place })
     }
 }
 
@@ -208,7 +223,8 @@ impl Move {
             request = request.hub(&hub.client);
         }
         let planned = self.shared.plan(self.with_bundle(request)?).await?;
-        Ok(Prepared { planned, runbook: "move", cluster, place: sides.place() })
+        let events = Events::of_cluster(source, &cluster).or_on(destination);
+        Ok(Prepared { planned, runbook: Runbook::Move, cluster, events, place: sides.place() })
     }
 
     #[expect(deprecated, reason = "--bundle is a released flag")]
@@ -273,7 +289,7 @@ impl Shared {
             Ok(()) = &mut signal => return Err(interrupted()),
             agreed = Box::pin(asking) => agreed?,
         };
-        let Some(Prepared { planned, runbook, cluster, .. }) = agreed else {
+        let Some(Prepared { planned, runbook, cluster, events, .. }) = agreed else {
             return Ok(Exit::Done);
         };
         let result = match planned {
@@ -282,9 +298,10 @@ impl Shared {
                 *result
             }
             Planned::Ready(plan) => {
+                runbook.record_start(&events, self.undo, plan.is_continued()).await;
                 let report = reporter(&cluster, plan.is_continued());
                 let mut running = plan.run(report);
-                tokio::select! {
+                let ended = tokio::select! {
                     biased;
                     Ok(()) = signal => {
                         // The API server may be the reason for the signal.
@@ -294,8 +311,11 @@ impl Shared {
                         }
                         return Err(interrupted());
                     }
-                    result = &mut running => result?,
-                }
+                    ended = &mut running => ended,
+                };
+                let result = events.unless_stopped(&format!("the {runbook}"), ended).await?;
+                runbook.record_end(&events, &result).await;
+                result
             }
         };
         self.show(&result, runbook, &cluster, output)
@@ -309,7 +329,7 @@ impl Shared {
     fn show(
         &self,
         result: &RunResult,
-        runbook: &str,
+        runbook: Runbook,
         cluster: &str,
         output: Output,
     ) -> Result<Exit> {
@@ -333,6 +353,47 @@ impl Shared {
             &json,
         )?;
         Ok(Exit::Done)
+    }
+}
+
+impl Runbook {
+    async fn record_start(self, events: &Events, is_undo: bool, is_continued: bool) {
+        let verb = if is_continued { "continues" } else { "begins" };
+        let (reason, message) = match self {
+            _ if is_undo => (Reason::UndoStarted, format!("the {self} is being taken back")),
+            Self::Restore => (Reason::RestoreStarted, format!("the {self} {verb}")),
+            Self::Move => (Reason::MoveStarted, format!("the {self} {verb}")),
+            // There is no HostedCluster yet.
+            Self::Recovery => return,
+        };
+        events.write(reason, message).await;
+    }
+
+    async fn record_end(self, events: &Events, result: &RunResult) {
+        let reason = match (self, result.is_undone) {
+            // The undo has removed the HostedCluster.
+            (Self::Recovery, true) => return,
+            (Self::Restore | Self::Move, true) => Reason::UndoFinished,
+            (Self::Restore, false) => Reason::RestoreFinished,
+            (Self::Recovery, false) => Reason::RecoveryFinished,
+            (Self::Move, false) => Reason::MoveFinished,
+        };
+        let message = match &result.backup {
+            _ if result.is_undone => format!("the {self} is undone"),
+            Some(backup) => format!("the {self} is finished, with the backup {backup}"),
+            None => format!("the {self} is finished"),
+        };
+        events.write(reason, message).await;
+    }
+}
+
+impl fmt::Display for Runbook {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Restore => "restore",
+            Self::Recovery => "recovery",
+            Self::Move => "move",
+        })
     }
 }
 

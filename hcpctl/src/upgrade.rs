@@ -2,6 +2,7 @@
 
 mod flags;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use anyhow::Result;
@@ -9,11 +10,15 @@ use hcp::NextAction;
 use hcp::core::input::Input;
 use hcp::core::upgrade::{Cluster, Fleet, UpgradeCheck};
 use hcp::etcd::{Clock as _, SystemClock};
-use hcp::upgrade::{Backups, Progress, Upgrade, UpgradeStatus, Upgrader};
+use hcp::events::Reason;
+use hcp::upgrade::{Backups, Progress, Standing, Upgrade, UpgradePlan, UpgradeStatus, Upgrader};
+use kube::Client;
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
-use self::flags::{Clusters, Goal, Pace};
+use self::flags::{Clusters, Goal, Pace, Pools};
 use crate::cluster::{Kube, Route};
 use crate::consent::Consent;
+use crate::events::Events;
 use crate::exit::{Exit, Strictness};
 use crate::hints::with_hints;
 use crate::output::{Output, lines};
@@ -39,6 +44,8 @@ pub(crate) enum Command {
         #[command(flatten)]
         source: Source,
         #[command(flatten)]
+        pools: Pools,
+        #[command(flatten)]
         goal: Goal,
         #[command(flatten)]
         pace: Pace,
@@ -63,8 +70,10 @@ pub(crate) struct Source {
 pub(crate) struct Run {
     #[command(flatten)]
     clusters: Clusters,
+    #[command(flatten)]
+    pools: Pools,
     /// Take whole backups instead of snapshots; needs --recipients-file
-    #[arg(long)]
+    #[arg(long, conflicts_with = "pool")]
     whole: bool,
     #[command(flatten)]
     route: Route,
@@ -84,8 +93,9 @@ impl Command {
             Self::Check { source, strictness, goal } => {
                 let fleet = source.read(kube).await?;
                 let clusters = source.clusters.of(kube, &fleet).await?;
-                let checks =
-                    upgrade_of(&goal, &clusters).await?.check(&clusters, SystemClock.now())?;
+                let checks = upgrade_of(&goal, None, &clusters)
+                    .await?
+                    .check(&clusters, SystemClock.now())?;
                 let text = lines(checks.iter().map(|check| format!("{check}\n")));
                 let actions =
                     NextAction::of_findings(checks.iter().flat_map(UpgradeCheck::findings));
@@ -93,10 +103,10 @@ impl Command {
                 let worst = checks.iter().filter_map(UpgradeCheck::worst).max();
                 Ok(if_readable(&clusters, strictness.judge(worst)))
             }
-            Self::Plan { source, goal, pace } => {
+            Self::Plan { source, pools, goal, pace } => {
                 let fleet = source.read(kube).await?;
                 let clusters = source.clusters.of(kube, &fleet).await?;
-                let mut upgrade = upgrade_of(&goal, &clusters).await?;
+                let mut upgrade = upgrade_of(&goal, pools.names(), &clusters).await?;
                 pace.apply(kube, &mut upgrade)?;
                 let plan =
                     upgrade.plan(&fleet.clusters().collect::<Vec<_>>(), SystemClock.now())?;
@@ -138,20 +148,25 @@ impl Run {
         let names: Vec<_> =
             self.clusters.of(kube, &fleet).await?.iter().map(Cluster::name).collect();
         upgrade.only = Some(names.iter().cloned().collect());
+        upgrade.pools = self.pools.names();
+        let pools = upgrade.pools.clone();
         let mut upgrader = Upgrader::new(&management.client, upgrade);
         if let Some(source) = self.goal.graphs()? {
             upgrader = upgrader.with_graphs(source);
         }
         let plan = upgrader.plan().await?;
-        let backs_up = self.whole || self.store.is_given();
+        let backs_up = pools.is_none() && (self.whole || self.store.is_given());
         // A store that does not exist yet has nothing to compare with.
         if let Some(Ok(store)) = backs_up.then(|| self.store.open()) {
             for name in &names {
                 compare_settings(&store, name).await;
             }
         }
-        let backups =
-            if backs_up { "before each step of a hosted cluster" } else { "NONE; add --store" };
+        let backups = match pools {
+            Some(_) => "none, because the control plane does not change",
+            None if backs_up => "before each step of a hosted cluster",
+            None => "NONE; add --store",
+        };
         let text = format!("{}\n\nbackups: {backups}", with_hints(&plan, &plan.next_actions()));
         if !self.consent.ask(&management, text, &plan, output).await? {
             return Ok(Exit::refused_unless(!plan.needs_attention()));
@@ -163,13 +178,17 @@ impl Run {
                 upgrader.with_backups(Backups::Etcd(self.store.create()?, self.route.access()));
         }
         let mut bar = Bar::new(format!("upgrade to {}", plan.version));
+        let (sender, reports) = unbounded_channel();
         let show = move |progress: &Progress| {
+            let _ = sender.send(progress.clone());
             bar.note(match output {
                 Output::Text => format!("{:.0} {progress}", SystemClock.now()),
                 Output::Json => serde_json::json!(progress).to_string(),
             });
         };
-        match upgrader.run(&plan, show).await {
+        let recording = record(&management.client, &plan, pools.as_ref(), reports);
+        let (ended, ()) = tokio::join!(upgrader.run(&plan, show), recording);
+        match ended {
             Ok(end) => output.show(&end).map(|()| Exit::Done),
             Err(error) if error.needs_attention() => {
                 Err(Exit::Refused.because(with_hints(&error, &NextAction::of_error(&error))))
@@ -179,11 +198,46 @@ impl Run {
     }
 }
 
+/// Writes the Events of a run, until the run has dropped its listener.
+async fn record(
+    client: &Client,
+    plan: &UpgradePlan,
+    pools: Option<&BTreeSet<String>>,
+    mut reports: UnboundedReceiver<Progress>,
+) {
+    let part =
+        pools.map(|names| format!(" of node pool {}", Vec::from_iter(names.clone()).join(", ")));
+    let work = format!("the upgrade{} to {}", part.unwrap_or_default(), plan.version);
+    while let Some(progress) = reports.recv().await {
+        let of = |cluster: &str| Events::of_cluster(client, cluster);
+        match progress {
+            Progress::BackedUp { cluster, file } => {
+                of(&cluster).write(Reason::BackupTaken, format!("{file}, before {work}")).await;
+            }
+            Progress::Began { cluster, step } => {
+                of(&cluster).write(Reason::UpgradeStepStarted, step).await;
+            }
+            Progress::Changed { cluster, standing: Standing::Finished { .. }, .. } => {
+                of(&cluster).write(Reason::UpgradeFinished, format!("{work} is finished")).await;
+            }
+            Progress::Changed { cluster, standing: Standing::Failed { .. }, .. } => {
+                of(&cluster).stopped(&work).await;
+            }
+            _ => {}
+        }
+    }
+}
+
 /// Returns the upgrade of the flags, with its graphs.
-async fn upgrade_of(goal: &Goal, clusters: &[Cluster<'_>]) -> Result<Upgrade> {
+async fn upgrade_of(
+    goal: &Goal,
+    pools: Option<BTreeSet<String>>,
+    clusters: &[Cluster<'_>],
+) -> Result<Upgrade> {
     let mut upgrade = goal.upgrade();
+    upgrade.pools = pools;
     upgrade.only = Some(clusters.iter().map(Cluster::name).collect());
-    if let Some(source) = goal.graphs()? {
+    if let Some(source) = goal.graphs()?.filter(|_| upgrade.needs_graphs(clusters)) {
         upgrade.policy.graphs = source.load(clusters, upgrade.target.minor()).await?;
     }
     Ok(upgrade)

@@ -1,7 +1,10 @@
-//! Runs the program on files. No test has a kubeconfig, so none can reach a cluster.
+//! Runs the program on files, and on servers that the tests start. No test has the user's
+//! kubeconfig.
 #![cfg(test)]
 
 mod checks;
+#[cfg(target_os = "linux")]
+mod commands;
 #[cfg(target_os = "linux")]
 mod etcd;
 mod help;

@@ -3,13 +3,15 @@
 use anyhow::{Error, Result, ensure};
 use hcp::core::Printable;
 use hcp::etcd::backup::{Backup, BackupError, BackupStore, Flaw, Flawed, Listing};
+use hcp::events::Reason;
 use serde_json::json;
 
 use super::each_stored;
 use crate::cluster::Kube;
 use crate::consent::Consent;
+use crate::events::Events;
 use crate::exit::{Exit, causes};
-use crate::output::{Output, lines};
+use crate::output::{Output, lines, note};
 use crate::progress::during;
 use crate::selection::{Answer, Selection};
 use crate::store::{Store, find};
@@ -141,8 +143,24 @@ impl Delete {
         if self.consent.agree(plan, &json, output).await? {
             store.delete_files_of(&cluster, &self.backup).await?;
             output.either(format!("{} is deleted", Printable::new(&self.backup)), &json)?;
+            self.record(kube, &cluster).await;
         }
         Ok(Exit::Done)
+    }
+
+    /// A deletion needs no management cluster, and a name in the store need not be a cluster's.
+    async fn record(&self, kube: &Kube, cluster: &str) {
+        if !kube.id(cluster).is_ok_and(|id| id.cluster().is_ok()) {
+            return;
+        }
+        match kube.connect().await {
+            Ok(management) => {
+                let message = format!("backup {} is deleted", self.backup);
+                let events = Events::of_cluster(&management.client, cluster);
+                events.write(Reason::BackupDeleted, message).await;
+            }
+            Err(_) => note("note: no Event was written, because there is no usable kubeconfig"),
+        }
     }
 
     /// A bad manifest or signature says nothing about the snapshot, which may have the newest data that exist.

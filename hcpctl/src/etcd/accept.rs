@@ -3,6 +3,7 @@
 use anyhow::Result;
 use hcp::etcd::recovery::Depth;
 use hcp::etcd::{ClusterState, Diagnosis, MemberName};
+use hcp::events::Reason;
 use serde_json::json;
 
 use crate::cluster::Kube;
@@ -68,6 +69,8 @@ impl Accept {
             );
         }
         let accepted = Box::pin(executor.accept_cluster()).await?;
+        let message = format!("cluster {accepted} is accepted, with the data of {}", list(&kept));
+        subject.events(&management).write(Reason::EtcdAccepted, message).await;
         output
             .either(format!("cluster {accepted} is accepted"), &json!({ "accepted": accepted }))?;
         note(format!("next: {}", subject.command("repair")));

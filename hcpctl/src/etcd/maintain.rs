@@ -5,16 +5,18 @@ use std::fmt::Display;
 use anyhow::Result;
 use hcp::etcd::Client;
 use hcp::etcd::recovery::{Action, Executor, MemberControl};
+use hcp::events::Reason;
 
 use crate::cluster::Kube;
 use crate::consent::Consent;
 use crate::endpoints::Endpoints;
+use crate::events::Events;
 use crate::exit::Exit;
 use crate::output::Output;
 
 use super::next::Subject;
 use super::target::Target;
-use super::{PATIENCE, SNAPSHOTS, conclude, describe, reporter};
+use super::{PATIENCE, SNAPSHOTS, conclude, describe, record_end, reporter};
 
 #[derive(clap::Args)]
 #[command(mut_arg("cluster", |cluster| cluster.required_unless_present("endpoints")))]
@@ -35,12 +37,12 @@ impl Maintain {
         if let Some(client) = self.endpoints.connect(&place.files).await? {
             let subject = Subject::Endpoints(self.endpoints.words(&place.files));
             let management = format!("none; the endpoints lead to {}", client.topology().name());
-            return self
-                .free_space(Executor::unsupervised(client), management, &subject, output)
-                .await;
+            let executor = Executor::unsupervised(client);
+            return self.free_space(executor, management, &subject, &Events::none(), output).await;
         }
         let (management, etcd, subject) = self.target.find(kube).await?;
-        self.free_space(etcd.executor(SNAPSHOTS)?, management, &subject, output).await
+        let events = subject.events(&management);
+        self.free_space(etcd.executor(SNAPSHOTS)?, management, &subject, &events, output).await
     }
 
     async fn free_space(
@@ -48,6 +50,7 @@ impl Maintain {
         executor: Executor<Client, impl MemberControl>,
         management: impl Display,
         subject: &Subject,
+        events: &Events,
         output: Output,
     ) -> Result<Exit> {
         let mut executor = executor.with_deadline(PATIENCE);
@@ -69,7 +72,10 @@ impl Maintain {
         if !self.consent.ask(management, plan, &json, output).await? {
             return Ok(Exit::Done);
         }
+        events.write(Reason::EtcdMaintenanceStarted, format!("plan: {}", turn.plan.action)).await;
         let report = reporter(format!("freeing space in the etcd of {subject}"));
-        conclude(Box::pin(executor.run_maintenance(report)).await, subject, output)
+        let ended = Box::pin(executor.run_maintenance(report)).await;
+        record_end(events, "the maintenance of etcd", Reason::EtcdMaintained, &ended).await;
+        conclude(ended, subject, output)
     }
 }

@@ -4,6 +4,9 @@ use std::fmt;
 
 use hcp::etcd::recovery::Reason;
 
+use crate::cluster::Connection;
+use crate::events::Events;
+
 /// The etcd on which a command works.
 pub(super) enum Subject {
     Hosted(String),
@@ -23,6 +26,14 @@ impl Subject {
             Self::StatefulSet { name, flags } => {
                 format!("hcpctl etcd {verb} --statefulset {name}{flags}")
             }
+        }
+    }
+
+    pub(super) fn events(&self, management: &Connection) -> Events {
+        match self {
+            Self::Hosted(name) => Events::of_cluster(&management.client, name),
+            Self::StatefulSet { name, .. } => Events::of_stateful_set(&management.client, name),
+            Self::Endpoints(_) => Events::none(),
         }
     }
 

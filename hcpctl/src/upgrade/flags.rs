@@ -1,5 +1,6 @@
 //! The flags that describe an upgrade.
 
+use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -27,6 +28,13 @@ pub(crate) struct Clusters {
     /// Leave a cluster out; can be repeated
     #[arg(long, value_name = "CLUSTER")]
     skip: Vec<String>,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Pools {
+    /// Upgrade only this node pool of CLUSTER, and not its control plane; can be repeated
+    #[arg(long, value_name = "NAME", requires = "cluster", conflicts_with_all = ["selector", "all"])]
+    pool: Vec<String>,
 }
 
 #[derive(clap::Args)]
@@ -110,6 +118,12 @@ impl Clusters {
         });
         ensure!(!clusters.is_empty(), "no HostedCluster matches; check the name and the namespace");
         Ok(clusters)
+    }
+}
+
+impl Pools {
+    pub(super) fn names(&self) -> Option<BTreeSet<String>> {
+        (!self.pool.is_empty()).then(|| self.pool.iter().cloned().collect())
     }
 }
 

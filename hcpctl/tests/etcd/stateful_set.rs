@@ -10,6 +10,7 @@ use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod, S
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{from_value, json};
 
+use crate::commands::Site;
 use crate::{ends, hcpctl};
 
 const NAMESPACE: &str = "clusters-prod";
@@ -113,6 +114,15 @@ async fn a_stateful_set_with_other_names_is_refused_repaired_and_accepted() {
     };
     assert!(run("accept clusters/prod --yes", 0).contains("nothing to accept"));
     assert!(run("maintain clusters/prod --yes", 0).contains("nothing to do"));
+    let site = Site::new(&env).await;
+    site.create_cluster("clusters").await;
+    run("repair clusters/prod --dry-run", 0);
+    run("repair clusters/prod --yes", 0);
+    site.run("backup take clusters/prod --store store", 0);
+    assert_eq!(
+        site.reasons("clusters").await,
+        ["EtcdRepairStarted", "EtcdRepaired", "BackupTaken"]
+    );
 
     install(&env).await;
     // Without a termination message, only the log says why a member has ended.
@@ -161,5 +171,10 @@ async fn a_stateful_set_with_other_names_is_refused_repaired_and_accepted() {
     );
     assert!(run(&format!("status {TARGET}"), 1).contains(&next));
     assert!(run(&format!("accept {TARGET} --yes"), 0).contains("is accepted"));
+    let reasons = site.reasons(NAMESPACE).await;
+    assert!(
+        reasons.ends_with(&["CommandStopped", "EtcdAccepted"].map(String::from)),
+        "{reasons:?}"
+    );
     run(&format!("status {TARGET}"), 0);
 }

@@ -1,0 +1,135 @@
+//! `hcpctl pool scale`
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use hcp::events::Reason;
+use hcp::scaling::{Caution, DrainTimeout, Goal, ScalePlan, ScaleReport, Standing};
+use serde_json::{Value, json};
+
+use crate::cluster::{Connection, Kube};
+use crate::consent::Consent;
+use crate::etcd::duration;
+use crate::events::Events;
+use crate::exit::Exit;
+use crate::output::{Output, note};
+use crate::progress::Bar;
+
+/// The time for all pools of a cluster. A host on bare metal needs much of it.
+const CLUSTER_TIMEOUT: Duration = Duration::from_secs(3600);
+
+#[derive(clap::Args)]
+pub(crate) struct Scale {
+    /// The pool: NAMESPACE/NAME, or NAME with -n
+    #[arg(required_unless_present = "cluster", conflicts_with = "cluster")]
+    pool: Option<String>,
+    /// All pools of this hosted cluster instead
+    #[arg(long)]
+    cluster: Option<String>,
+    /// The new size
+    #[arg(long)]
+    to: Size,
+    /// The time after which a node goes although pods are left, such as 5m; until --to previous
+    #[arg(long, value_name = "DURATION")]
+    drain_timeout: Option<DrainTimeout>,
+    /// Wait this long until the machines prove the size [default: 1h with --cluster, else no wait]
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    wait: Option<Duration>,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+#[derive(Clone, Copy, clap::ValueEnum)]
+enum Size {
+    Zero,
+    Previous,
+}
+
+impl Scale {
+    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let goal = self.goal()?;
+        let id = kube.id(self.cluster.as_ref().or(self.pool.as_ref()).map_or("", |name| name))?;
+        let management = kube.connect().await?;
+        let plan = if self.cluster.is_some() {
+            ScalePlan::of_cluster(&management.client, &id.cluster()?, &goal).await
+        } else {
+            ScalePlan::of_pool(&management.client, &id.namespace, &id.name, &goal).await
+        };
+        let mut plan = plan.with_context(|| format!("cannot scale {id} on {management}"))?;
+        let limit = self.wait.or_else(|| self.cluster.as_ref().map(|_| CLUSTER_TIMEOUT));
+        let has_changes = plan.pools.iter().any(|pool| pool.patch.is_some());
+        if !has_changes && limit.is_none() {
+            return output.either(&plan, &self.json(&plan)).map(|()| Exit::Done);
+        }
+        if !self.consent.ask(&management, self.text(&plan), &self.json(&plan), output).await? {
+            return Ok(Exit::Done);
+        }
+        let cluster = format!("{}/{}", id.namespace, plan.pools[0].cluster);
+        let events = Events::of_cluster(&management.client, &cluster);
+        for pool in &mut plan.pools {
+            let applied = pool.apply(&management.client).await;
+            if applied.context("not all pools are scaled; to continue, run the command again")? {
+                events.write(Reason::NodePoolScaled, &pool).await;
+            }
+        }
+        let Some(limit) = limit else {
+            let text = format!("NodePool {id} has its new size; the nodes will follow");
+            return output.either(text, &self.json(&plan)).map(|()| Exit::Done);
+        };
+        wait(&plan, &management, limit, &events, output).await
+    }
+
+    fn goal(&self) -> Result<Goal> {
+        match (self.to, self.drain_timeout.clone()) {
+            (Size::Zero, drain_timeout) => Ok(Goal::Zero { drain_timeout }),
+            (Size::Previous, None) => Ok(Goal::Previous),
+            (Size::Previous, Some(_)) => {
+                Err(Exit::Usage.because("--drain-timeout needs --to zero"))
+            }
+        }
+    }
+
+    fn text(&self, plan: &ScalePlan) -> String {
+        let effect = match self.to {
+            Size::Zero => "This deletes all nodes of these pools, and the data on their disks.\n",
+            Size::Previous => "",
+        };
+        let is_endless =
+            plan.pools.iter().any(|pool| pool.cautions.contains(&Caution::NoDrainTimeout));
+        let hint =
+            if is_endless { "  hint: to limit the drains, add --drain-timeout 5m\n" } else { "" };
+        format!("{plan}{hint}{effect}")
+    }
+
+    /// For one pool, this is its patch.
+    fn json(&self, plan: &ScalePlan) -> Value {
+        if self.cluster.is_some() {
+            return json!(plan);
+        }
+        plan.pools[0].patch.clone().unwrap_or_else(|| json!({}))
+    }
+}
+
+async fn wait(
+    plan: &ScalePlan,
+    management: &Connection,
+    limit: Duration,
+    events: &Events,
+    output: Output,
+) -> Result<Exit> {
+    let mut bar = Bar::new("waiting for the machines");
+    let show = move |report: &ScaleReport| bar.note(report.to_string());
+    let report = plan.wait(&management.client, limit, show).await;
+    output.show(&report)?;
+    if report.is_reached() {
+        let message = report.to_string().trim_end().replace('\n', "; ");
+        events.write(Reason::ScalingFinished, message).await;
+        return Ok(Exit::Done);
+    }
+    events.stopped("the wait for the node pools").await;
+    note("error: not all pools are proved to have their size; to wait on, run the command again");
+    let mut standings = report.pools.iter().map(|pool| &pool.standing);
+    let is_unchecked =
+        standings.any(|own| matches!(own, Standing::Unread { .. } | Standing::NoMachines));
+    Ok(if is_unchecked { Exit::Failed } else { Exit::Refused })
+}
