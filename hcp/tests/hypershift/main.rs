@@ -9,6 +9,7 @@ mod agent;
 mod bed;
 mod commands;
 mod ctl;
+mod data_plane;
 mod disasters;
 mod etcd;
 mod hub;
@@ -95,8 +96,14 @@ async fn hcpctl_looks_after_a_cluster() {
     bed.run([
         ("a healthy cluster", commands::look(&bed, &ctl).boxed_local()),
         ("a pause", commands::pause(&bed, &ctl).boxed_local()),
+        ("the inside is dumped", data_plane::dump_inside(&ctl).boxed_local()),
+        ("to zero and back", data_plane::to_zero_and_back(&bed, &ctl).boxed_local()),
         ("backups are read", commands::read_backups(&bed, &ctl).boxed_local()),
         ("all members are corrupt", commands::restore(&bed, &ctl).boxed_local()),
+        (
+            "the restore has left Events",
+            data_plane::has_events(&bed, &["RestoreStarted", "RestoreFinished"]).boxed_local(),
+        ),
         ("a member is repaired", commands::repair(&bed, &ctl).boxed_local()),
         ("one member survives", commands::salvage(&bed, &ctl).boxed_local()),
         ("a pool rolls", commands::roll(&bed, &ctl).boxed_local()),
