@@ -10,6 +10,7 @@ mod discovery_error;
 pub(crate) mod feed;
 mod health_check;
 mod http1;
+mod inspect;
 #[cfg(feature = "backup")]
 pub(crate) mod keys;
 mod link;

@@ -23,6 +23,7 @@ use crate::topology::{Topology, TopologyError, TopologyMember};
 use crate::transient::is_transient_request;
 
 use super::access::{Access, PodRoute};
+use super::layout::Layout;
 use super::spec::pod_of_set;
 use super::{Certificates, LeaseLogbook, PodMembers, Repairer};
 
@@ -42,6 +43,7 @@ pub struct HostedEtcd {
     topology: Topology,
     access: Access,
     names: Names,
+    quota: Option<u64>,
     /// `None` for the objects of `HyperShift`.
     certificates: Option<Certificates>,
     tls: Tls,
@@ -183,6 +185,7 @@ impl HostedEtcd {
             topology,
             access: Access::Auto,
             names: Names::hosted(),
+            quota: Layout::of(set, Some(ETCD)).ok().and_then(|layout| layout.quota()),
             certificates: None,
             tls,
             version,
@@ -199,6 +202,13 @@ impl HostedEtcd {
     #[must_use]
     pub const fn topology(&self) -> &Topology {
         &self.topology
+    }
+
+    /// Returns the size of a database at which the members refuse writes, in bytes, as their
+    /// `StatefulSet` sets it. Returns `None` if the setting cannot be read from the template.
+    #[must_use]
+    pub const fn quota(&self) -> Option<u64> {
+        self.quota
     }
 
     /// Chooses the way to the members. The default is [`Access::Auto`].

@@ -85,6 +85,21 @@ impl<'a> Layout<'a> {
             .find(|claim| claim.name_any() == mount.name)
     }
 
+    /// Returns the space quota in bytes, or `None` if it is no number, or may be set elsewhere.
+    pub(super) fn quota(&self) -> Option<u64> {
+        const DEFAULT: u64 = 2 << 30;
+        let settings = self.any_settings();
+        match settings.get("quota-backend-bytes") {
+            Some("0") => Some(DEFAULT),
+            Some(text) => text.parse().ok(),
+            None => {
+                let has_others =
+                    self.container.env_from.is_some() || settings.get("config-file").is_some();
+                (settings.starts_only_etcd() && !has_others).then_some(DEFAULT)
+            }
+        }
+    }
+
     /// Returns the name of the Service that gives the pods their host names.
     pub(super) fn service(&self) -> Option<&'a str> {
         self.spec.service_name.as_deref().filter(|name| !name.is_empty())

@@ -82,6 +82,7 @@ impl HostedEtcd {
             topology: topology.with_name(format!("{namespace}/{name}")),
             access: Access::Auto,
             names,
+            quota: layout.quota(),
             certificates: Some(certificates.clone()),
             tls,
             version,

@@ -1,0 +1,67 @@
+//! Questions that explain a member: which certificate it serves, and which keys fill it.
+
+use tokio::time::Instant;
+
+use super::route::{Dial, Witness};
+use super::{Client, connect};
+use crate::health::ProbeError;
+use crate::topology::MemberName;
+#[cfg(feature = "backup")]
+use crate::{recovery::ApiError, topology::ClusterId};
+
+impl Client {
+    /// Returns the certificate that a member presents to a new connection, in DER. Returns `None`
+    /// without TLS, and for a name that the topology lacks.
+    ///
+    /// # Errors
+    /// [`ProbeError`] if the member does not answer, or its certificate is not valid.
+    pub async fn served_certificate(
+        &self,
+        member: &MemberName,
+    ) -> Result<Option<Vec<u8>>, ProbeError> {
+        let inner = &self.inner;
+        inner.renew_tls().await;
+        let link = inner.links.iter().find(|link| link.member.name == *member);
+        let Some((link, (config, name))) =
+            link.and_then(|link| Some(link).zip(inner.tls_for(link)))
+        else {
+            return Ok(None);
+        };
+        let dial = Dial {
+            url: &link.member.client_url,
+            deadline: Instant::now() + inner.options.call_timeout(),
+            witness: &Witness::default(),
+            config,
+            name,
+        };
+        let stream = connect::tls(&dial, inner.options.route.as_deref()).await?;
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+        Ok(chain.first().map(|certificate| certificate.to_vec()))
+    }
+
+    /// Calls `visit` with each key, and the size of its current value in bytes.
+    ///
+    /// etcd tells no sizes, so all values are read from `member`, a hundred at a time. Choose a
+    /// follower. The keys are not those of one revision, because a compaction may come in between.
+    ///
+    /// # Errors
+    /// [`ApiError`] if a call fails, or the member is not in `cluster`.
+    #[cfg(feature = "backup")]
+    pub async fn each_size(
+        &self,
+        member: &MemberName,
+        cluster: ClusterId,
+        mut visit: impl FnMut(&[u8], usize),
+    ) -> Result<(), ApiError> {
+        const LATEST: u64 = 0;
+        let keys = self.keys(member, cluster).await?;
+        let mut names = Vec::new();
+        keys.each(LATEST, |key, _| names.push(key.to_vec())).await?;
+        for batch in names.chunks(super::keys::BATCH) {
+            for pair in keys.read(LATEST, batch).await? {
+                visit(pair.key(), pair.value().len());
+            }
+        }
+        Ok(())
+    }
+}
