@@ -129,7 +129,9 @@ impl ManagementCluster {
             "apiVersion": "config.openshift.io/v1", "kind": "ClusterVersion", "metadata": { "name": "version" },
             "spec": { "clusterID": cluster.data["spec"]["clusterID"] },
         });
-        for object in [open_crd(("config.openshift.io/v1", "ClusterVersion", "Cluster")), version] {
+        let kinds = ["ClusterOperator", "ClusterVersion"];
+        let definitions = kinds.map(|kind| open_crd(("config.openshift.io/v1", kind, "Cluster")));
+        for object in definitions.into_iter().chain([version]) {
             eventually("the ClusterVersion", OPERATOR_TIMEOUT, async || {
                 apply(&hosted, &object).await.ok()
             })
