@@ -18,6 +18,16 @@ rules:
   - {apiGroups: [cluster.x-k8s.io], resources: [clusters, machinedeployments, machinesets, machines], verbs: [list]}
   - {apiGroups: [infrastructure.cluster.x-k8s.io], resources: [awsmachines, azuremachines, kubevirtmachines, openstackmachines], verbs: [list]}
   - {apiGroups: [capi-provider.agent-install.openshift.io], resources: [agentmachines], verbs: [list]}
+  # To name a failing pod, and members of etcd in one zone.
+  - {apiGroups: [""], resources: [pods], verbs: [list, watch]}
+  - {apiGroups: [""], resources: [nodes], verbs: [list]}
+  # To check the certificate at a published address.
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [root-ca], verbs: [get]}
+  # To say what a deletion waits for. Keep your platform, or add it.
+  - {apiGroups: [""], resources: [namespaces, services, persistentvolumeclaims], verbs: [list]}
+  - {apiGroups: [hypershift.openshift.io], resources: [hostedcontrolplanes, awsendpointservices, azureprivatelinkservices], verbs: [list]}
+  - {apiGroups: [infrastructure.cluster.x-k8s.io], resources: [awsclusters, azureclusters, kubevirtclusters, openstackclusters, openstackservers], verbs: [list]}
+  - {apiGroups: [capi-provider.agent-install.openshift.io], resources: [agentclusters], verbs: [list]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -2,6 +2,8 @@
 
 use std::error::Error;
 
+use kube::client::UpgradeConnectionError;
+
 /// Returns the message of an error and of its causes, without repetitions.
 pub(crate) fn causes(error: &(dyn Error + 'static)) -> String {
     causes_with(error, |status| status.message.clone())
@@ -30,6 +32,19 @@ pub(crate) fn causes_with(
         }
     }
     texts.join(": ")
+}
+
+/// Returns `true` if an API server has refused a request for a missing permission.
+pub(crate) fn is_refusal(error: &(dyn Error + 'static)) -> bool {
+    std::iter::successors(Some(error), |&error| error.source()).any(|error| {
+        let boxed = error.downcast_ref::<Box<kube::Error>>().map(|error| &**error);
+        match boxed.or_else(|| error.downcast_ref()) {
+            Some(kube::Error::UpgradeConnection(UpgradeConnectionError::ProtocolSwitch(code))) => {
+                *code == http::StatusCode::FORBIDDEN
+            }
+            other => other.is_some_and(hcp_core::kube_error::is_forbidden),
+        }
+    })
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::causes::causes_with;
 use crate::permissions::Task;
-use crate::runtime::{FleetStatus, Reason, StatusQuery};
+use crate::runtime::{FleetStatus, Omission, Reason, StatusQuery};
 
 /// The time limit of a request. A person is waiting.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
@@ -154,10 +154,23 @@ fn of_fleet(fleet: &FleetStatus) -> Vec<Check> {
         let has_no_members = cluster.etcd.as_ref().is_none_or(|etcd| etcd.members.is_empty());
         for problem in &cluster.problems {
             let is_not_found = problem.reason == Reason::EtcdBlocked && has_no_members;
-            if is_not_found || matches!(problem.reason, Reason::EtcdUnknown | Reason::TaskFailed) {
+            let mut reasons = problem.includes.iter().chain([&problem.reason]);
+            if is_not_found
+                || reasons.any(|reason| matches!(reason, Reason::EtcdUnknown | Reason::TaskFailed))
+            {
                 checks.push(Check::failed(&cluster.cluster, &problem.message));
             }
         }
+    }
+    let gaps = || fleet.clusters.iter().flat_map(|cluster| &cluster.not_checked);
+    if gaps().any(|gap| gap.cause != Omission::NotAsked) {
+        // A role may leave checks out on purpose.
+        let ok = gaps().all(|gap| gap.cause != Omission::Failed);
+        checks.push(Check {
+            check: "not checked".to_owned(),
+            ok,
+            message: fleet.gaps().join("\n"),
+        });
     }
     let etcds = fleet.clusters.iter().flat_map(|cluster| &cluster.etcd);
     let members = etcds.flat_map(|etcd| &etcd.members);

@@ -29,7 +29,7 @@ use kube::api::{Api, ApiResource, DynamicObject, ListParams, ObjectMeta, PostPar
 use crate::dump::redact;
 
 /// The status finds its Events by this source.
-const COMPONENT: &str = "hcp";
+pub(crate) const COMPONENT: &str = "hcp";
 /// The time limit of a request. An Event must not hold up a repair for long.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The API `events.k8s.io` allows no longer message.

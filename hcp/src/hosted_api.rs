@@ -14,7 +14,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
 use tokio::time::timeout;
 
-use crate::causes::causes;
+use crate::causes::{causes, is_refusal};
 use crate::kubeconfig::{Error, INTERNAL, config_of};
 
 /// The name of the Service, the label `app` of its pods, and a name in their certificate.
@@ -28,6 +28,16 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 pub struct HostedApiError {
     cluster: ClusterName,
     failures: String,
+    /// The words of the management cluster about the first missing permission.
+    pub(crate) refusal: Option<String>,
+}
+
+impl HostedApiError {
+    /// Returns `true` if a permission is missing for one of the ways.
+    #[must_use]
+    pub const fn is_forbidden(&self) -> bool {
+        self.refusal.is_some()
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -52,7 +62,7 @@ enum Way {
 /// | `access` | ways, in this order |
 /// | --- | --- |
 /// | `PortForward` | a port-forward to a pod of the API server; it also reaches a private cluster |
-/// | `Direct` | the published address; the Service, which answers only in the management cluster |
+/// | `Direct` | the Service, which answers only in the management cluster; the published address |
 /// | `Auto` | all three |
 ///
 /// A port-forward listens on a port of loopback, and stays with one pod. It ends when the last
@@ -66,38 +76,57 @@ pub fn connect_hosted<'a>(
     cluster: &'a ClusterName,
     access: Access,
 ) -> BoxFuture<'a, Result<Client, HostedApiError>> {
+    Box::pin(async move { Ok(connect(management, cluster, access).await?.0) })
+}
+
+/// Also returns the Secret with the kubeconfig, whose certificate HyperShift renews.
+pub(crate) fn connect<'a>(
+    management: &'a Client,
+    cluster: &'a ClusterName,
+    access: Access,
+) -> BoxFuture<'a, Result<(Client, Secret), HostedApiError>> {
     let ways: &[Way] = match access {
         Access::PortForward => &[Way::PortForward],
-        Access::Direct => &[Way::PublishedAddress, Way::Service],
+        Access::Direct => &[Way::Service, Way::PublishedAddress],
         _ => &[Way::PortForward, Way::PublishedAddress, Way::Service],
     };
     Box::pin(async move {
         let mut failures = String::new();
+        let mut refusal = None;
         for way in ways {
             let tried = timeout(CONNECT_TIMEOUT, way.connect(management, cluster)).await;
             match tried.unwrap_or_else(|_| Err("no answer".into())) {
                 Ok(hosted) => return Ok(hosted),
                 Err(error) => {
+                    refusal = refusal.or_else(|| is_refusal(&*error).then(|| causes(&*error)));
                     let _ = write!(failures, "; {way}: {}", causes(&*error));
                 }
             }
         }
-        Err(HostedApiError { cluster: cluster.clone(), failures })
+        Err(HostedApiError { cluster: cluster.clone(), failures, refusal })
     })
 }
 
 impl Way {
-    async fn connect(self, management: &Client, cluster: &ClusterName) -> Result<Client, Error> {
+    async fn connect(
+        self,
+        management: &Client,
+        cluster: &ClusterName,
+    ) -> Result<(Client, Secret), Error> {
         let namespace = cluster.control_plane_namespace();
-        let secrets = Api::<Secret>::namespaced(management.clone(), &namespace);
+        let secret = match self {
+            Self::PublishedAddress => published_kubeconfig(management, cluster).await?,
+            Self::PortForward | Self::Service => {
+                Api::<Secret>::namespaced(management.clone(), &namespace).get(INTERNAL).await?
+            }
+        };
         let hosted = match self {
             Self::PortForward => {
-                let config = config_of(&secrets.get(INTERNAL).await?, |short| short).await?;
+                let config = config_of(&secret, |short| short).await?;
                 port_forward::client(Api::namespaced(management.clone(), &namespace), config)
                     .await?
             }
             Self::PublishedAddress => {
-                let secret = published_kubeconfig(management, cluster).await?;
                 Client::try_from(config_of(&secret, |published| published).await?)?
             }
             Self::Service => {
@@ -106,11 +135,11 @@ impl Way {
                     let port = short.port_u16().unwrap_or(443);
                     format!("https://{API_SERVER}.{namespace}.svc:{port}").parse().unwrap_or(short)
                 };
-                Client::try_from(config_of(&secrets.get(INTERNAL).await?, in_full).await?)?
+                Client::try_from(config_of(&secret, in_full).await?)?
             }
         };
         hosted.apiserver_version().await?;
-        Ok(hosted)
+        Ok((hosted, secret))
     }
 }
 

@@ -30,6 +30,7 @@
 //! | `dump` | `dump`: collects objects, events and logs of a hosted cluster for support |
 //! | `etcd` | `etcd`: the crate `hcp-etcd`, which repairs etcd |
 //! | `fake` | `runbooks::FakeCluster`: a hosted cluster without servers, for the tests of your controller |
+//! | `incidents` | `incidents`: judges a full etcd, ending certificates, failing pods and more, from what you have read |
 //! | `layer` | `metrics::layer`: filters the metrics of your own server |
 //! | `metrics` | `metrics`: the crate `hcp-metrics`, which filters metrics |
 //! | `nodepool` | `nodepool`: the crate `hcp-nodepool`, which rolls out node pools |
@@ -43,7 +44,7 @@
 //! `scaling`, which takes pools to zero and back. `runbooks` and `runtime` each add
 //! `connect_hosted`.
 //!
-//! All features but `check`, `dump`, `layer`, `metrics`, `nodepool` and `schemars` need `protoc` to build.
+//! All features but `check`, `dump`, `incidents`, `layer`, `metrics`, `nodepool` and `schemars` need `protoc` to build.
 //! If you need other features of these crates, add the crates to your own dependencies as well.
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
@@ -55,6 +56,8 @@ pub mod doctor;
 pub mod dump;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 pub mod events;
+#[cfg(feature = "incidents")]
+pub mod incidents;
 #[cfg(feature = "objects")]
 pub mod objects;
 #[cfg(feature = "runbooks")]
@@ -107,6 +110,8 @@ mod causes;
 mod conditions;
 #[cfg(feature = "runbooks")]
 mod error;
+#[cfg(any(feature = "objects", feature = "runtime"))]
+mod etcd_key;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod hosted_api;
 #[cfg(any(feature = "dump", feature = "runtime"))]

@@ -90,6 +90,24 @@ pub enum NextAction {
     GiveSigningKey,
     /// Log in to the API server again, and repeat the call.
     LogInAgain,
+    /// Read the status of this cluster alone, which has more checks than that of a fleet.
+    InspectCluster,
+    /// Look at the object of the problem, and at its Events.
+    InspectObject,
+    /// Read the log of the last run of the problem's container.
+    ReadLastLog,
+    /// Read the log of the HyperShift operator.
+    ReadOperatorLog,
+    /// Read the log of the control-plane operator, which renews certificates.
+    ReadRenewalLog,
+    /// Delete the pod of the problem, so that a new one starts.
+    RestartPod,
+    /// Find the kinds and namespaces that fill etcd.
+    MeasureEtcd,
+    /// Defragment the members of etcd.
+    MaintainEtcd,
+    /// Ask for a larger volume in the claim of the problem.
+    ExpandClaim,
 }
 
 impl fmt::Display for NextAction {
@@ -133,6 +151,15 @@ impl fmt::Display for NextAction {
             Self::GiveHub => "`Request::hub`",
             Self::GiveSigningKey => "`BackupStore::with_signing_key`",
             Self::LogInAgain => "a new login",
+            Self::InspectCluster => "`StatusQuery::name`",
+            Self::InspectObject => "the object and its Events",
+            Self::ReadLastLog => "the previous log of the container",
+            Self::ReadOperatorLog => "the log of the HyperShift operator",
+            Self::ReadRenewalLog => "the log of the control-plane operator",
+            Self::RestartPod => "a new pod",
+            Self::MeasureEtcd => "`StatusQuery::usage`",
+            Self::MaintainEtcd => "`Executor::run_maintenance`",
+            Self::ExpandClaim => "a larger claim",
         })
     }
 }

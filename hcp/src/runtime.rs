@@ -23,41 +23,21 @@
 //! authentication. Alert on the metric `hcp_problems`, which counts the problems of each cluster by their [`Reason`].
 //!
 //! The process must list and watch `hostedclusters` and `nodepools`, list `deployments` and `events`, and create `events` for its
-//! actions. [`hcp_etcd::kube`] and [`hcp_nodepool::kube`] list the other permissions. The folder `deploy/` of the repository has roles and alerts.
+//! actions. It should list and watch `pods`, and list `nodes`; without that, the status names them as not checked.
+//! [`hcp_etcd::kube`] and [`hcp_nodepool::kube`] list the other permissions. The folder `deploy/` of the repository has roles and alerts.
 //!
 //! Clusters may come and go. Any number of replicas may run: for each cluster, one of them acts, and all of them know the state.
 //! What fails is started again after a pause, and the status page names the reason.
 
-mod actions;
-mod admin;
-mod attention;
-mod board;
+// `read` fills observations, `status` judges them, `tasks` keeps them fresh and does the work, and
+// `http` shows the result. A `StatusQuery` uses only the first two.
 mod cluster;
-mod command;
 mod config;
-mod context;
-mod details;
-mod drains;
-mod duties;
-mod etcd;
-mod kubeconfig;
-mod metrics;
-mod operators;
-mod page;
-mod pools;
-mod prober;
-mod problem;
-mod proxy;
+mod http;
 mod query;
-mod read_only;
-mod reason;
-mod routes;
-mod row;
+mod read;
 mod status;
-mod task;
-mod volumes;
-mod watch;
-mod words;
+mod tasks;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -79,27 +59,35 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use self::actions::Recorder;
-use self::board::Board;
-use self::command::KnownStore;
-use self::context::{BACKUPS, Context, PROBES, STARTS};
-use self::duties::Roster;
-use self::metrics::StatusMetrics;
-use self::problem::Scope;
-use self::routes::Routes;
-use self::task::{Error, Work, droppable, supervise};
-use self::watch::{REQUEST_TIMEOUT, heartbeat, watch};
+use self::http::admin;
+use self::http::metrics::StatusMetrics;
+use self::http::routes::Routes;
+use self::read::details::Inspection;
+use self::status::command::KnownStore;
+use self::status::problem::Scope;
+use self::tasks::actions::Recorder;
+use self::tasks::board::Board;
+use self::tasks::context::{BACKUPS, Context, PROBES, STARTS, SURVEYS};
+use self::tasks::duties::Roster;
+use self::tasks::supervisor::{Owner, Work, droppable, supervise};
+use self::tasks::watch::{REQUEST_TIMEOUT, heartbeat, watch};
+use self::tasks::{surroundings, volumes};
 
 pub use self::config::{
     BackupRule, Config, ConfigError, EtcdConfig, PoolRule, RepairRule, StoreConfig,
 };
 pub use self::query::{StatusError, StatusQuery};
-pub use self::reason::{Reason, Severity};
 pub use self::status::{
-    ActionStatus, BackupStatus, ClusterStatus, EtcdStatus, FleetStatus, MemberStatus, PoolStatus,
-    ProblemStatus,
+    ActionStatus, BackupStatus, ClusterObservation, ClusterStatus, EtcdSetup, EtcdStatus,
+    EtcdUsage, FleetObservation, FleetStatus, MemberStatus, NotChecked, Omission, Part, PoolStatus,
+    ProblemStatus, Seen, Share,
 };
+pub use crate::incidents::{Reason, Severity};
 
+type Error = Box<dyn std::error::Error + Send + Sync>;
+
+/// The time for one request behind the page of a cluster. Its script gives up after ten seconds.
+const PAGE_STEP: Duration = Duration::from_secs(3);
 /// The time for tasks to end when the process must.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);
 
@@ -242,14 +230,16 @@ impl Runtime {
         for (scope, work) in
             own_tasks.into_iter().chain(keeper).chain(fleet_tasks(&client, &board, &metrics))
         {
-            tasks.spawn(supervise(Arc::clone(&board), String::new(), scope, stop.clone(), work));
+            tasks.spawn(supervise(Arc::clone(&board), Owner::Process, scope, stop.clone(), work));
         }
-        let routes = Routes {
-            board: Arc::clone(&board),
-            registry,
+        let inspection = Inspection {
             client: client.clone(),
             store: store.clone(),
+            access: config.etcd.access,
+            tries_address: config.try_addresses,
+            step: PAGE_STEP,
         };
+        let routes = Routes { board: Arc::clone(&board), registry, inspection };
         tasks.spawn(admin::serve(admin, Arc::new(routes), stop.clone()));
 
         let mut cluster_events =
@@ -260,6 +250,7 @@ impl Runtime {
             replacements: Arc::new(Semaphore::new(config.etcd.parallel_replacements.into())),
             starts: Semaphore::new(STARTS),
             probes: Semaphore::new(PROBES),
+            surveys: Semaphore::new(SURVEYS),
             backups: Arc::new(Semaphore::new(BACKUPS)),
             drills: Arc::new(Semaphore::new(1)),
             repairers: Mutex::default(),
@@ -285,15 +276,29 @@ impl Runtime {
     }
 }
 
-/// Returns the tasks that find out if the objects of all clusters can be trusted.
-fn fleet_tasks(client: &Client, board: &Arc<Board>, metrics: &EtcdMetrics) -> [(Scope, Work); 2] {
-    let (client, board) = (client.clone(), Arc::clone(board));
-    let asking = {
-        let (client, board, metrics) = (client.clone(), Arc::clone(&board), metrics.clone());
-        droppable(move || heartbeat(client.clone(), Arc::clone(&board), metrics.clone()))
-    };
-    let listing = droppable(move || operators::follow(client.clone(), Arc::clone(&board)));
-    [(Scope::Task("heartbeat".to_owned()), asking), (operators::scope(), listing)]
+/// Returns the tasks that read what all clusters share, and find out if their objects can be trusted.
+fn fleet_tasks(client: &Client, board: &Arc<Board>, metrics: &EtcdMetrics) -> [(Scope, Work); 4] {
+    fn task<F: Future<Output = Result<(), Error>> + Send + 'static>(
+        client: &Client,
+        board: &Arc<Board>,
+        run: impl Fn(Client, Arc<Board>) -> F + Send + Sync + 'static,
+    ) -> Work {
+        let client = client.clone();
+        let board = Arc::clone(board);
+        droppable(move || run(client.clone(), Arc::clone(&board)))
+    }
+
+    board.surroundings().pods = Seen::Pending;
+    board.surroundings().nodes = Seen::Pending;
+    let metrics = metrics.clone();
+    let asking = move |client, board| heartbeat(client, board, metrics.clone());
+    let named = |name: &str| Scope::Task(name.to_owned());
+    [
+        (named("heartbeat"), task(client, board, asking)),
+        (read::operators::scope(), task(client, board, surroundings::follow_operators)),
+        (named("nodes"), task(client, board, surroundings::follow_nodes)),
+        (named("pods"), task(client, board, surroundings::follow_pods)),
+    ]
 }
 
 impl fmt::Debug for Runtime {

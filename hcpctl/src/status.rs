@@ -1,6 +1,6 @@
 //! `hcpctl status`
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use hcp::runtime::{Severity, StatusQuery};
 
 use crate::cluster::{Kube, Route};
@@ -10,6 +10,7 @@ use crate::selection::NO_MATCH;
 use crate::store::Store;
 
 #[derive(clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Status {
     /// One cluster in detail: NAMESPACE/NAME, or NAME [default: all clusters]
     cluster: Option<String>,
@@ -22,6 +23,12 @@ pub(crate) struct Status {
     /// Do not probe etcd
     #[arg(long)]
     no_etcd: bool,
+    /// Also show the kinds and namespaces that fill etcd; reads all its values from a follower
+    #[arg(long, requires = "cluster", conflicts_with = "no_etcd")]
+    usage: bool,
+    /// Also try the published address of the API from here: DNS, the connection and TLS
+    #[arg(long, requires = "cluster")]
+    address: bool,
     #[command(flatten)]
     route: Route,
     #[command(flatten)]
@@ -38,6 +45,8 @@ impl Status {
             name => (kube.namespace.clone().filter(|_| !self.all_namespaces), name),
         };
         query.selector = self.selector;
+        query.usage = self.usage;
+        query.address = self.address;
         query.etcd = (!self.no_etcd).then(|| self.route.access());
         match self.store.is_given().then(|| self.store.read()).transpose() {
             Ok(store) => query.store = store,
@@ -49,6 +58,9 @@ impl Status {
         match (&query.name, fleet.clusters.as_slice()) {
             (Some(_), [one]) => {
                 output.either(format!("{one}{}", lines(&fleet.problems)), &fleet)?;
+            }
+            (Some(name), [_, _, ..]) if self.usage || self.address => {
+                bail!("several namespaces have a cluster {name}; give NAMESPACE/NAME");
             }
             _ => output.show(&fleet)?,
         }

@@ -57,6 +57,67 @@ spec:
           annotations:
             summary: "{{ $labels.cluster }} is not available."
             runbook_url: docs/ALERTS.md#hcpclusterunavailable
+        - alert: HcpEtcdNearlyFull
+          expr: |
+            max by (cluster, hosted_cluster) (hcp_problems{reason="etcd-nearly-full", cluster!=""})
+            unless on (hosted_cluster) hcp_problems{reason="etcd-down"}
+          for: 5m
+          labels: {severity: critical}
+          annotations:
+            summary: "The etcd of {{ $labels.cluster }} is about to refuse writes."
+            runbook_url: docs/ALERTS.md#hcpetcdnearlyfull
+        - alert: HcpEtcdFilling
+          expr: |
+            max by (cluster, hosted_cluster) (hcp_problems{reason="etcd-filling", cluster!=""})
+          for: 30m
+          labels: {severity: warning}
+          annotations:
+            summary: "The etcd of {{ $labels.cluster }} uses three quarters of its space."
+            runbook_url: docs/ALERTS.md#hcpetcdfilling
+        - alert: HcpCertificateCritical
+          expr: |
+            max by (cluster, hosted_cluster) (hcp_problems{reason="certificate-critical", cluster!=""})
+          for: 5m
+          labels: {severity: critical}
+          annotations:
+            summary: "A certificate of {{ $labels.cluster }} has ended, or ends within three days."
+            runbook_url: docs/ALERTS.md#hcpcertificatecritical
+        - alert: HcpCertificateEnding
+          expr: |
+            max by (cluster, hosted_cluster) (hcp_problems{reason="certificate-ending", cluster!=""})
+            unless on (hosted_cluster) hcp_problems{reason="certificate-critical"}
+          for: 30m
+          labels: {severity: warning}
+          annotations:
+            summary: "A certificate of {{ $labels.cluster }} should have been renewed by now."
+            runbook_url: docs/ALERTS.md#hcpcertificateending
+        - alert: HcpPodFailing
+          expr: |
+            max by (cluster, hosted_cluster) (hcp_problems{reason="pod-failing", cluster!=""})
+            unless on (hosted_cluster) hcp_problems{reason=~"etcd-down|unavailable|etcd-degraded"}
+            unless on () hcp_problems{reason="api-down"}
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: "A pod of the control plane of {{ $labels.cluster }} fails."
+            runbook_url: docs/ALERTS.md#hcppodfailing
+        - alert: HcpEtcdPlacement
+          expr: |
+            max by (cluster, hosted_cluster) (hcp_problems{reason="etcd-placement", cluster!=""})
+          for: 1h
+          labels: {severity: warning}
+          annotations:
+            summary: "The loss of one node or zone would stop the etcd of {{ $labels.cluster }}."
+            runbook_url: docs/ALERTS.md#hcpetcdplacement
+        - alert: HcpCheckFailing
+          expr: |
+            max(hcp_problems{reason="not-checked"})
+            unless on () hcp_problems{reason="api-down"}
+          for: 30m
+          labels: {severity: warning}
+          annotations:
+            summary: "A check of hcp fails, so an incident may go unnoticed."
+            runbook_url: docs/ALERTS.md#hcpcheckfailing
         - alert: HcpEtcdDegraded
           expr: |
             max by (cluster, hosted_cluster) (hcp_problems{reason="etcd-degraded", cluster!=""})
@@ -115,7 +176,11 @@ spec:
             runbook_url: docs/ALERTS.md#hcpclusterpaused
         - alert: HcpClusterNeedsAttention
           expr: |
-            max by (cluster, hosted_cluster) (hcp_problems{reason=~"rollout|node-pool|condition|operator-down|slow-deletion|task-failed", cluster!=""})
+            max by (cluster, hosted_cluster) (
+              hcp_problems{reason=~"node-pool|slow-deletion|task-failed", cluster!=""}
+              or hcp_problems{reason=~"rollout|condition|operator-down", cluster!=""}
+              unless on (hosted_cluster) hcp_problems{reason="pod-failing"}
+            )
             unless on (hosted_cluster) hcp_problems{reason=~"etcd-down|unavailable|paused"}
             unless on () hcp_problems{reason="api-down"}
           for: 15m

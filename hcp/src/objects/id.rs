@@ -4,22 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-const ROOTS: [&str; 3] = ["/registry/", "/kubernetes.io/", "/openshift.io/"];
-/// The API server's own records, which no API serves.
-const INTERNAL: [&str; 3] = ["masterleases", "peerserverleases", "ranges"];
-/// The resources that are stored under another name.
-const RENAMED: [(&str, &str); 10] = [
-    ("controllers/", "replicationcontrollers"),
-    ("ingress/", "ingresses"),
-    ("minions/", "nodes"),
-    ("oauth/accesstokens/", "oauthaccesstokens"),
-    ("oauth/authorizetokens/", "oauthauthorizetokens"),
-    ("oauth/clientauthorizations/", "oauthclientauthorizations"),
-    ("oauth/clients/", "oauthclients"),
-    ("services/endpoints/", "endpoints"),
-    ("services/specs/", "services"),
-    ("useridentities/", "identities"),
-];
+use crate::etcd_key;
 
 /// The identity of an object in a backup. It is printed as `deployments shop/web`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
@@ -40,12 +25,8 @@ impl ObjectId {
     #[must_use]
     pub fn of_key(key: &[u8]) -> Option<Self> {
         let key = str::from_utf8(key).ok()?;
-        let (resource, rest) =
-            split_resource(ROOTS.iter().find_map(|root| key.strip_prefix(root))?)?;
-        let (namespace, name) = match rest.split_once('/') {
-            Some((namespace, name)) => (Some(namespace.to_owned()), name),
-            None => (None, rest),
-        };
+        let (resource, namespace, name) = etcd_key::parts(key)?;
+        let namespace = namespace.map(str::to_owned);
         Some(Self { resource, namespace, name: name.to_owned(), key: key.to_owned() })
     }
 
@@ -53,21 +34,6 @@ impl ObjectId {
     pub(super) fn is_built_in(&self) -> bool {
         !self.resource.contains('.')
     }
-}
-
-fn split_resource(path: &str) -> Option<(String, &str)> {
-    for (stored, resource) in RENAMED {
-        if let Some(rest) = path.strip_prefix(stored) {
-            return Some((resource.to_owned(), rest));
-        }
-    }
-    let (first, rest) = path.split_once('/')?;
-    // The group of a custom resource must contain a dot.
-    if first.contains('.') {
-        let (plural, rest) = rest.split_once('/')?;
-        return Some((format!("{plural}.{first}"), rest));
-    }
-    (!INTERNAL.contains(&first)).then(|| (first.to_owned(), rest))
 }
 
 impl fmt::Display for ObjectId {

@@ -5,21 +5,21 @@ use hcp_core::control_plane_namespace;
 use kube::{Resource, ResourceExt as _};
 
 /// A hosted cluster, as its tasks need it.
-pub(super) struct Cluster {
+pub(crate) struct Cluster {
     /// The namespace and the name, such as `clusters/prod`.
-    pub(super) id: String,
-    pub(super) namespace: String,
-    pub(super) name: String,
-    pub(super) uid: String,
-    pub(super) openshift_id: Option<String>,
+    pub(crate) id: String,
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+    pub(crate) uid: String,
+    pub(crate) openshift_id: Option<String>,
     /// The namespace of the control plane. It is empty if the names are too long for one.
-    pub(super) control_plane: String,
+    pub(crate) control_plane: String,
     /// `false` if somebody else runs etcd.
-    pub(super) has_etcd: bool,
+    pub(crate) has_etcd: bool,
 }
 
 impl Cluster {
-    pub(super) fn of(object: &HostedCluster) -> Self {
+    pub(crate) fn of(object: &HostedCluster) -> Self {
         let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
         let control_plane = control_plane_namespace(&namespace, &name).unwrap_or_default();
         let is_managed = object
@@ -40,12 +40,12 @@ impl Cluster {
 }
 
 /// Returns the namespace and the name, such as `clusters/prod`.
-pub(super) fn id(object: &impl Resource) -> String {
+pub(crate) fn id(object: &impl Resource) -> String {
     format!("{}/{}", object.namespace().unwrap_or_default(), object.name_any())
 }
 
 /// Returns the [`id`] of a pool's cluster.
-pub(super) fn cluster_of(pool: &NodePool) -> String {
+pub(crate) fn cluster_of(pool: &NodePool) -> String {
     let namespace = pool.metadata.namespace.as_deref().unwrap_or_default();
     format!("{namespace}/{}", pool.spec.cluster_name)
 }

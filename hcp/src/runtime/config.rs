@@ -49,6 +49,9 @@ pub struct Config {
     pub backups: Vec<BackupRule>,
     /// The clusters whose node pools are rolled out.
     pub node_pools: Vec<PoolRule>,
+    /// Lets the page of a cluster try its published address. Default: `false`, because the process
+    /// may have no way there.
+    pub try_addresses: bool,
 }
 
 /// The settings for the etcd of all clusters.
@@ -103,6 +106,7 @@ impl Default for Config {
             repairs: Vec::new(),
             backups: Vec::new(),
             node_pools: Vec::new(),
+            try_addresses: false,
         }
     }
 }

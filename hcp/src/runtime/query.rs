@@ -5,36 +5,35 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use futures_util::{StreamExt as _, stream};
+use futures_util::{FutureExt as _, StreamExt as _, stream};
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::{kube_error, with_time_limit};
+use hcp_core::{kube_error, list_in_pages, with_time_limit};
 use hcp_etcd::backup::BackupStore;
 use hcp_etcd::kube::{Access, HostedEtcd};
-use hcp_etcd::{Clock as _, Report, SystemClock};
+use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::NamespaceResourceScope;
+use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, ListParams};
 use kube::core::DeserializeGuard;
-use kube::runtime::reflector::store::Writer;
-use kube::runtime::watcher::Event;
 use kube::{Client, Resource};
-use tokio::sync::watch::channel;
 
-use super::board::Board;
+use super::Error;
 use super::cluster::{Cluster, cluster_of, id};
-use super::command::KnownStore;
 use super::config::StoreConfig;
-use super::problem::Scope;
-use super::row::EtcdWatch;
-use super::status::FleetStatus;
-use super::task::Error;
-use super::watch::{Kind, readable};
-use super::{details, operators, read_only};
+use super::read::details::{self, Inspection};
+use super::read::objects::{Kind, scope_of, slim};
+use super::read::{etcd_setup, monitor, nodes, operators, usage};
+use super::status::command::KnownStore;
+use super::status::fleet::{NotablePods, Surroundings};
+use super::status::problem::{Problem, Scope};
+use super::status::row::EtcdWatch;
+use super::status::{ClusterObservation, FleetObservation, FleetStatus, Seen, backups};
 use crate::causes::causes;
 
 /// The number of clusters that are looked at together.
 const PARALLEL: usize = 16;
 /// The time limit of a request. A person is waiting.
-const PATIENCE: Duration = Duration::from_secs(20);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// One look at hosted clusters, which changes nothing. The default looks at all clusters and their etcd.
 ///
@@ -50,7 +49,8 @@ const PATIENCE: Duration = Duration::from_secs(20);
 pub struct StatusQuery {
     /// The namespace of the clusters, or `None` for all.
     pub namespace: Option<String>,
-    /// The name of one cluster. Its status then also has all backups and the recent actions.
+    /// The name of one cluster. Its status then also has all backups, the recent actions, and the
+    /// checks that need its Secrets or its own API.
     pub name: Option<String>,
     /// A label selector, as for `kubectl -l`.
     pub selector: Option<String>,
@@ -60,6 +60,11 @@ pub struct StatusQuery {
     pub store: Option<BackupStore>,
     /// The settings with which `store` was opened. The advised commands get them as flags.
     pub store_config: Option<StoreConfig>,
+    /// Also finds the kinds and namespaces that fill the etcd of the named cluster. This reads all
+    /// its values from a follower.
+    pub usage: bool,
+    /// Also tries the published address of the named cluster, from this machine.
+    pub address: bool,
 }
 
 /// The reason why there is no status at all. Any other failure is a problem in the status.
@@ -107,6 +112,8 @@ impl Default for StatusQuery {
             etcd: Some(Access::Auto),
             store: None,
             store_config: None,
+            usage: false,
+            address: false,
         }
     }
 }
@@ -121,7 +128,20 @@ impl StatusQuery {
         &'a self,
         client: &'a Client,
     ) -> BoxFuture<'a, Result<FleetStatus, StatusError>> {
-        Box::pin(async { self.status(&with_time_limit(client, PATIENCE)).await })
+        Box::pin(async { Ok(self.observe(client).await?.judge(SystemClock.now())) })
+    }
+
+    /// Reads everything for the status, and judges nothing. The number of lists is the same for any
+    /// number of clusters.
+    ///
+    /// # Errors
+    /// [`StatusError`] if the objects cannot be listed, or the named cluster does not exist.
+    #[must_use]
+    pub fn observe<'a>(
+        &'a self,
+        client: &'a Client,
+    ) -> BoxFuture<'a, Result<FleetObservation, StatusError>> {
+        Box::pin(async { self.read_all(&with_time_limit(client, REQUEST_TIMEOUT)).await })
     }
 
     /// Returns `true` if the namespace or the selector has matched no cluster. A typing error is then more likely than a healthy fleet.
@@ -132,27 +152,47 @@ impl StatusQuery {
             && fleet.problems.iter().all(|problem| problem.reason != super::Reason::InvalidObject)
     }
 
-    async fn status(&self, client: &Client) -> Result<FleetStatus, StatusError> {
-        let (objects, pools) = self.objects(client).await?;
-        let clusters: Vec<_> =
-            objects.iter().flat_map(|object| &object.0).map(Cluster::of).collect();
-        let (mut cluster_store, mut pool_store) = (Writer::default(), Writer::default());
+    async fn read_all(&self, client: &Client) -> Result<FleetObservation, StatusError> {
+        let (clusters, pools) = self.objects(client).await?;
+        let mut failures = Vec::new();
+        let clusters = readable(clusters, &mut failures);
+        let pools = readable(pools, &mut failures);
+        let mut around = Surroundings::default();
+        let has_paused = clusters.iter().any(|cluster| cluster.spec.paused_until.is_some());
+        match operators::read(client, has_paused).await {
+            Ok(found) => around.operators = found,
+            Err(error) => failures.push(Problem::failure(operators::scope(), causes(&error))),
+        }
+        if self.etcd.is_some() {
+            around.nodes = nodes::read(client).await;
+        }
+        let mut fleet = FleetObservation::new(clusters, pools, &around, failures, true);
+
         let store = self.store_config.clone().map_or(KnownStore::Unknown, KnownStore::OfReader);
-        let board = Board::new(cluster_store.as_reader(), pool_store.as_reader()).with_store(store);
-        fill(&mut cluster_store, objects, &board);
-        fill(&mut pool_store, pools, &board);
-        let problem = operators::look(client, &board).await.err().map(|error| causes(&*error));
-        board.report("", &operators::scope(), problem);
-        let looks = stream::iter(&clusters)
-            .for_each_concurrent(PARALLEL, |cluster| self.look(client, cluster, &board));
-        looks.await;
-        let mut fleet = board.fleet(SystemClock.now());
-        if let (Some(_), [cluster], [status]) =
-            (&self.name, clusters.as_slice(), fleet.clusters.as_mut_slice())
-        {
-            details::add(status, cluster, client, self.store.as_ref()).await;
+        let store = Arc::new(store);
+        let is_alone = self.name.is_some() && fleet.clusters.len() == 1;
+        let looks = fleet.clusters.iter_mut().map(|seen| {
+            seen.reports.backup_settings.store = Arc::clone(&store);
+            self.look(client, seen, is_alone).boxed()
+        });
+        stream::iter(looks.collect::<Vec<_>>()).for_each_concurrent(PARALLEL, |look| look).await;
+        // After the probes, so that the pod of a member that was just ending is known.
+        let pods = pods(client, &fleet.clusters).await;
+        fleet.set_pods(&pods);
+        if let (true, [seen]) = (is_alone, fleet.clusters.as_mut_slice()) {
+            self.inspection(client).add_to(seen).await;
         }
         Ok(fleet)
+    }
+
+    fn inspection(&self, client: &Client) -> Inspection {
+        Inspection {
+            client: client.clone(),
+            store: self.store.clone(),
+            access: self.etcd.unwrap_or_default(),
+            tries_address: self.address,
+            step: REQUEST_TIMEOUT,
+        }
     }
 
     async fn objects(
@@ -192,48 +232,80 @@ impl StatusQuery {
             resource: K::plural(&()).into_owned(),
             source: Box::new(error),
         };
-        hcp_core::list_in_pages(&api, chosen, Some).await.map_err(failed)
+        list_in_pages(&api, chosen, Some).await.map_err(failed)
     }
 
-    async fn look(&self, client: &Client, cluster: &Cluster, board: &Board) {
+    async fn look(&self, client: &Client, seen: &mut ClusterObservation, is_alone: bool) {
+        let cluster = Cluster::of(&seen.cluster);
         if let Some(access) = self.etcd.filter(|_| cluster.has_etcd) {
             // The only probe does not get stale while other clusters are looked at.
-            let watch = EtcdWatch { interval: Duration::MAX, repairs: false };
-            board.note(&cluster.id, |notes| notes.etcd_watch = Some(watch));
-            match probe(client, cluster, access).await {
-                Ok(report) => board.note(&cluster.id, |notes| {
-                    notes.etcd = Some(channel(Some(Arc::new(report))).1);
-                }),
-                Err(error) => board.report(&cluster.id, &Scope::Etcd, Some(causes(&*error))),
+            seen.reports.etcd_watch = Some(EtcdWatch { interval: Duration::MAX, repairs: false });
+            if let Err(error) = probe(client, &cluster, access, seen, self.usage && is_alone).await
+            {
+                seen.etcd_setup = Seen::Failed("its members were not found".to_owned());
+                seen.reports.failures.push(Problem::failure(Scope::Etcd, causes(&*error)));
             }
         }
         if let Some(store) = self.store.as_ref().filter(|_| cluster.has_etcd) {
-            match details::backups(store, cluster, PATIENCE).await {
+            let problem = match details::backups(store, &cluster, REQUEST_TIMEOUT).await {
                 Ok(listing) => {
-                    board.report(&cluster.id, &Scope::Backup, details::flaws(&listing));
-                    board.note(&cluster.id, |notes| {
-                        notes.backup = Some(channel(listing.backups.into_iter().next()).1);
-                    });
+                    seen.reports.backups = Some(listing.backups.iter().take(1).cloned().collect());
+                    backups::flaws(&listing)
                 }
-                Err(problem) => board.report(&cluster.id, &Scope::Backup, Some(problem)),
-            }
+                Err(problem) => Some(problem),
+            };
+            seen.reports.failures.extend(problem.map(|text| Problem::failure(Scope::Backup, text)));
         }
     }
 }
 
 type Listed<K> = Vec<DeserializeGuard<K>>;
 
-fn fill<K: Kind>(store: &mut Writer<K>, objects: Listed<K>, board: &Board) {
-    let events =
-        objects.into_iter().filter_map(|object| readable(object, board)).map(Event::InitApply);
-    events.chain([Event::InitDone]).for_each(|event| store.apply_watcher_event(&event));
+/// Returns the objects that can be read, and adds a failure for each of the others.
+fn readable<K: Kind>(objects: Listed<K>, failures: &mut Vec<Problem>) -> Vec<Arc<K>> {
+    let read = objects.into_iter().filter_map(|object| {
+        let scope = scope_of(&object);
+        slim(object).map_err(|problem| failures.push(Problem::failure(scope, problem))).ok()
+    });
+    read.map(Arc::new).collect()
 }
 
-async fn probe(client: &Client, cluster: &Cluster, access: Access) -> Result<Report, Error> {
+async fn probe(
+    client: &Client,
+    cluster: &Cluster,
+    access: Access,
+    seen: &mut ClusterObservation,
+    measures: bool,
+) -> Result<(), Error> {
     let etcd = HostedEtcd::of_cluster(client, &cluster.control_plane, &cluster.name)
         .await?
         .with_access(access);
     let members = etcd.client()?;
-    let monitor = read_only::monitor(client, &etcd, |_| members);
-    Ok(monitor.report().await)
+    let monitor = monitor::monitor(client, &etcd, |_| members.clone());
+    let (report, setup) =
+        tokio::join!(monitor.report().boxed(), etcd_setup::read(client, &etcd, &members).boxed());
+    if measures {
+        seen.etcd_usage = Seen::of(usage::read(&members, &report).boxed().await);
+    }
+    seen.etcd = Some(Arc::new(report));
+    seen.etcd_setup = setup;
+    Ok(())
+}
+
+/// Lists the pods of the only control plane, or else of all namespaces.
+async fn pods(client: &Client, clusters: &[ClusterObservation]) -> Seen<NotablePods> {
+    let api = match clusters {
+        [] => return Seen::NotAsked,
+        [only] => Api::<Pod>::namespaced(client.clone(), &Cluster::of(&only.cluster).control_plane),
+        _ => Api::all(client.clone()),
+    };
+    let mut pods = NotablePods::default();
+    let note = |pod| {
+        pods.apply(&pod, SystemClock.now());
+        None::<()>
+    };
+    match list_in_pages(&api, &ListParams::default(), note).await {
+        Ok(_) => Seen::Read(pods),
+        Err(error) => Seen::of_error(&error),
+    }
 }

@@ -1,7 +1,29 @@
-//! The data of the status page, of its JSON, and of a [`StatusQuery`](super::StatusQuery).
+//! The status, and the pure functions that make it. Nothing here reads or writes.
+//!
+//! `FleetObservation::judge` calls `ClusterObservation::judge` (`judge.rs`) for each cluster. That
+//! collects problems in a `Row`, joins causes with their effects (`causes.rs`), and words the next
+//! action (`command.rs`).
 
+pub(crate) mod backups;
+mod causes;
+pub(crate) mod command;
+pub(crate) mod etcd;
+pub(crate) mod fleet;
+mod gaps;
+mod judge;
+pub(crate) mod objects;
+pub(crate) mod observation;
 mod parts;
+pub(crate) mod problem;
+pub(crate) mod row;
+mod seen;
+#[cfg(test)]
+mod tests;
 mod text;
+pub(crate) mod usage;
+pub(crate) mod words;
+
+use std::collections::BTreeSet;
 
 use hcp_core::jiff::Timestamp;
 use hcp_core::upgrade::UpgradeProgress;
@@ -10,8 +32,16 @@ use hcp_etcd::recovery::Plan;
 use hcp_etcd::{ClusterState, MemberState};
 use serde::{Deserialize, Serialize};
 
-use super::reason::{Reason, Severity};
+pub use self::fleet::FleetObservation;
+pub use self::observation::{ClusterObservation, EtcdSetup};
+pub use self::seen::{NotChecked, Omission, Part, Seen};
+pub use self::usage::{EtcdUsage, Share};
+use crate::incidents::deletion::Chain;
+use crate::incidents::{ObjectName, Reason, Severity};
 use crate::{BackupGap, NextAction};
+
+/// The number of actions that are shown for a cluster.
+pub(crate) const RECENT_ACTIONS: usize = 20;
 
 /// The status of hosted clusters. `Display` prints a table, and then the problems.
 #[non_exhaustive]
@@ -58,19 +88,25 @@ pub struct ClusterStatus {
     pub node_pools: Vec<PoolStatus>,
     /// The last actions of the runtime, newest first. Only the status of a single cluster has those of other processes.
     pub actions: Vec<ActionStatus>,
+    /// The objects that the deletion of the cluster waits for. Only the status of a single cluster has them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deletion: Option<Chain>,
+    /// The checks that are missing. The severity speaks only of the others.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_checked: Vec<NotChecked>,
 }
 
 /// A problem that needs attention.
 #[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProblemStatus {
-    /// The kind.
+    /// The kind. If the problem has effects, this is the most urgent of all their reasons.
     pub reason: Reason,
     /// The urgency.
     pub severity: Severity,
     /// The description, for people. It can have several lines.
     pub message: String,
-    /// The next action as a command of `hcpctl`. A person must replace its parts in `<…>`.
+    /// The next action as a command of `hcpctl` or `kubectl`. A person must replace its parts in `<…>`.
     pub command: Option<String>,
     /// The next action, for a front end of your own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -78,9 +114,15 @@ pub struct ProblemStatus {
     /// The node pool that has the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node_pool: Option<String>,
-    /// The owner of the pause, if the reason is [`Reason::Paused`].
+    /// The owner of the pause, if the problem is, or includes, [`Reason::Paused`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pause_owner: Option<String>,
+    /// The object at the root, if it is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub object: Option<ObjectName>,
+    /// The other reasons of the cause and of its effects. The metric `hcp_problems` counts them too.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub includes: BTreeSet<Reason>,
 }
 
 /// The status of a cluster's etcd.
@@ -99,6 +141,9 @@ pub struct EtcdStatus {
     pub plan: Option<Plan>,
     /// The members.
     pub members: Vec<MemberStatus>,
+    /// The kinds and namespaces that fill it, if that was asked for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub usage: Option<EtcdUsage>,
 }
 
 /// A member of etcd. The optional fields are `None` if it does not answer.
@@ -117,6 +162,12 @@ pub struct MemberStatus {
     pub revision: Option<u64>,
     /// The size of its database, in bytes.
     pub size: Option<u64>,
+    /// The part of the database that is in use, in bytes. A defragmentation frees the rest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub in_use: Option<u64>,
+    /// The size at which it refuses writes, in bytes, if that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quota: Option<u64>,
 }
 
 /// The backups of a cluster.
@@ -188,7 +239,7 @@ impl FleetStatus {
 
 impl ClusterStatus {
     /// Returns the version, the rollout, the pools, etcd and the newest backup, each in a few words.
-    pub(super) fn summaries(&self) -> [String; 5] {
+    pub(crate) fn summaries(&self) -> [String; 5] {
         let finished = self.node_pools.iter().filter(|pool| pool.is_up_to_date).count();
         [
             self.version.as_deref().unwrap_or("none yet").to_owned(),

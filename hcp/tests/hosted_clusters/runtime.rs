@@ -5,6 +5,7 @@ mod browser;
 mod deploy;
 mod good_conditions;
 mod http;
+mod incidents;
 mod journey;
 mod neighbours;
 mod overload;
@@ -120,7 +121,7 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
         // A cluster whose control plane does not exist yet.
         env.create_namespace("clusters-new").await.unwrap();
         operator("new").create_cluster(&Specs::full(), &[]).await.unwrap();
-        let nothing = "node pools: it has no kubeconfig yet";
+        let nothing = "at its published address: the cluster has no kubeconfig yet";
         shows(port, &[">clusters/new</a></td>", "StatefulSet clusters-new/etcd", nothing]).await;
         let metrics = get(port, "/metrics").await;
         let count = metrics

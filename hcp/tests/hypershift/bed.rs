@@ -62,7 +62,12 @@ impl Bed {
     /// Runs the journeys in their order, also after a failure, because a new bed takes minutes.
     pub(crate) async fn run<const N: usize>(&self, journeys: [(&str, LocalBoxFuture<'_, ()>); N]) {
         let mut failed = Vec::new();
+        let only = std::env::var_os("HYPERSHIFT_ONLY").unwrap_or_default();
         for (name, journey) in journeys {
+            if !name.contains(&*only.to_string_lossy()) {
+                eprintln!("=== {name}: NOT RUN, because of HYPERSHIFT_ONLY");
+                continue;
+            }
             eprintln!("=== {name}");
             let begun = Instant::now();
             let ended = timeout(JOURNEY_TIMEOUT, AssertUnwindSafe(journey).catch_unwind()).await;

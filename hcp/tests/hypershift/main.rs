@@ -13,6 +13,7 @@ mod data_plane;
 mod disasters;
 mod etcd;
 mod hub;
+mod incidents;
 mod interference;
 mod kubevirt;
 mod moments;
@@ -82,7 +83,11 @@ async fn clusters_are_upgraded() {
     upgrades::install(&bed.management).boxed_local().await;
     let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
     bed.run([
-        ("two minor versions", upgrades::two_minor_versions(&bed, &ctl).boxed_local()),
+        ("no finding", incidents::none(&bed, &ctl).boxed_local()),
+        (
+            "two minor versions",
+            incidents::none_during(&bed, upgrades::two_minor_versions(&bed, &ctl)).boxed_local(),
+        ),
         ("a canary fails", upgrades::a_canary_fails(&bed, &ctl).boxed_local()),
     ])
     .await;
@@ -152,6 +157,7 @@ async fn kubevirt_on_a_third_cluster_with_4_18() {
     };
     let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
     bed.run([
+        ("no finding", incidents::none(&bed, &ctl).boxed_local()),
         ("a pause", on_premises::pause(&bed, &ctl).boxed_local()),
         ("a pool rolls", commands::serve_rolls(&bed, &ctl).boxed_local()),
         ("a move and a recovery", kubevirt::move_and_recover(&bed, &ctl).boxed_local()),
@@ -166,6 +172,7 @@ async fn kubevirt_on_the_management_cluster() {
     let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
     let other = bed.add_side().await;
     bed.run([
+        ("no finding", incidents::none(&bed, &ctl).boxed_local()),
         ("a restore", kubevirt::restore(&bed, &ctl).boxed_local()),
         ("a move is refused", kubevirt::refuse_move(&ctl, &other).boxed_local()),
         ("a recovery", kubevirt::recover(&bed, &ctl, &other).boxed_local()),
@@ -201,4 +208,24 @@ async fn a_recorded_cluster_goes_back_and_loses_at_most_ten_seconds() {
     let source = ManagementCluster::start(&cloud).boxed_local().await.unwrap();
     source.create_cluster().boxed_local().await.unwrap();
     moments::go_back_and_recover(source, &destination).boxed_local().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn incidents_on_bare_metal_with_4_15() {
+    let Some(bed) = Bed::of(Platform::Agent, "4.15.40").boxed_local().await else { return };
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    bed.run([
+        ("no finding", incidents::none(&bed, &ctl).boxed_local()),
+        ("the address has no name", incidents::address(&bed, &ctl).boxed_local()),
+        ("members share a node", incidents::placement(&bed, &ctl).boxed_local()),
+        ("a webhook is down", incidents::webhook(&bed, &ctl).boxed_local()),
+        ("a request is pending", incidents::request(&bed, &ctl).boxed_local()),
+        ("an operator is down", incidents::cluster_operator(&bed, &ctl).boxed_local()),
+        ("the operator cannot reconcile", incidents::reconciliation(&bed, &ctl).boxed_local()),
+        ("a pod loops", incidents::crash_loop(&bed, &ctl).boxed_local()),
+        ("certificates", incidents::certificates(&bed, &ctl).boxed_local()),
+        ("a deletion is stuck", incidents::deletion(&bed, &ctl).boxed_local()),
+    ])
+    .await;
 }

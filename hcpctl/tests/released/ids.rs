@@ -64,6 +64,8 @@ fn released_ids_are_kept() {
         ("nodepool::TuningRule", owned(nodepool::TuningRule::IDS)),
         ("runbooks::Reason", owned(runbooks.lines())),
         ("runtime::Event", owned(events)),
+        ("runtime::Omission", variants::<runtime::Omission>(json!("?"))),
+        ("runtime::Part", variants::<runtime::Part>(json!("?"))),
         ("runtime::Reason", runtime_reasons()),
         ("runtime::Severity", variants::<runtime::Severity>(json!("?"))),
     ];

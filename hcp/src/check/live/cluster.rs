@@ -8,6 +8,7 @@ use hcp_core::api::NodePool;
 use hcp_core::input::Input;
 use hcp_core::oauth::{self, OAuthRule, OAuthSpec, ObjectKind, Policy, References};
 use hcp_core::{ClusterName, Finding, with_time_limit};
+use hcp_etcd::kube::Access;
 use hcp_nodepool::{ConfigError, PoolTuning};
 use kube::Client;
 use serde::Deserialize as _;
@@ -19,6 +20,7 @@ use super::{CheckError, hosted};
 use crate::check::login::configuration;
 use crate::check::pools::{TUNING, object_name};
 use crate::check::{CheckRule, Checks, Fact};
+use crate::connect_hosted;
 
 /// The time in which a server must answer one request.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
@@ -107,7 +109,7 @@ impl ClusterCheck {
         }
         let pools = Box::pin(self.pools(&mut checks, &cluster, &change)).await;
         if self.asks_nodes || self.asks_sriov {
-            Box::pin(self.ask_hosted_cluster(&mut checks, &live, &pools)).await;
+            Box::pin(self.ask_hosted_cluster(&mut checks, &pools)).await;
         }
         Ok(checks.finish())
     }
@@ -246,17 +248,12 @@ impl ClusterCheck {
         (objects, unread)
     }
 
-    async fn ask_hosted_cluster(
-        &self,
-        checks: &mut Checks,
-        live: &Value,
-        pools: &[(NodePool, PoolTuning)],
-    ) {
+    async fn ask_hosted_cluster(&self, checks: &mut Checks, pools: &[(NodePool, PoolTuning)]) {
         let client = match &self.hosted {
             Some(client) => client.clone(),
-            None => match hosted::connect(&self.management, self.cluster.namespace(), live).await {
+            None => match connect_hosted(&self.management, &self.cluster, Access::Auto).await {
                 Ok(client) => client,
-                Err(error) => return checks.not_checked("the hosted cluster", &*error),
+                Err(error) => return checks.not_checked("the hosted cluster", &error),
             },
         };
         let client = with_time_limit(&client, REQUEST_TIMEOUT);

@@ -4,15 +4,14 @@ use hcp_core::api::NodePool;
 use hcp_core::platform::sriov_readiness;
 use hcp_core::{Finding, JsonPath, Rule};
 use hcp_nodepool::PoolTuning;
-use k8s_openapi::api::core::v1::{Pod, Secret};
-use kube::{Api, Client, Error};
+use k8s_openapi::api::core::v1::Pod;
+use kube::{Client, Error};
 use serde_json::{Value, from_value};
 
 use super::read::{Resource, core, is_not_found, name};
 use crate::check::pools::object_name;
 use crate::check::{CheckRule, Checks, Fact, sriov};
 use crate::dump::redact;
-use crate::kubeconfig::{self, config_of};
 
 const TUNING_NAMESPACE: &str = "openshift-cluster-node-tuning-operator";
 const NODES: Resource = core("Node", "nodes");
@@ -33,18 +32,6 @@ const SRIOV_CONFIGS: Resource = Resource {
     kind: "SriovOperatorConfig",
     plural: "sriovoperatorconfigs",
 };
-
-/// Returns the client of the cluster's administrator, at the published address.
-pub(super) async fn connect(
-    management: &Client,
-    namespace: &str,
-    cluster: &Value,
-) -> Result<Client, kubeconfig::Error> {
-    let name =
-        cluster["status"]["kubeconfig"]["name"].as_str().ok_or("it has no kubeconfig yet")?;
-    let secret = Api::<Secret>::namespaced(management.clone(), namespace).get(name).await?;
-    Ok(Client::try_from(config_of(&secret, |published| published).await?)?)
-}
 
 pub(super) async fn check_profiles(
     checks: &mut Checks,

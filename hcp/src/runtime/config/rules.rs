@@ -78,7 +78,7 @@ pub struct PoolRule {
 }
 
 impl RepairRule {
-    pub(in crate::runtime) fn policy(&self) -> RecoveryPolicy {
+    pub(crate) fn policy(&self) -> RecoveryPolicy {
         let mut policy = RecoveryPolicy::default();
         policy.restart_after = self.restart_after.unwrap_or(policy.restart_after);
         policy.hung_after = self.hung_after.unwrap_or(policy.hung_after);

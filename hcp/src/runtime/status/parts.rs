@@ -7,11 +7,12 @@ use hcp_etcd::Report;
 use hcp_nodepool::kube::{PROGRESSING, STALLED};
 use kube::ResourceExt as _;
 
+use super::words::{or_dash, rollout_word, size};
 use super::{MemberStatus, PoolStatus};
-use crate::runtime::words::rollout_word;
+use crate::incidents::words::percent;
 
 impl MemberStatus {
-    pub(in crate::runtime) fn all_of(Report { observation, diagnosis, .. }: &Report) -> Vec<Self> {
+    pub(crate) fn all_of(Report { observation, diagnosis, .. }: &Report) -> Vec<Self> {
         let members = diagnosis.members.iter().map(|member| {
             let status =
                 observation.member(&member.name).and_then(|seen| seen.status.as_ref().ok());
@@ -22,14 +23,24 @@ impl MemberStatus {
                 version: status.map(|status| status.version.clone()),
                 revision: member.revision,
                 size: status.map(|status| status.db_size),
+                in_use: status.map(|status| status.db_size_in_use),
+                quota: status.and_then(|status| status.db_size_quota),
             }
         });
         members.collect()
     }
+
+    /// Returns the size of the database, and its share of the quota.
+    pub(crate) fn space(&self) -> String {
+        match (self.size, self.quota) {
+            (Some(bytes), Some(quota)) => format!("{} ({} %)", size(bytes), percent(bytes, quota)),
+            (bytes, _) => or_dash(bytes.map(size)),
+        }
+    }
 }
 
 impl PoolStatus {
-    pub(in crate::runtime) fn of(pool: &NodePool, state: &RolloutState) -> Self {
+    pub(crate) fn of(pool: &NodePool, state: &RolloutState) -> Self {
         let status = pool.status.as_ref();
         let ready = count(status.and_then(|status| status.replicas).unwrap_or(0));
         let wanted = match &pool.spec.auto_scaling {

@@ -4,9 +4,9 @@ use std::fmt::{self, Formatter};
 
 use hcp_core::Printable;
 
-use super::{ClusterStatus, FleetStatus, ProblemStatus};
-use crate::runtime::reason::Severity;
-use crate::runtime::words::{backup_time, contents, or_dash, size};
+use super::words::{backup_time, contents, or_dash, size};
+use super::{ClusterStatus, EtcdUsage, FleetStatus, ProblemStatus};
+use crate::incidents::{Reason, Severity};
 
 /// The number of backups that are printed.
 const BACKUPS: usize = 5;
@@ -30,6 +30,14 @@ impl fmt::Display for FleetStatus {
                 backup,
             ]
         })?;
+        for (index, gap) in self.gaps().iter().enumerate() {
+            writeln!(
+                f,
+                "{}not checked: {}",
+                if index == 0 { "\n" } else { "" },
+                Printable::new(gap)
+            )?;
+        }
         self.problems.iter().try_for_each(|problem| write!(f, "\n{problem}"))?;
         for ClusterStatus { cluster, problems, .. } in &self.clusters {
             problems.iter().try_for_each(|problem| write!(f, "\n{cluster}: {problem}"))?;
@@ -49,18 +57,29 @@ impl fmt::Display for ClusterStatus {
         for gap in &self.backup_gaps {
             writeln!(f, "  {:<12}{}", "not saved", Printable::new(&gap.to_string()))?;
         }
+        for gap in self.gaps() {
+            writeln!(f, "  {:<12}{}", "not checked", Printable::new(&gap))?;
+        }
         let members = self.etcd.iter().flat_map(|etcd| &etcd.members);
-        table(f, ["MEMBER", "STATE", "VERSION", "REVISION", "SIZE"], members, |member| {
-            let state =
-                format!("{}{}", member.state, if member.is_leader { ", leader" } else { "" });
-            [
-                member.name.clone(),
-                state,
-                or_dash(member.version.as_ref()),
-                or_dash(member.revision),
-                or_dash(member.size.map(size)),
-            ]
-        })?;
+        table(
+            f,
+            ["MEMBER", "STATE", "VERSION", "REVISION", "SIZE (OF QUOTA)"],
+            members,
+            |member| {
+                let state =
+                    format!("{}{}", member.state, if member.is_leader { ", leader" } else { "" });
+                [
+                    member.name.clone(),
+                    state,
+                    or_dash(member.version.as_ref()),
+                    or_dash(member.revision),
+                    member.space(),
+                ]
+            },
+        )?;
+        if let Some(usage) = self.etcd.as_ref().and_then(|etcd| etcd.usage.as_ref()) {
+            write!(f, "{usage}")?;
+        }
         table(
             f,
             ["NODE POOL", "VERSION", "ROLLOUT", "READY", "UP TO DATE"],
@@ -88,17 +107,52 @@ impl fmt::Display for ClusterStatus {
         table(f, ["TIME", "ACTION", "MESSAGE"], &self.actions, |action| {
             [action.time.to_string(), action.reason.clone(), action.message.clone()]
         })?;
+        if let Some(chain) = self.deletion_under_way() {
+            writeln!(f, "\nthe deletion is under way; each object waits for the next")?;
+            quote(f, &chain)?;
+        }
         self.problems.iter().try_for_each(|problem| write!(f, "\n{problem}"))
+    }
+}
+
+impl ClusterStatus {
+    /// Returns the words for what the deletion waits for, unless a problem has them.
+    pub(crate) fn deletion_under_way(&self) -> Option<String> {
+        let is_stuck = self.problems.iter().any(|problem| problem.reason == Reason::SlowDeletion);
+        self.deletion.as_ref().filter(|_| !is_stuck).map(ToString::to_string)
+    }
+}
+
+impl fmt::Display for EtcdUsage {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        for (head, shares) in [("KIND", &self.kinds), ("KIND IN NAMESPACE", &self.namespaces)] {
+            table(f, [head, "OBJECTS", "SIZE"], shares, |(name, share)| {
+                [name.clone(), share.objects.to_string(), size(share.bytes)]
+            })?;
+        }
+        writeln!(
+            f,
+            "\nAll {} objects have {}. The rest of the database is older revisions, and free pages.",
+            self.total.objects,
+            size(self.total.bytes)
+        )
     }
 }
 
 impl fmt::Display for ProblemStatus {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         writeln!(f, "{} ({})", self.severity, self.reason)?;
-        // The bar shows where a foreign text ends, so that it cannot suggest a command.
-        self.message.lines().try_for_each(|line| writeln!(f, "  | {}", Printable::new(line)))?;
-        self.command.iter().try_for_each(|command| writeln!(f, "  next: {command}"))
+        quote(f, &self.message)?;
+        self.object.iter().try_for_each(|object| writeln!(f, "  object: {object}"))?;
+        self.command
+            .iter()
+            .try_for_each(|command| writeln!(f, "  next: {}", Printable::new(command)))
     }
+}
+
+/// The bar shows where a foreign text ends, so that it cannot suggest a command.
+fn quote(f: &mut Formatter<'_>, text: &str) -> fmt::Result {
+    text.lines().try_for_each(|line| writeln!(f, "  | {}", Printable::new(line)))
 }
 
 /// Writes an empty line and a table, unless there are no items.

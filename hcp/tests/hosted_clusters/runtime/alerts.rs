@@ -36,7 +36,34 @@ const CASES: &[(&str, &str)] = &[
     ("a:rollout b:node-pool", "a:HcpClusterNeedsAttention b:HcpClusterNeedsAttention"),
     ("a:condition b:operator-down", "a:HcpClusterNeedsAttention b:HcpClusterNeedsAttention"),
     ("a:slow-deletion b:task-failed", "a:HcpClusterNeedsAttention b:HcpClusterNeedsAttention"),
+    ("a:etcd-nearly-full a:etcd-down", "a:HcpEtcdDown"),
+    ("a:certificate-critical a:certificate-ending", "a:HcpCertificateCritical"),
+    ("a:pod-failing a:condition a:operator-down", "a:HcpPodFailing"),
+    ("a:pod-failing a:node-pool", "a:HcpPodFailing a:HcpClusterNeedsAttention"),
+    (
+        "a:pod-failing a:unavailable b:pod-failing b:etcd-degraded",
+        "a:HcpClusterUnavailable b:HcpEtcdDegraded",
+    ),
+    (":not-checked a:not-checked", ":HcpCheckFailing"),
+    (":api-down a:not-checked a:pod-failing", ":HcpManagementApiDown"),
 ];
+
+/// Returns a case for each reason alone, with the alert that its table names.
+fn single_cases() -> impl Iterator<Item = (String, String)> {
+    Reason::ALL.iter().map(|reason| {
+        let is_of_process = matches!(
+            reason,
+            Reason::ApiDown
+                | Reason::WatchStale
+                | Reason::InvalidObject
+                | Reason::TaskFailed
+                | Reason::NotChecked
+        );
+        let cluster = if is_of_process { "" } else { "a" };
+        let alert = reason.alert().map(|alert| format!("{cluster}:{alert}"));
+        (format!("{cluster}:{reason}"), alert.unwrap_or_default())
+    })
+}
 
 fn pairs(text: &str) -> impl Iterator<Item = (&str, &str)> {
     text.split_whitespace().map(|pair| pair.split_once(':').unwrap())
@@ -79,8 +106,9 @@ fn one_cause_gives_one_alert_with_two_replicas() {
         }
         found => found.unwrap(),
     };
-    let cases = CASES.iter().map(|(problems, alerts)| {
-        case(&["x", "y"].map(|pod| series(pod, problems)).concat(), alerts)
+    let cases = CASES.iter().map(|(problems, alerts)| (problems.to_string(), alerts.to_string()));
+    let cases = cases.chain(single_cases()).map(|(problems, alerts)| {
+        case(&["x", "y"].map(|pod| series(pod, &problems)).concat(), &alerts)
     });
     let cases: Vec<_> = cases.chain([case(&[], ":HcpDown")]).collect();
     let (rules, directory) =
@@ -105,5 +133,25 @@ fn each_alert_links_to_its_section_of_the_manual() {
             rule["annotations"]["runbook_url"],
             format!("docs/ALERTS.md#{}", name.to_lowercase())
         );
+    }
+}
+
+#[test]
+fn the_manual_has_the_alert_of_each_reason_or_says_why_there_is_none() {
+    let manual = include_str!("../../../../docs/ALERTS.md");
+    // serde lists all variants when it refuses an unknown one.
+    let refusal = serde_json::from_value::<Reason>("?".into()).unwrap_err().to_string();
+    let (_, names) = refusal.split_once("expected").unwrap();
+    let mut names: Vec<_> = names.split('`').skip(1).step_by(2).collect();
+    let mut listed: Vec<_> = Reason::ALL.iter().map(|reason| reason.name()).collect();
+    names.sort_unstable();
+    listed.sort_unstable();
+    assert_eq!(listed, names);
+    assert!(Reason::ALL.is_sorted_by_key(|reason| std::cmp::Reverse(reason.severity())));
+
+    for reason in Reason::ALL {
+        let head = format!("{}\n", reason.alert().unwrap_or("Reasons without an alert"));
+        let section = manual.split("\n## ").find(|section| section.starts_with(&head));
+        assert!(section.is_some_and(|text| text.contains(&format!("`{reason}`"))), "{reason}");
     }
 }

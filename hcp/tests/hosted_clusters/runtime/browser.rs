@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use super::deploy::{deployed, kubectl};
 use super::http::Served;
-use super::sample;
 use super::webdriver::Browser;
+use super::{incidents, sample};
 
 /// Lets the pool `NAME-workers` be in an upgrade for so long: five of twelve nodes are new, and one is missing.
 fn upgrading(minutes: i64) -> impl Fn(&mut Value) {
@@ -59,8 +59,9 @@ async fn a_person_finds_the_failed_member_and_the_next_command() {
     for (name, members) in [("billing", 3), ("dev", 1), ("test", 1)] {
         others.push(sample::cluster(&env, name, members, |_| ()).await);
     }
+    incidents::set_quota(&env, &others[2]).await;
     let store = tempfile::tempdir().unwrap();
-    let config = json!({ "etcd": { "access": "direct", "interval": "3s" }, "store": { "url": store.path() }, "backups": [{ "selector": {} }] });
+    let config = json!({ "etcd": { "access": "direct", "interval": "3s", "full_probes": true }, "store": { "url": store.path() }, "backups": [{ "selector": {} }] });
     let runtime = Runtime::from_config(
         deployed(&env, &["backups"]).await,
         &Config::from_yaml(&config.to_string()).unwrap(),
@@ -73,12 +74,13 @@ async fn a_person_finds_the_failed_member_and_the_next_command() {
 
     // The page refreshes itself.
     prod.corrupt_database("etcd-2").await.unwrap();
-    browser
-        .shows(
-            ".problem code",
-            &["hcpctl etcd repair clusters/prod", "hcpctl pool status clusters/shop-workers"],
-        )
-        .await;
+    incidents::fill(&others[2]).await;
+    let commands = [
+        "hcpctl status clusters/dev --usage",
+        "hcpctl etcd repair clusters/prod",
+        "hcpctl pool status clusters/shop-workers",
+    ];
+    browser.shows(".problem code", &commands).await;
     browser.screenshot("status.png", 1200).await;
     browser.click(".tile.warning").await;
     browser.shows("td a", &["clusters/prod", "clusters/shop"]).await;

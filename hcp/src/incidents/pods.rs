@@ -1,0 +1,142 @@
+//! A pod of the control plane is killed, loops, or cannot be scheduled, pulled or started.
+
+mod state;
+mod trouble;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hcp_core::api::HostedCluster;
+use hcp_core::conditions::names::hosted_cluster_conditions::KUBE_API_SERVER_AVAILABLE;
+use hcp_core::conditions::{ConditionStatus, find};
+use hcp_core::jiff::{SignedDuration, Timestamp};
+
+use self::state::Phase;
+pub use self::state::PodState;
+use self::trouble::{Kind, Trouble};
+use super::words::{control_plane_of, some_of};
+use super::{Incident, ObjectName, Reason, Topic};
+use crate::NextAction;
+
+/// The time in which a pod should be scheduled, pulled and started. A new node takes minutes.
+const START_GRACE: SignedDuration = SignedDuration::from_mins(5);
+const API_SERVER: &str = "kube-apiserver";
+
+/// The components that others need, the most needed first, and what waits for each.
+const NEEDED: [(&str, &str); 16] = [
+    ("etcd", "the API needs most members of etcd"),
+    (API_SERVER, "the API, and every controller of the cluster, need it"),
+    ("control-plane-operator", "changes, upgrades and the renewal of certificates wait for it"),
+    ("router", "requests from outside pass through it"),
+    ("kube-controller-manager", "new pods and the certificates of nodes wait for it"),
+    ("kube-scheduler", "new pods wait for it"),
+    ("openshift-apiserver", "routes, projects and images need it"),
+    ("openshift-oauth-apiserver", "logins and their tokens need it"),
+    ("oauth-openshift", "logins need it"),
+    ("konnectivity-agent", "the API reaches OpenShift's own APIs through it"),
+    ("ignition-server", "new nodes wait for it"),
+    ("machine-approver", "new nodes wait for it"),
+    ("cluster-api", "new and deleted machines wait for it"),
+    ("capi-provider", "new and deleted machines wait for it"),
+    ("cluster-version-operator", "upgrades wait for it"),
+    (
+        "hosted-cluster-config-operator",
+        "changes inside the cluster and updates in place wait for it",
+    ),
+];
+
+/// The cause that several pods share.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Cause<'a> {
+    NoRoom,
+    Registry,
+    Component(&'a str),
+}
+
+/// Reports the pods of a cluster's control-plane namespace that fail. Pods with one cause give one
+/// incident: the replicas of a component, all that lack room or an image, and all that restart
+/// while the API server fails.
+#[must_use]
+pub fn judge(cluster: &HostedCluster, pods: &[PodState], now: Timestamp) -> Vec<Incident> {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for trouble in pods.iter().filter_map(|pod| Trouble::of(pod, now)) {
+        groups.entry(cause_of(&trouble)).or_default().push(trouble);
+    }
+    let mut groups: Vec<_> = groups.into_values().collect();
+    for group in &mut groups {
+        group.sort_by_key(|trouble| (rank(trouble), trouble.kind, trouble.pod.name.clone()));
+    }
+    groups.sort_by_key(|group| group.first().map(rank));
+
+    let is_down = find(cluster.conditions(), KUBE_API_SERVER_AVAILABLE)
+        .is_some_and(|available| available.status == ConditionStatus::False);
+    let stops_api = |trouble: &Trouble<'_>| {
+        let is_killed = matches!(trouble.kind, Kind::OutOfMemory | Kind::Restarts);
+        trouble.pod.component == API_SERVER && (is_killed || is_down)
+    };
+    let mut followers = Vec::new();
+    if groups.iter().flatten().any(stops_api) {
+        let follows = |group: &mut Vec<Trouble<'_>>| {
+            group.iter().all(|trouble| trouble.kind == Kind::Restarts && rank(trouble) > 1)
+        };
+        followers.extend(groups.extract_if(.., follows).flatten());
+    }
+    let namespace = control_plane_of(cluster);
+    let incidents = groups.iter().filter_map(|group| {
+        let followers = if group.iter().any(stops_api) { followers.as_slice() } else { &[] };
+        incident(&namespace, group, followers, pods)
+    });
+    incidents.collect()
+}
+
+fn cause_of<'a>(trouble: &Trouble<'a>) -> Cause<'a> {
+    match trouble.kind {
+        Kind::Unschedulable => Cause::NoRoom,
+        Kind::CannotPull => Cause::Registry,
+        _ => Cause::Component(&trouble.pod.component),
+    }
+}
+
+fn rank(trouble: &Trouble<'_>) -> usize {
+    let position = NEEDED.iter().position(|(name, _)| *name == trouble.pod.component);
+    position.unwrap_or(NEEDED.len())
+}
+
+fn incident(
+    namespace: &str,
+    group: &[Trouble<'_>],
+    followers: &[Trouble<'_>],
+    pods: &[PodState],
+) -> Option<Incident> {
+    let (first, others) = group.split_first()?;
+    let names = |troubles: &[Trouble<'_>]| some_of(troubles.iter().map(|other| &other.pod.name));
+    let mut lines = vec![format!("{} {}", first.pod.name, first.text)];
+    if !others.is_empty() {
+        lines.push(format!("these pods fail too: {}", names(others)));
+    }
+    lines.extend(NEEDED.get(rank(first)).map(|(_, waiters)| (*waiters).to_owned()));
+    let waiting: BTreeSet<_> =
+        pods.iter().filter(|pod| waits_in_init(pod)).map(|pod| &pod.component).collect();
+    if rank(first) <= 1 && !waiting.is_empty() {
+        lines.push(format!("these wait in an init container: {}", some_of(waiting)));
+    }
+    if !followers.is_empty() {
+        lines.push(format!("these restart, probably because the API fails: {}", names(followers)));
+    }
+
+    let mut object = ObjectName::new("Pod", namespace, &first.pod.name);
+    object.container = first.container.map(str::to_owned);
+    let components = group.iter().chain(followers).map(|trouble| trouble.pod.component.clone());
+    let only_restart = group.iter().all(|trouble| trouble.kind == Kind::Restarts);
+    let topic = Topic::Pods { components: components.collect(), only_restart };
+    let action = match first.kind {
+        Kind::Restarts => NextAction::ReadLastLog,
+        _ => NextAction::InspectObject,
+    };
+    Some(Incident::new(Reason::PodFailing, object, &lines, topic).then(action))
+}
+
+/// HyperShift's pods wait for etcd or for the API in an init container.
+fn waits_in_init(pod: &PodState) -> bool {
+    pod.phase == Phase::NotReady
+        && pod.containers.iter().any(|container| container.is_init && container.is_running)
+}

@@ -1,0 +1,170 @@
+//! [`PodState`]: the part of a pod that shows its trouble.
+
+use hcp_core::jiff::{SignedDuration, Timestamp};
+use hcp_core::k8s_openapi::api::core::v1::{ContainerStatus, Pod};
+
+use crate::incidents::words::quote;
+
+/// The time for which the last exit of a container can matter.
+pub(super) const MEMORY: SignedDuration = SignedDuration::from_hours(24);
+
+/// The state of a pod in a control-plane namespace. It needs a few hundred bytes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PodState {
+    pub(crate) name: String,
+    /// The name of its Deployment, `StatefulSet` or Job.
+    pub(super) component: String,
+    pub(super) created: Timestamp,
+    pub(super) phase: Phase,
+    /// The containers that are not ready, or have restarted. Init containers come first.
+    pub(super) containers: Vec<ContainerState>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Phase {
+    Unschedulable { message: String },
+    NotReady,
+    Ready,
+    Evicted { message: String, at: Option<Timestamp> },
+    Ending,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct ContainerState {
+    pub(super) name: String,
+    pub(super) is_init: bool,
+    pub(super) is_running: bool,
+    pub(super) is_ready: bool,
+    pub(super) restarts: i32,
+    /// The reason and the message of the kubelet.
+    pub(super) waiting: Option<(String, String)>,
+    pub(super) last_exit: Option<Exit>,
+}
+
+/// The end of a run. Its message is left out, because it can be the end of the container's log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Exit {
+    pub(super) reason: String,
+    pub(super) code: i32,
+    pub(super) at: Option<Timestamp>,
+}
+
+impl PodState {
+    /// Returns the state of a pod, or `None` if it can never be the cause of an incident as it is
+    /// `now`. That is so for nearly all pods, so a watch needs to keep only a few.
+    #[must_use]
+    pub fn of(pod: &Pod, now: Timestamp) -> Option<Self> {
+        let metadata = &pod.metadata;
+        // These are nodes and their disks, which the diagnosis of a pool explains.
+        let mut labels = metadata.labels.iter().flatten();
+        if labels.any(|(key, _)| key == "kubevirt.io" || key == "cdi.kubevirt.io") {
+            return None;
+        }
+        let name = metadata.name.clone()?;
+        let owner = metadata.owner_references.iter().flatten().next();
+        let status = pod.status.as_ref();
+        let is_pending = status.and_then(|status| status.phase.as_deref()) == Some("Pending");
+        // A Job has its own way to repeat a run that fails.
+        if owner.is_some_and(|owner| owner.kind == "Job") && !is_pending {
+            return None;
+        }
+        let component = owner.map_or(name.as_str(), |owner| match owner.name.rsplit_once('-') {
+            Some((deployment, _hash)) if owner.kind == "ReplicaSet" => deployment,
+            _ => &owner.name,
+        });
+        let inits = status.iter().flat_map(|status| &status.init_container_statuses).flatten();
+        let others = status.iter().flat_map(|status| &status.container_statuses).flatten();
+        let containers = inits
+            .filter_map(|container| ContainerState::of(container, true, now))
+            .chain(others.filter_map(|container| ContainerState::of(container, false, now)));
+        let state = Self {
+            component: component.to_owned(),
+            created: metadata.creation_timestamp.as_ref().map_or(Timestamp::UNIX_EPOCH, |at| at.0),
+            phase: Phase::of(pod)?,
+            containers: containers.collect(),
+            name,
+        };
+        let is_quiet = state.phase == Phase::Ready && state.containers.is_empty();
+        // A probe of etcd may be older than the moment at which a new member got ready.
+        (!is_quiet || (state.component == "etcd" && state.is_new(now))).then_some(state)
+    }
+
+    fn is_new(&self, now: Timestamp) -> bool {
+        now.duration_since(self.created) < super::START_GRACE
+    }
+
+    /// Returns `true` if the pod ends or starts as it would in a rollout.
+    #[cfg(feature = "runtime")]
+    pub(crate) fn is_being_replaced(&self, now: Timestamp) -> bool {
+        let has_restarted = self.containers.iter().any(|container| container.restarts > 0);
+        self.phase == Phase::Ending || (self.is_new(now) && !has_restarted)
+    }
+}
+
+impl Phase {
+    /// Returns `None` for a pod that has ended, unless the kubelet has evicted it.
+    fn of(pod: &Pod) -> Option<Self> {
+        if pod.metadata.deletion_timestamp.is_some() {
+            return Some(Self::Ending);
+        }
+        let Some(status) = &pod.status else { return Some(Self::NotReady) };
+        let conditions = || status.conditions.iter().flatten();
+        let is = |kind: &str, value: &str| {
+            conditions().find(|condition| condition.type_ == kind && condition.status == value)
+        };
+        Some(match status.phase.as_deref() {
+            Some("Failed") if status.reason.as_deref() == Some("Evicted") => Self::Evicted {
+                message: quote(status.message.as_deref().unwrap_or_default()),
+                at: conditions()
+                    .filter_map(|seen| Some(seen.last_transition_time.as_ref()?.0))
+                    .max(),
+            },
+            Some("Failed" | "Succeeded") => return None,
+            _ if is("Ready", "True").is_some() => Self::Ready,
+            _ => {
+                is("PodScheduled", "False").map_or(Self::NotReady, |refusal| Self::Unschedulable {
+                    message: quote(refusal.message.as_deref().unwrap_or_default()),
+                })
+            }
+        })
+    }
+}
+
+impl ContainerState {
+    fn of(status: &ContainerStatus, is_init: bool, now: Timestamp) -> Option<Self> {
+        let state = status.state.as_ref();
+        let ended = state.and_then(|state| state.terminated.as_ref());
+        if is_init && ended.is_some_and(|ended| ended.exit_code == 0) {
+            return None;
+        }
+        let last_exit = ended.or_else(|| status.last_state.as_ref()?.terminated.as_ref());
+        let last_exit = last_exit.map(|exit| Exit {
+            reason: quote(exit.reason.as_deref().unwrap_or("Error")),
+            code: exit.exit_code,
+            at: exit.finished_at.as_ref().map(|at| at.0),
+        });
+        if status.ready && !last_exit.as_ref().is_some_and(|exit| exit.is_within(MEMORY, now)) {
+            return None;
+        }
+        let waiting = state.and_then(|state| state.waiting.as_ref()).map(|waiting| {
+            let reason = waiting.reason.as_deref().unwrap_or_default();
+            (quote(reason), quote(waiting.message.as_deref().unwrap_or_default()))
+        });
+        Some(Self {
+            name: status.name.clone(),
+            is_init,
+            is_running: state.is_some_and(|state| state.running.is_some()),
+            is_ready: status.ready,
+            restarts: status.restart_count,
+            waiting,
+            last_exit,
+        })
+    }
+}
+
+impl Exit {
+    /// An exit without a time may be recent.
+    pub(super) fn is_within(&self, time: SignedDuration, now: Timestamp) -> bool {
+        self.at.is_none_or(|at| now.duration_since(at) < time)
+    }
+}

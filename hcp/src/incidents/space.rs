@@ -1,0 +1,103 @@
+//! etcd fills its quota or its claim.
+
+use super::words::{percent, size};
+use super::{Incident, ObjectName, Reason, Topic};
+use crate::NextAction;
+
+/// The shares at which a member is reported, in percent.
+const FILLING: u64 = 75;
+const NEARLY_FULL: u64 = 90;
+/// The room for the write-ahead log: five files of 64 MB, and the next one.
+const LOG_BYTES: u64 = 6 * 64_000_000;
+/// The free share in percent, and the free bytes, from which `hcpctl etcd maintain` defragments.
+const WORTH_PERCENT: u64 = 45;
+const WORTH_BYTES: u64 = 100 << 20;
+
+/// The space of one member, in bytes.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MemberSpace {
+    /// The name of the member. Its claim is `data-NAME`.
+    pub member: String,
+    /// The size of the database file, which counts against the quota.
+    pub size: u64,
+    /// The part of the file that is in use.
+    pub in_use: u64,
+    /// The size at which the member refuses writes.
+    pub quota: Option<u64>,
+    /// The capacity of its claim.
+    pub capacity: Option<u64>,
+}
+
+impl MemberSpace {
+    /// Creates the space of a member whose limits are not known yet.
+    #[must_use]
+    pub fn new(member: impl Into<String>, size: u64, in_use: u64) -> Self {
+        Self { member: member.into(), size, in_use, quota: None, capacity: None }
+    }
+
+    fn share_of_quota(&self) -> u64 {
+        self.quota.map_or(0, |quota| percent(self.size, quota))
+    }
+
+    /// Returns the share of the claim with `more` bytes beside the database and the log.
+    fn share_of_claim(&self, more: u64) -> u64 {
+        let used = self.size.saturating_add(LOG_BYTES).saturating_add(more);
+        self.capacity.map_or(0, |capacity| percent(used, capacity))
+    }
+
+    fn share(&self) -> u64 {
+        self.share_of_quota().max(self.share_of_claim(0))
+    }
+}
+
+/// Reports the fullest member, if it uses 75 % of its quota or of its claim.
+///
+/// HyperShift's default claim is as large as the quota, so the volume is full first.
+#[must_use]
+pub fn judge(namespace: &str, members: &[MemberSpace]) -> Option<Incident> {
+    let fullest = members.iter().rev().max_by_key(|member| member.share())?;
+    let reason = match fullest.share() {
+        ..FILLING => return None,
+        FILLING..NEARLY_FULL => Reason::EtcdFilling,
+        NEARLY_FULL.. => Reason::EtcdNearlyFull,
+    };
+    let free = fullest.size.saturating_sub(fullest.in_use);
+    let is_fragmented = free >= WORTH_BYTES && percent(free, fullest.size) >= WORTH_PERCENT;
+    // A defragmentation writes a second file, and then replaces the first.
+    let has_room = fullest.share_of_claim(fullest.in_use) < 100;
+    let is_small = fullest.capacity.is_some_and(|bytes| fullest.quota.is_none_or(|q| bytes < q));
+    let action = match (is_fragmented, has_room) {
+        // A single member would stop the API meanwhile.
+        (true, true) if members.len() > 1 => NextAction::MaintainEtcd,
+        (true, false) => NextAction::ExpandClaim,
+        _ if is_small => NextAction::ExpandClaim,
+        _ => NextAction::MeasureEtcd,
+    };
+    let claim = format!("data-{}", fullest.member);
+    let object = match action {
+        NextAction::ExpandClaim => ObjectName::new("PersistentVolumeClaim", namespace, &claim),
+        _ => ObjectName::new("StatefulSet", namespace, "etcd"),
+    };
+
+    let mut lines = vec![match fullest.quota {
+        Some(quota) => format!(
+            "{} has {}, which is {} % of its quota of {}; at 100 %, etcd refuses writes",
+            fullest.member,
+            size(fullest.size),
+            fullest.share_of_quota(),
+            size(quota)
+        ),
+        None => format!("{} has {}", fullest.member, size(fullest.size)),
+    }];
+    if let Some(capacity) = fullest.capacity.filter(|_| fullest.share_of_claim(0) >= FILLING) {
+        lines.push(format!(
+            "with its log, that is about {} % of the claim {claim} ({}); on a full volume, etcd stops",
+            fullest.share_of_claim(0),
+            size(capacity)
+        ));
+    }
+    let obstacle = if has_room { "" } else { ", but the claim has no room for its second file" };
+    lines.push(format!("a defragmentation would free {}{obstacle}", size(free)));
+    Some(Incident::new(reason, object, &lines, Topic::Space).then(action))
+}

@@ -1,0 +1,94 @@
+//! Short texts for people, and small readers of JSON objects.
+
+use hcp_core::api::HostedCluster;
+use hcp_core::jiff::Timestamp;
+use hcp_core::unchecked_control_plane_namespace;
+use serde_json::Value;
+
+/// The number of names that a sentence lists.
+const NAMES: usize = 5;
+/// The length in bytes after which a foreign text is cut.
+const QUOTE_BYTES: usize = 600;
+
+/// Says how long ago something was, in the largest unit that fits.
+pub(crate) fn age(time: Timestamp, now: Timestamp) -> String {
+    match now.duration_since(time).as_mins() {
+        ..=0 => "now".to_owned(),
+        minutes => format!("{} ago", span(minutes)),
+    }
+}
+
+/// Words a number of minutes in the largest unit that fits.
+pub(super) fn span(minutes: i64) -> String {
+    match minutes {
+        ..=119 => format!("{minutes} min"),
+        120..=2879 => format!("{} h", minutes / 60),
+        _ => format!("{} days", minutes / 1440),
+    }
+}
+
+pub(crate) fn size(bytes: u64) -> String {
+    match bytes {
+        ..10_000_000 => format!("{} kB", bytes.div_ceil(1_000)),
+        _ => format!("{} MB", bytes / 1_000_000),
+    }
+}
+
+/// Lists the first names, and counts the others.
+pub(super) fn some_of(names: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    let mut names = names.into_iter();
+    let first: Vec<_> = names.by_ref().take(NAMES).map(|name| quote(name.as_ref())).collect();
+    match names.count() {
+        0 => first.join(", "),
+        more => format!("{} and {more} more", first.join(", ")),
+    }
+}
+
+/// Makes one line of a foreign text. It is cut only between words, because half of a URL with a
+/// password would not be recognised as a secret later.
+pub(super) fn quote(text: &str) -> String {
+    let mut line = String::new();
+    for word in text.split_whitespace() {
+        if !line.is_empty() {
+            line.push(' ');
+        }
+        if line.len() + word.len() > QUOTE_BYTES {
+            line.push('…');
+            break;
+        }
+        line.push_str(word);
+    }
+    line
+}
+
+pub(super) fn control_plane_of(cluster: &HostedCluster) -> String {
+    let metadata = &cluster.metadata;
+    unchecked_control_plane_namespace(
+        metadata.namespace.as_deref().unwrap_or_default(),
+        metadata.name.as_deref().unwrap_or_default(),
+    )
+}
+
+/// Returns a string, or an empty one for anything else.
+pub(super) fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+/// Returns the items of an array, or none for anything else.
+pub(super) fn items(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+pub(super) fn time(value: &Value) -> Option<Timestamp> {
+    value.as_str()?.parse().ok()
+}
+
+pub(super) fn name_of(object: &Value) -> &str {
+    text(&object["metadata"]["name"])
+}
+
+/// Returns the share, rounded to the nearest percent.
+pub(crate) fn percent(part: u64, whole: u64) -> u64 {
+    let whole = u128::from(whole.max(1));
+    ((u128::from(part) * 100 + whole / 2) / whole).try_into().unwrap_or(u64::MAX)
+}

@@ -1,0 +1,6 @@
+//! The status address: its server, routes, pages and metrics. Nothing here changes a cluster.
+
+pub(crate) mod admin;
+pub(crate) mod metrics;
+pub(crate) mod page;
+pub(crate) mod routes;

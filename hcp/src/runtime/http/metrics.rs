@@ -1,0 +1,81 @@
+//! The metrics of the status page. They share the label `hosted_cluster` with those of etcd and of the backups.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use hcp_etcd::{Clock as _, SystemClock};
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::DescriptorEncoder;
+use prometheus_client::metrics::MetricType::Gauge;
+
+use crate::runtime::status::Omission;
+use crate::runtime::tasks::board::Board;
+
+pub(crate) struct StatusMetrics(pub(crate) Arc<Board>);
+
+impl Collector for StatusMetrics {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let fleet = self.0.observe().judge(SystemClock.now());
+        let clusters = fleet
+            .clusters
+            .iter()
+            .map(|status| (&*status.cluster, &*status.control_plane_namespace, &status.problems));
+        let all = clusters.chain([("", "", &fleet.problems)]);
+
+        let help =
+            "The number of problems on the status page. Those of the process have no cluster.";
+        let mut family = encoder.encode_descriptor("attention", help, None, Gauge)?;
+        for (cluster, plane, problems) in all.clone() {
+            family
+                .encode_family(&[("cluster", cluster), ("hosted_cluster", plane)])?
+                .encode_gauge(&problems.len())?;
+        }
+
+        let help = "The number of problems for each reason that has any. Effects count too.";
+        let mut family = encoder.encode_descriptor("problems", help, None, Gauge)?;
+        for (cluster, plane, problems) in all {
+            let reasons = problems.iter().flat_map(|problem| {
+                let others = problem.includes.iter().map(|other| (*other, other.severity()));
+                others.chain([(problem.reason, problem.severity)])
+            });
+            for ((reason, severity), number) in count(reasons) {
+                let labels = [
+                    ("cluster", cluster),
+                    ("hosted_cluster", plane),
+                    ("reason", reason.name()),
+                    ("severity", severity.name()),
+                ];
+                family.encode_family(&labels)?.encode_gauge(&number)?;
+            }
+        }
+
+        let help = "The number of clusters for which a check has failed, or is not allowed.";
+        let mut family = encoder.encode_descriptor("not_checked", help, None, Gauge)?;
+        let gaps = fleet.clusters.iter().flat_map(|status| &status.not_checked);
+        let gaps = gaps.filter(|gap| gap.cause != Omission::NotAsked);
+        for ((part, cause), number) in count(gaps.map(|gap| (gap.part, gap.cause))) {
+            let labels = [("part", part.names().0), ("cause", cause.names().0)];
+            family.encode_family(&labels)?.encode_gauge(&number)?;
+        }
+
+        let help = "1 if the objects or their conditions may be out of date.";
+        encoder
+            .encode_descriptor("stale", help, None, Gauge)?
+            .encode_gauge(&i64::from(fleet.is_stale))
+    }
+}
+
+fn count<T: Ord>(items: impl Iterator<Item = T>) -> BTreeMap<T, usize> {
+    let mut numbers = BTreeMap::new();
+    for item in items {
+        *numbers.entry(item).or_default() += 1;
+    }
+    numbers
+}
+
+impl fmt::Debug for StatusMetrics {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("StatusMetrics")
+    }
+}

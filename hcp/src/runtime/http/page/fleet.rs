@@ -1,0 +1,64 @@
+//! The page of all clusters: the summary, what needs attention, and then every cluster.
+
+use maud::{Markup, html};
+
+use super::filter::Filter;
+use super::frame::{badge, frame, gaps, problem, table};
+use crate::incidents::Severity;
+use crate::runtime::status::{ClusterStatus, FleetStatus};
+
+/// The highest numbers of clusters and of problems on the page. The filter finds the others.
+const CLUSTERS: usize = 1000;
+const PROBLEMS: usize = 50;
+
+pub(crate) fn fleet(fleet: &FleetStatus, filter: &Filter) -> String {
+    let shown: Vec<_> = fleet.clusters.iter().filter(|cluster| filter.matches(cluster)).collect();
+    let problems: Vec<_> = shown
+        .iter()
+        .flat_map(|cluster| cluster.problems.iter().map(move |own| (cluster, own)))
+        .collect();
+    let columns = ["State", "Cluster", "Version", "Rollout", "Node pools", "etcd", "Newest backup"];
+    let empty = if fleet.clusters.is_empty() {
+        "No hosted clusters were found."
+    } else {
+        "No cluster matches the filter."
+    };
+    let body = html! {
+        div.title {
+            h1 { "Hosted clusters" }
+            form role="search" {
+                input #filter type="search" name="q" value=(filter.text) aria-label="Filter" placeholder="Filter by name, version or problem";
+                input type="hidden" name="severity" value=(filter.severity);
+            }
+        }
+        div #content data-live {
+            div.tiles {
+                (tile("", "all clusters", fleet.clusters.len(), filter))
+                @for severity in Severity::WORST_FIRST { (tile(severity.name(), severity.name(), fleet.count(severity), filter)) }
+            }
+            @if !problems.is_empty() { h2 { "Needs attention" (count(problems.len(), PROBLEMS)) } }
+            @for (cluster, own) in problems.iter().take(PROBLEMS) { (problem(own, &link(cluster))) }
+            h2 { "Clusters" (count(shown.len(), CLUSTERS)) }
+            (table(&columns, &shown[..shown.len().min(CLUSTERS)], empty, |cluster| html! {
+                td { (badge(cluster.severity, cluster.severity.name())) }
+                td { (link(cluster)) }
+                @for summary in cluster.summaries() { td { (summary) } }
+            }))
+            (gaps(&fleet.gaps()))
+        }
+    };
+    frame("Hosted clusters", "./", "status.json", fleet, &body)
+}
+
+fn tile(severity: &str, label: &str, count: usize, filter: &Filter) -> Markup {
+    let current = (filter.severity == severity).then_some("true");
+    html! { a.tile.(severity).zero[count == 0] href={ "?severity=" (severity) } aria-current=[current] { b { (count) } " " (label) } }
+}
+
+fn count(all: usize, limit: usize) -> Markup {
+    html! { " " span.muted { @if all > limit { "the first " (limit) " of " } (all) } }
+}
+
+fn link(status: &ClusterStatus) -> Markup {
+    html! { a.name href={ "clusters/" (status.cluster) } { (status.cluster) } }
+}

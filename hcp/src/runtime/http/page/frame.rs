@@ -1,0 +1,99 @@
+//! The parts that all pages share. The script replaces each element with the attribute `data-live`.
+
+use maud::{DOCTYPE, Markup, html};
+
+use crate::incidents::Severity;
+use crate::runtime::status::{FleetStatus, ProblemStatus};
+
+/// Returns a whole page. `root` and `json` are relative links, so that the page also works below a proxy's path.
+pub(super) fn frame(
+    title: &str,
+    root: &str,
+    json: &str,
+    fleet: &FleetStatus,
+    body: &Markup,
+) -> String {
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (title) " · " (fleet.severity()) }
+                link rel="icon" href="data:,";
+                link rel="stylesheet" href={ (root) "page.css" };
+                script defer src={ (root) "page.js" } {}
+                noscript { meta http-equiv="refresh" content="30"; }
+            }
+            body {
+                header { nav {
+                    a.brand href=(root) { "hcp" }
+                    span #time data-live { "As of " (fleet.time.strftime("%F %T UTC")) }
+                    a #refresh href="" { "Refresh" }
+                    a href=(json) { "JSON" }
+                    a href={ (root) "metrics" } { "Metrics" }
+                } }
+                main {
+                    p #offline .banner role="alert" hidden { strong { "Stale data. " } "This page cannot be refreshed." }
+                    div #notices data-live { (notices(fleet)) }
+                    (body)
+                }
+            }
+        }
+    };
+    page.into_string()
+}
+
+fn notices(fleet: &FleetStatus) -> Markup {
+    html! {
+        @if !fleet.is_complete {
+            p.banner { strong { "Not all clusters are read yet." } }
+        } @else if fleet.is_stale {
+            p.banner { strong { "Stale data. " } "A cluster may have problems that this page does not show." }
+        }
+        @for own in &fleet.problems { (problem(own, &html! { strong { "Management cluster" } })) }
+    }
+}
+
+/// Shows a severity by colour, shape and word.
+pub(super) fn badge(severity: Severity, word: &str) -> Markup {
+    html! { span.badge.(severity) { (word) } }
+}
+
+pub(super) fn problem(problem: &ProblemStatus, subject: &Markup) -> Markup {
+    html! {
+        article.problem.(problem.severity) {
+            div.head {
+                (badge(problem.severity, problem.severity.name())) (subject) span.muted title=[problem.reason.alert()] { (problem.reason) }
+                @if let Some(object) = &problem.object { span.object { (object) } }
+                @if let Some(command) = &problem.command { span.next { span.muted { "Next " } code { (command) } } }
+            }
+            p { (problem.message) }
+        }
+        "\n"
+    }
+}
+
+/// Lists the checks that are missing.
+pub(super) fn gaps(lines: &[String]) -> Markup {
+    html! { @for line in lines { p.muted.gap { strong { "Not checked: " } (line) } } }
+}
+
+/// Returns a table, or the text `empty` if there are no items.
+pub(super) fn table<T>(
+    columns: &[&str],
+    items: &[T],
+    empty: &str,
+    cells: impl Fn(&T) -> Markup,
+) -> Markup {
+    html! {
+        div.card {
+            @if items.is_empty() { p.muted { (empty) } } @else {
+                table {
+                    thead { tr { @for column in columns { th scope="col" { (column) } } } }
+                    tbody { @for item in items { "\n" tr { (cells(item)) } } }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! The paths of the status address. None of them changes anything.
+
+use std::sync::Arc;
+
+use hcp_etcd::{Clock as _, SystemClock};
+use http::{Response, StatusCode, Uri};
+use prometheus_client::encoding::text::encode;
+use prometheus_client::registry::Registry;
+
+use super::page::{self, Filter};
+use crate::runtime::read::details::Inspection;
+use crate::runtime::status::FleetStatus;
+use crate::runtime::tasks::board::Board;
+
+const HTML: &str = "text/html; charset=utf-8";
+const TEXT: &str = "text/plain";
+const METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+/// The page loads nothing from other addresses, and runs no script that an object could bring.
+const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; form-action 'self'; base-uri 'none'";
+
+pub(crate) struct Routes {
+    pub(crate) board: Arc<Board>,
+    pub(crate) registry: Registry,
+    /// The way to the details of one cluster.
+    pub(crate) inspection: Inspection,
+}
+
+impl Routes {
+    pub(crate) async fn answer(&self, uri: &Uri) -> Response<String> {
+        let filter = Filter::parse(uri.query().unwrap_or_default());
+        let path: Vec<_> = uri.path().split('/').skip(1).collect();
+        match path[..] {
+            [""] => ok(HTML, page::fleet(&self.board.observe().judge(SystemClock.now()), &filter)),
+            ["status.json"] => {
+                let mut fleet = self.board.observe().judge(SystemClock.now());
+                fleet.clusters.retain(|cluster| filter.matches(cluster));
+                json(&fleet)
+            }
+            ["clusters", namespace, name] => {
+                self.cluster(namespace, name, |fleet| {
+                    ok(HTML, page::cluster(fleet, &fleet.clusters[0]))
+                })
+                .await
+            }
+            ["clusters", namespace, name, "status.json"] => {
+                self.cluster(namespace, name, json).await
+            }
+            ["page.css"] => ok("text/css", include_str!("page/page.css")),
+            ["page.js"] => ok("text/javascript", include_str!("page/page.js")),
+            ["metrics"] => {
+                let mut text = String::new();
+                encode(&mut text, &self.registry)
+                    .map_or_else(|error| failed(&error), |()| ok(METRICS, text))
+            }
+            ["readyz"] if !self.board.is_complete() => response(
+                StatusCode::SERVICE_UNAVAILABLE,
+                TEXT,
+                "the hosted clusters or node pools are not read yet; see /\n",
+            ),
+            ["livez" | "readyz"] => ok(TEXT, "ok\n"),
+            _ => response(
+                StatusCode::NOT_FOUND,
+                TEXT,
+                "try /, /status.json, /clusters/NAMESPACE/NAME, /metrics, /livez or /readyz\n",
+            ),
+        }
+    }
+
+    async fn cluster(
+        &self,
+        namespace: &str,
+        name: &str,
+        show: fn(&FleetStatus) -> Response<String>,
+    ) -> Response<String> {
+        let Some(mut fleet) = self.board.observe_one(namespace, name) else {
+            return response(
+                StatusCode::NOT_FOUND,
+                TEXT,
+                "this hosted cluster is unknown; see / for all\n",
+            );
+        };
+        for cluster in &mut fleet.clusters {
+            self.inspection.add_to(cluster).await;
+        }
+        show(&fleet.judge(SystemClock.now()))
+    }
+}
+
+fn json(fleet: &FleetStatus) -> Response<String> {
+    serde_json::to_string(fleet)
+        .map_or_else(|error| failed(&error), |text| ok("application/json", text))
+}
+
+fn ok(kind: &str, body: impl Into<String>) -> Response<String> {
+    response(StatusCode::OK, kind, body)
+}
+
+fn failed(error: &dyn std::error::Error) -> Response<String> {
+    response(StatusCode::INTERNAL_SERVER_ERROR, TEXT, error.to_string())
+}
+
+fn response(status: StatusCode, kind: &str, body: impl Into<String>) -> Response<String> {
+    let head = Response::builder()
+        .status(status)
+        .header("content-type", kind)
+        .header("cache-control", "no-store")
+        .header("content-security-policy", POLICY)
+        .header("x-content-type-options", "nosniff");
+    head.body(body.into()).unwrap_or_default()
+}

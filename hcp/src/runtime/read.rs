@@ -1,0 +1,18 @@
+//! Reads the parts of an observation. Nothing here judges, and nothing changes a cluster.
+//!
+//! A part that cannot be read becomes a `Seen` with its error, so that the other parts still count.
+
+mod address;
+pub(crate) mod details;
+pub(crate) mod etcd_setup;
+mod events;
+mod handshake;
+mod inside;
+pub(crate) mod monitor;
+pub(crate) mod nodes;
+pub(crate) mod objects;
+pub(crate) mod operators;
+mod pools;
+mod remnants;
+mod secrets;
+pub(crate) mod usage;

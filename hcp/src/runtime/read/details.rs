@@ -1,0 +1,143 @@
+//! [`Inspection`]: reads what is too expensive, or needs too many rights, to read for all clusters.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, OptionFuture};
+use hcp_core::with_time_limit;
+use hcp_etcd::backup::{BackupStore, Listing};
+use hcp_etcd::kube::Access;
+use hcp_etcd::{Clock as _, SystemClock};
+use hcp_nodepool::diagnosis::Diagnosis;
+use kube::Client;
+use serde_json::json;
+use tokio::time::timeout;
+
+use super::{address, events, inside, pools, remnants, secrets};
+use crate::causes::causes;
+use crate::runtime::Error;
+use crate::runtime::cluster::Cluster;
+use crate::runtime::status::observation::Details;
+use crate::runtime::status::{ClusterObservation, Seen};
+
+/// The way to the details of one cluster.
+pub(crate) struct Inspection {
+    pub(crate) client: Client,
+    pub(crate) store: Option<BackupStore>,
+    pub(crate) access: Access,
+    pub(crate) tries_address: bool,
+    /// The time for one request. No part takes more than three times as long.
+    pub(crate) step: Duration,
+}
+
+impl Inspection {
+    /// Adds the details that can be read in time. All parts are read side by side.
+    pub(crate) fn add_to<'a>(&'a self, seen: &'a mut ClusterObservation) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let client = with_time_limit(&self.client, self.step);
+            let cluster = Cluster::of(&seen.cluster);
+            let store = self.store.as_ref().filter(|_| seen.reports.backups.is_some());
+            let listing =
+                OptionFuture::from(store.map(|store| backups(store, &cluster, self.step)));
+            let actions = async { Ok(events::read(&client, &cluster).await?) };
+            let mut outside =
+                ClusterObservation::new(Arc::clone(&seen.cluster), seen.pools.clone());
+            let (listing, actions, diagnoses, ()) = tokio::join!(
+                listing.boxed(),
+                self.within(2, actions),
+                self.add_inside(&client, &cluster, seen).boxed(),
+                self.add_outside(&client, &cluster, &mut outside).boxed(),
+            );
+            seen.secrets = outside.secrets;
+            seen.served = outside.served;
+            seen.remnants = outside.remnants;
+            seen.address = outside.address;
+            seen.reports.details = Some(Arc::new(Details { listing, diagnoses, actions }));
+        })
+    }
+
+    /// Reads the parts that need the hosted API. Returns the diagnoses of the pools that wait.
+    async fn add_inside(
+        &self,
+        client: &Client,
+        cluster: &Cluster,
+        seen: &mut ClusterObservation,
+    ) -> BTreeMap<String, Diagnosis> {
+        let hosted = pools::connect(client, &cluster.id, self.access, self.step).await;
+        let statuses = seen.judge(SystemClock.now()).node_pools.into_iter();
+        let waiting: Vec<_> =
+            statuses.filter(|pool| !pool.is_settled()).map(|pool| pool.name).collect();
+        let diagnoses =
+            pools::diagnoses(client, &hosted, &cluster.namespace, &waiting, self.step * 2).boxed();
+        let Some(api) = hosted.get() else {
+            seen.operators = hosted.map(|_| Vec::new());
+            seen.requests = hosted.map(|_| Vec::new());
+            seen.webhooks = hosted.map(|_| Vec::new());
+            return diagnoses.await;
+        };
+        let found;
+        (found, seen.operators, seen.requests, seen.webhooks) = tokio::join!(
+            diagnoses,
+            self.within(2, inside::operators(api)),
+            self.within(2, inside::requests(api)),
+            self.within(2, inside::webhooks(api)),
+        );
+        found
+    }
+
+    /// Reads the parts that need only the management cluster, or the published address.
+    async fn add_outside(&self, client: &Client, cluster: &Cluster, seen: &mut ClusterObservation) {
+        let namespace = &cluster.control_plane;
+        if seen.cluster.metadata.deletion_timestamp.is_some() {
+            let pools = seen
+                .pools
+                .iter()
+                .map(|pool| json!({ "kind": "NodePool", "metadata": pool.metadata }));
+            let pools: Vec<_> = pools.collect();
+            let reading = remnants::read(client, &seen.cluster, namespace);
+            seen.remnants = self.within(3, async { Ok([reading.await?, pools].concat()) }).await;
+            return;
+        }
+        let certificates = async {
+            let stored = self.within(1, secrets::stored(client, namespace)).await;
+            let served = match stored.get() {
+                Some(stored) => self.within(2, secrets::served(client, namespace, stored)).await,
+                None => stored.map(|_| Vec::new()),
+            };
+            (stored.map(|stored| stored.certificates.clone()), served)
+        };
+        let address = async {
+            if !self.tries_address {
+                return Seen::NotAsked;
+            }
+            self.within(3, address::read(client, &seen.cluster, namespace, self.step / 2)).await
+        };
+        ((seen.secrets, seen.served), seen.address) = tokio::join!(certificates, address);
+    }
+
+    async fn within<T>(
+        &self,
+        steps: u32,
+        reading: impl Future<Output = Result<T, Error>>,
+    ) -> Seen<T> {
+        let limit = self.step * steps;
+        let late = |_| Err(format!("no answer within {limit:?}").into());
+        Seen::of(timeout(limit, Box::pin(reading)).await.unwrap_or_else(late))
+    }
+}
+
+/// Returns the listing of a cluster, without the backups of another cluster with the same name.
+pub(crate) async fn backups(
+    store: &BackupStore,
+    cluster: &Cluster,
+    limit: Duration,
+) -> Result<Listing, String> {
+    let listing = timeout(limit, store.listing(&cluster.id))
+        .await
+        .map_err(|_| "the store does not answer")?;
+    let mut listing = listing.map_err(|error| causes(&error))?;
+    listing.backups.retain(|backup| backup.may_be_of(cluster.openshift_id.as_deref()));
+    Ok(listing)
+}

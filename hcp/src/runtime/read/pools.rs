@@ -1,0 +1,128 @@
+//! Reads why node pools wait. This happens only when somebody looks at their cluster, and never for settled pools.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use hcp_core::api::NodePool;
+use hcp_core::{ClusterName, with_time_limit};
+use hcp_etcd::kube::Access;
+use hcp_etcd::{Clock as _, SystemClock};
+use hcp_nodepool::diagnosis::{Diagnosis, Observation, Part, Unchecked, diagnose};
+use hcp_nodepool::kube::observe;
+use kube::api::{Api, ListParams};
+use kube::core::DeserializeGuard;
+use kube::{Client, ResourceExt as _};
+use tokio::time::timeout;
+
+use crate::causes::causes;
+use crate::connect_hosted;
+use crate::dump::redact;
+use crate::pool_diagnosis::redacted;
+use crate::runtime::Error;
+use crate::runtime::status::{PoolStatus, Seen};
+
+/// The time limit of one step for a command.
+const COMMAND_STEP: Duration = Duration::from_secs(20);
+
+impl PoolStatus {
+    /// Reads why a pool waits, as [`hcp_nodepool::kube::diagnose`] does. Without a client of the `hosted` cluster, this tries
+    /// the kubeconfig that HyperShift has written. Secrets in messages are redacted.
+    #[must_use]
+    pub fn diagnose<'a>(
+        management: &'a Client,
+        hosted: Option<&'a Client>,
+        pool: &'a NodePool,
+    ) -> BoxFuture<'a, Diagnosis> {
+        Box::pin(async move {
+            let hosted = if let Some(hosted) = hosted {
+                Seen::Read(hosted.clone())
+            } else {
+                let namespace = pool.namespace().unwrap_or_default();
+                let cluster = format!("{namespace}/{}", pool.spec.cluster_name);
+                connect(management, &cluster, Access::Auto, COMMAND_STEP).await
+            };
+            conclude(pool, &read(management, &hosted, &[pool]).await)
+        })
+    }
+
+    /// A pool that cannot grow has no condition that says so.
+    pub(super) const fn is_settled(&self) -> bool {
+        self.is_up_to_date && self.ready == self.wanted
+    }
+}
+
+/// Returns a client of a hosted cluster whose requests have this time limit, as the connection has.
+pub(super) async fn connect(
+    management: &Client,
+    cluster: &str,
+    access: Access,
+    limit: Duration,
+) -> Seen<Client> {
+    let cluster: ClusterName = match cluster.parse() {
+        Ok(cluster) => cluster,
+        Err(error) => return Seen::of_error(&error),
+    };
+    match timeout(limit, connect_hosted(management, &cluster, access)).await {
+        Ok(Ok(hosted)) => Seen::Read(with_time_limit(&hosted, limit)),
+        Ok(Err(error)) => {
+            error.refusal.clone().map_or_else(|| Seen::of_error(&error), Seen::Forbidden)
+        }
+        Err(_) => {
+            Seen::Failed(format!("the API server of {cluster} does not answer within {limit:?}"))
+        }
+    }
+}
+
+/// Returns the diagnosis of each of these pools, by its name.
+pub(super) async fn diagnoses(
+    client: &Client,
+    hosted: &Seen<Client>,
+    namespace: &str,
+    names: &[String],
+    limit: Duration,
+) -> BTreeMap<String, Diagnosis> {
+    let found = timeout(limit, read_named(client, hosted, namespace, names)).await;
+    found.unwrap_or_else(|_| Err("the API servers take too long to answer".into())).unwrap_or_else(
+        |error| {
+            let why = causes(&*error);
+            let unknown =
+                |name| Diagnosis::unknown(format!("{namespace}/{name}"), redact::text(&why));
+            names.iter().map(|name| (name.clone(), unknown(name))).collect()
+        },
+    )
+}
+
+async fn read_named(
+    client: &Client,
+    hosted: &Seen<Client>,
+    namespace: &str,
+    names: &[String],
+) -> Result<BTreeMap<String, Diagnosis>, Error> {
+    let api = Api::<DeserializeGuard<NodePool>>::namespaced(client.clone(), namespace);
+    let mut pools = Vec::new();
+    for name in names {
+        // The role of the base may only list, and the namespace may have the pools of a whole fleet.
+        let found =
+            api.list(&ListParams::default().fields(&format!("metadata.name={name}"))).await?;
+        pools.extend(found.into_iter().filter_map(|pool| pool.0.ok()));
+    }
+    let pools: Vec<_> = pools.iter().collect();
+    let seen = read(client, hosted, &pools).await;
+    Ok(pools.into_iter().map(|pool| (pool.name_any(), conclude(pool, &seen))).collect())
+}
+
+async fn read(management: &Client, hosted: &Seen<Client>, pools: &[&NodePool]) -> Observation {
+    let mut seen = observe(management, hosted.get(), pools).await;
+    let missing = seen.unchecked.iter_mut().find(|unchecked| unchecked.part == Part::HostedCluster);
+    if let (Some(Unchecked { why, .. }), Seen::Failed(error) | Seen::Forbidden(error)) =
+        (missing, hosted)
+    {
+        *why = format!("cannot connect to the hosted cluster: {error}");
+    }
+    seen
+}
+
+fn conclude(pool: &NodePool, seen: &Observation) -> Diagnosis {
+    redacted(diagnose(pool, seen, SystemClock.now()))
+}

@@ -1,0 +1,79 @@
+//! Finds the problems of a cluster's backups.
+
+use hcp_core::jiff::{SignedDuration, Timestamp};
+use hcp_etcd::backup::{Backup, Listing, Recording, Schedule};
+
+use super::problem::{Problem, Scope};
+use super::words::{UNKNOWN_AGE, age};
+use crate::incidents::Reason;
+
+/// The time after which a backup is missing, unless the next one is due before. If a replica is killed, the others wait for an hour.
+const BACKUP_GRACE: SignedDuration = SignedDuration::from_hours(2);
+
+/// The age of a recovery point that needs attention. A new leader or a new base takes less.
+const RECORDING_GRACE: SignedDuration = SignedDuration::from_mins(2);
+
+/// Returns the problems of a cluster's backups. Without a schedule, a backup of any age is enough.
+pub(crate) fn of_backups(
+    newest: Option<&Backup>,
+    schedule: Option<&Schedule>,
+    has_shards: bool,
+    now: Timestamp,
+) -> Vec<Problem> {
+    let missing = match schedule {
+        Some(schedule) => overdue(newest, schedule, now),
+        None => newest.is_none().then(|| "the store has none".to_owned()),
+    };
+    let keys = newest.into_iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
+        format!("its Secrets cannot be read without the encryption key {}; take whole backups, or save the key and name it in saved_keys", key.name)
+    });
+    let shards =
+        has_shards.then(|| "the shards of etcd are not saved; save them in another way".to_owned());
+    let problem = |reason| move |text| Problem::finding(Scope::Backup, text).because(reason);
+    let incomplete = keys.chain(shards).map(problem(Reason::BackupIncomplete));
+    missing.map(problem(Reason::BackupMissing)).into_iter().chain(incomplete).collect()
+}
+
+/// Returns the problem of a recorder that has run `since` this time, and has not proved its recovery point lately.
+pub(crate) fn of_recording(
+    recording: &Recording,
+    since: Timestamp,
+    now: Timestamp,
+) -> Option<Problem> {
+    let why =
+        recording.problem.as_ref().map(|error| format!(": {}", crate::causes::causes(&**error)));
+    let text = format!("{}{}", recorded_until(recording, now), why.unwrap_or_default());
+    let is_late = now.duration_since(recording.proved.unwrap_or(since)) > RECORDING_GRACE;
+    is_late.then(|| Problem::finding(Scope::Backup, text).because(Reason::RecordingBehind))
+}
+
+pub(crate) fn recorded_until(recording: &Recording, now: Timestamp) -> String {
+    let until = |time| format!("changes are recorded until {}", age(time, now));
+    recording.proved.map_or_else(|| "no changes are recorded yet".to_owned(), until)
+}
+
+fn overdue(newest: Option<&Backup>, schedule: &Schedule, now: Timestamp) -> Option<String> {
+    let due = schedule.last(now);
+    let before = schedule.last(due - SignedDuration::from_secs(1));
+    let needed = before.max(schedule.last(now - BACKUP_GRACE));
+    newest.is_none_or(|newest| newest.time < needed).then(|| {
+        format!("the newest is {}, and one was due {}", backup_age(newest, now), age(due, now))
+    })
+}
+
+pub(crate) fn backup_age(newest: Option<&Backup>, now: Timestamp) -> String {
+    match newest {
+        None => "none".to_owned(),
+        Some(newest) if newest.has_time() => age(newest.time, now),
+        Some(_) => UNKNOWN_AGE.to_owned(),
+    }
+}
+
+/// Returns the words for the entries of a store that cannot be trusted, if it has any.
+pub(crate) fn flaws(listing: &Listing) -> Option<String> {
+    let first = listing.flawed.first()?;
+    Some(match listing.flawed.len() - 1 {
+        0 => first.to_string(),
+        more => format!("{first}; {more} more entries of the store have a flaw"),
+    })
+}

@@ -1,0 +1,86 @@
+//! Finds the problems in the report about a cluster's etcd.
+
+use std::fmt;
+
+use hcp_etcd::health::{AlarmKind, Observation, ProbeErrorKind};
+use hcp_etcd::kube::Repairer;
+use hcp_etcd::{ClusterState, MemberState, Report};
+
+use super::problem::{Problem, Scope};
+use crate::incidents::Reason;
+
+/// Returns the problems in the report of a monitor. `rival` is another program that repairs this etcd.
+pub(crate) fn of_etcd(
+    report: &Report,
+    rival: Option<Repairer>,
+    is_in_runbook: bool,
+) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    let diagnosis = &report.diagnosis;
+    if diagnosis.cluster != ClusterState::Healthy || report.plan.is_refusal() {
+        let advice = etcd_advice(&report.plan, rival, is_in_runbook);
+        let reason = if is_in_runbook { Reason::Paused } else { etcd_reason(report) };
+        let mut errors =
+            report.observation.members.iter().filter_map(|member| member.status.as_ref().err());
+        let text = match errors.find(|error| error.is_forbidden()) {
+            Some(error) if diagnosis.cluster == ClusterState::Unknown => {
+                format!("a permission is missing: {}", error.message)
+            }
+            _ => format!("{diagnosis}{advice}"),
+        };
+        problems.push(Problem::finding(Scope::Etcd, text).because(reason));
+    }
+    problems.extend(report.problem.iter().map(|text| Problem::failure(Scope::Etcd, text)));
+    problems
+}
+
+/// Describes a member that this process could not probe. The diagnosis then proves nothing.
+pub(crate) fn unprobed(observation: &Observation) -> Option<String> {
+    observation.members.iter().find_map(|member| {
+        let mut errors = member.status.as_ref().err().into_iter().chain(member.read.as_ref().err());
+        let error = errors.find(|error| error.kind == ProbeErrorKind::NotProbed)?;
+        Some(format!("{} cannot be probed: {}", member.name, error.message))
+    })
+}
+
+fn etcd_reason(Report { diagnosis, .. }: &Report) -> Reason {
+    let refuses_writes = diagnosis
+        .alarms
+        .iter()
+        .any(|alarm| matches!(alarm.kind, AlarmKind::NoSpace | AlarmKind::Corrupt));
+    match diagnosis.cluster {
+        ClusterState::QuorumLost | ClusterState::HistoryLost | ClusterState::Split => {
+            Reason::EtcdDown
+        }
+        _ if refuses_writes => Reason::EtcdDown,
+        ClusterState::Unknown => Reason::EtcdUnknown,
+        _ => Reason::EtcdDegraded,
+    }
+}
+
+/// Returns what to do about an etcd that is not healthy. A runbook stops and replaces members on purpose, so a repair would be wrong then.
+pub(crate) fn etcd_advice(
+    plan: &impl fmt::Display,
+    rival: Option<Repairer>,
+    is_in_runbook: bool,
+) -> String {
+    const WAIT: &str = "a restore or a move has not finished; do not repair etcd; if the runbook no longer runs, run it again";
+    match rival {
+        _ if is_in_runbook => WAIT.to_owned(),
+        Some(rival) => format!("{plan}{rival}"),
+        None => plan.to_string(),
+    }
+}
+
+/// Returns `true` if all is well but for one member, whose pod a rollout replaces.
+pub(crate) fn is_being_updated(Report { diagnosis, .. }: &Report, replaced: &[String]) -> bool {
+    use ClusterState::{AtRisk, Degraded, Unknown};
+    use MemberState::{Healthy, Lagging, NoLeader, Unreachable};
+    let mut others = diagnosis.members.iter().filter(|member| member.state != Healthy);
+    let (Some(member), None) = (others.next(), others.next()) else { return false };
+    matches!(diagnosis.cluster, AtRisk | Degraded | Unknown)
+        && diagnosis.members.len() >= 3
+        && diagnosis.alarms.is_empty()
+        && matches!(member.state, Unreachable { .. } | NoLeader { .. } | Lagging { .. })
+        && replaced.iter().any(|pod| pod == member.name.as_str())
+}

@@ -1,0 +1,170 @@
+//! [`FleetObservation`]: everything that was read about the clusters of a management cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use hcp_core::OPERATOR_NAMESPACE;
+use hcp_core::api::{HostedCluster, NodePool};
+use hcp_core::jiff::Timestamp;
+use k8s_openapi::api::core::v1::Pod;
+
+use super::problem::{Problem, Scope};
+use super::row::Freshness;
+use super::{ClusterObservation, FleetStatus, Seen, command, objects};
+use crate::incidents::Reason;
+use crate::incidents::placement::Nodes;
+use crate::incidents::pods::PodState;
+use crate::runtime::cluster::{Cluster, cluster_of};
+
+/// The plain data from which [`judge`](Self::judge) makes the status of a fleet.
+#[non_exhaustive]
+#[derive(Clone, Debug)]
+pub struct FleetObservation {
+    /// The clusters.
+    pub clusters: Vec<ClusterObservation>,
+    /// The problems that belong to no single cluster.
+    problems: Vec<Problem>,
+    is_complete: bool,
+    freshness: Freshness,
+}
+
+/// The things that one request reads for all clusters.
+#[derive(Default)]
+pub(crate) struct Surroundings {
+    pub(crate) operators: Operators,
+    pub(crate) pods: Seen<NotablePods>,
+    pub(crate) nodes: Seen<Arc<Nodes>>,
+}
+
+/// The operators without a ready pod. The conditions that they write keep their last values.
+#[derive(Default)]
+pub(crate) struct Operators {
+    pub(crate) hypershift_is_down: bool,
+    /// The control-plane namespaces whose operator does not run.
+    pub(crate) unattended: BTreeSet<String>,
+    /// The namespaces whose API server does not run. They are read only if a cluster is paused.
+    pub(crate) stopped_apis: BTreeSet<String>,
+}
+
+/// The pods that may be the cause of an incident, by namespace and name.
+#[derive(Default)]
+pub(crate) struct NotablePods(BTreeMap<String, BTreeMap<String, PodState>>);
+
+impl FleetObservation {
+    /// Gives each cluster its pools, and its part of the surroundings. `failures` are those of the
+    /// process. `is_complete` is `false` until all clusters and pools were read.
+    pub(crate) fn new(
+        clusters: Vec<Arc<HostedCluster>>,
+        all_pools: Vec<Arc<NodePool>>,
+        around: &Surroundings,
+        failures: Vec<Problem>,
+        is_complete: bool,
+    ) -> Self {
+        let mut problems = failures;
+        problems.extend(around.operators.problem());
+        let has = |reason| problems.iter().any(|problem| problem.reason == reason);
+        let freshness = if has(Reason::ApiDown) {
+            Freshness::ApiDown
+        } else if !is_complete || has(Reason::WatchStale) || has(Reason::OperatorDown) {
+            Freshness::Stale
+        } else {
+            Freshness::Fresh
+        };
+
+        let mut pools = BTreeMap::<_, Vec<_>>::new();
+        for pool in all_pools {
+            pools.entry(cluster_of(&pool)).or_default().push(pool);
+        }
+        let clusters = clusters.into_iter().map(|cluster| {
+            let Cluster { id, control_plane, .. } = Cluster::of(&cluster);
+            let is_paused = cluster.spec.paused_until.is_some();
+            let mut seen = ClusterObservation::new(cluster, pools.remove(&id).unwrap_or_default());
+            seen.nodes = around.nodes.clone();
+            seen.reports.freshness = freshness;
+            seen.reports.operator_is_down = around.operators.unattended.contains(&control_plane);
+            seen.reports.api_is_stopped =
+                is_paused && around.operators.stopped_apis.contains(&control_plane);
+            seen
+        });
+        let clusters = clusters.collect();
+        problems.extend(pools.keys().filter(|_| is_complete).map(|id| objects::orphans(id)));
+        let mut fleet = Self { clusters, problems, is_complete, freshness };
+        fleet.note_failure("nodes", &around.nodes);
+        fleet.set_pods(&around.pods);
+        fleet
+    }
+
+    /// Gives each cluster the pods of its control plane.
+    pub(crate) fn set_pods(&mut self, pods: &Seen<NotablePods>) {
+        for seen in &mut self.clusters {
+            seen.pods = pods.map(|pods| pods.of(&Cluster::of(&seen.cluster).control_plane));
+        }
+        self.note_failure("pods", pods);
+    }
+
+    /// Adds one problem for a list that all clusters lack.
+    fn note_failure<T>(&mut self, kind: &str, list: &Seen<T>) {
+        if let (Seen::Failed(error), false) = (list, self.freshness == Freshness::ApiDown) {
+            let text = format!("{kind} cannot be listed: {error}");
+            self.problems.push(Problem::failure(Scope::Whole, text).because(Reason::NotChecked));
+        }
+        self.problems.sort_by_key(Problem::order);
+    }
+
+    /// Returns the status of all clusters at this time. This is a pure function.
+    #[must_use]
+    pub fn judge(&self, now: Timestamp) -> FleetStatus {
+        let mut clusters: Vec<_> = self.clusters.iter().map(|seen| seen.judge(now)).collect();
+        clusters.sort_unstable_by(|a, b| (b.severity, &a.cluster).cmp(&(a.severity, &b.cluster)));
+        let problems = self.problems.iter().map(|problem| {
+            // Any other action needs a cluster.
+            let action = Some(problem.reason.next_action());
+            let mut status =
+                problem.status(action.filter(|action| command::needs_no_cluster(*action)));
+            status.command = command::of(&status, None);
+            status
+        });
+        FleetStatus {
+            time: now,
+            is_complete: self.is_complete,
+            is_stale: self.freshness != Freshness::Fresh,
+            problems: problems.collect(),
+            clusters,
+        }
+    }
+}
+
+impl Operators {
+    fn problem(&self) -> Option<Problem> {
+        self.hypershift_is_down.then(|| {
+            let text = format!(
+                "has no ready pod, so the conditions of all clusters are out of date; repair Deployment {OPERATOR_NAMESPACE}/operator"
+            );
+            Problem::failure(Scope::HyperShiftOperator, text)
+        })
+    }
+}
+
+impl NotablePods {
+    /// Notes the new state of a pod.
+    pub(crate) fn apply(&mut self, pod: &Pod, now: Timestamp) {
+        let Some(state) = PodState::of(pod, now) else { return self.remove(pod) };
+        let namespace = pod.metadata.namespace.clone().unwrap_or_default();
+        self.0.entry(namespace).or_default().insert(state.name.clone(), state);
+    }
+
+    pub(crate) fn remove(&mut self, pod: &Pod) {
+        let (Some(namespace), Some(name)) = (&pod.metadata.namespace, &pod.metadata.name) else {
+            return;
+        };
+        let Some(pods) = self.0.get_mut(namespace) else { return };
+        pods.remove(name);
+        if pods.is_empty() {
+            self.0.remove(namespace);
+        }
+    }
+
+    fn of(&self, namespace: &str) -> Vec<PodState> {
+        self.0.get(namespace).into_iter().flat_map(BTreeMap::values).cloned().collect()
+    }
+}

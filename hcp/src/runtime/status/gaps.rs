@@ -1,0 +1,53 @@
+//! Words the checks that a status lacks.
+
+use std::collections::BTreeMap;
+
+use super::seen::{NotChecked, Omission, Part};
+use super::{ClusterStatus, FleetStatus};
+
+impl ClusterStatus {
+    /// Returns one line for each error, with all parts that it has kept from being checked.
+    pub(crate) fn gaps(&self) -> Vec<String> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for NotChecked { part, cause, error } in &self.not_checked {
+            groups.entry((*cause, error.as_str())).or_default().push(*part);
+        }
+        groups.iter().map(|((cause, error), parts)| line(parts, *cause, error)).collect()
+    }
+}
+
+impl FleetStatus {
+    /// Returns one line for each cause and number of clusters. It quotes the first error.
+    pub(crate) fn gaps(&self) -> Vec<String> {
+        let mut counts = BTreeMap::new();
+        for gap in self.clusters.iter().flat_map(|cluster| &cluster.not_checked) {
+            counts.entry((gap.cause, gap.part)).or_insert((0, gap.error.as_str())).0 += 1;
+        }
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for ((cause, part), (count, error)) in counts {
+            let count = if cause == Omission::NotAsked { self.clusters.len() } else { count };
+            groups.entry((cause, count, error)).or_default().push(part);
+        }
+        let lines = groups.iter().map(|(&(cause, count, error), parts)| {
+            let line = line(parts, cause, error);
+            match cause {
+                Omission::NotAsked => format!("{line}; the status of one cluster has more checks"),
+                _ if count == self.clusters.len() => line,
+                _ => format!("in {count} of {} clusters: {line}", self.clusters.len()),
+            }
+        });
+        lines.collect()
+    }
+}
+
+fn line(parts: &[Part], cause: Omission, error: &str) -> String {
+    let words: Vec<_> = parts.iter().map(ToString::to_string).collect();
+    let words = words.join(", ");
+    match (cause, error) {
+        (Omission::NotAsked, _) if parts == [Part::Address] => {
+            format!("{words} (only with --address)")
+        }
+        (_, "") => format!("{words} ({})", cause.names().1),
+        _ => format!("{words} ({}: {error})", cause.names().1),
+    }
+}

@@ -1,0 +1,224 @@
+//! Makes the status of one cluster from its observation. This is the place to call a new judgement.
+
+use std::time::Duration;
+
+use hcp_core::jiff::Timestamp;
+use hcp_core::upgrade::rollout::RolloutState;
+
+use super::observation::{ClusterObservation, Details};
+use super::problem::{Problem, Scope};
+use super::row::{EtcdWatch, Row};
+use super::seen::{NotChecked, Omission, Part, Seen};
+use super::{ClusterStatus, RECENT_ACTIONS, backups, objects};
+use crate::dump::redact;
+use crate::incidents::deletion::{self, Chain};
+use crate::incidents::space::{self, MemberSpace};
+use crate::incidents::{
+    Incident, Reason, address, certificates, operators, placement, pods, requests, webhooks,
+};
+
+impl ClusterObservation {
+    /// Returns the status of the cluster at this time. One cause gives one problem, and messages
+    /// lose their secrets. This is a pure function.
+    #[must_use]
+    pub fn judge(&self, now: Timestamp) -> ClusterStatus {
+        let mut row =
+            Row::new(&self.cluster, &self.pools, now).with_freshness(self.reports.freshness);
+        self.add_etcd(&mut row, now);
+        self.add_reports(&mut row, now);
+        if let Some(details) = &self.reports.details {
+            add_details(&mut row, details);
+        }
+        if self.cluster.metadata.deletion_timestamp.is_some() {
+            self.add_deletion(&mut row, now);
+        } else {
+            let incidents = [self.of_control_plane(&row, now), self.of_inside(&row, now)];
+            row.problems.extend(incidents.into_iter().flatten().map(Problem::incident));
+        }
+        row.status.not_checked = self.gaps(&row);
+        row.finish()
+    }
+
+    fn add_etcd(&self, row: &mut Row, now: Timestamp) {
+        let once =
+            self.etcd.as_ref().map(|_| EtcdWatch { interval: Duration::MAX, repairs: false });
+        let Some(watch) = self.reports.etcd_watch.or(once) else { return };
+        let is_upgraded = row.status.version.is_some()
+            && matches!(
+                row.rollout,
+                RolloutState::ReleaseAccepted
+                    | RolloutState::ControlPlaneRolling
+                    | RolloutState::DataPlaneRolling
+            );
+        let pods = self.pods.get().into_iter().flatten();
+        let replaced = pods.filter(|pod| is_upgraded && pod.is_being_replaced(now));
+        row.replaced_pods = replaced.map(|pod| pod.name.clone()).collect();
+        row.set_etcd(watch, self.etcd.as_deref(), self.reports.repairer, now);
+        if let Some(why) = &self.reports.etcd_doubt {
+            row.doubt_etcd(why);
+        }
+        if let Some(etcd) = &mut row.status.etcd {
+            let quota = self.etcd_setup.get().and_then(|setup| setup.quota);
+            for member in etcd.members.iter_mut().filter(|member| member.size.is_some()) {
+                member.quota = member.quota.or(quota);
+            }
+            etcd.usage = self.etcd_usage.get().cloned();
+        }
+    }
+
+    fn add_reports(&self, row: &mut Row, now: Timestamp) {
+        let reports = &self.reports;
+        let plane = &row.status.control_plane_namespace;
+        row.problems.extend(reports.operator_is_down.then(|| objects::unattended(plane)));
+        row.problems.extend(reports.api_is_stopped.then(|| objects::stopped_api(plane)));
+        row.backups = reports.backup_settings.clone();
+        if let Some(backups) = &reports.backups {
+            row.set_backup(backups.first(), reports.schedule.as_ref(), now);
+        }
+        if let Some((recording, since)) = &reports.recording {
+            row.set_recording(recording, *since, now);
+        }
+        if let Some(drills) = &reports.drills {
+            row.set_drills(drills, now);
+        }
+        for failure in &reports.failures {
+            row.add_failure(failure.clone());
+        }
+        row.status.actions.clone_from(&reports.actions);
+    }
+
+    fn of_control_plane(&self, row: &Row, now: Timestamp) -> Vec<Incident> {
+        let cluster = &*self.cluster;
+        let setup = self.etcd_setup.get();
+        let mut found = self.of_pods(now);
+        let members = row.status.etcd.iter().flat_map(|etcd| &etcd.members).filter_map(|member| {
+            let mut space = MemberSpace::new(&member.name, member.size?, member.in_use?);
+            space.quota = member.quota;
+            space.capacity = setup.and_then(|setup| setup.capacities.get(&member.name).copied());
+            Some(space)
+        });
+        let members: Vec<_> = members.collect();
+        found.extend(space::judge(&row.status.control_plane_namespace, &members));
+        let nodes = self.nodes.get().map(|nodes| &**nodes);
+        found.extend(setup.and_then(|setup| placement::judge(&setup.nodes, nodes)));
+        let of_pods = [&self.secrets, &self.served].into_iter().filter_map(Seen::get).flatten();
+        // The Secrets have these too, and were read later.
+        let setup = setup.filter(|_| self.secrets.get().is_none());
+        let of_etcd =
+            setup.into_iter().flat_map(|setup| setup.certificates.iter().chain(setup.served.get()));
+        found.extend(certificates::judge(cluster, of_pods.chain(of_etcd), now));
+        found.extend(self.address.get().and_then(|answer| address::judge(cluster, answer)));
+        found
+    }
+
+    fn of_pods(&self, now: Timestamp) -> Vec<Incident> {
+        self.pods.get().map_or_else(Vec::new, |all| pods::judge(&self.cluster, all, now))
+    }
+
+    fn of_inside(&self, row: &Row, now: Timestamp) -> Vec<Incident> {
+        let mut found =
+            Vec::from_iter(self.requests.get().and_then(|all| requests::judge(all, now)));
+        // Without nodes, no operator and no webhook has a pod.
+        if !row.waits_for_nodes {
+            let operators = self.operators.get();
+            found.extend(
+                operators.and_then(|all| operators::judge(&self.cluster, &row.rollout, all, now)),
+            );
+            found.extend(self.webhooks.get().into_iter().flat_map(|all| webhooks::judge(all)));
+        }
+        found
+    }
+
+    fn add_deletion(&self, row: &mut Row, now: Timestamp) {
+        let mut chain = self.remnants.get().and_then(|left| Chain::of(&self.cluster, left));
+        if let Some(stuck) = chain.as_ref().and_then(|chain| deletion::judge(chain, now)) {
+            row.problems.retain(|problem| problem.reason != Reason::SlowDeletion);
+            row.problems.push(Problem::incident(stuck));
+        }
+        // Pods fail in each deletion. If it is stuck, that may be why.
+        if row.problems.iter().any(|problem| problem.reason == Reason::SlowDeletion) {
+            row.problems.extend(self.of_pods(now).into_iter().map(Problem::incident));
+        }
+        for report in chain.iter_mut().flat_map(|chain| &mut chain.report) {
+            *report = redact::text(report).into_owned();
+        }
+        row.status.deletion = chain;
+    }
+
+    /// Returns the checks that are missing, and would apply to this cluster.
+    fn gaps(&self, row: &Row) -> Vec<NotChecked> {
+        let mut gaps = Vec::from_iter(self.pods.gap(Part::Pods));
+        gaps.extend(
+            self.reports.details.as_ref().and_then(|found| found.actions.gap(Part::Actions)),
+        );
+        if self.cluster.metadata.deletion_timestamp.is_some() {
+            gaps.extend(self.remnants.gap(Part::Deletion));
+            return gaps;
+        }
+        // An etcd that is not watched says so itself.
+        if let Some(etcd) = &row.status.etcd {
+            gaps.extend(self.etcd_setup.gap(Part::EtcdSetup));
+            if let Some(setup) = self.etcd_setup.get() {
+                gaps.extend(self.nodes.gap(Part::Zones).filter(|_| setup.nodes.len() >= 3));
+                gaps.extend(setup.served.gap(Part::EtcdCertificate));
+                if etcd.members.iter().any(|member| member.size.is_some() && member.quota.is_none())
+                {
+                    let unknown = Seen::<()>::Failed("its StatefulSet does not show it".to_owned());
+                    gaps.extend(unknown.gap(Part::EtcdQuota));
+                }
+            }
+        }
+        let usage = self.etcd_usage.gap(Part::EtcdUsage);
+        let others = [
+            usage.filter(|gap| gap.cause != Omission::NotAsked),
+            self.secrets.gap(Part::Secrets),
+            self.served.gap(Part::ServedCertificates),
+            self.operators.gap(Part::ClusterOperators),
+            self.requests.gap(Part::NodeRequests),
+            self.webhooks.gap(Part::Webhooks),
+            self.address.gap(Part::Address),
+        ];
+        gaps.extend(others.into_iter().flatten());
+        gaps
+    }
+}
+
+fn add_details(row: &mut Row, Details { listing, diagnoses, actions }: &Details) {
+    row.is_alone = true;
+    if let (Some(known), Some(listing)) = (&mut row.status.backups, listing) {
+        let note = match listing {
+            Ok(listing) => {
+                known.list.clone_from(&listing.backups);
+                backups::flaws(listing)
+            }
+            Err(error) => Some(format!("the others cannot be listed: {error}")),
+        };
+        if let Some(note) = note {
+            known.summary = format!("{}; {}", known.summary, redact::text(&note));
+        }
+    }
+
+    // The pause of a cluster holds all its pools, and is shown once.
+    let is_paused = row
+        .problems
+        .iter()
+        .any(|problem| problem.reason == Reason::Paused && problem.scope == Scope::Whole);
+    for pool in &mut row.status.node_pools {
+        pool.diagnosis = diagnoses.get(&pool.name).cloned();
+        let diagnosis = pool.diagnosis.as_ref().filter(|_| !is_paused);
+        row.problems
+            .extend(diagnosis.and_then(|diagnosis| Problem::of_pool(&pool.name, diagnosis)));
+    }
+
+    let all = &mut row.status.actions;
+    let others: Vec<_> = actions
+        .get()
+        .into_iter()
+        .flatten()
+        .filter(|action| !all.contains(action))
+        .cloned()
+        .collect();
+    all.extend(others);
+    all.sort_by_key(|action| std::cmp::Reverse(action.time));
+    all.truncate(RECENT_ACTIONS);
+}

@@ -1,0 +1,335 @@
+//! Finds the problems that a `HostedCluster` and its pools show.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hcp_core::api::{HostedCluster, NodePool, UpdateHistory};
+use hcp_core::conditions::names::hosted_cluster_conditions::{
+    AVAILABLE, RECONCILIATION_ACTIVE, RECONCILIATION_SUCCEEDED,
+};
+use hcp_core::conditions::names::node_pool_conditions::ALL_NODES_HEALTHY;
+use hcp_core::conditions::{Condition, ConditionStatus, find};
+use hcp_core::jiff::Timestamp;
+use hcp_core::kube::{Resource, ResourceExt as _};
+use hcp_core::pause::{MARKER_ANNOTATION, Marker};
+use hcp_core::platform::PlatformType;
+use hcp_core::upgrade::obstacle;
+use hcp_core::upgrade::rollout::{
+    RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout, waits_for_nodes,
+};
+use hcp_nodepool::kube::STALLED;
+use hcp_nodepool::rollout::{Strategy, Update};
+
+use super::problem::{Problem, Scope};
+use crate::NextAction;
+use crate::incidents::{ObjectName, Reason};
+use crate::run_id::RUN;
+
+/// The time after which a bad condition needs attention. Many end by themselves.
+const CONDITION_GRACE: Duration = Duration::from_secs(10 * 60);
+
+/// The same for an operator that fails before the first version. A single conflict also sets that condition.
+const START_GRACE: Duration = Duration::from_secs(60);
+
+/// A hosted cluster and its node pools, with the states of their rollouts.
+pub(crate) struct ClusterView<'a> {
+    cluster: &'a HostedCluster,
+    /// The version that is completely rolled out, or `None` during the installation.
+    pub(crate) version: Option<&'a str>,
+    pub(crate) rollout: RolloutState,
+    pub(crate) waits_for_nodes: bool,
+    pub(crate) pools: Vec<(&'a NodePool, RolloutState)>,
+    now: Timestamp,
+}
+
+impl<'a> ClusterView<'a> {
+    pub(crate) fn new(
+        cluster: &'a HostedCluster,
+        pools: &'a [Arc<NodePool>],
+        now: Timestamp,
+    ) -> Self {
+        let policy = RolloutPolicy::default();
+        let version = cluster.status.as_ref().and_then(|status| status.version.as_ref());
+        let version = version
+            .and_then(|version| version.history().iter().find(|update| update.is_completed()));
+        let rollout = cluster_rollout(cluster, None, &policy, now).state;
+        let pools = pools.iter().map(|pool| &**pool);
+        Self {
+            cluster,
+            version: version.map(UpdateHistory::version),
+            waits_for_nodes: waits_for_nodes(&rollout, cluster, pools.clone()),
+            rollout,
+            pools: pools.map(|pool| (pool, pool_rollout(pool, None, &policy, now).state)).collect(),
+            now,
+        }
+    }
+
+    /// Returns the problems that the objects show, those of rollouts first.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
+        let mut problems = self.rollout_problems();
+        if let Some(available) = self.unavailability() {
+            problems.retain(|problem| !problem.shows(available));
+            let problem = Problem::condition(Scope::Whole, available, available.to_string());
+            problems.push(problem.because(Reason::Unavailable));
+        }
+        if let Some(failure) = self.failed_reconciliation() {
+            problems.retain(|problem| !problem.shows(failure));
+            problems.push(self.of_reconciliation(failure));
+        }
+        if self.is_arriving() {
+            let text = "a move or a recovery has created this cluster, and its API does not serve yet; \
+                do not unpause it; finish or undo that run";
+            problems.push(Problem::finding(Scope::Whole, text).because(Reason::Unavailable));
+        }
+        for condition in self.lasting_conditions() {
+            if !problems.iter().any(|problem| problem.shows(condition)) {
+                problems.extend(of_condition(condition));
+            }
+        }
+        problems.extend(
+            slow_deletion(self.cluster, self.now)
+                .map(|text| Problem::finding(Scope::Whole, text).because(Reason::SlowDeletion)),
+        );
+        problems.extend(self.pools.iter().flat_map(|(pool, state)| of_pool(pool, state, self.now)));
+        if let Some(pause) = of_pause(self.cluster) {
+            problems.retain(|problem| !problem.quotes(RECONCILIATION_ACTIVE));
+            problems.push(pause);
+        }
+        problems
+    }
+
+    fn rollout_problems(&self) -> Vec<Problem> {
+        const IGNORED: &str = "is not as its spec asks, and no condition says why; look at its spec.pausedUntil and its events";
+        let own = of_rollout(Scope::Rollout, &self.rollout).filter(|_| !self.waits_for_nodes);
+        let failed =
+            self.pools.iter().filter_map(|(pool, state)| of_rollout(scope_of(pool), state));
+        let ignored = self.pools.iter().filter(|(pool, state)| is_ignored(pool, state, self.now));
+        let ignored = ignored.map(|(pool, _)| Problem::finding(scope_of(pool), IGNORED));
+        let stalled = self.pools.iter().filter_map(|(pool, _)| {
+            let condition = find(pool.conditions(), STALLED)?;
+            (condition.status != ConditionStatus::False)
+                .then(|| Problem::condition(scope_of(pool), condition, condition.message()))
+        });
+        own.into_iter().chain(failed).chain(ignored).chain(stalled).collect()
+    }
+
+    /// Returns the condition that shows that an installed cluster is down, unless it is being deleted.
+    fn unavailability(&self) -> Option<&Condition> {
+        let available = find(self.cluster.conditions(), AVAILABLE)?;
+        let should_serve =
+            self.version.is_some() && self.cluster.metadata.deletion_timestamp.is_none();
+        (should_serve && available.status != ConditionStatus::True).then_some(available)
+    }
+
+    /// Returns `true` for the copy of a cluster that has not served here yet. Unlike a new cluster, it has users.
+    fn is_arriving(&self) -> bool {
+        let Some(run) = self.cluster.annotations().get(RUN) else { return false };
+        let is_trial = self.cluster.name_any().ends_with(run);
+        !is_trial && self.has_never_served() && self.cluster.metadata.deletion_timestamp.is_none()
+    }
+
+    fn has_never_served(&self) -> bool {
+        let available = find(self.cluster.conditions(), AVAILABLE);
+        self.version.is_none() && available.is_none_or(|it| it.status != ConditionStatus::True)
+    }
+
+    /// Returns the error of the HyperShift operator. It also counts during the installation.
+    fn failed_reconciliation(&self) -> Option<&Condition> {
+        let grace = if self.version.is_some() { CONDITION_GRACE } else { START_GRACE };
+        find(self.cluster.conditions(), RECONCILIATION_SUCCEEDED).filter(|reconciled| {
+            reconciled.status == ConditionStatus::False
+                && reconciled.may_have_lasted(grace, self.now)
+        })
+    }
+
+    fn of_reconciliation(&self, failure: &Condition) -> Problem {
+        let text = if self.has_never_served() {
+            format!("the operator cannot start the control plane: {failure}")
+        } else {
+            format!("the operator cannot reconcile, unless its next round succeeds: {failure}")
+        };
+        let namespace = self.cluster.namespace().unwrap_or_default();
+        let cluster = ObjectName::new("HostedCluster", &namespace, &self.cluster.name_any());
+        Problem::condition(Scope::Whole, failure, text).at(cluster, NextAction::ReadOperatorLog)
+    }
+
+    /// Returns the conditions of the cluster that should be good by now.
+    fn lasting_conditions(&self) -> impl Iterator<Item = &Condition> {
+        // Most conditions are bad during the installation, which has deadlines of its own.
+        let conditions = self
+            .cluster
+            .conditions()
+            .iter()
+            .filter(|_| self.version.is_some() || self.waits_for_nodes);
+        // Without nodes, the operators inside the cluster fail.
+        let conditions = conditions.filter(|condition| {
+            !(self.waits_for_nodes && condition.kind.starts_with("ClusterVersion"))
+        });
+        conditions.filter(|condition| condition.may_have_lasted(CONDITION_GRACE, self.now))
+    }
+}
+
+fn scope_of(pool: &NodePool) -> Scope {
+    Scope::NodePool(pool.name_any())
+}
+
+/// Returns a problem if a person must look at a rollout.
+fn of_rollout(scope: Scope, state: &RolloutState) -> Option<Problem> {
+    match state {
+        RolloutState::Refused(cause)
+        | RolloutState::Failed(cause)
+        | RolloutState::Unhealthy(cause)
+        | RolloutState::Stuck(Stuck { why: Some(cause), .. }) => {
+            Some(Problem::condition(scope, cause, state.to_string()))
+        }
+        RolloutState::Stuck(_) => Some(Problem::finding(scope, state.to_string())),
+        _ => None,
+    }
+}
+
+fn of_condition(condition: &Condition) -> Option<Problem> {
+    let text = match obstacle(condition) {
+        Some((_, remedy)) => format!("{condition}; {remedy}"),
+        None if is_bad(condition) => condition.to_string(),
+        None => return None,
+    };
+    Some(Problem::condition(Scope::Whole, condition, text))
+}
+
+fn of_pool(pool: &NodePool, state: &RolloutState, now: Timestamp) -> impl Iterator<Item = Problem> {
+    // The rollout judges all other conditions of a pool.
+    let is_unjudged = |condition: &&Condition| {
+        ["Conflict", "Skew", "Degraded"].iter().any(|end| condition.kind.ends_with(end))
+    };
+    let bad = pool.conditions().iter().filter(is_unjudged).filter(|condition| is_bad(condition));
+    let bad =
+        bad.map(|condition| Problem::condition(scope_of(pool), condition, condition.to_string()));
+    let is_shown = matches!(state, RolloutState::Stuck(Stuck { why: Some(why), .. }) if why.kind == ALL_NODES_HEALTHY);
+    let others =
+        missing_nodes(pool, now).filter(|_| !is_shown).into_iter().chain(slow_deletion(pool, now));
+    bad.chain(others.map(|text| Problem::finding(scope_of(pool), text)))
+}
+
+/// Reports a pause with a marker. A killed runbook leaves the API down, and has stopped the operator that would report it.
+fn of_pause(cluster: &HostedCluster) -> Option<Problem> {
+    let Marker { owner, since, .. } = pause_marker(cluster)?;
+    let mut text =
+        format!("paused by {} since {since:.0}; its conditions may be out of date", owner.as_str());
+    if is_in_runbook(cluster) {
+        text.push_str(
+            "\nA restore, move or recovery has not finished. The API may be down, and no backups are taken. Do not unpause.\n\
+             If its process has ended, repeat its hcpctl command: --dry-run shows the step, and --undo goes back.",
+        );
+    }
+    Some(Problem::finding(Scope::Whole, text).because(Reason::Paused))
+}
+
+pub(crate) fn pause_marker(cluster: &HostedCluster) -> Option<Marker> {
+    Marker::parse(cluster.annotations().get(MARKER_ANNOTATION)?).ok()
+}
+
+/// Returns `true` if a runbook has paused the cluster.
+pub(crate) fn is_in_runbook(cluster: &HostedCluster) -> bool {
+    cluster.spec.paused_until.is_some()
+        && pause_marker(cluster)
+            .is_some_and(|marker| crate::run_id::run_of(marker.owner.as_str()).is_some())
+}
+
+/// Describes a control plane whose operator does not run.
+pub(crate) fn unattended(namespace: &str) -> Problem {
+    let text = format!(
+        "has no ready pod in {namespace}, so the API may be down although the conditions are good; look at the pods there"
+    );
+    Problem::finding(Scope::ControlPlaneOperator, text)
+}
+
+/// Describes an outage that the conditions of a paused cluster do not show.
+pub(crate) fn stopped_api(namespace: &str) -> Problem {
+    let text = format!("the API is down: Deployment {namespace}/kube-apiserver has no ready pod");
+    Problem::finding(Scope::Whole, text).because(Reason::Unavailable)
+}
+
+/// Describes node pools whose cluster does not exist.
+pub(crate) fn orphans(cluster: &str) -> Problem {
+    let text = format!(
+        "node pools name the cluster {cluster}, which is unknown; correct spec.clusterName"
+    );
+    Problem::finding(Scope::Whole, text).because(Reason::InvalidObject)
+}
+
+/// Returns `true` if a condition has the wrong status for its name. Newer operators add conditions.
+fn is_bad(Condition { kind, status, .. }: &Condition) -> bool {
+    let ends = |all: &[&str]| all.iter().any(|end| kind.ends_with(end));
+    match status {
+        ConditionStatus::True => ends(&["Degraded", "Conflict"]),
+        _ if ends(&["Succeeding"]) => true,
+        ConditionStatus::False => {
+            kind.starts_with("Valid")
+                || ends(&["Available", "Reachable", "Ready", "Found", "Succeeded", "Skew"])
+                || ends(&["Created"])
+        }
+        _ => false,
+    }
+}
+
+/// Describes a pool that has had too few nodes for some time.
+pub(crate) fn missing_nodes(pool: &NodePool, now: Timestamp) -> Option<String> {
+    let wanted = pool.spec.auto_scaling.as_ref().map(|bounds| bounds.min).or(pool.spec.replicas)?;
+    let present = pool.status.as_ref()?.replicas.unwrap_or(0);
+    let bad = |kind| {
+        find(pool.conditions(), kind).filter(|condition| {
+            condition.status == ConditionStatus::False
+                && condition.may_have_lasted(CONDITION_GRACE, now)
+        })
+    };
+    // `Ready` of a pool that is updated in place does not depend on its nodes. A rollout only explains some unhealthy ones.
+    let update = Strategy::of(pool).unwrap_or_default().update;
+    // The autoscaler may want more than the minimum. Only the message shows how many machines there are.
+    let is_in_place = matches!(update, Update::InPlace { .. });
+    let sick = bad(ALL_NODES_HEALTHY).filter(|_| is_in_place && pool.spec.auto_scaling.is_some());
+    let all = wanted.max(present.saturating_add(sick.map_or(0, machines_in)));
+    let is_short = present.saturating_add_unsigned(update.resolve(all.unsigned_abs()).1) < all;
+    let ready = bad("Ready").or_else(|| bad(ALL_NODES_HEALTHY).filter(|_| is_short))?;
+    // On this platform, the operator counts no nodes.
+    if pool.spec.platform.kind == PlatformType::None {
+        None
+    } else if present < wanted {
+        Some(format!("{present} of {wanted} nodes; {ready}"))
+    } else {
+        // Only the condition shows how many nodes the autoscaler wants.
+        pool.spec.auto_scaling.as_ref().map(|_| ready.to_string())
+    }
+}
+
+/// Returns the number of machines that a condition complains about. Older operators only list them.
+fn machines_in(condition: &Condition) -> i32 {
+    let text = condition.message();
+    let listed = text.lines().filter(|line| line.starts_with("Machine ")).count();
+    let counted = text.split_once(" of ").and_then(|(number, _)| number.parse().ok());
+    counted.unwrap_or_else(|| listed.try_into().unwrap_or(i32::MAX))
+}
+
+/// Returns `true` if the operator should have worked on a pool by now. It reports many of its errors only in events.
+pub(crate) fn is_ignored(pool: &NodePool, state: &RolloutState, now: Timestamp) -> bool {
+    let edits =
+        pool.managed_fields().iter().filter(|edit| edit.subresource.as_deref() != Some("status"));
+    let edited = edits.filter_map(|edit| Some(edit.time.as_ref()?.0)).max();
+    let present = pool.status.as_ref().and_then(|status| status.replicas).unwrap_or(0);
+    let is_off = pool.spec.replicas.is_some_and(|replicas| replicas != present)
+        || pool
+            .spec
+            .auto_scaling
+            .as_ref()
+            .is_some_and(|bounds| !(bounds.min..=bounds.max).contains(&present));
+    let is_off = is_off && find(pool.conditions(), "Ready").is_none_or(|ready| !is_bad(ready));
+    edited.is_some_and(|time| time < now - CONDITION_GRACE)
+        && pool.spec.platform.kind != PlatformType::None
+        && (*state == RolloutState::Unproven || (state.is_finished() && is_off))
+}
+
+/// Describes a deletion that has taken more than an hour.
+pub(crate) fn slow_deletion(object: &impl Resource, now: Timestamp) -> Option<String> {
+    let since = object.meta().deletion_timestamp.as_ref()?.0;
+    (now.duration_since(since).as_hours() > 0)
+        .then(|| format!("is being deleted since {since:.0}; look at its conditions and machines"))
+}

@@ -1,0 +1,251 @@
+//! [`Problem`]: one thing that needs attention.
+
+use std::cmp::Reverse;
+use std::fmt;
+
+use hcp_core::Rule as _;
+use hcp_core::conditions::Condition;
+use hcp_nodepool::diagnosis::{Diagnosis, State};
+
+use super::ProblemStatus;
+use crate::NextAction;
+use crate::dump::redact;
+use crate::incidents::{Incident, ObjectName, Reason, Severity, Topic};
+
+/// A problem of a cluster, or of the process.
+#[derive(Clone, Debug)]
+pub(crate) struct Problem {
+    pub(crate) scope: Scope,
+    pub(crate) reason: Reason,
+    pub(super) kind: ProblemKind,
+    pub(super) text: String,
+    /// The object at the root, and the thing to do with it.
+    pub(super) root: Option<(ObjectName, NextAction)>,
+    /// The problems that this one explains.
+    pub(super) effects: Vec<Self>,
+}
+
+/// The part of a cluster, or of the process, that has a problem.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Scope {
+    /// The cluster or the process as a whole.
+    Whole,
+    Rollout,
+    NodePool(String),
+    Etcd,
+    Backup,
+    ControlPlaneOperator,
+    /// The task that takes the backups of a cluster.
+    BackupScheduler,
+    /// The task that rolls out the node pools of a cluster.
+    PoolController,
+    /// The API server of the management cluster.
+    Api,
+    HyperShiftOperator,
+    /// The watch of all hosted clusters.
+    ClusterWatch,
+    /// The watch of all node pools.
+    PoolWatch,
+    /// An object that a watch has sent. The name includes the namespace.
+    Object {
+        kind: String,
+        name: String,
+    },
+    /// A task of the process, by its name.
+    Task(String),
+}
+
+/// The source of a problem.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum ProblemKind {
+    /// The text quotes the condition of this type, which has this message.
+    Condition {
+        kind: String,
+        message: String,
+    },
+    /// A rule has found it in the objects or in a report.
+    Finding,
+    /// The work of this process has failed.
+    Failure,
+    Incident(Topic),
+    /// The diagnosis of a pool that is stuck, with the ids of its causes.
+    StuckPool(Vec<&'static str>),
+    /// The diagnosis of a pool whose machines cannot be read.
+    UnknownPool,
+}
+
+impl Problem {
+    pub(crate) fn condition(scope: Scope, condition: &Condition, text: impl Into<String>) -> Self {
+        let kind = ProblemKind::Condition {
+            kind: condition.kind.clone(),
+            message: condition.message().to_owned(),
+        };
+        Self { kind, ..Self::finding(scope, text) }
+    }
+
+    pub(crate) fn finding(scope: Scope, text: impl Into<String>) -> Self {
+        Self {
+            reason: scope.usual_reason(),
+            scope,
+            kind: ProblemKind::Finding,
+            text: text.into(),
+            root: None,
+            effects: Vec::new(),
+        }
+    }
+
+    pub(super) fn incident(incident: Incident) -> Self {
+        let Incident { reason, object, message, next_action, topic } = incident;
+        let found = Self::finding(Scope::Whole, message).because(reason).at(object, next_action);
+        Self { kind: ProblemKind::Incident(topic), ..found }
+    }
+
+    /// Returns a problem unless the pool is settled, or proceeds.
+    pub(super) fn of_pool(name: &str, diagnosis: &Diagnosis) -> Option<Self> {
+        let kind = match diagnosis.state {
+            State::Stuck => {
+                ProblemKind::StuckPool(diagnosis.holds.iter().map(|hold| hold.cause.id()).collect())
+            }
+            State::Unknown => ProblemKind::UnknownPool,
+            _ => return None,
+        };
+        Some(Self {
+            kind,
+            ..Self::finding(Scope::NodePool(name.to_owned()), diagnosis.to_string())
+        })
+    }
+
+    /// Names the object at the root.
+    pub(super) fn at(self, object: ObjectName, action: NextAction) -> Self {
+        Self { root: Some((object, action)), ..self }
+    }
+
+    pub(crate) fn failure(scope: Scope, text: impl Into<String>) -> Self {
+        Self { kind: ProblemKind::Failure, ..Self::finding(scope, text) }
+    }
+
+    /// Sets another reason than the usual one of the scope.
+    pub(crate) const fn because(mut self, reason: Reason) -> Self {
+        self.reason = reason;
+        self
+    }
+
+    pub(crate) fn is_failure(&self) -> bool {
+        self.kind == ProblemKind::Failure
+    }
+
+    /// Returns this problem, and then its effects.
+    pub(super) fn with_effects(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(&self.effects)
+    }
+
+    /// Returns the most urgent reason, which may be that of an effect.
+    pub(super) fn worst_reason(&self) -> Reason {
+        let reasons = self.with_effects().map(|problem| problem.reason);
+        reasons.min_by_key(|reason| urgency(*reason)).unwrap_or(self.reason)
+    }
+
+    pub(super) fn severity(&self) -> Severity {
+        match self.kind {
+            ProblemKind::UnknownPool => Severity::Unknown,
+            _ => self.worst_reason().severity(),
+        }
+    }
+
+    /// Returns a key by which the worst problem comes first.
+    pub(super) fn order(&self) -> (Reverse<Severity>, usize) {
+        (Reverse(self.severity()), urgency(self.worst_reason()))
+    }
+
+    /// Returns the public form, which has no secrets, and no command yet.
+    pub(super) fn status(&self, next_action: Option<NextAction>) -> ProblemStatus {
+        let texts = self.with_effects().map(|problem| problem.to_string().trim_end().to_owned());
+        let message = texts.collect::<Vec<_>>().join("\neffect: ");
+        let node_pool = match &self.scope {
+            Scope::NodePool(pool) => Some(pool.clone()),
+            _ => None,
+        };
+        let reason = self.worst_reason();
+        let others = self.with_effects().map(|problem| problem.reason);
+        ProblemStatus {
+            reason,
+            severity: self.severity(),
+            message: redact::text(&message).into_owned(),
+            command: None,
+            next_action,
+            node_pool,
+            pause_owner: None,
+            object: self.root.as_ref().map(|(object, _)| object.clone()),
+            includes: others.filter(|other| *other != reason).collect(),
+        }
+    }
+
+    /// Returns `true` if the problem shows this condition of the hosted cluster.
+    pub(crate) fn shows(&self, condition: &Condition) -> bool {
+        matches!(self.scope, Scope::Whole | Scope::Rollout) && self.quotes(&condition.kind)
+    }
+
+    /// Returns `true` if the problem shows a condition of this type, of any object.
+    pub(crate) fn quotes(&self, condition: &str) -> bool {
+        matches!(&self.kind, ProblemKind::Condition { kind, .. } if kind == condition)
+    }
+
+    /// Returns `true` if the other problem would only print the same words again.
+    pub(crate) fn includes(&self, other: &Self) -> bool {
+        self.scope == other.scope && self.text.contains(&other.text)
+    }
+}
+
+fn urgency(reason: Reason) -> usize {
+    Reason::ALL.iter().position(|other| *other == reason).unwrap_or(usize::MAX)
+}
+
+impl Scope {
+    const fn usual_reason(&self) -> Reason {
+        match self {
+            Self::Whole => Reason::Condition,
+            Self::Rollout => Reason::Rollout,
+            Self::NodePool(_) => Reason::NodePool,
+            Self::Etcd => Reason::EtcdBlocked,
+            Self::Backup | Self::BackupScheduler => Reason::BackupFailed,
+            Self::ControlPlaneOperator | Self::HyperShiftOperator => Reason::OperatorDown,
+            Self::Api => Reason::ApiDown,
+            Self::ClusterWatch | Self::PoolWatch => Reason::WatchStale,
+            Self::Object { .. } => Reason::InvalidObject,
+            Self::PoolController | Self::Task(_) => Reason::TaskFailed,
+        }
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.scope {
+            // A diagnosis names its pool.
+            _ if matches!(self.kind, ProblemKind::StuckPool(_) | ProblemKind::UnknownPool) => {
+                f.write_str(&self.text)
+            }
+            Scope::Whole => f.write_str(&self.text),
+            scope => write!(f, "{scope}: {}", self.text),
+        }
+    }
+}
+
+impl fmt::Display for Scope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Whole => Ok(()),
+            Self::Rollout => f.write_str("rollout"),
+            Self::NodePool(name) => write!(f, "node pool {name}"),
+            Self::Etcd => f.write_str("etcd"),
+            Self::Backup => f.write_str("backup"),
+            Self::ControlPlaneOperator => f.write_str("control-plane operator"),
+            Self::BackupScheduler => f.write_str("backups"),
+            Self::PoolController | Self::PoolWatch => f.write_str("node pools"),
+            Self::Api => f.write_str("Kubernetes API"),
+            Self::HyperShiftOperator => f.write_str("HyperShift operator"),
+            Self::ClusterWatch => f.write_str("hosted clusters"),
+            Self::Object { kind, name } => write!(f, "{kind} {name}"),
+            Self::Task(name) => f.write_str(name),
+        }
+    }
+}

@@ -1,0 +1,257 @@
+//! The reports of all tasks, for the status page.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use futures_util::stream::{self, BoxStream};
+use futures_util::{FutureExt as _, StreamExt as _};
+use hcp_core::api::{HostedCluster, NodePool};
+use hcp_core::jiff::Timestamp;
+use hcp_core::kube::runtime::reflector::{ObjectRef, Store};
+use hcp_core::kube::runtime::watcher::Event;
+use hcp_etcd::Report;
+use hcp_etcd::backup::{Backup, BackupError, DrillState, Recording, Schedule};
+use hcp_etcd::kube::Repairer;
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::sync::watch::Receiver;
+
+use crate::causes::causes;
+use crate::runtime::cluster::{cluster_of, id};
+use crate::runtime::status::command::KnownStore;
+use crate::runtime::status::fleet::Surroundings;
+use crate::runtime::status::problem::{Problem, Scope};
+use crate::runtime::status::row::EtcdWatch;
+use crate::runtime::status::{ActionStatus, ClusterObservation, EtcdSetup, FleetObservation, Seen};
+
+/// The state of all hosted clusters.
+pub(crate) struct Board {
+    clusters: Store<HostedCluster>,
+    pools: Store<NodePool>,
+    notes: Mutex<BTreeMap<String, Notes>>,
+    /// The failures of the tasks that work for the whole process.
+    own: Mutex<Failures>,
+    surroundings: Mutex<Surroundings>,
+    store: Arc<KnownStore>,
+}
+
+/// The problem of each task that does not work.
+#[derive(Default)]
+struct Failures(BTreeMap<Scope, String>);
+
+/// The reports of one cluster's tasks.
+#[derive(Default)]
+pub(crate) struct Notes {
+    /// `None` if nobody looks at etcd.
+    pub(crate) etcd_watch: Option<EtcdWatch>,
+    pub(crate) etcd: Option<Receiver<Option<Arc<Report>>>>,
+    /// The reason why the last report may be out of date.
+    pub(crate) etcd_doubt: Option<String>,
+    pub(crate) etcd_setup: Seen<Arc<EtcdSetup>>,
+    pub(crate) repairer: Option<Repairer>,
+    pub(crate) schedule: Option<Schedule>,
+    pub(crate) takes_whole_backups: bool,
+    pub(crate) backup: Option<Receiver<Option<Backup>>>,
+    pub(crate) backup_problem: Option<Receiver<Option<Arc<BackupError>>>>,
+    /// The state of the recorder, and the time of its start.
+    pub(crate) recording: Option<(Receiver<Recording>, Timestamp)>,
+    pub(crate) drills: Option<Receiver<DrillState>>,
+    /// The last actions, newest first.
+    pub(crate) actions: VecDeque<ActionStatus>,
+    /// Gets each node pool of the cluster that changes.
+    pools: Option<UnboundedSender<ObjectRef<NodePool>>>,
+    failures: Failures,
+}
+
+impl Failures {
+    fn set(&mut self, scope: &Scope, problem: Option<String>) {
+        match problem {
+            Some(problem) => drop(self.0.insert(scope.clone(), problem)),
+            None => drop(self.0.remove(scope)),
+        }
+    }
+
+    /// Returns the problems in alphabetical order.
+    fn problems(&self) -> Vec<Problem> {
+        let mut problems: Vec<_> =
+            self.0.iter().map(|(scope, text)| Problem::failure(scope.clone(), text)).collect();
+        problems.sort_by_cached_key(|problem| problem.scope.to_string());
+        problems
+    }
+}
+
+impl Notes {
+    /// Forgets what a task has reported.
+    pub(crate) fn forget(&mut self, task: &Scope) {
+        self.failures.set(task, None);
+        match task {
+            Scope::Etcd => {
+                (self.etcd_watch, self.etcd, self.etcd_doubt) = (None, None, None);
+                self.etcd_setup = Seen::NotAsked;
+            }
+            Scope::BackupScheduler => {
+                (self.schedule, self.backup, self.backup_problem) = (None, None, None);
+                (self.takes_whole_backups, self.recording) = (false, None);
+                self.drills = None;
+            }
+            Scope::PoolController => {
+                self.failures.0.retain(|scope, _| !matches!(scope, Scope::NodePool(_)));
+            }
+            _ => {}
+        }
+    }
+
+    fn add_to(&self, seen: &mut ClusterObservation) {
+        seen.etcd = self.etcd.as_ref().and_then(|reports| reports.borrow().clone());
+        seen.etcd_setup = self.etcd_setup.clone();
+        let reports = &mut seen.reports;
+        reports.etcd_watch = self.etcd_watch;
+        reports.etcd_doubt.clone_from(&self.etcd_doubt);
+        reports.repairer = self.repairer;
+        reports.schedule = self.schedule;
+        reports.backup_settings.are_whole = self.takes_whole_backups;
+        reports.backups =
+            self.backup.as_ref().map(|newest| newest.borrow().iter().cloned().collect());
+        reports.recording =
+            self.recording.as_ref().map(|(recording, since)| (recording.borrow().clone(), *since));
+        reports.drills = self.drills.as_ref().map(|drills| drills.borrow().clone());
+        let error = self.backup_problem.as_ref().and_then(|error| error.borrow().clone());
+        reports
+            .failures
+            .extend(error.map(|error| Problem::failure(Scope::Backup, causes(&*error))));
+        reports.failures.extend(self.failures.problems());
+        reports.actions = self.actions.iter().cloned().collect();
+    }
+}
+
+impl Board {
+    pub(crate) fn new(clusters: Store<HostedCluster>, pools: Store<NodePool>) -> Self {
+        Self {
+            clusters,
+            pools,
+            notes: Mutex::default(),
+            own: Mutex::default(),
+            surroundings: Mutex::default(),
+            store: Arc::default(),
+        }
+    }
+
+    pub(crate) fn with_store(self, store: KnownStore) -> Self {
+        Self { store: Arc::new(store), ..self }
+    }
+
+    fn notes(&self) -> MutexGuard<'_, BTreeMap<String, Notes>> {
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn own(&self) -> MutexGuard<'_, Failures> {
+        self.own.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn surroundings(&self) -> MutexGuard<'_, Surroundings> {
+        self.surroundings.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Notes the problem of a cluster's task, or that it has none.
+    pub(crate) fn report(&self, cluster: &str, scope: &Scope, problem: Option<String>) {
+        self.note(cluster, |notes| notes.failures.set(scope, problem));
+    }
+
+    /// Does the same for a task of the whole process.
+    pub(crate) fn report_own(&self, scope: &Scope, problem: Option<String>) {
+        self.own().set(scope, problem);
+    }
+
+    /// Changes the notes of a cluster.
+    pub(crate) fn note<T>(&self, cluster: &str, change: impl FnOnce(&mut Notes) -> T) -> T {
+        change(self.notes().entry(cluster.to_owned()).or_default())
+    }
+
+    /// Returns all node pools, and the names of this cluster's: first of those that exist, and then of each that changes.
+    pub(crate) fn watch_pools(
+        &self,
+        cluster: &str,
+    ) -> (Store<NodePool>, BoxStream<'static, ObjectRef<NodePool>>) {
+        let (sender, receiver) = unbounded_channel();
+        self.notes().entry(cluster.to_owned()).or_default().pools = Some(sender);
+        let known = self.pools.state_filter(|pool| cluster_of(pool) == cluster);
+        let known: Vec<_> = known.iter().map(|pool| ObjectRef::from_obj(&**pool)).collect();
+        let changes = stream::unfold(receiver, |mut receiver| async move {
+            let pool = receiver.recv().await?;
+            Some((pool, receiver))
+        });
+        (self.pools.clone(), stream::iter(known).chain(changes).boxed())
+    }
+
+    /// Tells those who watch the node pools of a cluster.
+    pub(crate) fn pass_on(&self, event: &Event<NodePool>) {
+        let tell = |pool: &NodePool| {
+            let notes = self.notes();
+            let watcher = notes.get(&cluster_of(pool)).and_then(|notes| notes.pools.as_ref());
+            if let Some(watcher) = watcher {
+                // Nobody receives it while the task is being started again.
+                let _ = watcher.send(ObjectRef::from_obj(pool));
+            }
+        };
+        match event {
+            Event::Apply(pool) => tell(pool),
+            // The watch has begun again, and may have missed changes.
+            Event::InitDone => self.pools.state().iter().for_each(|pool| tell(pool)),
+            Event::Delete(_) | Event::Init | Event::InitApply(_) => {}
+        }
+    }
+
+    pub(crate) fn forget(&self, cluster: &str) {
+        self.notes().remove(cluster);
+    }
+
+    /// Forgets the problems of all objects of a kind.
+    pub(crate) fn forget_objects(&self, of_kind: &str) {
+        self.own()
+            .0
+            .retain(|scope, _| !matches!(scope, Scope::Object { kind, .. } if kind == of_kind));
+    }
+
+    pub(crate) fn has_paused_cluster(&self) -> bool {
+        self.clusters.find(|cluster| cluster.spec.paused_until.is_some()).is_some()
+    }
+
+    /// Returns `true` once all clusters and pools were read.
+    pub(crate) fn is_complete(&self) -> bool {
+        let clusters = self.clusters.wait_until_ready().now_or_never();
+        let pools = self.pools.wait_until_ready().now_or_never();
+        matches!((clusters, pools), (Some(Ok(())), Some(Ok(()))))
+    }
+
+    /// Returns what is known about the whole fleet.
+    pub(crate) fn observe(&self) -> FleetObservation {
+        self.observation(self.clusters.state(), self.pools.state())
+    }
+
+    /// Returns the same without the other clusters.
+    pub(crate) fn observe_one(&self, namespace: &str, name: &str) -> Option<FleetObservation> {
+        let cluster = self.clusters.get(&ObjectRef::new(name).within(namespace))?;
+        let id = id(&*cluster);
+        Some(
+            self.observation(vec![cluster], self.pools.state_filter(|pool| cluster_of(pool) == id)),
+        )
+    }
+
+    fn observation(
+        &self,
+        clusters: Vec<Arc<HostedCluster>>,
+        pools: Vec<Arc<NodePool>>,
+    ) -> FleetObservation {
+        let failures = self.own().problems();
+        let is_complete = self.is_complete();
+        let mut fleet =
+            FleetObservation::new(clusters, pools, &self.surroundings(), failures, is_complete);
+        let notes = self.notes();
+        for seen in &mut fleet.clusters {
+            seen.reports.backup_settings.store = Arc::clone(&self.store);
+            if let Some(notes) = notes.get(&id(&*seen.cluster)) {
+                notes.add_to(seen);
+            }
+        }
+        fleet
+    }
+}

@@ -1,0 +1,278 @@
+//! The tasks that watch, repair and back up the etcd of one cluster.
+
+use std::sync::Arc;
+
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, OptionFuture, join};
+use hcp_etcd::backup::{Backup, BackupStore, Backups, Drills, Recorder as ChangeRecorder};
+use hcp_etcd::kube::{HostedEtcd, LeaseLogbook, PodMembers};
+use hcp_etcd::recovery::{ClusterApi, Executor, MemberControl};
+use hcp_etcd::{Client, Clock as _, Monitor, MonitorConfig, Report, SystemClock};
+use tokio::sync::watch::Receiver;
+use tokio::sync::{OnceCell, SemaphorePermit};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use super::context::{Context, HEAD_START, REPAIRER_MAX_AGE};
+use super::prober::Prober;
+use crate::runtime::Error;
+use crate::runtime::cluster::Cluster;
+use crate::runtime::config::{BackupRule, RepairRule};
+use crate::runtime::read::{etcd_setup, monitor};
+use crate::runtime::status::Seen;
+use crate::runtime::status::problem::Scope;
+use crate::runtime::status::row::EtcdWatch;
+
+/// The number of probes between two looks at the claims and certificates. That is half an hour by default.
+const SETUP_EVERY: u32 = 60;
+
+/// The parts that the tasks of one cluster share.
+pub(crate) struct EtcdTask {
+    pub(crate) context: Arc<Context>,
+    pub(crate) cluster: Arc<Cluster>,
+    is_in_runbook: Receiver<bool>,
+    /// Probes and backups use the same connections.
+    connection: OnceCell<Connection>,
+}
+
+struct Connection {
+    etcd: HostedEtcd,
+    client: Client,
+}
+
+impl EtcdTask {
+    pub(crate) fn new(
+        context: Arc<Context>,
+        cluster: Cluster,
+        is_in_runbook: Receiver<bool>,
+    ) -> Self {
+        Self { context, cluster: Arc::new(cluster), is_in_runbook, connection: OnceCell::new() }
+    }
+
+    /// Waits for the turn of this cluster, and finds its members.
+    async fn connect(&self) -> Result<(&Connection, SemaphorePermit<'_>), Error> {
+        let Context { client, config, starts, .. } = &*self.context;
+        let turn = starts.acquire().await?;
+        let find = || async {
+            let etcd = Box::pin(HostedEtcd::of_cluster(
+                client,
+                &self.cluster.control_plane,
+                &self.cluster.name,
+            ))
+            .await?
+            .with_access(config.etcd.access);
+            Ok::<_, Error>(Connection { client: etcd.client()?, etcd })
+        };
+        Ok((self.connection.get_or_try_init(find).await?, turn))
+    }
+
+    /// Watches etcd, and repairs it if there is the index of a rule.
+    pub(crate) async fn monitor(
+        self: Arc<Self>,
+        rule: Option<usize>,
+        stop: CancellationToken,
+    ) -> Result<(), Error> {
+        let (Context { config, board, .. }, id) = (&*self.context, &self.cluster.id);
+        let rule = rule.map(|index| &config.repairs[index]);
+        let mut pace = MonitorConfig::default();
+        pace.interval =
+            rule.map_or(config.etcd.interval, |rule| rule.interval.unwrap_or(pace.interval));
+        let watch = EtcdWatch { interval: pace.interval, repairs: rule.is_some() };
+        board.note(id, |notes| {
+            notes.etcd_watch = Some(watch);
+            notes.etcd_setup = Seen::Pending;
+        });
+        let Some(connected) = stop.run_until_cancelled(self.connect().boxed()).await else {
+            return Ok(());
+        };
+        let (connection, turn) = connected?;
+        let (mut reports, running) = match rule {
+            Some(rule) => self.start(self.recovering(connection, rule)?, pace, stop),
+            None => self.start(self.watching(connection), pace, stop),
+        };
+        board.note(id, |notes| notes.etcd = Some(reports.clone()));
+        board.report(id, &Scope::Etcd, None);
+        let beside = async {
+            let _ = timeout(HEAD_START, reports.changed()).await;
+            drop(turn);
+            join(
+                self.follow_repairer(&connection.etcd, watch.repairs),
+                self.follow_setup(connection),
+            )
+            .await;
+        };
+        tokio::select! {
+            () = running => {}
+            () = beside => {}
+        }
+        Ok(())
+    }
+
+    fn watching(
+        &self,
+        Connection { etcd, client }: &Connection,
+    ) -> Monitor<Prober, impl MemberControl + use<>> {
+        let (context, cluster) = (Arc::clone(&self.context), Arc::clone(&self.cluster));
+        let prober = |knowledge| Prober::new(client.clone(), context, cluster, knowledge);
+        monitor::monitor(&self.context.client, etcd, prober)
+    }
+
+    fn recovering(
+        &self,
+        Connection { etcd, client }: &Connection,
+        rule: &RepairRule,
+    ) -> Result<Monitor<Client, PodMembers>, Error> {
+        let directory = self.context.config.directory.as_ref().ok_or("repairs need a directory")?;
+        let executor =
+            Executor::new(client.clone(), etcd.members(), directory.join(etcd.namespace()))
+                .with_logbook(Arc::new(LeaseLogbook::new(
+                    self.context.client.clone(),
+                    etcd.namespace(),
+                )))
+                .with_policy(rule.policy())
+                .with_permits(Arc::clone(&self.context.replacements));
+        let (recorder, cluster) = (self.context.recorder.clone(), Arc::clone(&self.cluster));
+        Ok(Monitor::recovering(executor).with_listener(move |plan| recorder.repair(&cluster, plan)))
+    }
+
+    fn start(
+        &self,
+        monitor: Monitor<impl ClusterApi + 'static, impl MemberControl + 'static>,
+        pace: MonitorConfig,
+        stop: CancellationToken,
+    ) -> (Receiver<Option<Arc<Report>>>, BoxFuture<'static, ()>) {
+        let monitor = monitor.with_config(pace).with_metrics(&self.context.metrics);
+        (monitor.subscribe(), monitor.run(stop).boxed())
+    }
+
+    /// Notes who repairs this etcd. Never ends.
+    async fn follow_repairer(&self, etcd: &HostedEtcd, logs_changes: bool) {
+        loop {
+            let repairer = self.context.repairer(etcd).await;
+            let before =
+                self.context.board.note(&self.cluster.id, |notes| notes.repairer.replace(repairer));
+            if logs_changes && before != Some(repairer) {
+                tracing::info!(hosted_cluster = self.cluster.id, "{repairer}");
+            }
+            sleep(REPAIRER_MAX_AGE).await;
+        }
+    }
+
+    /// Notes the claims, nodes and certificates of the members. Never ends.
+    async fn follow_setup(&self, Connection { etcd, client }: &Connection) {
+        let Context { client: kube, config, board, surveys, .. } = &*self.context;
+        loop {
+            let permit = surveys.acquire().await;
+            let setup = etcd_setup::read(kube, etcd, client).boxed().await;
+            drop(permit);
+            let is_whole =
+                setup.get().is_some_and(|setup| !matches!(setup.served, Seen::Failed(_)));
+            board.note(&self.cluster.id, |notes| notes.etcd_setup = setup);
+            sleep(config.etcd.interval.saturating_mul(if is_whole { SETUP_EVERY } else { 2 }))
+                .await;
+        }
+    }
+
+    /// Takes backups by the rule with this index.
+    pub(crate) async fn back_up(
+        self: Arc<Self>,
+        rule: usize,
+        stop: CancellationToken,
+    ) -> Result<(), Error> {
+        let Context { config, store, board, .. } = &*self.context;
+        let rule = &config.backups[rule];
+        board.note(&self.cluster.id, |notes| notes.takes_whole_backups = rule.whole);
+        let connecting = async {
+            self.until_runbook(false).await;
+            self.connect().await.map(|(connection, _turn)| connection.client.clone())
+        };
+        let Some(client) = stop.run_until_cancelled(connecting.boxed()).await else {
+            return Ok(());
+        };
+        let (store, client) = (store.as_ref().ok_or("backups need a store")?, client?);
+        let recorder = rule.continuous.map(|time| {
+            let recorder =
+                ChangeRecorder::new(store.clone(), self.cluster.id.clone(), client.clone());
+            recorder.keeping(time).with_metrics(&self.context.metrics)
+        });
+        let drills = rule.drill.map(|schedule| {
+            Drills::new(store.clone(), self.cluster.id.clone(), schedule)
+                .with_permits(Arc::clone(&self.context.drills))
+                .with_metrics(&self.context.metrics, client.topology().name())
+        });
+        let backups = self.scheduler(store, client, rule);
+        board.note(&self.cluster.id, |notes| {
+            notes.schedule = Some(rule.schedule);
+            notes.backup = Some(backups.subscribe());
+            notes.backup_problem = Some(backups.problem());
+            notes.recording = recorder.as_ref().map(|it| (it.subscribe(), SystemClock.now()));
+            notes.drills = drills.as_ref().map(Drills::subscribe);
+        });
+        let (newest, stop) = (backups.subscribe(), stop.child_token());
+        let recording = recorder.map(|recorder| recorder.run(stop.clone()));
+        let drilling = drills.map(|drills| drills.run(stop.clone()));
+        let others = join(OptionFuture::from(recording), OptionFuture::from(drilling));
+        let others = after_first_backup(others.map(drop), newest.clone(), stop.clone());
+        let mut run = join(backups.run(stop.clone()), others).map(drop).boxed();
+        tokio::select! {
+            biased;
+            () = self.until_runbook(true) => stop.cancel(),
+            () = self.record_backups(newest) => return Ok(()),
+            () = &mut run => return Ok(()),
+        }
+        run.await;
+        Err("none are taken during a runbook; finish it, or undo it".into())
+    }
+
+    /// Waits until a runbook has paused the cluster, or until none has.
+    async fn until_runbook(&self, runs: bool) {
+        let is_gone = self.is_in_runbook.clone().wait_for(|now| *now == runs).await.is_err();
+        if is_gone {
+            // The task is about to be cancelled.
+            std::future::pending::<()>().await;
+        }
+    }
+
+    fn scheduler(&self, store: &BackupStore, client: Client, rule: &BackupRule) -> Backups {
+        let (recorder, cluster) = (self.context.recorder.clone(), Arc::clone(&self.cluster));
+        let backups = Backups::new(store.clone(), self.cluster.id.clone(), client)
+            .with_schedule(rule.schedule)
+            .with_retention(rule.retention.clone())
+            .with_permits(Arc::clone(&self.context.backups))
+            .with_deletion_listener(move |backup| recorder.deletion(&cluster, backup))
+            .with_metrics(&self.context.metrics);
+        #[cfg(feature = "runbooks")]
+        if rule.whole {
+            let parts = (self.context.client.clone(), self.cluster.id.clone(), store.clone());
+            return backups.with_attachment(move || {
+                let (client, cluster, store) = parts.clone();
+                async move { Ok(crate::runbooks::cluster_objects(&client, &cluster, &store).await?) }
+            });
+        }
+        backups
+    }
+
+    /// Records each backup that is taken from now on.
+    async fn record_backups(&self, mut newest: Receiver<Option<Backup>>) {
+        let mut last = SystemClock.now();
+        while newest.changed().await.is_ok() {
+            let backup = newest.borrow_and_update().clone();
+            if let Some(backup) = backup.filter(|backup| backup.time > last) {
+                last = backup.time;
+                self.context.recorder.backup(&self.cluster, &backup);
+            }
+        }
+    }
+}
+
+/// Otherwise, all recorders of a new process would take a backup at once, and a drill would find none.
+async fn after_first_backup(
+    work: impl Future<Output = ()>,
+    mut newest: Receiver<Option<Backup>>,
+    stop: CancellationToken,
+) {
+    let has_backup = async { newest.wait_for(Option::is_some).await.is_ok() };
+    if stop.run_until_cancelled(has_backup).await == Some(true) {
+        work.await;
+    }
+}

@@ -1,0 +1,109 @@
+//! Tasks that are started again when they end.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+
+use backon::{BackoffBuilder as _, ExponentialBuilder};
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
+
+use super::board::Board;
+use crate::causes::causes;
+use crate::dump::redact;
+use crate::runtime::Error;
+use crate::runtime::status::problem::Scope;
+
+/// The pauses after failures in a row.
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_secs(1))
+    .with_max_delay(LONGEST_PAUSE)
+    .without_max_times();
+const LONGEST_PAUSE: Duration = Duration::from_secs(5 * 60);
+/// A task that has run for so long works.
+const STABLE: Duration = Duration::from_secs(60);
+
+/// The one for whom a task works.
+pub(crate) enum Owner {
+    Process,
+    /// A cluster, such as `clusters/prod`.
+    Cluster(String),
+}
+
+/// Does the work of a task once, until the token is cancelled.
+pub(crate) type Work =
+    Arc<dyn Fn(CancellationToken) -> BoxFuture<'static, Result<(), Error>> + Send + Sync>;
+
+/// Returns work that may be dropped at any point.
+pub(crate) fn droppable<F>(run: impl Fn() -> F + Send + Sync + 'static) -> Work
+where
+    F: Future<Output = Result<(), Error>> + Send + 'static,
+{
+    Arc::new(move |stop| {
+        let running = run().boxed();
+        async move { stop.run_until_cancelled(running).await.unwrap_or(Ok(())) }.boxed()
+    })
+}
+
+/// Runs a task until `stop` is cancelled.
+pub(crate) async fn supervise(
+    board: Arc<Board>,
+    owner: Owner,
+    scope: Scope,
+    stop: CancellationToken,
+    work: Work,
+) {
+    let cluster = match &owner {
+        Owner::Process => None,
+        Owner::Cluster(cluster) => Some(cluster.as_str()),
+    };
+    let report = |problem| match cluster {
+        None => board.report_own(&scope, problem),
+        Some(cluster) => board.report(cluster, &scope, problem),
+    };
+    let mut pauses = BACKOFF.build();
+    let mut stable = STABLE;
+    while !stop.is_cancelled() {
+        let began = Instant::now();
+        let works = async {
+            sleep(stable).await;
+            report(None);
+            std::future::pending::<()>().await;
+        };
+        let run = AssertUnwindSafe(async { work(stop.child_token()).await }).catch_unwind();
+        let ended = tokio::select! {
+            ended = run => ended,
+            () = works => return,
+        };
+        if stop.is_cancelled() {
+            break;
+        }
+        let problem = match ended {
+            Ok(Ok(())) => "has ended by itself".to_owned(),
+            Ok(Err(error)) => redact::text(&causes(&*error)).into_owned(),
+            Err(_) => "has panicked; the log says where".to_owned(),
+        };
+        if began.elapsed() > STABLE {
+            pauses = BACKOFF.build();
+        }
+        let pause = pauses.next().unwrap_or(LONGEST_PAUSE);
+        // A task that always fails after the same time must stay on the page.
+        stable =
+            STABLE + Some(began.elapsed()).filter(|took| *took < LONGEST_PAUSE).unwrap_or_default();
+        warn!(
+            hosted_cluster = cluster,
+            task = scope.to_string(),
+            problem,
+            ?pause,
+            "a task is started again"
+        );
+        report(Some(problem));
+        tokio::select! {
+            () = stop.cancelled() => {}
+            () = sleep(pause) => {}
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! The tasks that read operators, nodes and pods, once for all clusters.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use hcp_etcd::{Clock as _, SystemClock};
+use k8s_openapi::api::core::v1::Pod;
+use kube::runtime::watcher::{self, Event, watcher};
+use kube::{Api, Client};
+use tokio::time::{sleep, timeout};
+
+use super::board::Board;
+use crate::runtime::Error;
+use crate::runtime::read::{nodes, operators};
+use crate::runtime::status::Seen;
+use crate::runtime::status::fleet::NotablePods;
+
+/// The pause between two lists of all operators, and of all nodes.
+const OPERATORS_EVERY: Duration = Duration::from_secs(60);
+const NODES_EVERY: Duration = Duration::from_secs(10 * 60);
+/// The pause after a list or a watch has failed, or was not allowed.
+const RETRY_DELAY: Duration = Duration::from_secs(30);
+/// The time without a change of any pod after which the watch is not trusted.
+const QUIET: Duration = Duration::from_secs(15 * 60);
+/// The number of pods in one answer. A parsed pod needs some 50 KiB for a moment.
+const PAGE_SIZE: u32 = 100;
+
+/// Ends only with an error.
+pub(crate) async fn follow_operators(client: Client, board: Arc<Board>) -> Result<(), Error> {
+    loop {
+        let found = operators::read(&client, board.has_paused_cluster()).await?;
+        board.surroundings().operators = found;
+        sleep(OPERATORS_EVERY).await;
+    }
+}
+
+/// Never ends.
+pub(crate) async fn follow_nodes(client: Client, board: Arc<Board>) -> Result<(), Error> {
+    loop {
+        let found = nodes::read(&client).await;
+        let pause = if found.get().is_some() { NODES_EVERY } else { RETRY_DELAY };
+        board.surroundings().nodes = found;
+        sleep(pause).await;
+    }
+}
+
+/// Never ends. After each error, all pods are listed again, as the clusters are.
+pub(crate) async fn follow_pods(client: Client, board: Arc<Board>) -> Result<(), Error> {
+    loop {
+        match Box::pin(watch_pods(&client, &board)).await {
+            Ok(()) => continue,
+            Err(watcher::Error::InitialListFailed(error)) => {
+                board.surroundings().pods = Seen::of_error(&error);
+            }
+            // The last list still holds until the next one.
+            Err(error) => tracing::debug!(%error, "all pods are listed again"),
+        }
+        sleep(RETRY_DELAY).await;
+    }
+}
+
+/// Ends without an error if no pod has changed for a long time.
+async fn watch_pods(client: &Client, board: &Board) -> watcher::Result<()> {
+    let config = watcher::Config::default().page_size(PAGE_SIZE);
+    let mut events = watcher(Api::<Pod>::all(client.clone()), config).boxed();
+    let mut listed = NotablePods::default();
+    let change = |change: &dyn Fn(&mut NotablePods)| {
+        if let Seen::Read(pods) = &mut board.surroundings().pods {
+            change(pods);
+        }
+    };
+    while let Ok(Some(event)) = timeout(QUIET, events.next()).await {
+        match event? {
+            Event::Init => listed = NotablePods::default(),
+            Event::InitApply(pod) => listed.apply(&pod, SystemClock.now()),
+            Event::InitDone => board.surroundings().pods = Seen::Read(std::mem::take(&mut listed)),
+            Event::Apply(pod) => change(&|pods| pods.apply(&pod, SystemClock.now())),
+            Event::Delete(pod) => change(&|pods| pods.remove(&pod)),
+        }
+    }
+    Ok(())
+}
