@@ -88,7 +88,7 @@ pub(crate) fn connect<'a>(
     let ways: &[Way] = match access {
         Access::PortForward => &[Way::PortForward],
         Access::Direct => &[Way::Service, Way::PublishedAddress],
-        _ => &[Way::PortForward, Way::PublishedAddress, Way::Service],
+        _ => &[Way::PortForward, Way::Service, Way::PublishedAddress],
     };
     Box::pin(async move {
         let mut failures = String::new();

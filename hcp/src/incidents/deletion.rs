@@ -30,6 +30,8 @@ pub struct Chain {
     pub links: Vec<Link>,
     /// The words of the holder's conditions about its delay, if it has any.
     pub report: Option<String>,
+    /// The number of other objects of the holder's kind that are held too.
+    pub alike: usize,
 }
 
 /// An object that is being deleted.
@@ -69,7 +71,9 @@ impl Chain {
         }
         chain.push(&root);
         let links = chain.iter().rev().filter_map(|object| Link::of(object)).collect();
-        Some(Self { links, report: report(holder.unwrap_or(&root)) })
+        let holder = holder.unwrap_or(&root);
+        let alike = held.iter().filter(|other| other["kind"] == holder["kind"]).skip(1).count();
+        Some(Self { links, report: report(holder), alike })
     }
 }
 
@@ -150,15 +154,17 @@ fn report(holder: &Value) -> Option<String> {
         (kind, "True") if kind.starts_with("Namespace") => Some(1),
         // The conditions of these two are bad in each deletion.
         _ if text(&holder["kind"]).starts_with("Hosted") || holder["kind"] == "Namespace" => None,
+        (kind, "False") if kind.contains("DeleteHook") => Some(1),
         (_, "False") => Some(2),
         _ => None,
     };
-    let conditions = items(&holder["status"]["conditions"]).iter();
-    let worded = conditions.filter(|condition| !text(&condition["message"]).is_empty());
-    let (_, best) = worded
-        .filter_map(|condition| Some((weight(condition)?, condition)))
-        .min_by_key(|(weight, _)| *weight)?;
-    Some(quote(&format!("{}: {}", text(&best["type"]), text(&best["message"]))))
+    let conditions = items(&holder["status"]["conditions"]).iter().filter_map(|condition| {
+        // The condition for a hook of a machine has only a reason.
+        let words = [&condition["message"], &condition["reason"]].map(text);
+        let words = words.into_iter().find(|words| !words.is_empty())?;
+        Some((weight(condition)?, format!("{}: {words}", text(&condition["type"]))))
+    });
+    conditions.min_by_key(|(weight, _)| *weight).map(|(_, words)| quote(&words))
 }
 
 impl fmt::Display for Chain {
@@ -173,6 +179,10 @@ impl fmt::Display for Chain {
         }
         lines.extend(self.report.iter().map(|report| format!("the last one reports {report}")));
         if let Some(Link { object, finalizers, .. }) = self.links.last() {
+            lines.extend(
+                (self.alike > 0)
+                    .then(|| format!("other objects of this kind that are held: {}", self.alike)),
+            );
             lines.extend(finalizers.iter().map(|finalizer| {
                 format!("removing {finalizer} would leak {}", leak(&object.kind, finalizer))
             }));

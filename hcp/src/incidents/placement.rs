@@ -66,7 +66,7 @@ fn crowded<'a>(
 
 fn incident(node: &str, place: &str, crowd: &[&str]) -> Incident {
     let lines = [
-        format!("{} are {place}; if it fails, etcd loses its quorum", crowd.join(" and ")),
+        format!("{} are {place}; if it fails, etcd loses its quorum", crowd.join(", ")),
         "look at the nodes' labels and taints, and at the zones of the members' volumes".to_owned(),
     ];
     Incident::new(Reason::EtcdPlacement, ObjectName::global("Node", node), &lines, Topic::Other)

@@ -90,9 +90,11 @@ pub(crate) async fn none(bed: &Bed, ctl: &Ctl) {
         assert_eq!((prod.severity, prod.problems.len()), (Severity::Ok, 0), "{prod}");
         assert!(prod.not_checked.iter().all(|gap| gap.cause == Omission::NotAsked), "{prod}");
     }
-    ctl.ends("backup take clusters/prod", 0).await;
-    assert!(ctl.ends(&format!("{STATUS} --usage"), 0).await.out.contains("KIND IN NAMESPACE"));
-    ctl.ends("status", 0).await;
+    // Later journeys count the backups in the usual store.
+    ctl.ends("backup take clusters/prod --store spare", 0).await;
+    let printed = ctl.ends(&format!("{STATUS} --usage --store spare"), 0).await;
+    assert!(printed.out.contains("KIND IN NAMESPACE"));
+    ctl.ends("status --store spare", 0).await;
 }
 
 /// Reads the status again and again during a journey.
@@ -101,7 +103,12 @@ pub(crate) async fn none_during(bed: &Bed, journey: impl Future<Output = ()>) {
     let mut findings = Vec::new();
     let watching = async {
         loop {
-            let prod = status(bed, 0).await;
+            let mut prod = status(bed, 0).await;
+            // All API servers of the bed share one port, so a tunnel can meet one that only starts.
+            if prod.problems.iter().any(|problem| problem.reason == Reason::NotChecked) {
+                eprintln!("a check has failed, and is repeated: {prod}");
+                prod = status(bed, 0).await;
+            }
             looks += 1;
             if prod.severity != Severity::Ok {
                 eprintln!("a finding: {prod}");
@@ -135,7 +142,7 @@ pub(crate) async fn placement(bed: &Bed, _: &Ctl) {
     for name in ["b", "c"] {
         delete(&nodes, name).await;
     }
-    assert!(problem.message.starts_with("etcd-0 and etcd-1 and etcd-2 are on the node"));
+    assert!(problem.message.starts_with("etcd-0, etcd-1, etcd-2 are on the node"));
 }
 
 pub(crate) async fn webhook(bed: &Bed, ctl: &Ctl) {
@@ -211,7 +218,7 @@ pub(crate) async fn reconciliation(bed: &Bed, _: &Ctl) {
             "prod",
             json!({ "metadata": { "labels": { "poke": value } } }),
         )
-        .await
+        .await;
     };
     poke("1").await;
     let problem = only_problem(bed, 0, Reason::Condition, "HostedCluster").await;
@@ -222,26 +229,29 @@ pub(crate) async fn reconciliation(bed: &Bed, _: &Ctl) {
     until_ok(bed).await;
 }
 
-/// The real control-plane operator reports the missing replica, which is an effect.
+/// Cluster API is killed whenever it runs.
 pub(crate) async fn crash_loop(bed: &Bed, _: &Ctl) {
     let pods = bed.management.objects(CONTROL_PLANE, "v1", "Pod");
     let pod = pods.list(&ListParams::default().labels("app=cluster-api")).await.unwrap().items[0]
         .name_any();
-    let kubelet = bed.management.etcd();
-    kubelet.fail_starts(&pod, true).await.unwrap();
-    kubelet.kill(&pod).await.unwrap();
-    only_problem(bed, 0, Reason::PodFailing, "Pod").await;
+    until("five restarts", async || {
+        let status = pods.get(&pod).await.unwrap().data["status"]["containerStatuses"][0].take();
+        if status["ready"] == true {
+            bed.management.etcd().kill(&pod).await.unwrap();
+        }
+        status["restartCount"].as_i64() >= Some(5)
+    })
+    .await;
     let problem = only_problem(bed, 11, Reason::PodFailing, "Pod").await;
-    kubelet.fail_starts(&pod, false).await.unwrap();
     delete(&pods, &pod).await;
     assert!(
-        problem.message.contains("crash loop") && problem.message.contains("machines wait for it")
+        problem.message.contains("restarts: ") && problem.message.contains("machines wait for it")
     );
     until_ok(bed).await;
 }
 
 /// HyperShift issues certificates for a day here. That is no problem, until a pause stops it. This
-/// release restarts no pod for a new certificate, and the bed's kubelet does not deliver it.
+/// release restarts no pod for a new certificate of etcd, and the bed's kubelet does not deliver it.
 pub(crate) async fn certificates(bed: &Bed, ctl: &Ctl) {
     let annotations = json!({
         "hypershift.openshift.io/certificate-validity": "24h", "hypershift.openshift.io/certificate-renewal": "0.3",
@@ -273,12 +283,12 @@ pub(crate) async fn certificates(bed: &Bed, ctl: &Ctl) {
     assert!(problem.command.unwrap().starts_with("hcpctl unpause clusters/prod"));
     ctl.ends("unpause clusters/prod --yes", 0).await;
 
-    renew("kas-server-crt").await;
+    renew("etcd-server-tls").await;
     let problem = only_problem(bed, 0, Reason::CertificateOutdated, "Pod").await;
-    assert!(problem.message.contains("Secret kas-server-crt has had a newer one"));
+    assert!(problem.message.contains("Secret etcd-server-tls has had a newer one"));
 }
 
-/// A foreign finalizer holds one machine of the provider.
+/// A foreign finalizer holds the first machine of the provider.
 pub(crate) async fn deletion(bed: &Bed, _: &Ctl) {
     const PROVIDER: &str = "capi-provider.agent-install.openshift.io/v1beta1";
     let machines = bed.management.objects(CONTROL_PLANE, PROVIDER, "AgentMachine");
@@ -288,9 +298,8 @@ pub(crate) async fn deletion(bed: &Bed, _: &Ctl) {
         .await;
     let clusters = bed.roots("HostedCluster");
     delete(&clusters, "prod").await;
-    until("the last machine", async || {
-        let left = machines.list(&ListParams::default()).await.unwrap().items;
-        matches!(&left[..], [only] if only.finalizers() == ["example.com/inventory"])
+    until("the deletion of the machine", async || {
+        machines.get(&machine.name_any()).await.unwrap().metadata.deletion_timestamp.is_some()
     })
     .await;
     let problem = only_problem(bed, 25, Reason::SlowDeletion, "AgentMachine").await;

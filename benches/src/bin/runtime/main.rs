@@ -3,13 +3,14 @@
 //! One real etcd plays the members of all clusters. Each cluster has its own TLS connection to each member, so raise `ulimit -n`.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
+mod pods;
 mod process;
 
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use hcp::etcd::ClusterState;
-use hcp::runtime::FleetStatus;
+use hcp::runtime::{FleetStatus, Omission};
 use hcp_benches::{Report, Row};
 use hcp_core::api;
 use hcp_testkit::{HostedEtcd, KubeEnv};
@@ -55,6 +56,7 @@ async fn measure(count: u32, members: usize) -> Result<Vec<Row>, Failure> {
     let _etcd = HostedEtcd::start(&env, "prod", members).await?;
     let clusters = objects(&env, "HostedCluster");
     create(&clusters, &objects(&env, "NodePool"), count).await?;
+    Box::pin(pods::create(&env, count)).await?;
 
     let (store, begun) = (tempfile::tempdir()?, Instant::now());
     let runtime = Process::start(env.kubeconfig(), store.path()).await?;
@@ -95,7 +97,7 @@ async fn measure(count: u32, members: usize) -> Result<Vec<Row>, Failure> {
     ])
 }
 
-/// Counts the clusters with a healthy etcd and a backup. Also notes the highest number of those that seem broken.
+/// Counts the clusters with a healthy etcd, all their checks, and a backup. Also notes the highest number of those that seem broken.
 async fn settled(runtime: &Process, most_broken: &mut u32) -> Result<u32, Failure> {
     let FleetStatus { mut clusters, .. } =
         serde_json::from_str(&runtime.get("/status.json").await?)?;
@@ -106,6 +108,7 @@ async fn settled(runtime: &Process, most_broken: &mut u32) -> Result<u32, Failur
     *most_broken = (*most_broken).max(broken.try_into()?);
     clusters.retain(|cluster| {
         cluster.etcd.as_ref().is_some_and(|etcd| etcd.state == ClusterState::Healthy)
+            && cluster.not_checked.iter().all(|gap| gap.cause == Omission::NotAsked)
             && cluster.backups.as_ref().is_some_and(|backups| !backups.list.is_empty())
     });
     println!(

@@ -22,11 +22,19 @@ pub struct PodState {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
-    Unschedulable { message: String },
+    Unschedulable {
+        message: String,
+    },
     NotReady,
     Ready,
-    Evicted { message: String, at: Option<Timestamp> },
-    Ending,
+    Evicted {
+        message: String,
+        at: Option<Timestamp>,
+    },
+    /// It must have ended at this time.
+    Ending {
+        by: Timestamp,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -97,15 +105,18 @@ impl PodState {
     #[cfg(feature = "runtime")]
     pub(crate) fn is_being_replaced(&self, now: Timestamp) -> bool {
         let has_restarted = self.containers.iter().any(|container| container.restarts > 0);
-        self.phase == Phase::Ending || (self.is_new(now) && !has_restarted)
+        match self.phase {
+            Phase::Ending { by } => now.duration_since(by) < super::START_GRACE,
+            _ => self.is_new(now) && !has_restarted,
+        }
     }
 }
 
 impl Phase {
     /// Returns `None` for a pod that has ended, unless the kubelet has evicted it.
     fn of(pod: &Pod) -> Option<Self> {
-        if pod.metadata.deletion_timestamp.is_some() {
-            return Some(Self::Ending);
+        if let Some(deadline) = &pod.metadata.deletion_timestamp {
+            return Some(Self::Ending { by: deadline.0 });
         }
         let Some(status) = &pod.status else { return Some(Self::NotReady) };
         let conditions = || status.conditions.iter().flatten();

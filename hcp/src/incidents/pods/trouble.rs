@@ -60,7 +60,7 @@ impl<'a> Trouble<'a> {
                     whole(Kind::CannotStart, text.to_owned()).filter(|_| is_stuck)
                 })
             }
-            Phase::Unschedulable { .. } | Phase::Evicted { .. } | Phase::Ending => None,
+            Phase::Unschedulable { .. } | Phase::Evicted { .. } | Phase::Ending { .. } => None,
         }
     }
 }

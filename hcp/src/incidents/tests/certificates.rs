@@ -47,7 +47,7 @@ fn change(prod: &mut Value, words: &str) {
         match word {
             "short" => {
                 prod["metadata"]["annotations"]["hypershift.openshift.io/certificate-validity"] =
-                    "24h".into()
+                    "24h".into();
             }
             "named" => {
                 let named = json!([{ "servingCertificate": { "name": "own" } }]);

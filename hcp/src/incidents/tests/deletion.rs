@@ -101,3 +101,15 @@ fn the_holder_says_why_it_waits() {
     let report = chain(&[namespace], 30).report.unwrap();
     assert_eq!(report, "NamespaceFinalizersRemaining: example.com/a in 1 resource instances");
 }
+
+#[test]
+fn a_hook_and_the_other_machines_are_named() {
+    let mut machine = held("Machine machine.cluster.x-k8s.io", 30);
+    machine["status"]["conditions"] = json!([
+        { "type": "Ready", "status": "False", "reason": "Deleting" },
+        { "type": "PreDrainDeleteHookSucceeded", "status": "False", "reason": "WaitingExternalHook" },
+    ]);
+    let text = chain(&[held("Machine machine.cluster.x-k8s.io", 9), machine], 30).to_string();
+    assert!(text.contains("PreDrainDeleteHookSucceeded: WaitingExternalHook"), "{text}");
+    assert!(text.contains("other objects of this kind that are held: 1"), "{text}");
+}

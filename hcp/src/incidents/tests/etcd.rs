@@ -52,9 +52,9 @@ fn members_must_not_share_a_node_or_a_zone_if_there_is_a_choice() {
     // The node of each member, and the zone of each node from `a` on. A dash is "none".
     for (members, zones, expected) in [
         ("abc", Some("xyz"), None),
-        ("aab", Some("xyz"), Some("etcd-0 and etcd-1 are on the node a")),
+        ("aab", Some("xyz"), Some("etcd-0, etcd-1 are on the node a")),
         ("aab", None, Some("on the node a")),
-        ("abd", Some("xyzy"), Some("etcd-1 and etcd-2 are in the zone y")),
+        ("abd", Some("xyzy"), Some("etcd-1, etcd-2 are in the zone y")),
         ("abc", Some("xxy"), None),
         ("abc", Some("---"), None),
         ("aaa", Some("x"), None),

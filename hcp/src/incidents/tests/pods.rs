@@ -176,3 +176,28 @@ fn the_incident_names_the_container_and_what_waits() {
     );
     assert!(!found.message.contains("log"), "{}", found.message);
 }
+
+#[cfg(feature = "runtime")]
+#[test]
+fn only_a_pod_that_has_just_ended_or_started_counts_as_being_replaced() {
+    let ready = || json!({ "ready": true, "restartCount": 0 });
+    let ending = |minutes| {
+        with(
+            pod("etcd", 900, ready()),
+            "metadata",
+            "deletionTimestamp",
+            json!(minutes_ago(minutes)),
+        )
+    };
+    for (pod, expected) in [
+        (pod("etcd", 1, ready()), true),
+        (pod("etcd", 1, waiting("PodInitializing")), true),
+        (pod("etcd", 6, waiting("PodInitializing")), false),
+        (pod("etcd", 1, looping(1)), false),
+        (ending(1), true),
+        (ending(6), false),
+    ] {
+        let state = PodState::of(&serde_json::from_value(pod.clone()).unwrap(), now());
+        assert_eq!(state.unwrap().is_being_replaced(now()), expected, "{pod}");
+    }
+}

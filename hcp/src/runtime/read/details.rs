@@ -17,10 +17,11 @@ use tokio::time::timeout;
 
 use super::{address, events, inside, pools, remnants, secrets};
 use crate::causes::causes;
+use crate::incidents::Reason;
 use crate::runtime::Error;
 use crate::runtime::cluster::Cluster;
 use crate::runtime::status::observation::Details;
-use crate::runtime::status::{ClusterObservation, Seen};
+use crate::runtime::status::{ClusterObservation, ProblemStatus, Seen};
 
 /// The way to the details of one cluster.
 pub(crate) struct Inspection {
@@ -65,8 +66,17 @@ impl Inspection {
         cluster: &Cluster,
         seen: &mut ClusterObservation,
     ) -> BTreeMap<String, Diagnosis> {
-        let hosted = pools::connect(client, &cluster.id, self.access, self.step).await;
-        let statuses = seen.judge(SystemClock.now()).node_pools.into_iter();
+        let known = seen.judge(SystemClock.now());
+        let is_down = |problem: &ProblemStatus| {
+            matches!(problem.reason, Reason::EtcdDown | Reason::Unavailable)
+        };
+        // Nobody should wait for time limits during an outage.
+        let hosted = if known.problems.iter().any(is_down) {
+            Seen::Failed("the API of the cluster is down".to_owned())
+        } else {
+            pools::connect(client, &cluster.id, self.access, self.step).await
+        };
+        let statuses = known.node_pools.into_iter();
         let waiting: Vec<_> =
             statuses.filter(|pool| !pool.is_settled()).map(|pool| pool.name).collect();
         let diagnoses =

@@ -1,17 +1,58 @@
 //! Notices operators that do not run, or are paused. The conditions that they write keep their last values then.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hcp_core::OPERATOR_NAMESPACE;
-use hcp_core::kube::api::{Api, ListParams};
-use hcp_core::kube::{Client, ResourceExt as _};
-use k8s_openapi::api::apps::v1::{Deployment, DeploymentSpec};
+use k8s_openapi::api::apps::v1::Deployment;
+use kube::api::ListParams;
+use kube::core::Request;
+use kube::{Client, Resource as _};
+use serde::Deserialize;
 
 use crate::runtime::status::fleet::Operators;
 use crate::runtime::status::problem::Scope;
 
 /// A label of the pods of the `HyperShift` operator, in whichever namespace it runs.
 const COMPONENT: &str = "hypershift.openshift.io/operator-component";
+
+/// The few fields of a list of Deployments that matter here. A whole one needs 100 KiB when parsed.
+#[derive(Deserialize)]
+struct List {
+    items: Vec<Workload>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Workload {
+    metadata: Metadata,
+    spec: Spec,
+    status: Status,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Metadata {
+    namespace: String,
+    labels: BTreeMap<String, String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Spec {
+    template: Template,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Template {
+    metadata: Metadata,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Status {
+    ready_replicas: i32,
+}
 
 pub(crate) fn scope() -> Scope {
     Scope::Task("operators".to_owned())
@@ -20,38 +61,32 @@ pub(crate) fn scope() -> Scope {
 /// Finds the operators without a ready pod. That of a control plane computes `Available` and
 /// `Degraded` of its cluster. It does not while it is paused, so then the API servers are read too.
 pub(crate) async fn read(client: &Client, has_paused_cluster: bool) -> kube::Result<Operators> {
-    let of_hypershift =
-        |deployment: Deployment| is_hypershift(&deployment).then(|| is_down(&deployment));
-    let hypershift = named(client, "operator", of_hypershift).await?;
+    let operators = named(client, "operator").await?;
+    let hypershift_is_down = operators.iter().filter(|found| is_hypershift(found)).all(is_down);
     let unattended = down(client, "control-plane-operator").await?;
     let stopped_apis =
         if has_paused_cluster { down(client, "kube-apiserver").await? } else { BTreeSet::new() };
-    Ok(Operators { hypershift_is_down: !hypershift.contains(&false), unattended, stopped_apis })
+    Ok(Operators { hypershift_is_down, unattended, stopped_apis })
 }
 
 /// Returns the namespaces in which the Deployment of this name has no ready pod.
 async fn down(client: &Client, name: &str) -> kube::Result<BTreeSet<String>> {
-    let keep = |deployment: Deployment| deployment.namespace().filter(|_| is_down(&deployment));
-    Ok(named(client, name, keep).await?.into_iter().collect())
+    let all = named(client, name).await?.into_iter();
+    Ok(all.filter(is_down).map(|found| found.metadata.namespace).collect())
 }
 
-async fn named<T>(
-    client: &Client,
-    name: &str,
-    keep: impl FnMut(Deployment) -> Option<T>,
-) -> kube::Result<Vec<T>> {
-    let named = ListParams::default().fields(&format!("metadata.name={name}"));
-    hcp_core::list_in_pages(&Api::all(client.clone()), &named, keep).await
+/// Asks the cache of the API server. For pages, it would read all Deployments from its etcd.
+async fn named(client: &Client, name: &str) -> kube::Result<Vec<Workload>> {
+    let named = ListParams::default().fields(&format!("metadata.name={name}")).match_any();
+    let request = Request::new(Deployment::url_path(&(), None)).list(&named);
+    Ok(client.request::<List>(request.map_err(kube::Error::BuildRequest)?).await?.items)
 }
 
-fn is_hypershift(deployment: &Deployment) -> bool {
-    // The field is an `Option` before `v1_37` of `k8s-openapi`.
-    let spec: Option<&DeploymentSpec> = (&deployment.spec).into();
-    let pod = spec.and_then(|spec| spec.template.metadata.as_ref());
-    deployment.metadata.namespace.as_deref() == Some(OPERATOR_NAMESPACE)
-        || pod.and_then(|pod| pod.labels.as_ref()?.get(COMPONENT)).is_some()
+fn is_hypershift(deployment: &Workload) -> bool {
+    deployment.metadata.namespace == OPERATOR_NAMESPACE
+        || deployment.spec.template.metadata.labels.contains_key(COMPONENT)
 }
 
-fn is_down(deployment: &Deployment) -> bool {
-    deployment.status.as_ref().and_then(|status| status.ready_replicas).unwrap_or(0) == 0
+const fn is_down(deployment: &Workload) -> bool {
+    deployment.status.ready_replicas == 0
 }

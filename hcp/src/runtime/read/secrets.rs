@@ -1,7 +1,7 @@
 //! Reads the certificates in the Secrets of a control plane, and those that its pods serve.
 //!
-//! Not each server loads a renewed certificate, and older releases restart no pod for it. Only a pod
-//! that has run since before a change of its Secret is asked.
+//! Not each server loads a renewed certificate, and older releases restart their pods only for that
+//! of the API server. Only a pod that has run since before a change of its Secret is asked.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

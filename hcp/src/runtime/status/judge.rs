@@ -43,10 +43,12 @@ impl ClusterObservation {
         let once =
             self.etcd.as_ref().map(|_| EtcdWatch { interval: Duration::MAX, repairs: false });
         let Some(watch) = self.reports.etcd_watch.or(once) else { return };
+        // etcd is replaced first, before the cluster version operator reports the new release.
         let is_upgraded = row.status.version.is_some()
             && matches!(
                 row.rollout,
-                RolloutState::ReleaseAccepted
+                RolloutState::NotStarted
+                    | RolloutState::ReleaseAccepted
                     | RolloutState::ControlPlaneRolling
                     | RolloutState::DataPlaneRolling
             );
