@@ -1,9 +1,9 @@
 //! Gives each cluster pods, which the runtime must list and watch.
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use hcp::k8s_openapi::api::apps::v1::StatefulSet;
+use hcp::k8s_openapi::api::core::v1::Pod;
 use hcp_testkit::KubeEnv;
-use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, Patch, PatchParams, PostParams};
 use serde_json::json;
 
