@@ -25,6 +25,7 @@ pub use object::{
     API_VERSION, Body, Endpoint, KeySelector, Monitor, NamespaceSelector, ObjectMeta,
     PodMonitorSpec, SecretOrConfigMap, Selector, ServiceMonitorSpec, TargetPort, TlsConfig,
 };
+pub use table::component_of;
 
 /// The place of the labels `job`, `namespace`, `service` and `endpoint` that the same target has in a stand-alone cluster.
 ///

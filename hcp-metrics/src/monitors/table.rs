@@ -133,6 +133,16 @@ const METRICS: Port = Port::Target("metrics");
 const METRICS_PATH: Option<&str> = Some("/metrics");
 const OLM: &str = "openshift-operator-lifecycle-manager";
 
+/// Returns the component that HyperShift's monitor of this name scrapes at this path.
+#[must_use]
+pub fn component_of(monitor: &str, path: &str) -> Option<Component> {
+    // A shard of etcd has a monitor such as `etcd-events`.
+    let monitor = if monitor.starts_with("etcd-") { "etcd" } else { monitor };
+    let row = ROWS.iter().find(|row| row.name == monitor)?;
+    let endpoint = row.endpoints.iter().find(|(_, own)| own.or(METRICS_PATH) == Some(path));
+    endpoint.map(|(component, _)| *component)
+}
+
 /// All monitors of a control plane.
 pub(super) const ROWS: [Row; 19] = [
     Row::service(

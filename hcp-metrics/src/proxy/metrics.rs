@@ -20,7 +20,7 @@ use super::error::{ScrapeError, ScrapeErrorKind};
 /// | --- | --- |
 /// | `scrapes_total` | `component`, `outcome`: `ok`, `partial`, `failed`, `aborted` (by the scraper) |
 /// | `scrape_errors_total` | `component`, `target`, `kind` of [`ScrapeErrorKind`] |
-/// | `rejected_total` | `reason`: `path`, `component`, `method`, `certificate`, `timeout_header`, `concurrent_scrapes` |
+/// | `rejected_total` | `reason`: `path`, `component`, `method`, `certificate`, `token`, `timeout_header`, `concurrent_scrapes` |
 /// | `scrape_duration_seconds` | `component` |
 /// | `scrapes_in_flight` | – |
 /// | `received_bytes_total` (after decompression), `sent_bytes_total` (after compression) | `component` |

@@ -38,6 +38,7 @@
 //! The targets of an endpoint share its timeout, its limit of samples and the types of its families. So a hostile target can disturb the
 //! others of that endpoint. Give targets that do not trust each other endpoints of their own. Also lower
 //! [`Limits::line_bytes`] for them, because a scrape cannot yield within a line.
+//! A [`TenantProxy`] keeps such targets apart, asks scrapers for a token, and lists its targets.
 //!
 //! # Formats
 //!
@@ -52,6 +53,7 @@ mod config;
 mod deadline;
 mod dial;
 mod error;
+mod fetch;
 mod going;
 mod limits;
 mod many;
@@ -62,7 +64,9 @@ mod pem;
 mod pump;
 mod serve;
 mod service;
+mod tenants;
 mod tls;
+mod token;
 mod upstream;
 mod yielding;
 
@@ -75,7 +79,9 @@ pub use metrics::ProxyMetrics;
 pub use pem::TlsError;
 pub use serve::serve;
 pub use service::{ClientCertificate, ProxyService};
+pub use tenants::{TenantProxy, TenantTarget};
 pub use tls::{ClientAuth, ServerTls, TargetTls};
+pub use token::{BearerToken, WeakToken};
 
 /// The header with the timeout of the scraper, in seconds.
 ///

@@ -84,6 +84,10 @@ impl Pem {
         }
     }
 
+    pub(super) fn new(what: &'static str, (name, text): (&str, &[u8])) -> Self {
+        Self { what, path: name.to_owned(), text: text.to_owned() }
+    }
+
     // The errors of the parser quote the input, which may be a key. Do not include them.
     fn error(&self, problem: &'static str, remedy: &'static str) -> TlsError {
         TlsError::Pem { what: self.what, path: self.path.clone(), problem, remedy }

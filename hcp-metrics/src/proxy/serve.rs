@@ -29,6 +29,24 @@ use super::tls::{ServerTls, TargetTls};
 /// The pause after an error of `accept`. The usual reason is a lack of file descriptors or memory.
 const PAUSE: Duration = Duration::from_millis(100);
 
+pub(super) type Answer = <ProxyService as Service<Request<Incoming>>>::Future;
+
+/// A proxy that this server can run.
+pub(super) trait Served: Clone + Send + Sync + 'static {
+    fn limits(&self) -> Limits;
+    fn respond(&self, request: Request<Incoming>) -> Answer;
+}
+
+impl Served for ProxyService {
+    fn limits(&self) -> Limits {
+        self.config().limits.clone()
+    }
+
+    fn respond(&self, request: Request<Incoming>) -> Answer {
+        self.clone().call(request)
+    }
+}
+
 /// Serves the proxy over HTTP/1.1 until `shutdown`, and then waits for the running scrapes.
 ///
 /// Dropping the future closes all connections at once.
@@ -38,9 +56,18 @@ pub async fn serve(
     tls: Option<ServerTls>,
     shutdown: CancellationToken,
 ) {
+    accept(listener, service, tls, shutdown).await;
+}
+
+pub(super) async fn accept(
+    listener: TcpListener,
+    service: impl Served,
+    tls: Option<ServerTls>,
+    shutdown: CancellationToken,
+) {
     let mut connections = JoinSet::new();
     loop {
-        let limit = service.config().limits.connections.max(1);
+        let limit = service.limits().connections.max(1);
         tokio::select! {
             () = shutdown.cancelled() => break,
             _ = connections.join_next(), if !connections.is_empty() => {}
@@ -64,11 +91,11 @@ pub async fn serve(
 async fn connection(
     stream: TcpStream,
     peer: SocketAddr,
-    service: ProxyService,
+    service: impl Served,
     tls: Option<ServerTls>,
     shutdown: CancellationToken,
 ) {
-    let limits = service.config().limits.clone();
+    let limits = service.limits();
     let opened = async {
         stream.set_nodelay(true)?;
         match tls {
@@ -94,7 +121,7 @@ async fn connection(
 
 async fn requests(
     stream: Either<TcpStream, TlsStream<TcpStream>>,
-    service: ProxyService,
+    service: impl Served,
     limits: &Limits,
     shutdown: &CancellationToken,
 ) -> hyper::Result<()> {
@@ -110,9 +137,7 @@ async fn requests(
         if let Some(certificate) = &certificate {
             request.extensions_mut().insert(ClientCertificate::clone(certificate));
         }
-        let answer: <ProxyService as Service<Request<Incoming>>>::Future =
-            service.clone().call(request);
-        answer
+        service.respond(request)
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())

@@ -326,7 +326,7 @@ fn failed() -> Response<ProxyBody> {
     plain(StatusCode::BAD_GATEWAY, "the scrape failed; see the log of the metrics proxy")
 }
 
-fn plain(status: StatusCode, text: &str) -> Response<ProxyBody> {
+pub(super) fn plain(status: StatusCode, text: &str) -> Response<ProxyBody> {
     let mut answer = Response::new(ProxyBody::full(format!("{text}\n")));
     *answer.status_mut() = status;
     let kind = HeaderValue::from_static("text/plain; charset=utf-8");

@@ -93,6 +93,22 @@ impl TargetTls {
         Shared::read(files).map(Self)
     }
 
+    /// Uses a CA and, if there is one, a client certificate and its key. Each is a name for errors,
+    /// and a text in PEM.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if a text cannot be used.
+    pub fn from_pem(
+        ca: (&str, &[u8]),
+        identity: Option<[(&str, &[u8]); 2]>,
+    ) -> Result<Self, TlsError> {
+        let identity = identity
+            .map(|[certificate, key]| (Pem::new(CERTIFICATE, certificate), Pem::new(KEY, key)));
+        let pems = Pems { ca: Some(Pem::new(CA, ca)), identity };
+        ClientConfig::build(&pems, None).map(Self::from_config)
+    }
+
     /// Uses your own configuration.
     #[must_use]
     pub fn from_config(config: impl Into<Arc<ClientConfig>>) -> Self {

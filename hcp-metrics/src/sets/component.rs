@@ -145,7 +145,8 @@ impl Component {
     }
 
     /// Returns the component whose rules apply to this one.
-    pub(super) const fn lists_of(self) -> Self {
+    #[must_use]
+    pub const fn lists_of(self) -> Self {
         match self {
             Self::IngressOperator => Self::ImageRegistryOperator,
             own => own,

@@ -23,6 +23,12 @@ pub enum UsageError {
     /// The rules of a component are invalid.
     #[error("the rules of {0} are invalid: {1}")]
     Rules(Component, CompileError),
+    /// The query log with this name cannot be read, for this reason.
+    #[error("cannot read the query log {0}: {1}")]
+    UnreadableLog(String, String),
+    /// The query log with this name has no query.
+    #[error("{0} has no logged query; give the file that Prometheus' query_log_file names")]
+    EmptyLog(String),
     /// A file cannot be used.
     #[cfg(feature = "files")]
     #[error(transparent)]

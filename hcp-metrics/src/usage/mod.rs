@@ -37,6 +37,7 @@ mod perses;
 mod possible;
 mod promql;
 mod query;
+mod query_log;
 mod read;
 mod scrape;
 mod selector;

@@ -29,6 +29,8 @@ pub enum PassReason {
     OtherFormat,
     /// No query was found in a file of a directory.
     NoQuery,
+    /// Some lines of a query log are not queries. The place names the first such line.
+    OtherLines,
 }
 
 impl fmt::Display for PassReason {
@@ -38,6 +40,7 @@ impl fmt::Display for PassReason {
             Self::OtherSource => "it does not ask Prometheus",
             Self::OtherFormat => "the text is neither YAML nor JSON",
             Self::NoQuery => "no query was found",
+            Self::OtherLines => "some lines of the log are not queries, first",
         })
     }
 }

@@ -13,7 +13,7 @@ use super::promql;
 use super::selector::Selector;
 
 /// The queries of alerts, recording rules and dashboards.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Usage {
     pub(super) queries: Vec<Query>,
     pub(super) passed_over: Vec<PassedOver>,
@@ -64,6 +64,8 @@ pub enum UserKind {
     Federation,
     /// A query in another object, such as an objective of Pyrra.
     Other,
+    /// A query in the query log of Prometheus. Its beginning is its name.
+    Logged,
 }
 
 /// A query whose series are not known.
@@ -77,6 +79,15 @@ pub struct NotUnderstood {
 }
 
 impl Usage {
+    /// Adds the queries of another source. Call [`Self::with_guesses`] after this.
+    #[must_use]
+    pub fn and(mut self, mut other: Self) -> Self {
+        self.queries.append(&mut other.queries);
+        self.passed_over.append(&mut other.passed_over);
+        self.recorded.append(&mut other.recorded);
+        self
+    }
+
     /// Returns all queries, in the order of the input.
     #[must_use]
     pub fn queries(&self) -> &[Query] {
@@ -141,6 +152,7 @@ impl fmt::Display for User {
             UserKind::Variable => write!(f, "variable \"{name}\" ({place})"),
             UserKind::Federation => write!(f, "federation {name} ({place})"),
             UserKind::Other => write!(f, "query of {name} ({place})"),
+            UserKind::Logged => write!(f, "logged query `{name}` ({place})"),
         }
     }
 }

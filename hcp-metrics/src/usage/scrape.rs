@@ -80,14 +80,29 @@ impl Scrape {
         Ok(scrape)
     }
 
+    /// Returns the component.
+    #[must_use]
+    pub const fn component(&self) -> Component {
+        self.component
+    }
+
+    /// Returns `true` if the payload has no samples.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.metrics.is_empty()
+    }
+
     /// Sets a label that all targets of the component have, such as `job`. Selectors that ask for other values need nothing of it.
     #[must_use]
     pub fn with_label(mut self, name: &str, value: &str) -> Self {
+        // An earlier value of the target was not exposed by the component.
+        let is_replaced = self.target.get(name).is_some();
         self.target.set(name, value);
         for metric in self.metrics.values_mut() {
             metric.known.insert(name.to_owned());
             for series in &mut metric.series {
-                if let Some(exposed) = series.get(name).map(str::to_owned) {
+                if let Some(exposed) = series.get(name).filter(|_| !is_replaced).map(str::to_owned)
+                {
                     series.set(&format!("exported_{name}"), &exposed);
                     metric.exposed.insert(format!("exported_{name}"));
                 }

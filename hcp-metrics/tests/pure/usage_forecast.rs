@@ -190,3 +190,10 @@ fn if_nothing_breaks_no_series_that_a_query_could_select_is_harmed() {
     result.unwrap();
     assert!(safe.get() > cases / 10, "only {} cases were safe", safe.get());
 }
+
+#[test]
+fn a_corrected_label_of_the_target_is_not_exported() {
+    let payload = scrape("web_threads 4\n").with_label("job", "found").with_label("job", "web");
+    let rule = "{action: drop, sourceLabels: [exported_job], regex: .+}";
+    assert!(breaks(r#"web_threads{job="web"}"#, rule, &[payload]).is_safe());
+}
