@@ -39,6 +39,7 @@
 //! | `runtime` | `runtime`: everything that looks after hosted clusters, in one process with a status page. With `runbooks`, also `doctor`: checks the connection, the permissions and the store |
 //! | `schemars` | `JsonSchema` for options and results, so that they fit into your custom resources |
 //! | `upgrade` | `upgrade`: upgrades clusters and their node pools, in waves |
+//! | `usage` | `usage`: gets queries from a running Prometheus, and payloads from a hosted control plane; `metrics::usage` derives a metric set from them |
 //!
 //! `runtime` and `upgrade` each add `events`, which leaves an Event on a changed cluster, and
 //! `scaling`, which takes pools to zero and back. `runbooks` and `runtime` each add
@@ -99,6 +100,8 @@ pub mod runbooks;
 pub mod runtime;
 #[cfg(feature = "upgrade")]
 pub mod upgrade;
+#[cfg(feature = "usage")]
+pub mod usage;
 
 #[cfg(feature = "runbooks")]
 mod backup;
@@ -127,6 +130,8 @@ mod pool_diagnosis;
 mod proxy;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod run_id;
+#[cfg(feature = "runtime")]
+mod scraping;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 mod selector;
 

@@ -50,6 +50,7 @@ use hcp_core::with_time_limit;
 use hcp_etcd::EtcdMetrics;
 use hcp_etcd::backup::{BackupStore, Schedule};
 use hcp_etcd::kube::Access;
+use hcp_metrics::proxy::ProxyMetrics;
 use kube::Client;
 use kube::runtime::reflector;
 use prometheus_client::registry::Registry;
@@ -69,12 +70,14 @@ use self::tasks::actions::Recorder;
 use self::tasks::board::Board;
 use self::tasks::context::{BACKUPS, Context, PROBES, STARTS, SURVEYS};
 use self::tasks::duties::Roster;
+use self::tasks::proxy::FleetProxy;
 use self::tasks::supervisor::{Owner, Work, droppable, supervise};
 use self::tasks::watch::{REQUEST_TIMEOUT, heartbeat, watch};
 use self::tasks::{surroundings, volumes};
 
 pub use self::config::{
-    BackupRule, Config, ConfigError, EtcdConfig, PoolRule, RepairRule, StoreConfig,
+    BackupRule, Config, ConfigError, EtcdConfig, MetricsProxyConfig, PoolRule, RepairRule,
+    StoreConfig,
 };
 pub use self::query::{StatusError, StatusQuery};
 pub use self::status::{
@@ -99,6 +102,9 @@ pub struct Runtime {
     rolls_all_pools: bool,
     tasks: Vec<(Scope, Work)>,
     registry: Registry,
+    proxy: Option<FleetProxy>,
+    /// Registered by the first proxy.
+    proxy_metrics: Option<ProxyMetrics>,
 }
 
 impl Runtime {
@@ -115,6 +121,8 @@ impl Runtime {
             rolls_all_pools: false,
             tasks: Vec::new(),
             registry: Registry::with_prefix("hcp"),
+            proxy: None,
+            proxy_metrics: None,
         }
     }
 
@@ -123,7 +131,12 @@ impl Runtime {
     /// # Errors
     /// [`ConfigError`] if the settings do not fit together, or the store cannot be opened.
     pub fn from_config(client: Client, config: &Config) -> Result<Self, ConfigError> {
-        Ok(Self { store: config.open()?, config: config.clone(), ..Self::new(client) })
+        let mut runtime =
+            Self { store: config.open()?, config: config.clone(), ..Self::new(client) };
+        if let Some(proxy) = &config.metrics_proxy {
+            runtime.proxy = Some(FleetProxy::open(proxy, runtime.proxy_metrics())?);
+        }
+        Ok(runtime)
     }
 
     /// Probes the etcd of each cluster, and shows what a repair would do. This needs no permission to write.
@@ -208,8 +221,16 @@ impl Runtime {
     }
 
     async fn work(self, admin: TcpListener, stop: CancellationToken) {
-        let Self { client, mut config, store, rolls_all_pools, tasks: own_tasks, mut registry } =
-            self;
+        let Self {
+            client,
+            mut config,
+            store,
+            rolls_all_pools,
+            tasks: mut own_tasks,
+            mut registry,
+            proxy,
+            ..
+        } = self;
         config.node_pools.extend(rolls_all_pools.then(PoolRule::default));
         // A task that waits for ever would look healthy.
         let client = with_time_limit(&client, REQUEST_TIMEOUT);
@@ -227,6 +248,8 @@ impl Runtime {
             .etcd
             .keep_volumes
             .then(|| volumes::task(client.clone(), clusters.clone(), recorder.clone()));
+        own_tasks
+            .extend(proxy.into_iter().flat_map(|proxy| proxy.tasks(&client, &board, &clusters)));
         for (scope, work) in
             own_tasks.into_iter().chain(keeper).chain(fleet_tasks(&client, &board, &metrics))
         {

@@ -1,6 +1,7 @@
 //! [`Config`]: the settings of a runtime, as in a file.
 
 mod duration;
+mod proxy;
 mod rules;
 mod store;
 #[cfg(test)]
@@ -15,6 +16,7 @@ use hcp_etcd::backup::{BackupError, BackupStore};
 use hcp_etcd::kube::Access;
 use serde::Deserialize;
 
+pub use self::proxy::MetricsProxyConfig;
 pub use self::rules::{BackupRule, PoolRule, RepairRule};
 pub use self::store::StoreConfig;
 
@@ -52,6 +54,8 @@ pub struct Config {
     /// Lets the page of a cluster try its published address. Default: `false`, because the process
     /// may have no way there.
     pub try_addresses: bool,
+    /// The proxy that filters the metrics of control planes. Default: none.
+    pub metrics_proxy: Option<MetricsProxyConfig>,
 }
 
 /// The settings for the etcd of all clusters.
@@ -91,6 +95,14 @@ pub enum ConfigError {
         /// The problem and its remedy.
         problem: &'static str,
     },
+    /// A file that a setting names cannot be used.
+    #[error("{key}: {problem}")]
+    File {
+        /// The key, such as `metrics_proxy.token_file`.
+        key: &'static str,
+        /// The problem and its remedy.
+        problem: String,
+    },
     /// The store cannot be opened.
     #[error(transparent)]
     Store(#[from] BackupError),
@@ -107,6 +119,7 @@ impl Default for Config {
             backups: Vec::new(),
             node_pools: Vec::new(),
             try_addresses: false,
+            metrics_proxy: None,
         }
     }
 }
@@ -183,6 +196,7 @@ impl Config {
                 "no member could be replaced; set at least 1",
             );
         }
+        self.metrics_proxy.iter().try_for_each(MetricsProxyConfig::check)?;
         Ok(self.store.as_ref().map(StoreConfig::open).transpose()?)
     }
 }

@@ -11,7 +11,7 @@ pub(crate) mod duties;
 mod etcd;
 mod pools;
 mod prober;
-mod proxy;
+pub(crate) mod proxy;
 pub(crate) mod supervisor;
 pub(crate) mod surroundings;
 pub(crate) mod volumes;

@@ -32,6 +32,11 @@ fn a_mistake_is_refused_with_its_place_or_remedy() {
         ("store: {url: a, region: b}", "s3://BUCKET"),
         ("{store: {url: a}, backups: [{selector: {}, whole: true}]}", "whole"),
         ("store: {}", "s3://BUCKET"),
+        ("metrics_proxy: {listen: '127.0.0.1:1', selector: {}}", "token_file"),
+        ("metrics_proxy: {listen: '127.0.0.1:1', selector: {}, token: hunter2}", "token"),
+        ("metrics_proxy: {listen: '127.0.0.1:1', token_file: a}", "selector"),
+        ("metrics_proxy: {listen: '0.0.0.0:1', selector: {}, token_file: a}", "clear text"),
+        ("metrics_proxy: {listen: '[::1]:1', selector: {}, token_file: a, key_file: b}", "both"),
     ] {
         let error =
             causes(&Config::from_yaml(text).and_then(|config| config.open()).expect_err(text));
@@ -52,4 +57,13 @@ fn the_example_in_the_manual_is_valid() {
     let manual = include_str!("../../../../docs/RUNTIME.md");
     let example = manual.split("```").find_map(|block| block.strip_prefix("yaml")).unwrap();
     assert_eq!(Config::from_yaml(example).unwrap().backups.len(), 2);
+}
+
+#[test]
+fn the_example_for_the_proxy_is_valid() {
+    let manual = include_str!("../../../../docs/METRICS-PROXY.md");
+    let example = manual.split("```").find_map(|block| block.strip_prefix("yaml")).unwrap();
+    let proxy = Config::from_yaml(example).unwrap().metrics_proxy.unwrap();
+    proxy.check().unwrap();
+    assert_eq!(proxy.listen.port(), 8443);
 }

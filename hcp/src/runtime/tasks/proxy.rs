@@ -1,4 +1,9 @@
 //! The proxy of `hcp-metrics`, whose configuration can change while it serves.
+//!
+//! `with_metrics_proxy` gets its targets from the host. A [`FleetProxy`] finds them itself.
+
+mod fleet;
+mod rules;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -8,6 +13,7 @@ use hcp_metrics::proxy::{ProxyConfig, ProxyMetrics, ProxyService, serve};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
+pub(crate) use self::fleet::FleetProxy;
 use super::watch::REQUEST_TIMEOUT;
 use crate::runtime::Error;
 use crate::runtime::Runtime;
@@ -16,6 +22,12 @@ use crate::runtime::Runtime;
 const REREAD: Duration = Duration::from_secs(30);
 
 impl Runtime {
+    pub(crate) fn proxy_metrics(&mut self) -> ProxyMetrics {
+        let register =
+            || ProxyMetrics::register(self.registry.sub_registry_with_prefix("metrics_proxy"));
+        self.proxy_metrics.get_or_insert_with(register).clone()
+    }
+
     /// Serves metrics at `address`, without those that your rules drop, as [`ProxyService`] does.
     ///
     /// `configure` returns the configuration, for example from a file. It is called every 30 seconds, so the rules and the targets can
@@ -48,8 +60,7 @@ impl Runtime {
         F: Future<Output = Result<ProxyConfig, E>> + Send + 'static,
         E: Into<Error>,
     {
-        let registry = self.registry.sub_registry_with_prefix("metrics_proxy");
-        let metrics = ProxyMetrics::register(registry);
+        let metrics = self.proxy_metrics();
         // An empty configuration has no mistakes.
         let Ok(service) = ProxyService::new(ProxyConfig::default(), metrics) else { return self };
         let (serving, configure) = (service.clone(), Arc::new(configure));

@@ -1,0 +1,169 @@
+//! Reads the rules of a running Prometheus, or of a Thanos Querier.
+
+use std::fmt;
+use std::net::IpAddr;
+use std::time::Duration;
+
+use hcp_core::Printable;
+use hcp_core::input::{Input, InputError};
+use hcp_metrics::usage::Usage;
+use reqwest::header::{AUTHORIZATION, HeaderValue};
+use reqwest::redirect::Policy;
+use reqwest::{Certificate, Url};
+
+use crate::causes::causes;
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+const MAX_ANSWER_BYTES: usize = 64 << 20;
+
+/// The HTTP API of Prometheus. Requests follow `HTTPS_PROXY`, but no redirect.
+#[derive(Clone)]
+pub struct PrometheusApi {
+    /// The URL of the rules. It has no credentials.
+    url: Url,
+    authorization: Option<HeaderValue>,
+    authorities: Option<Vec<Certificate>>,
+}
+
+/// The rules of Prometheus are not known. No message has the token.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum PrometheusError {
+    /// The URL, the token or the CA cannot be used.
+    #[error("{0}")]
+    Setting(&'static str),
+    /// The request has failed, or its answer is not whole.
+    #[error("cannot read {url}: {}", Printable::new(.cause))]
+    Request {
+        /// The URL of the rules.
+        url: String,
+        /// The cause and its remedy.
+        cause: String,
+    },
+    /// The answer has no rules, or cannot be read.
+    #[error(transparent)]
+    Answer(#[from] InputError),
+}
+
+impl PrometheusApi {
+    /// Takes the URL below which `/api/v1/rules` is. The system's authorities are trusted.
+    ///
+    /// # Errors
+    /// [`PrometheusError::Setting`] if the URL is invalid, or could hold a secret.
+    pub fn new(url: &str) -> Result<Self, PrometheusError> {
+        let url = Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+        let mut url = url.ok_or(PrometheusError::Setting(
+            "the URL of Prometheus is invalid; write https://HOST or http://HOST:PORT",
+        ))?;
+        if !url.username().is_empty() || url.password().is_some() || url.query().is_some() {
+            return Err(PrometheusError::Setting(
+                "the URL of Prometheus has credentials or parameters; give a token in a file",
+            ));
+        }
+        let path = format!("{}/api/v1/rules", url.path().trim_end_matches('/'));
+        url.set_path(&path);
+        Ok(Self { url, authorization: None, authorities: None })
+    }
+
+    /// Sends this bearer token.
+    ///
+    /// # Errors
+    /// [`PrometheusError::Setting`] if it is no token, or would leave this machine without TLS.
+    pub fn with_token(mut self, token: &str) -> Result<Self, PrometheusError> {
+        if self.url.scheme() == "http" && !self.is_on_loopback() {
+            return Err(PrometheusError::Setting(
+                "the token for Prometheus would travel as clear text; use a URL with https",
+            ));
+        }
+        let token = token.trim();
+        let value = HeaderValue::try_from(format!("Bearer {token}")).ok();
+        let mut value = value.filter(|_| !token.is_empty()).ok_or(PrometheusError::Setting(
+            "the token for Prometheus must be one line; `oc whoami -t` prints yours",
+        ))?;
+        value.set_sensitive(true);
+        self.authorization = Some(value);
+        Ok(self)
+    }
+
+    /// Trusts only the authorities in this PEM.
+    ///
+    /// # Errors
+    /// [`PrometheusError::Setting`] if it has no certificate.
+    pub fn with_ca(mut self, pem: &[u8]) -> Result<Self, PrometheusError> {
+        let all = Certificate::from_pem_bundle(pem).ok().filter(|all| !all.is_empty());
+        self.authorities = Some(all.ok_or(PrometheusError::Setting(
+            "the CA of Prometheus has no certificate; give PEM with BEGIN CERTIFICATE lines",
+        ))?);
+        Ok(self)
+    }
+
+    /// Reads all alerts and recording rules.
+    ///
+    /// # Errors
+    /// [`PrometheusError`] if the request fails, if there is no rule, or if the server warns that
+    /// some are missing.
+    pub async fn rules(&self) -> Result<Usage, PrometheusError> {
+        let failed = |cause| PrometheusError::Request { url: self.url.to_string(), cause };
+        let bytes = self.download().await.map_err(failed)?;
+        let answer: serde_json::Value = serde_json::from_slice(&bytes).unwrap_or_default();
+        if answer["status"] != "success" {
+            return Err(failed("the answer is not that of Prometheus; check the URL".to_owned()));
+        }
+        // Thanos answers without the rules of a server that it cannot reach.
+        if let Some(warning) = answer["warnings"][0].as_str() {
+            return Err(failed(format!("rules may be missing, because it warns: {warning}")));
+        }
+        Ok(Usage::read(&Input::from_bytes(self.url.as_str(), bytes)?)?)
+    }
+
+    async fn download(&self) -> Result<Vec<u8>, String> {
+        let explain = |error: reqwest::Error| causes(&error.without_url());
+        // `reqwest` panics without a provider.
+        if rustls::crypto::CryptoProvider::get_default().is_none() {
+            return Err("this program has not called CryptoProvider::install_default".to_owned());
+        }
+        let mut client =
+            reqwest::Client::builder().timeout(REQUEST_TIMEOUT).redirect(Policy::none());
+        if let Some(authorities) = &self.authorities {
+            client = client.tls_certs_only(authorities.clone());
+        }
+        if self.is_on_loopback() {
+            client = client.no_proxy();
+        }
+        let mut url = self.url.clone();
+        url.set_query(Some("exclude_alerts=true"));
+        let mut request = client.build().map_err(explain)?.get(url);
+        if let Some(authorization) = &self.authorization {
+            request = request.header(AUTHORIZATION, authorization.clone());
+        }
+        let mut answer =
+            request.send().await.map_err(|error| explain(error) + "; check the URL and the CA")?;
+        match answer.status().as_u16() {
+            200 => {}
+            code @ (401 | 403) => {
+                let remedy = "give a token with the role cluster-monitoring-view";
+                return Err(format!("status {code}; {remedy}"));
+            }
+            code => return Err(format!("status {code}; check the URL")),
+        }
+        let mut bytes = Vec::new();
+        while let Some(chunk) = answer.chunk().await.map_err(explain)? {
+            bytes.extend_from_slice(&chunk);
+            if bytes.len() > MAX_ANSWER_BYTES {
+                return Err(format!("the answer has more than {MAX_ANSWER_BYTES} bytes"));
+            }
+        }
+        Ok(bytes)
+    }
+
+    fn is_on_loopback(&self) -> bool {
+        let host = self.url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+        host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
+    }
+}
+
+impl fmt::Debug for PrometheusApi {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PrometheusApi").field("url", &self.url.as_str()).finish_non_exhaustive()
+    }
+}
