@@ -1,22 +1,23 @@
 //! `hcpctl metrics`
 
-use std::collections::BTreeMap;
+mod needs;
+
 use std::path::PathBuf;
 
 use anyhow::Result;
-use hcp::core::OPERATOR_NAMESPACE;
 use hcp::core::input::Input;
+use hcp::usage::ActiveSet;
 use hcp_metrics::LabelCompat;
 use hcp_metrics::exposition::FilterOptions;
 use hcp_metrics::files::{FileError, Payload, RuleFiles};
-use hcp_metrics::sets::Component;
-use hcp_metrics::usage::{Scrape, Usage};
+use serde::Serialize;
 
+use self::needs::{Live, Needs};
 use crate::check::note_passed_over;
 use crate::cluster::Kube;
 use crate::dashboard::Dashboard;
 use crate::exit::{Exit, Strictness};
-use crate::output::{Output, note};
+use crate::output::{Output, lines, note};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
@@ -71,30 +72,13 @@ pub(crate) struct Labels {
     prometheus2: bool,
 }
 
-#[derive(clap::Args)]
-pub(crate) struct Needs {
-    /// Files or directories with alerts, recording rules and dashboards
-    #[arg(long, required = true, num_args = 1.., value_name = "FILE")]
-    queries: Vec<PathBuf>,
-    /// The unfiltered /metrics of a component; can be repeated
-    #[arg(long, required = true, value_name = "COMPONENT=FILE", value_parser = component_file)]
-    payload: Vec<(Component, PathBuf)>,
-    /// A label that Prometheus gives the target of a payload, such as job; can be repeated
-    #[arg(long, value_name = "[COMPONENT:]NAME=VALUE", value_parser = target_label)]
-    target_label: Vec<TargetLabel>,
-    /// Take each word of a query that is not understood as a metric name (`with_guesses`)
-    #[arg(long)]
-    guess: bool,
-    #[command(flatten)]
-    labels: Labels,
-}
-
-#[derive(Clone)]
-struct TargetLabel {
-    /// `None` stands for all payloads.
-    component: Option<Component>,
-    name: String,
-    value: String,
+/// A result in JSON, with what the cluster has told.
+#[derive(Serialize)]
+struct Answer<'a, T> {
+    #[serde(flatten)]
+    result: &'a T,
+    #[serde(flatten)]
+    live: &'a Live,
 }
 
 impl Command {
@@ -127,17 +111,29 @@ impl Command {
             }
             Self::Breaks { rules, needs } => {
                 let rules = rules.read(RuleFiles::find)?;
-                let (usage, scrapes) = needs.read()?;
+                let (usage, scrapes, live) = needs.read(kube).await?;
                 let breaks = usage.breaks_in(&rules, &scrapes)?;
-                output.show(&breaks)?;
-                Ok(Exit::refused_unless(breaks.is_safe()))
+                let text = format!("{breaks}{}", lines(&live.unfetched));
+                output.either(text, &Answer { result: &breaks, live: &live })?;
+                live.metrics_set.iter().for_each(note);
+                Ok(Exit::refused_unless(breaks.is_safe() && live.unfetched.is_empty()))
             }
             Self::Derive(needs) => {
-                let (usage, scrapes) = needs.read()?;
+                let (usage, scrapes, live) = needs.read(kube).await?;
                 let set = usage.smallest_set(&scrapes)?;
-                output.document(set.config_map(OPERATOR_NAMESPACE)?, &set)?;
-                note(set);
-                Ok(Exit::Done)
+                let namespace = &needs.operator_namespace;
+                output
+                    .document(set.config_map(namespace)?, &Answer { result: &set, live: &live })?;
+                note(&set);
+                live.unfetched.iter().for_each(note);
+                match &live.metrics_set {
+                    Some(active) => note(active),
+                    None => note(format!(
+                        "HyperShift reads the ConfigMap only for SRE; apply it, and then run: {}",
+                        ActiveSet::operator_step(namespace)
+                    )),
+                }
+                Ok(Exit::refused_unless(live.unfetched.is_empty()))
             }
         }
     }
@@ -155,58 +151,4 @@ impl Labels {
     const fn compat(&self) -> LabelCompat {
         if self.prometheus2 { LabelCompat::Raw } else { LabelCompat::Prometheus3 }
     }
-}
-
-impl Needs {
-    fn read(&self) -> Result<(Usage, Vec<Scrape>)> {
-        let has_payload = |wanted| self.payload.iter().any(|(component, _)| *component == wanted);
-        let mut labelled = self.target_label.iter().filter_map(|label| label.component);
-        if let Some(component) = labelled.find(|component| !has_payload(*component)) {
-            let message = format!("--target-label names {component}; give its --payload, too");
-            return Err(Exit::Usage.because(message));
-        }
-        let usage = Usage::read(&Input::read(&self.queries)?)?;
-        let mut scrapes = Vec::new();
-        for (component, file) in &self.payload {
-            let scrape = Scrape::read(*component, &Payload::open(file)?, self.labels.compat())?;
-            // The label of a component overrides that of all payloads.
-            let of =
-                |wanted| self.target_label.iter().filter(move |label| label.component == wanted);
-            let labels = of(None).chain(of(Some(*component)));
-            let labels: BTreeMap<_, _> = labels.map(|label| (&label.name, &label.value)).collect();
-            scrapes.push(
-                labels
-                    .into_iter()
-                    .fold(scrape, |scrape, (name, value)| scrape.with_label(name, value)),
-            );
-        }
-        Ok((if self.guess { usage.with_guesses() } else { usage }, scrapes))
-    }
-}
-
-fn component_file(text: &str) -> Result<(Component, PathBuf), String> {
-    let parts = text
-        .split_once('=')
-        .and_then(|(key, file)| Some((Component::from_config_key(key)?, file.into())));
-    parts.ok_or_else(|| format!("write COMPONENT=FILE, with one of {}", component_keys()))
-}
-
-fn target_label(text: &str) -> Result<TargetLabel, String> {
-    let parse = || {
-        let (left, value) = text.split_once('=')?;
-        let (component, name) = match left.split_once(':') {
-            Some((key, name)) => (Some(Component::from_config_key(key)?), name),
-            None => (None, left),
-        };
-        let is_valid = !name.is_empty() && !name.starts_with("__") && !value.is_empty();
-        is_valid.then(|| TargetLabel { component, name: name.to_owned(), value: value.to_owned() })
-    };
-    parse().ok_or_else(|| {
-        format!("write NAME=VALUE, or COMPONENT:NAME=VALUE with one of {}", component_keys())
-    })
-}
-
-fn component_keys() -> String {
-    let keys: Vec<_> = Component::ALL.into_iter().filter_map(Component::config_key).collect();
-    keys.join(", ")
 }

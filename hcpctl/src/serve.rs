@@ -37,6 +37,10 @@ impl Serve {
             "management cluster: {management}\nstatus page: http://{}/",
             listener.local_addr()?
         ));
+        if let Some(proxy) = &config.metrics_proxy {
+            let scheme = if proxy.certificate_file.is_some() { "https" } else { "http" };
+            note(format!("targets for Prometheus: {scheme}://{}/targets", proxy.listen));
+        }
         let stop = CancellationToken::new();
         let mut running = runtime.run(listener, stop.clone());
         tokio::select! {

@@ -45,7 +45,7 @@ impl Bed {
         Some(bed)
     }
 
-    async fn empty(platform: Platform) -> Option<Self> {
+    pub(crate) async fn empty(platform: Platform) -> Option<Self> {
         let cloud = Cloud::start_for(isolate().unwrap()?, platform).await.unwrap();
         let management = ManagementCluster::start(&cloud).await.unwrap();
         let s3 = S3Server::start().await.unwrap();

@@ -16,10 +16,13 @@ mod hub;
 mod incidents;
 mod interference;
 mod kubevirt;
+mod metrics;
 mod moments;
 mod moves;
 mod on_premises;
 mod pools;
+#[path = "../scraped/mod.rs"]
+mod scraped;
 mod stalls;
 mod upgrades;
 mod writer;
@@ -228,4 +231,16 @@ async fn incidents_on_bare_metal_with_4_15() {
         ("a deletion is stuck", incidents::deletion(&bed, &ctl).boxed_local()),
     ])
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn a_metric_set_is_derived_and_applied_with_4_15() {
+    let prometheus = hcp_testkit::PrometheusProgram::find(3).unwrap();
+    let Some(bed) = Bed::empty(Platform::Agent).boxed_local().await else { return };
+    // Several API servers would share one port here, so no scrape could choose its pod.
+    let changes = [("4.21.5", "4.15.40"), ("HighlyAvailable", "SingleReplica")];
+    bed.management.create_cluster_with(&changes).boxed_local().await.unwrap();
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    bed.run([("a set", metrics::derive_and_apply(&bed, &ctl, &prometheus).boxed_local())]).await;
 }

@@ -2,6 +2,7 @@
 
 mod dump;
 mod events;
+mod metrics;
 mod scale;
 mod upgrade;
 

@@ -1,0 +1,207 @@
+//! The queries and the payloads for `metrics breaks` and `metrics derive`.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, BufReader};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, bail};
+use hcp::core::OPERATOR_NAMESPACE;
+use hcp::core::input::Input;
+use hcp::usage::{ActiveSet, PayloadQuery, PrometheusApi, Unfetched};
+use hcp_metrics::files::Payload;
+use hcp_metrics::sets::Component;
+use hcp_metrics::usage::{Scrape, Usage};
+use serde::Serialize;
+
+use super::Labels;
+use crate::cluster::{Kube, Route};
+use crate::exit::Exit;
+use crate::output::lines;
+
+const TOKEN_VARIABLE: &str = "HCP_PROMETHEUS_TOKEN";
+
+#[derive(clap::Args)]
+#[command(group = clap::ArgGroup::new("users").required(true).multiple(true).args(["queries", "prometheus", "query_log"]))]
+#[command(group = clap::ArgGroup::new("series").required(true).multiple(true).args(["payload", "cluster"]))]
+#[command(mut_arg("access", |flag| flag.requires("cluster").help("The way to the pods, for --cluster")))]
+pub(crate) struct Needs {
+    /// Files or directories with alerts, recording rules and dashboards
+    #[arg(long, num_args = 1.., value_name = "FILE")]
+    queries: Vec<PathBuf>,
+    /// Read the rules of this Prometheus or Thanos Querier
+    #[arg(long, value_name = "URL")]
+    prometheus: Option<String>,
+    /// The file with its bearer token [default: the token in `HCP_PROMETHEUS_TOKEN`, or none]
+    #[arg(long, value_name = "FILE", requires = "prometheus")]
+    prometheus_token_file: Option<PathBuf>,
+    /// The authority of its certificate, in PEM [default: those of the system]
+    #[arg(long, value_name = "FILE", requires = "prometheus")]
+    prometheus_ca_file: Option<PathBuf>,
+    /// The query log of Prometheus, or -; can be repeated
+    #[arg(long, value_name = "FILE")]
+    query_log: Vec<PathBuf>,
+    /// Fetch the payloads from this hosted cluster: NAMESPACE/NAME, or NAME with -n
+    #[arg(long)]
+    cluster: Option<String>,
+    /// Fetch only this component; can be repeated
+    #[arg(long, requires = "cluster", value_parser = component)]
+    component: Vec<Component>,
+    #[command(flatten)]
+    route: Route,
+    /// The namespace of HyperShift's operator
+    #[arg(long, value_name = "NAMESPACE", default_value = OPERATOR_NAMESPACE)]
+    pub(super) operator_namespace: String,
+    /// The unfiltered /metrics of a component, which is then not fetched; can be repeated
+    #[arg(long, value_name = "COMPONENT=FILE", value_parser = component_file)]
+    payload: Vec<(Component, PathBuf)>,
+    /// A label that Prometheus gives the target of a payload, such as job; can be repeated
+    #[arg(long, value_name = "[COMPONENT:]NAME=VALUE", value_parser = target_label)]
+    target_label: Vec<TargetLabel>,
+    /// Take each word of a query that is not understood as a metric name (`with_guesses`)
+    #[arg(long)]
+    guess: bool,
+    #[command(flatten)]
+    labels: Labels,
+}
+
+#[derive(Clone)]
+struct TargetLabel {
+    /// `None` stands for all payloads.
+    component: Option<Component>,
+    name: String,
+    value: String,
+}
+
+/// What a cluster has told besides its payloads.
+#[derive(Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Live {
+    pub(super) unfetched: Vec<Unfetched>,
+    pub(super) metrics_set: Option<ActiveSet>,
+}
+
+impl Needs {
+    pub(super) async fn read(&self, kube: &Kube) -> Result<(Usage, Vec<Scrape>, Live)> {
+        let has_payload = |wanted| {
+            let is_fetched = self.component.is_empty() || self.component.contains(&wanted);
+            (self.cluster.is_some() && is_fetched)
+                || self.payload.iter().any(|(component, _)| *component == wanted)
+        };
+        let mut labelled = self.target_label.iter().filter_map(|label| label.component);
+        if let Some(component) = labelled.find(|component| !has_payload(*component)) {
+            let message = format!("--target-label names {component}; give its --payload, too");
+            return Err(Exit::Usage.because(message));
+        }
+        let usage = self.usage().await?;
+        let (mut scrapes, live) = match &self.cluster {
+            Some(cluster) => self.fetch(kube, cluster).await?,
+            None => Default::default(),
+        };
+        for (component, file) in &self.payload {
+            scrapes.push(Scrape::read(*component, &Payload::open(file)?, self.labels.compat())?);
+        }
+        if scrapes.is_empty() {
+            bail!("no payload could be fetched\n{}", lines(&live.unfetched));
+        }
+        Ok((usage, scrapes.into_iter().map(|scrape| self.label(scrape)).collect(), live))
+    }
+
+    async fn usage(&self) -> Result<Usage> {
+        let mut usage = Usage::default();
+        if !self.queries.is_empty() {
+            usage = Usage::read(&Input::read(&self.queries)?)?;
+        }
+        if let Some(url) = &self.prometheus {
+            usage = usage.and(self.api(url)?.rules().await?);
+        }
+        for file in &self.query_log {
+            usage = if file == Path::new("-") {
+                usage.with_query_log("standard input", io::stdin().lock())?
+            } else {
+                let log = File::open(file).with_context(|| unreadable(file))?;
+                usage.with_query_log(&file.to_string_lossy(), BufReader::new(log))?
+            };
+        }
+        Ok(if self.guess { usage.with_guesses() } else { usage })
+    }
+
+    fn api(&self, url: &str) -> Result<PrometheusApi> {
+        let wrong = |error: hcp::usage::PrometheusError| Exit::Usage.because(error.to_string());
+        let mut api = PrometheusApi::new(url).map_err(wrong)?;
+        let token = match &self.prometheus_token_file {
+            // The name is not repeated, because somebody may have given the token in its place.
+            Some(file) => Some(fs::read_to_string(file).context("cannot read the token's file")?),
+            None => std::env::var_os(TOKEN_VARIABLE)
+                .filter(|token| !token.is_empty())
+                .map(|token| token.to_string_lossy().into_owned()),
+        };
+        if let Some(token) = token {
+            api = api.with_token(&token).map_err(wrong)?;
+        }
+        if let Some(file) = &self.prometheus_ca_file {
+            api = api.with_ca(&fs::read(file).with_context(|| unreadable(file))?)?;
+        }
+        Ok(api)
+    }
+
+    async fn fetch(&self, kube: &Kube, cluster: &str) -> Result<(Vec<Scrape>, Live)> {
+        let cluster = kube.id(cluster)?.cluster()?;
+        let client = kube.connect().await?.impatient();
+        let mut query = PayloadQuery::default();
+        query.only.clone_from(&self.component);
+        query.except = self.payload.iter().map(|(component, _)| *component).collect();
+        query.access = self.route.access();
+        query.compat = self.labels.compat();
+        let payloads = query.fetch(&client, &cluster).await?;
+        let set = ActiveSet::read(&client, &self.operator_namespace, &cluster).await;
+        Ok((payloads.scrapes, Live { unfetched: payloads.unfetched, metrics_set: Some(set) }))
+    }
+
+    fn label(&self, scrape: Scrape) -> Scrape {
+        // The label of a component overrides that of all payloads.
+        let of = |wanted| self.target_label.iter().filter(move |label| label.component == wanted);
+        let labels = of(None).chain(of(Some(scrape.component())));
+        let labels: BTreeMap<_, _> = labels.map(|label| (&label.name, &label.value)).collect();
+        labels.into_iter().fold(scrape, |scrape, (name, value)| scrape.with_label(name, value))
+    }
+}
+
+fn unreadable(file: &Path) -> String {
+    format!("cannot read {}", file.display())
+}
+
+fn component(key: &str) -> Result<Component, String> {
+    let filtered = Component::ALL.into_iter().filter(|component| component.is_configurable());
+    filtered.clone().find(|component| component.config_key() == Some(key)).ok_or_else(|| {
+        let keys: Vec<_> = filtered.filter_map(Component::config_key).collect();
+        format!("write one of {}", keys.join(", "))
+    })
+}
+
+fn component_file(text: &str) -> Result<(Component, PathBuf), String> {
+    let parts = text
+        .split_once('=')
+        .and_then(|(key, file)| Some((Component::from_config_key(key)?, file.into())));
+    parts.ok_or_else(|| format!("write COMPONENT=FILE, with one of {}", component_keys()))
+}
+
+fn target_label(text: &str) -> Result<TargetLabel, String> {
+    let parse = || {
+        let (left, value) = text.split_once('=')?;
+        let (component, name) = match left.split_once(':') {
+            Some((key, name)) => (Some(Component::from_config_key(key)?), name),
+            None => (None, left),
+        };
+        let is_valid = !name.is_empty() && !name.starts_with("__") && !value.is_empty();
+        is_valid.then(|| TargetLabel { component, name: name.to_owned(), value: value.to_owned() })
+    };
+    parse().ok_or_else(|| {
+        format!("write NAME=VALUE, or COMPONENT:NAME=VALUE with one of {}", component_keys())
+    })
+}
+
+fn component_keys() -> String {
+    let keys: Vec<_> = Component::ALL.into_iter().filter_map(Component::config_key).collect();
+    keys.join(", ")
+}
