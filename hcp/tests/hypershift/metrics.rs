@@ -31,9 +31,6 @@ pub(crate) async fn derive_and_apply(bed: &Bed, ctl: &Ctl, program: &PrometheusP
     let url = scraped::url(&plain).await;
     let needs = format!("--prometheus {url} --query-log plain.log --cluster clusters/prod");
     let all = ctl.ends(&format!("metrics derive {needs}"), 1).await;
-    assert!(all.err.contains("not fetched: etcd, pod etcd-0"));
-    assert!(all.err.contains("not fetched: cvo: monitor cluster-version-operator: no pod"));
-    assert!(!all.err.contains("which HyperShift does not") && !all.err.contains("cannot be read"));
     let needs = format!("{needs} --component kubeAPIServer");
     let derived = ctl.ends(&format!("metrics derive {needs}"), 0).await;
     assert!(derived.err.contains("METRICS_SET=Telemetry\n") && derived.err.contains("oc set env"));
@@ -52,6 +49,11 @@ pub(crate) async fn derive_and_apply(bed: &Bed, ctl: &Ctl, program: &PrometheusP
         _ = ctl.ends("serve --config config.yaml", 0) => unreachable!("serve has ended"),
         () = compare => {}
     }
+
+    // Each real monitor is understood, and each endpoint without a payload is named.
+    assert!(all.err.contains("not fetched: etcd, pod etcd-0"));
+    assert!(all.err.contains("not fetched: cvo: monitor cluster-version-operator: no pod"));
+    assert!(!all.err.contains("which HyperShift does not") && !all.err.contains("cannot be read"));
 }
 
 /// Plays the hosted-cluster-config-operator, which lets the certificate for metrics read them.
@@ -69,7 +71,7 @@ async fn allow_scrapes(hosted: &kube::Client) {
 /// Returns the job that prometheus-operator would make of HyperShift's monitor, without its rules.
 async fn direct_job(bed: &Bed, ctl: &Ctl) -> Value {
     let ca = Api::<ConfigMap>::namespaced(bed.client(), CONTROL_PLANE).get("root-ca").await;
-    ctl.write("ca.crt", &ca.unwrap().data.unwrap()["ca.crt"]);
+    ctl.write("root-ca.crt", &ca.unwrap().data.unwrap()["ca.crt"]);
     let secret = Api::<Secret>::namespaced(bed.client(), CONTROL_PLANE).get("metrics-client").await;
     for (key, bytes) in secret.unwrap().data.unwrap() {
         ctl.write(&key, str::from_utf8(&bytes.0).unwrap());
@@ -90,7 +92,7 @@ async fn direct_job(bed: &Bed, ctl: &Ctl) -> Value {
         "endpoint": "client", "namespace": CONTROL_PLANE, "pod": servers[0].name_any(),
         "instance": format!("{address}:6443"), "_id": cluster.data["spec"]["clusterID"],
     });
-    let files = ["ca.crt", "tls.crt", "tls.key"].map(|name| ctl.directory().join(name));
+    let files = ["root-ca.crt", "tls.crt", "tls.key"].map(|name| ctl.directory().join(name));
     let address = format!("{}:6443", bed.management.api_address());
     scraped::direct(&address, "kube-apiserver", files.each_ref().map(PathBuf::as_path), &labels)
 }

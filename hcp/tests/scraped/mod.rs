@@ -93,7 +93,8 @@ pub(crate) fn queries() -> Vec<String> {
 /// Waits until each query has a result.
 pub(crate) async fn ask(prometheus: &Prometheus, queries: &[String]) {
     for query in queries {
-        prometheus.wait_for(query, SCRAPE_TIMEOUT, |found| !found.is_empty()).await.unwrap();
+        let found = prometheus.wait_for(query, SCRAPE_TIMEOUT, |found| !found.is_empty()).await;
+        assert!(found.is_ok(), "{found:?}\n{}", targets(prometheus).await);
     }
 }
 
@@ -106,7 +107,7 @@ pub(crate) async fn assert_same(plain: &Prometheus, filtered: &Prometheus, queri
             (!last[0].is_empty() && last[0] == last[1]).then_some(())
         })
         .await;
-        assert!(agreed.is_ok(), "{query}: {last:#?}");
+        assert!(agreed.is_ok(), "{query}: {last:#?}\n{}", targets(filtered).await);
     }
 }
 
@@ -128,6 +129,11 @@ pub(crate) async fn assert_filtered_but_alert(
     create_template(client).await.unwrap_err();
     let alert = r#"ALERTS{alertname="Refused",alertstate="firing",code="409"}"#;
     assert_same(plain, filtered, &[alert.to_owned()]).await;
+}
+
+/// Returns the targets with the errors of their last scrapes.
+async fn targets(prometheus: &Prometheus) -> Value {
+    prometheus.api("/api/v1/targets", &[("state", "active")]).await.unwrap()
 }
 
 fn errors() -> String {
