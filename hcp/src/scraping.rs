@@ -11,7 +11,8 @@ mod dial;
 mod monitor;
 mod read;
 mod targets;
-#[cfg(all(test, feature = "fake"))]
+#[cfg(test)]
+#[cfg(feature = "fake")] // for `json-patch`
 mod tests;
 
 use std::collections::BTreeMap;

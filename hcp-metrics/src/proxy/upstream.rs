@@ -106,7 +106,12 @@ async fn connect(dialer: &Dialer, target: &Target) -> Result<Box<dyn Stream>, Sc
             .map_err(|error| ScrapeError::Tls(io::Error::other(error)))?,
     };
     let handshake = TlsConnector::from(tls.config()).connect(name, stream);
-    Ok(Box::new(handshake.await.map_err(ScrapeError::Tls)?))
+    let stream = handshake.await.map_err(|error| match error.kind() {
+        // A tunnel learns only at the first read that nothing listens.
+        io::ErrorKind::ConnectionRefused => ScrapeError::Connect(error),
+        _ => ScrapeError::Tls(error),
+    })?;
+    Ok(Box::new(stream))
 }
 
 fn request(

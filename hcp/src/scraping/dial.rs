@@ -75,7 +75,11 @@ impl AsyncRead for Tunnel {
         // Before it closes the stream, the kubelet says why, for example that nothing listens.
         let port = self.port;
         let complaint = self.forwarder.take_error(port).and_then(|error| error.now_or_never()?);
-        Poll::Ready(complaint.map_or(Ok(()), |text| Err(io::Error::other(text))))
+        let Some(text) = complaint else { return Poll::Ready(Ok(())) };
+        // The protocol has no code for this, only the text of Go's error.
+        let is_refused = text.contains("connection refused");
+        let kind = if is_refused { io::ErrorKind::ConnectionRefused } else { io::ErrorKind::Other };
+        Poll::Ready(Err(io::Error::new(kind, text)))
     }
 }
 

@@ -139,7 +139,8 @@ fn a_control_plane_has_a_limited_number_of_targets() {
 
 #[test]
 fn all_monitors_of_hypershift_that_take_rules_are_understood() {
-    let plane = ControlPlane::new(HostedClusterRef::new("clusters", "prod", "4f")).unwrap();
+    let id = "6b6cbd9e-91a3-4b0a-9fbd-0d0a3a6f2c11";
+    let plane = ControlPlane::new(HostedClusterRef::new("clusters", "prod", id)).unwrap();
     let mut components = Vec::new();
     for written in plane.monitors(&MetricSets::default(), MetricsSet::All).unwrap() {
         let mut object = written.to_json();

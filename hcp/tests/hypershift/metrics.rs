@@ -51,7 +51,7 @@ pub(crate) async fn derive_and_apply(bed: &Bed, ctl: &Ctl, program: &PrometheusP
     }
 
     // Each real monitor is understood, and each endpoint without a payload is named.
-    assert!(all.err.contains("not fetched: etcd, pod etcd-0"));
+    assert!(all.err.contains("not fetched: etcd, pod etcd-0: cannot connect"));
     assert!(all.err.contains("not fetched: cvo: monitor cluster-version-operator: no pod"));
     assert!(!all.err.contains("which HyperShift does not") && !all.err.contains("cannot be read"));
 }

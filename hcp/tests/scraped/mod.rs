@@ -119,10 +119,12 @@ pub(crate) async fn assert_filtered_but_alert(
 ) {
     let mut counts = Vec::new();
     for prometheus in [plain, filtered] {
-        let count = prometheus.query(r#"scrape_samples_scraped{job="kube-apiserver"}"#).await;
+        // On a busy machine, the last scrape may have failed.
+        let most = r#"max_over_time(scrape_samples_scraped{job="kube-apiserver"}[1h])"#;
+        let count = prometheus.query(most).await;
         counts.push(count.unwrap()[0].samples[0].1.parse::<u32>().unwrap());
-        assert_eq!(result(prometheus, &errors()).await, [""; 0]);
-        assert_eq!(result(prometheus, "ALERTS").await, [""; 0]);
+        assert_eq!(result(prometheus, &format!("{}[1h]", errors())).await, [""; 0]);
+        assert_eq!(result(prometheus, "ALERTS[1h]").await, [""; 0]);
     }
     eprintln!("series without and with the set: {counts:?}");
     assert!(counts[1] * 20 < counts[0], "{counts:?}");

@@ -155,4 +155,10 @@ async fn derive_and_serve(env: &KubeEnv, program: &PrometheusProgram) {
     assert_eq!(answer["unfetched"], json!([{ "component": "cvo", "pod": null, "cause": missing }]));
     assert_eq!(answer["broken"], json!([]));
     assert_eq!(answer["metricsSet"]["operator"], "All");
+
+    let patch = r#"{"spec":{"ports":[{"port":2381,"targetPort":2383}]}}"#;
+    objects::kubectl(env, &format!("-n clusters-prod patch service etcd-client -p {patch}"));
+    assert!(
+        site.run(&breaks, 3).contains("pod etcd-0: cannot connect: error forwarding port 2383")
+    );
 }
