@@ -300,7 +300,7 @@ impl Runtime {
 }
 
 /// Returns the tasks that read what all clusters share, and find out if their objects can be trusted.
-fn fleet_tasks(client: &Client, board: &Arc<Board>, metrics: &EtcdMetrics) -> [(Scope, Work); 4] {
+fn fleet_tasks(client: &Client, board: &Arc<Board>, metrics: &EtcdMetrics) -> [(Scope, Work); 5] {
     fn task<F: Future<Output = Result<(), Error>> + Send + 'static>(
         client: &Client,
         board: &Arc<Board>,
@@ -320,6 +320,7 @@ fn fleet_tasks(client: &Client, board: &Arc<Board>, metrics: &EtcdMetrics) -> [(
         (named("heartbeat"), task(client, board, asking)),
         (read::operators::scope(), task(client, board, surroundings::follow_operators)),
         (named("nodes"), task(client, board, surroundings::follow_nodes)),
+        (named("certificates"), task(client, board, surroundings::follow_own_certificates)),
         (named("pods"), task(client, board, surroundings::follow_pods)),
     ]
 }

@@ -36,6 +36,21 @@ pub async fn back_up_whole(client: Client) -> Result {
     Ok(())
 }
 
+pub async fn scale_to_zero(client: Client) -> Result {
+    use std::time::Duration;
+
+    use hcp::scaling::{Goal, ScalePlan};
+
+    let goal = Goal::Zero { drain_timeout: Some("5m".parse()?) };
+    let mut plan = ScalePlan::of_cluster(&client, &"clusters/prod".parse()?, &goal).await?;
+    for pool in &mut plan.pools {
+        pool.apply(&client).await?;
+    }
+    let end = plan.wait(&client, Duration::from_secs(3600), |report| println!("{report}")).await;
+    assert!(end.is_reached(), "{end}");
+    Ok(())
+}
+
 pub async fn salvage(client: Client, store: BackupStore) -> Result {
     let salvage = Salvage::plan(&client, "clusters/prod", &store).await?;
     println!("{salvage}"); // the revision of each member and of the newest backup, and what each loses

@@ -187,6 +187,7 @@ fn hypershift(context: &Context) -> Result<Verdict> {
     }
     let assets = context.tools.everything()?;
     golang::pinned(&CLUSTER_API)?;
+    context.tools.prometheus(Extent::All);
     let journeys = Programs::build_hypershift(context.extent)?.command(HYPERSHIFT)?;
     journeys
         .args(["--ignored", "--test-threads=1"])

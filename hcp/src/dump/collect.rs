@@ -239,7 +239,7 @@ impl Source {
             private.into_iter().flatten().partition(|it| it.contains('.'));
         if let count @ 1.. = namespaces.len() {
             let why = format!(
-                "logs and settings in {count} namespaces of users may contain secrets; add those that you need to `Dump::namespaces`"
+                "logs and settings in {count} namespaces of users may contain secrets; name those that you need with --hosted-namespace, or in `Dump::namespaces`"
             );
             self.add_gap("namespaces", &why);
         }

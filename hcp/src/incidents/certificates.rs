@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hcp_core::api::HostedCluster;
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_core::pause::PausedUntil;
+use serde_json::Value;
 
 pub use self::certificate::{Certificate, UnreadableCertificate};
 use super::words::{age, items, some_of, span};
@@ -79,12 +80,14 @@ fn successor<'a>(served: &Certificate, stored: &[&'a Certificate]) -> Option<&'a
         .then_some(next)
 }
 
+/// Returns the entries of `spec.configuration.apiServer.servingCerts.namedCertificates`.
+pub(crate) fn named(cluster: &HostedCluster) -> &[Value] {
+    let server = cluster.spec.configuration.as_ref().and_then(|all| all.other.get("apiServer"));
+    server.map_or(&[], |server| items(&server["servingCerts"]["namedCertificates"]))
+}
+
 fn renewer(certificate: &Certificate, cluster: &HostedCluster) -> Renewer {
-    let settings = cluster.spec.configuration.as_ref();
-    let server = settings.and_then(|settings| settings.other.get("apiServer"));
-    let named =
-        server.iter().flat_map(|server| items(&server["servingCerts"]["namedCertificates"]));
-    let mut secrets = named.map(|entry| &entry["servingCertificate"]["name"]);
+    let mut secrets = named(cluster).iter().map(|entry| &entry["servingCertificate"]["name"]);
     if secrets.any(|name| *name == certificate.place.name) {
         Renewer::User
     } else if certificate.is_rotated {

@@ -171,11 +171,11 @@ impl fmt::Display for Chain {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut lines = Vec::new();
         for Link { object, finalizers, since } in &self.links {
-            let kept = match finalizers.as_slice() {
-                [] => "its node does not confirm its end".to_owned(),
-                names => format!("finalizers: {}", names.join(", ")),
-            };
-            lines.push(format!("{object}, since {since:.0}; {kept}"));
+            lines.push(match finalizers.as_slice() {
+                // The time of a pod's deletion is the end of its grace period.
+                [] => format!("{object}, which its node must end by {since:.0}"),
+                names => format!("{object}, since {since:.0}; finalizers: {}", names.join(", ")),
+            });
         }
         lines.extend(self.report.iter().map(|report| format!("the last one reports {report}")));
         if let Some(Link { object, finalizers, .. }) = self.links.last() {
@@ -184,7 +184,10 @@ impl fmt::Display for Chain {
                     .then(|| format!("other objects of this kind that are held: {}", self.alike)),
             );
             lines.extend(finalizers.iter().map(|finalizer| {
-                format!("removing {finalizer} would leak {}", leak(&object.kind, finalizer))
+                format!(
+                    "removing the finalizer {finalizer} would leak {}",
+                    leak(&object.kind, finalizer)
+                )
             }));
         }
         f.write_str(&lines.join("\n"))

@@ -1,4 +1,4 @@
-//! A pod of the control plane is killed, loops, or cannot be scheduled, pulled or started.
+//! A pod of the control plane is killed, loops, is not ready, or cannot be scheduled, pulled or started.
 
 mod state;
 mod trouble;
@@ -76,7 +76,7 @@ pub fn judge(cluster: &HostedCluster, pods: &[PodState], now: Timestamp) -> Vec<
     let mut followers = Vec::new();
     if groups.iter().flatten().any(stops_api) {
         let follows = |group: &mut Vec<Trouble<'_>>| {
-            group.iter().all(|trouble| trouble.kind == Kind::Restarts && rank(trouble) > 1)
+            group.iter().all(|trouble| trouble.kind.may_be_effect() && rank(trouble) > 1)
         };
         followers.extend(groups.extract_if(.., follows).flatten());
     }
@@ -120,13 +120,13 @@ fn incident(
         lines.push(format!("these wait in an init container: {}", some_of(waiting)));
     }
     if !followers.is_empty() {
-        lines.push(format!("these restart, probably because the API fails: {}", names(followers)));
+        lines.push(format!("these fail, probably because the API does: {}", names(followers)));
     }
 
     let mut object = ObjectName::new("Pod", namespace, &first.pod.name);
     object.container = first.container.map(str::to_owned);
     let components = group.iter().chain(followers).map(|trouble| trouble.pod.component.clone());
-    let only_restart = group.iter().all(|trouble| trouble.kind == Kind::Restarts);
+    let only_restart = group.iter().all(|trouble| trouble.kind.may_be_effect());
     let topic = Topic::Pods { components: components.collect(), only_restart };
     let action = match first.kind {
         Kind::Restarts => NextAction::ReadLastLog,
@@ -137,6 +137,6 @@ fn incident(
 
 /// HyperShift's pods wait for etcd or for the API in an init container.
 fn waits_in_init(pod: &PodState) -> bool {
-    pod.phase == Phase::NotReady
+    matches!(pod.phase, Phase::NotReady { .. })
         && pod.containers.iter().any(|container| container.is_init && container.is_running)
 }

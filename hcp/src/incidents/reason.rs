@@ -77,7 +77,7 @@ pub enum Reason {
     CertificateCritical,
     /// A pod serves an older certificate than its Secret has.
     CertificateOutdated,
-    /// A pod of the control plane is killed, loops, or cannot be scheduled, pulled or started.
+    /// A pod of the control plane is killed, loops, is not ready, or cannot be scheduled, pulled or started.
     PodFailing,
     /// A cluster operator is down, degraded, or holds up an upgrade.
     ClusterOperator,

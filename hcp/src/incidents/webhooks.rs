@@ -94,8 +94,12 @@ pub fn judge(webhooks: &[Webhook]) -> Vec<Incident> {
 fn incident(group: &[&Webhook]) -> Option<Incident> {
     let first = group.iter().min_by_key(|webhook| !webhook.blocks_drains)?;
     let (namespace, service) = &first.service;
-    let state =
-        if first.backend == Backend::Missing { "does not exist" } else { "has no ready endpoint" };
+    let (state, remedy) = match first.backend {
+        Backend::Missing => {
+            ("does not exist", "delete the configuration if its program was removed")
+        }
+        _ => ("has no ready endpoint", "start its pods"),
+    };
     let names: Vec<_> = group.iter().map(|webhook| webhook.name.clone()).collect();
     let resources: BTreeSet<_> = group.iter().flat_map(|webhook| &webhook.resources).collect();
     let drains = if first.blocks_drains { ", so nodes cannot be drained" } else { "" };
@@ -105,7 +109,7 @@ fn incident(group: &[&Webhook]) -> Option<Incident> {
             some_of(&names)
         )),
         format!("the API refuses the requests that it selects for {}{drains}", some_of(resources)),
-        "start its pods, or ask its owner to set failurePolicy: Ignore".to_owned(),
+        format!("{remedy}, or ask its owner to set failurePolicy: Ignore"),
     ];
     let topic = Topic::Webhooks { names, block_drains: first.blocks_drains };
     Some(Incident::new(Reason::Webhook, first.configuration.clone(), &lines, topic))

@@ -22,7 +22,7 @@ use super::cluster::{Cluster, cluster_of, id};
 use super::config::StoreConfig;
 use super::read::details::{self, Inspection};
 use super::read::objects::{Kind, scope_of, slim};
-use super::read::{etcd_setup, monitor, nodes, operators, usage};
+use super::read::{etcd_setup, monitor, nodes, operators, own_certificates, usage};
 use super::status::command::KnownStore;
 use super::status::fleet::{NotablePods, Surroundings};
 use super::status::problem::{Problem, Scope};
@@ -237,12 +237,13 @@ impl StatusQuery {
 
     async fn look(&self, client: &Client, seen: &mut ClusterObservation, is_alone: bool) {
         let cluster = Cluster::of(&seen.cluster);
+        seen.own_certificates = own_certificates::read(client, &seen.cluster).await;
         if let Some(access) = self.etcd.filter(|_| cluster.has_etcd) {
             // The only probe does not get stale while other clusters are looked at.
             seen.reports.etcd_watch = Some(EtcdWatch { interval: Duration::MAX, repairs: false });
             if let Err(error) = probe(client, &cluster, access, seen, self.usage && is_alone).await
             {
-                seen.etcd_setup = Seen::Failed("its members were not found".to_owned());
+                seen.etcd_setup = Seen::of_error(&*error);
                 seen.reports.failures.push(Problem::failure(Scope::Etcd, causes(&*error)));
             }
         }

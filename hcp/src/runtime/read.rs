@@ -12,6 +12,7 @@ pub(crate) mod monitor;
 pub(crate) mod nodes;
 pub(crate) mod objects;
 pub(crate) mod operators;
+pub(crate) mod own_certificates;
 mod pools;
 mod remnants;
 mod secrets;

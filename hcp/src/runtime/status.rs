@@ -241,6 +241,8 @@ impl ClusterStatus {
     /// Returns the version, the rollout, the pools, etcd and the newest backup, each in a few words.
     pub(crate) fn summaries(&self) -> [String; 5] {
         let finished = self.node_pools.iter().filter(|pool| pool.is_up_to_date).count();
+        let is_empty = |pool: &PoolStatus| pool.wanted == 0 && pool.ready == 0;
+        let is_at_zero = !self.node_pools.is_empty() && self.node_pools.iter().all(is_empty);
         [
             self.version.as_deref().unwrap_or("none yet").to_owned(),
             match &self.upgrade {
@@ -249,7 +251,11 @@ impl ClusterStatus {
                 }
                 None => self.rollout.clone(),
             },
-            format!("{finished} of {} up to date", self.node_pools.len()),
+            format!(
+                "{finished} of {} up to date{}",
+                self.node_pools.len(),
+                if is_at_zero { ", at zero" } else { "" }
+            ),
             self.etcd.as_ref().map_or("not watched", |etcd| &etcd.summary).to_owned(),
             self.backups.as_ref().map_or("not watched", |backups| &backups.summary).to_owned(),
         ]

@@ -221,7 +221,7 @@ pub(crate) async fn reconciliation(bed: &Bed, _: &Ctl) {
         .await;
     };
     poke("1").await;
-    let problem = only_problem(bed, 0, Reason::Condition, "HostedCluster").await;
+    let problem = only_problem(bed, 0, Reason::Condition, "Secret").await;
     key.metadata = serde_json::from_value(json!({ "name": name })).unwrap();
     secrets.create(&PostParams::default(), &key).await.unwrap();
     poke("2").await;
@@ -305,6 +305,6 @@ pub(crate) async fn deletion(bed: &Bed, _: &Ctl) {
     let problem = only_problem(bed, 25, Reason::SlowDeletion, "AgentMachine").await;
     assert!(
         problem.message.contains("Machine clusters-prod/")
-            && problem.message.contains("removing example.com/inventory")
+            && problem.message.contains("removing the finalizer example.com/inventory")
     );
 }

@@ -25,7 +25,9 @@ pub(super) enum Phase {
     Unschedulable {
         message: String,
     },
-    NotReady,
+    NotReady {
+        since: Option<Timestamp>,
+    },
     Ready,
     Evicted {
         message: String,
@@ -118,7 +120,7 @@ impl Phase {
         if let Some(deadline) = &pod.metadata.deletion_timestamp {
             return Some(Self::Ending { by: deadline.0 });
         }
-        let Some(status) = &pod.status else { return Some(Self::NotReady) };
+        let Some(status) = &pod.status else { return Some(Self::NotReady { since: None }) };
         let conditions = || status.conditions.iter().flatten();
         let is = |kind: &str, value: &str| {
             conditions().find(|condition| condition.type_ == kind && condition.status == value)
@@ -132,11 +134,15 @@ impl Phase {
             },
             Some("Failed" | "Succeeded") => return None,
             _ if is("Ready", "True").is_some() => Self::Ready,
-            _ => {
-                is("PodScheduled", "False").map_or(Self::NotReady, |refusal| Self::Unschedulable {
+            _ => match is("PodScheduled", "False") {
+                Some(refusal) => Self::Unschedulable {
                     message: quote(refusal.message.as_deref().unwrap_or_default()),
-                })
-            }
+                },
+                None => Self::NotReady {
+                    since: is("Ready", "False")
+                        .and_then(|seen| Some(seen.last_transition_time.as_ref()?.0)),
+                },
+            },
         })
     }
 }

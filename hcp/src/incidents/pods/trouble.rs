@@ -10,6 +10,8 @@ use crate::incidents::words::age;
 const RECENT: SignedDuration = SignedDuration::from_hours(1);
 /// The time for volumes and the network of a pod. Some Secrets appear late in an installation.
 const CREATION_GRACE: SignedDuration = SignedDuration::from_mins(15);
+/// The time for which a container may run without being ready.
+const READY_GRACE: SignedDuration = SignedDuration::from_mins(10);
 /// The restarts that make a loop. One or two are usual while a control plane starts.
 const LOOP: i32 = 3;
 /// The restarts that count for a container that is ready again, and their longest mean distance.
@@ -25,6 +27,14 @@ pub(super) enum Kind {
     CannotStart,
     Evicted,
     Restarts,
+    Unready,
+}
+
+impl Kind {
+    /// Returns `true` if a sound pod has this trouble while the API fails.
+    pub(super) const fn may_be_effect(self) -> bool {
+        matches!(self, Self::Restarts | Self::Unready)
+    }
 }
 
 pub(super) struct Trouble<'a> {
@@ -47,10 +57,11 @@ impl<'a> Trouble<'a> {
             {
                 whole(Kind::Evicted, format!("was evicted: {message}"))
             }
-            Phase::Ready | Phase::NotReady => {
+            Phase::Ready | Phase::NotReady { .. } => {
                 let troubles = pod.containers.iter().filter_map(|container| {
                     let (kind, text) = restarting(container, lifetime, now)
-                        .or_else(|| waiting(container, lifetime))?;
+                        .or_else(|| waiting(container, lifetime))
+                        .or_else(|| unready(container, pod, now))?;
                     Some(Self { kind, pod, container: Some(&container.name), text })
                 });
                 troubles.min_by_key(|trouble| trouble.kind).or_else(|| {
@@ -110,7 +121,18 @@ fn waiting(container: &ContainerState, lifetime: SignedDuration) -> Option<(Kind
     Some((kind, format!("{words} ({reason}): {message}")))
 }
 
+/// Such a container may also only wait for the API, as one that restarts does.
+fn unready(container: &ContainerState, pod: &PodState, now: Timestamp) -> Option<(Kind, String)> {
+    let Phase::NotReady { since } = pod.phase else { return None };
+    let since = since.unwrap_or(pod.created);
+    let fails = container.is_running && !container.is_ready && !container.is_init;
+    (fails && now.duration_since(since) >= READY_GRACE)
+        .then(|| (Kind::Unready, format!("runs, but has not been ready since {since:.0}")))
+}
+
 fn is_never_started(pod: &PodState) -> bool {
     let waits = |container: &ContainerState| container.waiting.is_some() && container.restarts == 0;
-    pod.phase == Phase::NotReady && !pod.containers.is_empty() && pod.containers.iter().all(waits)
+    matches!(pod.phase, Phase::NotReady { .. })
+        && !pod.containers.is_empty()
+        && pod.containers.iter().all(waits)
 }

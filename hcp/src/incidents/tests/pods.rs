@@ -96,6 +96,11 @@ fn a_pod_is_reported_if_its_trouble_lasts_or_repeats() {
         ),
         (api(14, waiting("ContainerCreating")), None),
         (api(16, waiting("ContainerCreating")), Some("has started no container")),
+        (api(9, json!({ "ready": false, "restartCount": 0, "state": { "running": {} } })), None),
+        (
+            api(11, json!({ "ready": false, "restartCount": 0, "state": { "running": {} } })),
+            Some("has not been ready since"),
+        ),
         (unschedulable("etcd", 4), None),
         (unschedulable("etcd", 6), Some("cannot be scheduled: 0/3 nodes")),
         (evicted(10), Some("was evicted: low on memory")),

@@ -9,7 +9,6 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::metrics::MetricType::Gauge;
 
-use crate::runtime::status::Omission;
 use crate::runtime::tasks::board::Board;
 
 pub(crate) struct StatusMetrics(pub(crate) Arc<Board>);
@@ -50,10 +49,9 @@ impl Collector for StatusMetrics {
             }
         }
 
-        let help = "The number of clusters for which a check has failed, or is not allowed.";
+        let help = "The number of clusters that lack a check.";
         let mut family = encoder.encode_descriptor("not_checked", help, None, Gauge)?;
         let gaps = fleet.clusters.iter().flat_map(|status| &status.not_checked);
-        let gaps = gaps.filter(|gap| gap.cause != Omission::NotAsked);
         for ((part, cause), number) in count(gaps.map(|gap| (gap.part, gap.cause))) {
             let labels = [("part", part.names().0), ("cause", cause.names().0)];
             family.encode_family(&labels)?.encode_gauge(&number)?;

@@ -19,6 +19,7 @@ use tokio::time::timeout;
 use super::handshake::{presented, provider};
 use crate::causes::causes;
 use crate::incidents::address::Answer;
+use crate::incidents::certificates;
 use crate::runtime::Error;
 
 /// An error means that nothing could be tried. `limit` is the time for each of the three steps.
@@ -56,7 +57,8 @@ pub(super) async fn read(
         Err(rustls::Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
         )) => {
-            if !has_own_certificates(cluster) {
+            // The issuer of a certificate of the user is not known here.
+            if certificates::named(cluster).is_empty() {
                 let text = "the CA of this cluster has not signed the certificate".to_owned();
                 return Ok(Answer::WrongCertificate(text));
             }
@@ -91,10 +93,4 @@ async fn step<T, E: Into<Error>>(
 ) -> Result<T, String> {
     let ended = timeout(limit, attempt).await.map_err(|_| format!("no answer within {limit:?}"))?;
     ended.map_err(|error| causes(&*error.into()))
-}
-
-/// The issuer of such a certificate is not known here.
-fn has_own_certificates(cluster: &HostedCluster) -> bool {
-    let server = cluster.spec.configuration.as_ref().and_then(|all| all.other.get("apiServer"));
-    server.is_some_and(|server| server["servingCerts"]["namedCertificates"][0].is_object())
 }

@@ -71,7 +71,9 @@ impl Inspection {
             matches!(problem.reason, Reason::EtcdDown | Reason::Unavailable)
         };
         // Nobody should wait for time limits during an outage.
-        let hosted = if known.problems.iter().any(is_down) {
+        let hosted = if seen.cluster.metadata.deletion_timestamp.is_some() {
+            Seen::Failed("the cluster is being deleted".to_owned())
+        } else if known.problems.iter().any(is_down) {
             Seen::Failed("the API of the cluster is down".to_owned())
         } else {
             pools::connect(client, &cluster.id, self.access, self.step).await

@@ -13,10 +13,15 @@ use crate::incidents::{Reason, Topic};
 /// Returns the problems that no other one explains, each with its effects.
 pub(super) fn join(mut problems: Vec<Problem>, is_in_runbook: bool) -> Vec<Problem> {
     problems.sort_by_key(|problem| depth(problem, is_in_runbook));
+    let failing: Vec<_> = problems.iter().flat_map(components).cloned().collect();
     let mut causes: Vec<Problem> = Vec::new();
     for problem in problems {
+        // A pod does not explain a condition that also complains about other Deployments.
+        let has_more = unavailable(&problem).any(|name| failing.iter().all(|known| known != name));
         let leads_to_it = |cause: &&mut Problem| {
-            cause.with_effects().any(|known| explains(known, &problem, is_in_runbook))
+            let mut known =
+                cause.with_effects().filter(|known| !has_more || components(known).is_empty());
+            known.any(|known| explains(known, &problem, is_in_runbook))
         };
         match causes.iter_mut().find(leads_to_it) {
             Some(cause) => cause.effects.push(problem),
@@ -36,10 +41,10 @@ fn depth(problem: &Problem, is_in_runbook: bool) -> u8 {
         (ProblemKind::Incident(Topic::Pods { .. }), _) => 4,
         (_, Reason::OperatorDown | Reason::Unavailable) => 5,
         (ProblemKind::Incident(Topic::Webhooks { .. } | Topic::Requests), _) => 6,
-        (_, Reason::SlowDeletion) if problem.scope == Scope::Whole => 7,
+        (_, Reason::SlowDeletion) if problem.scope == Scope::Whole => 6,
+        _ if problem.quotes(RECONCILIATION_SUCCEEDED) => 7,
         (ProblemKind::StuckPool(_) | ProblemKind::Incident(Topic::Operators), _) => 8,
-        _ if problem.quotes(RECONCILIATION_SUCCEEDED) => 9,
-        _ => 10,
+        _ => 9,
     }
 }
 
@@ -67,10 +72,14 @@ fn explains(cause: &Problem, effect: &Problem, is_in_runbook: bool) -> bool {
                 && effect.kind != ProblemKind::UnknownPool
         }
         (ProblemKind::StuckPool(_), _) => effect.scope == cause.scope && !effect.is_failure(),
-        _ if cause.quotes(RECONCILIATION_SUCCEEDED) => matches!(
-            &effect.kind,
-            ProblemKind::Condition { message, .. } if !message.is_empty() && cause.text.contains(message)
-        ),
+        _ if cause.quotes(RECONCILIATION_SUCCEEDED) => {
+            let repeats = matches!(
+                &effect.kind,
+                ProblemKind::Condition { message, .. } if !message.is_empty() && cause.text.contains(message)
+            );
+            let lacks = |object| missing_object(&effect.text) == Some(object);
+            repeats || missing_object(&cause.text).is_some_and(lacks)
+        }
         _ => is_of_version(cause) && is_of_version(effect),
     }
 }
@@ -104,6 +113,30 @@ fn follows(topic: &Topic, reason: Reason, effect: &Problem) -> bool {
         Topic::Operators => is_of_version(effect),
         Topic::Other => false,
     }
+}
+
+fn components(problem: &Problem) -> &[String] {
+    match &problem.kind {
+        ProblemKind::Incident(Topic::Pods { components, .. }) => components,
+        _ => &[],
+    }
+}
+
+/// Returns the names in `[a deployment has 1 unavailable replicas, b deployment has …]`.
+fn unavailable(problem: &Problem) -> impl Iterator<Item = &str> {
+    let texts = problem.text.rsplit(" deployment has ").skip(1);
+    texts.filter_map(|text| text.rsplit([' ', '[']).next())
+}
+
+/// Returns the kind and the name in `Secret "prod-pull" not found`.
+pub(super) fn missing_object(text: &str) -> Option<(&str, &str)> {
+    let (before, name) = text.split_once("\" not found")?.0.rsplit_once(" \"")?;
+    let kind = match before.rsplit(' ').next()? {
+        "Secret" | "secrets" => "Secret",
+        "ConfigMap" | "configmaps" => "ConfigMap",
+        _ => return None,
+    };
+    Some((kind, name))
 }
 
 /// Returns `true` for pods that restart, and that etcd does not need.

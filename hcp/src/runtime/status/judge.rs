@@ -104,11 +104,13 @@ impl ClusterObservation {
         let nodes = self.nodes.get().map(|nodes| &**nodes);
         found.extend(setup.and_then(|setup| placement::judge(&setup.nodes, nodes)));
         let of_pods = [&self.secrets, &self.served].into_iter().filter_map(Seen::get).flatten();
-        // The Secrets have these too, and were read later.
+        // The Secrets have the others too, and were read later.
+        let has_own = self.secrets.get().is_none() && !certificates::named(cluster).is_empty();
+        let of_user = self.own_certificates.get().filter(|_| has_own).into_iter().flatten();
         let setup = setup.filter(|_| self.secrets.get().is_none());
         let of_etcd =
             setup.into_iter().flat_map(|setup| setup.certificates.iter().chain(setup.served.get()));
-        found.extend(certificates::judge(cluster, of_pods.chain(of_etcd), now));
+        found.extend(certificates::judge(cluster, of_pods.chain(of_etcd).chain(of_user), now));
         found.extend(self.address.get().and_then(|answer| address::judge(cluster, answer)));
         found
     }
@@ -140,6 +142,8 @@ impl ClusterObservation {
         // Pods fail in each deletion. If it is stuck, that may be why.
         if row.problems.iter().any(|problem| problem.reason == Reason::SlowDeletion) {
             row.problems.extend(self.of_pods(now).into_iter().map(Problem::incident));
+        } else {
+            row.problems.retain(|problem| problem.scope != Scope::ControlPlaneOperator);
         }
         for report in chain.iter_mut().flat_map(|chain| &mut chain.report) {
             *report = redact::text(report).into_owned();
@@ -170,9 +174,11 @@ impl ClusterObservation {
                 }
             }
         }
+        let has_own_certificates = !certificates::named(&self.cluster).is_empty();
         let usage = self.etcd_usage.gap(Part::EtcdUsage);
         let others = [
             usage.filter(|gap| gap.cause != Omission::NotAsked),
+            self.own_certificates.gap(Part::OwnCertificates).filter(|_| has_own_certificates),
             self.secrets.gap(Part::Secrets),
             self.served.gap(Part::ServedCertificates),
             self.operators.gap(Part::ClusterOperators),

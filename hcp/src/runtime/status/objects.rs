@@ -7,7 +7,7 @@ use hcp_core::api::{HostedCluster, NodePool, UpdateHistory};
 use hcp_core::conditions::names::hosted_cluster_conditions::{
     AVAILABLE, RECONCILIATION_ACTIVE, RECONCILIATION_SUCCEEDED,
 };
-use hcp_core::conditions::names::node_pool_conditions::ALL_NODES_HEALTHY;
+use hcp_core::conditions::names::node_pool_conditions::{ALL_MACHINES_READY, ALL_NODES_HEALTHY};
 use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::jiff::Timestamp;
 use hcp_core::kube::{Resource, ResourceExt as _};
@@ -15,11 +15,13 @@ use hcp_core::pause::{MARKER_ANNOTATION, Marker};
 use hcp_core::platform::PlatformType;
 use hcp_core::upgrade::obstacle;
 use hcp_core::upgrade::rollout::{
-    RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout, waits_for_nodes,
+    Phase, RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout, waits_for_nodes,
 };
 use hcp_nodepool::kube::STALLED;
 use hcp_nodepool::rollout::{Strategy, Update};
+use serde_json::json;
 
+use super::causes::missing_object;
 use super::problem::{Problem, Scope};
 use crate::NextAction;
 use crate::incidents::{ObjectName, Reason};
@@ -102,7 +104,8 @@ impl<'a> ClusterView<'a> {
         const IGNORED: &str = "is not as its spec asks, and no condition says why; look at its spec.pausedUntil and its events";
         let own = of_rollout(Scope::Rollout, &self.rollout).filter(|_| !self.waits_for_nodes);
         let failed =
-            self.pools.iter().filter_map(|(pool, state)| of_rollout(scope_of(pool), state));
+            self.pools.iter().filter(|(pool, state)| !is_being_scaled(pool, state, self.now));
+        let failed = failed.filter_map(|(pool, state)| of_rollout(scope_of(pool), state));
         let ignored = self.pools.iter().filter(|(pool, state)| is_ignored(pool, state, self.now));
         let ignored = ignored.map(|(pool, _)| Problem::finding(scope_of(pool), IGNORED));
         let stalled = self.pools.iter().filter_map(|(pool, _)| {
@@ -149,8 +152,18 @@ impl<'a> ClusterView<'a> {
             format!("the operator cannot reconcile, unless its next round succeeds: {failure}")
         };
         let namespace = self.cluster.namespace().unwrap_or_default();
-        let cluster = ObjectName::new("HostedCluster", &namespace, &self.cluster.name_any());
-        Problem::condition(Scope::Whole, failure, text).at(cluster, NextAction::ReadOperatorLog)
+        // An object that the spec does not name would be in the control-plane namespace.
+        let is_named = |(_, name): &(&str, &str)| {
+            json!(self.cluster.spec).to_string().contains(&format!("\"{name}\""))
+        };
+        let (root, text) = match missing_object(failure.message()).filter(is_named) {
+            Some((kind, name)) => (
+                ObjectName::new(kind, &namespace, name),
+                format!("{text}\ncreate the {kind} {name} again"),
+            ),
+            None => (ObjectName::new("HostedCluster", &namespace, &self.cluster.name_any()), text),
+        };
+        Problem::condition(Scope::Whole, failure, text).at(root, NextAction::ReadOperatorLog)
     }
 
     /// Returns the conditions of the cluster that should be good by now.
@@ -309,11 +322,27 @@ fn machines_in(condition: &Condition) -> i32 {
     counted.unwrap_or_else(|| listed.try_into().unwrap_or(i32::MAX))
 }
 
-/// Returns `true` if the operator should have worked on a pool by now. It reports many of its errors only in events.
-pub(crate) fn is_ignored(pool: &NodePool, state: &RolloutState, now: Timestamp) -> bool {
+/// Returns the time of the last change besides those of the status.
+fn edited_at(pool: &NodePool) -> Option<Timestamp> {
     let edits =
         pool.managed_fields().iter().filter(|edit| edit.subresource.as_deref() != Some("status"));
-    let edited = edits.filter_map(|edit| Some(edit.time.as_ref()?.0)).max();
+    edits.filter_map(|edit| Some(edit.time.as_ref()?.0)).max()
+}
+
+/// Returns `true` if machines are not ready just after an edit. A new size has no rollout of its
+/// own, so machines that come or go make the pool look unhealthy.
+fn is_being_scaled(pool: &NodePool, state: &RolloutState, now: Timestamp) -> bool {
+    let why = match state {
+        RolloutState::Unhealthy(why) => Some(why),
+        RolloutState::Stuck(Stuck { phase: Phase::Unhealthy, why, .. }) => why.as_ref(),
+        _ => None,
+    };
+    why.is_some_and(|why| [ALL_MACHINES_READY, ALL_NODES_HEALTHY, "Ready"].contains(&&*why.kind))
+        && edited_at(pool).is_some_and(|time| time > now - CONDITION_GRACE)
+}
+
+/// Returns `true` if the operator should have worked on a pool by now. It reports many of its errors only in events.
+pub(crate) fn is_ignored(pool: &NodePool, state: &RolloutState, now: Timestamp) -> bool {
     let present = pool.status.as_ref().and_then(|status| status.replicas).unwrap_or(0);
     let is_off = pool.spec.replicas.is_some_and(|replicas| replicas != present)
         || pool
@@ -322,7 +351,7 @@ pub(crate) fn is_ignored(pool: &NodePool, state: &RolloutState, now: Timestamp) 
             .as_ref()
             .is_some_and(|bounds| !(bounds.min..=bounds.max).contains(&present));
     let is_off = is_off && find(pool.conditions(), "Ready").is_none_or(|ready| !is_bad(ready));
-    edited.is_some_and(|time| time < now - CONDITION_GRACE)
+    edited_at(pool).is_some_and(|time| time < now - CONDITION_GRACE)
         && pool.spec.platform.kind != PlatformType::None
         && (*state == RolloutState::Unproven || (state.is_finished() && is_off))
 }

@@ -54,6 +54,8 @@ pub struct ClusterObservation {
     pub etcd_usage: Seen<EtcdUsage>,
     /// The nodes of the management cluster.
     pub nodes: Seen<Arc<Nodes>>,
+    /// The certificates that `spec.configuration.apiServer.servingCerts` names.
+    pub own_certificates: Seen<Vec<Certificate>>,
     /// The certificates of the control plane's CAs, and of the Secrets that its pods mount.
     pub secrets: Seen<Vec<Certificate>>,
     /// The certificates that pods serve whose Secret has changed since their start.
@@ -132,6 +134,7 @@ impl ClusterObservation {
             etcd_setup: Seen::NotAsked,
             etcd_usage: Seen::NotAsked,
             nodes: Seen::NotAsked,
+            own_certificates: Seen::NotAsked,
             secrets: Seen::NotAsked,
             served: Seen::NotAsked,
             operators: Seen::NotAsked,

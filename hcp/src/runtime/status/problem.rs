@@ -159,8 +159,12 @@ impl Problem {
 
     /// Returns the public form, which has no secrets, and no command yet.
     pub(super) fn status(&self, next_action: Option<NextAction>) -> ProblemStatus {
-        let texts = self.with_effects().map(|problem| problem.to_string().trim_end().to_owned());
-        let message = texts.collect::<Vec<_>>().join("\neffect: ");
+        let mut message = self.to_string().trim_end().to_owned();
+        for effect in &self.effects {
+            // The diagnosis of etcd may know why its pod restarts, so it is no mere effect.
+            message.push_str(if effect.scope == Scope::Etcd { "\n" } else { "\neffect: " });
+            message.push_str(effect.to_string().trim_end());
+        }
         let node_pool = match &self.scope {
             Scope::NodePool(pool) => Some(pool.clone()),
             _ => None,

@@ -54,6 +54,8 @@ pub enum Part {
     EtcdCertificate,
     /// The kinds and namespaces that fill etcd.
     EtcdUsage,
+    /// The certificates that the user has given the API.
+    OwnCertificates,
     /// The certificates in the Secrets of the control plane.
     Secrets,
     /// The certificates that its pods serve.
@@ -137,6 +139,7 @@ impl Part {
             Self::EtcdQuota => ("etcd-quota", "the quota of etcd"),
             Self::EtcdCertificate => ("etcd-certificate", "the certificate that etcd serves"),
             Self::EtcdUsage => ("etcd-usage", "what fills etcd"),
+            Self::OwnCertificates => ("own-certificates", "your own certificates"),
             Self::Secrets => ("secrets", "certificates in Secrets"),
             Self::ServedCertificates => ("served-certificates", "served certificates"),
             Self::ClusterOperators => ("cluster-operators", "cluster operators"),

@@ -218,3 +218,64 @@ fn the_usage_has_the_largest_kinds_and_namespaces_first() {
     );
     assert_eq!((usage.total.objects, usage.kinds[0].1.objects), (6, 3));
 }
+
+#[test]
+fn a_pod_does_not_explain_the_missing_replica_of_another_deployment() {
+    let seen = observed(|prod| {
+        let both = "[kube-scheduler deployment has 1 unavailable replicas, router deployment has 1 unavailable replicas]";
+        set_condition(prod, "Degraded", "True", both);
+    });
+    let failing = [pod("router", 60, killed(1, 1)), pod("kube-scheduler", 60, looping(9))];
+    let joined = |pods| {
+        let problems = with_pods(seen.clone(), pods).judge(now()).problems;
+        problems.iter().map(|problem| (problem.reason, problem.includes.len())).collect::<Vec<_>>()
+    };
+    assert_eq!(joined(&failing[..1]), [(Reason::PodFailing, 0), (Reason::Rollout, 0)]);
+    assert_eq!(joined(&failing), [(Reason::PodFailing, 1), (Reason::PodFailing, 0)]);
+}
+
+/// Returns the first pool of the sample with a bad condition, after an edit so many minutes ago.
+fn pool_with(kind: &str, message: &str, edited: i64) -> Arc<hcp_core::api::NodePool> {
+    let fleet = hcp_core::upgrade::Fleet::from_yaml(crate::incidents::tests::SAMPLE).unwrap();
+    let mut pool = json!(fleet.clusters().next().unwrap().node_pools[0]);
+    pool["metadata"]["managedFields"] = json!([{ "time": minutes_ago(edited) }]);
+    set_condition(&mut pool, kind, "False", message);
+    Arc::new(serde_json::from_value(pool).unwrap())
+}
+
+#[test]
+fn a_missing_secret_is_the_root_of_the_errors_of_the_cluster_and_its_pools() {
+    let mut seen = observed(|prod| {
+        prod["spec"]["pullSecret"]["name"] = "prod-pull".into();
+        set_condition(
+            prod,
+            "ReconciliationSucceeded",
+            "False",
+            r#"failed to get it: Secret "prod-pull" not found"#,
+        );
+    });
+    seen.pools = vec![pool_with(
+        "ValidReleaseImage",
+        r#"cannot get pull secret: Secret "prod-pull" not found"#,
+        60,
+    )];
+    let status = seen.judge(now());
+    let roots: Vec<_> = status.problems.iter().map(|problem| problem.object.clone()).collect();
+    assert_eq!(roots, [Some(ObjectName::new("Secret", "clusters", "prod-pull"))], "{status}");
+    assert!(status.problems[0].message.contains("effect: node pool"), "{status}");
+}
+
+#[test]
+fn a_pool_that_was_just_scaled_and_the_operator_of_a_deleted_cluster_raise_no_alarm() {
+    for (edited, expected) in [(1, Severity::Ok), (11, Severity::Warning)] {
+        let mut seen = observed(|_| ());
+        seen.pools = vec![pool_with("AllMachinesReady", "No Machines are created", edited)];
+        assert_eq!(seen.judge(now()).severity, expected, "{}", seen.judge(now()));
+    }
+    for (deleted, is_shown) in [(5, false), (61, true)] {
+        let mut seen =
+            observed(|prod| prod["metadata"]["deletionTimestamp"] = json!(minutes_ago(deleted)));
+        seen.reports.operator_is_down = true;
+        assert_eq!(problems(&seen).concat().contains("operator-down"), is_shown);
+    }
+}

@@ -16,6 +16,7 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
 use crate::causes::causes;
+use crate::incidents::certificates::{self, Certificate};
 use crate::runtime::cluster::{cluster_of, id};
 use crate::runtime::status::command::KnownStore;
 use crate::runtime::status::fleet::Surroundings;
@@ -47,6 +48,7 @@ pub(crate) struct Notes {
     /// The reason why the last report may be out of date.
     pub(crate) etcd_doubt: Option<String>,
     pub(crate) etcd_setup: Seen<Arc<EtcdSetup>>,
+    pub(crate) own_certificates: Seen<Vec<Certificate>>,
     pub(crate) repairer: Option<Repairer>,
     pub(crate) schedule: Option<Schedule>,
     pub(crate) takes_whole_backups: bool,
@@ -103,6 +105,7 @@ impl Notes {
     fn add_to(&self, seen: &mut ClusterObservation) {
         seen.etcd = self.etcd.as_ref().and_then(|reports| reports.borrow().clone());
         seen.etcd_setup = self.etcd_setup.clone();
+        seen.own_certificates = self.own_certificates.clone();
         let reports = &mut seen.reports;
         reports.etcd_watch = self.etcd_watch;
         reports.etcd_doubt.clone_from(&self.etcd_doubt);
@@ -209,6 +212,10 @@ impl Board {
         self.own()
             .0
             .retain(|scope, _| !matches!(scope, Scope::Object { kind, .. } if kind == of_kind));
+    }
+
+    pub(crate) fn clusters_with_own_certificates(&self) -> Vec<Arc<HostedCluster>> {
+        self.clusters.state_filter(|cluster| !certificates::named(cluster).is_empty())
     }
 
     pub(crate) fn has_paused_cluster(&self) -> bool {

@@ -1,5 +1,6 @@
-//! The tasks that read operators, nodes and pods, once for all clusters.
+//! The tasks that read operators, nodes, pods and the users' certificates for all clusters.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,17 +9,21 @@ use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Pod;
 use kube::runtime::watcher::{self, Event, watcher};
 use kube::{Api, Client};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::board::Board;
 use crate::runtime::Error;
-use crate::runtime::read::{nodes, operators};
+use crate::runtime::cluster::id;
+use crate::runtime::read::{nodes, operators, own_certificates};
 use crate::runtime::status::Seen;
 use crate::runtime::status::fleet::NotablePods;
 
 /// The pause between two lists of all operators, and of all nodes.
 const OPERATORS_EVERY: Duration = Duration::from_secs(60);
 const NODES_EVERY: Duration = Duration::from_secs(10 * 60);
+/// The pause between two looks at the certificates of a user, and at which clusters have some.
+const CERTIFICATES_EVERY: Duration = Duration::from_secs(30 * 60);
+const CLUSTERS_EVERY: Duration = Duration::from_secs(5);
 /// The pause after a list or a watch has failed, or was not allowed.
 const RETRY_DELAY: Duration = Duration::from_secs(30);
 /// The time without a change of any pod after which the watch is not trusted.
@@ -42,6 +47,31 @@ pub(crate) async fn follow_nodes(client: Client, board: Arc<Board>) -> Result<()
         let pause = if found.get().is_some() { NODES_EVERY } else { RETRY_DELAY };
         board.surroundings().nodes = found;
         sleep(pause).await;
+    }
+}
+
+/// Never ends. A new spec of a cluster makes its certificates due at once.
+pub(crate) async fn follow_own_certificates(
+    client: Client,
+    board: Arc<Board>,
+) -> Result<(), Error> {
+    let mut due = BTreeMap::new();
+    loop {
+        let mut next = BTreeMap::new();
+        for cluster in board.clusters_with_own_certificates() {
+            let version = (cluster.metadata.uid.clone(), cluster.metadata.generation);
+            let mut time = due.get(&version).copied().unwrap_or_else(Instant::now);
+            if time <= Instant::now() {
+                let found = Box::pin(own_certificates::read(&client, &cluster)).await;
+                let pause =
+                    if found.get().is_some() { CERTIFICATES_EVERY } else { OPERATORS_EVERY };
+                time = Instant::now() + pause;
+                board.note(&id(&*cluster), |notes| notes.own_certificates = found);
+            }
+            next.insert(version, time);
+        }
+        due = next;
+        sleep(CLUSTERS_EVERY).await;
     }
 }
 

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use super::deploy::{deployed, kubectl, mounted_config};
-use super::http::{PATIENCE, Served, get};
+use super::http::{PATIENCE, Served, get, shows};
 use super::sample;
 use crate::played_operator::resource;
 
@@ -61,7 +61,26 @@ async fn a_full_etcd_an_ending_certificate_and_a_killed_pod_are_not_ok() {
     assert_eq!(reasons(&prod), expected[..2], "{prod}");
     assert_eq!(cause(&prod, Part::Pods), Some(Omission::Forbidden), "{prod}");
 
+    Box::pin(own_certificate(&env)).await;
     Box::pin(lists_do_not_grow(&env)).await;
+}
+
+/// The status of all clusters has it, and so have the alerts.
+async fn own_certificate(env: &KubeEnv) {
+    let metadata = json!({ "name": "own", "namespace": "clusters" });
+    let data = json!({ "tls.crt": certificate(Duration::from_secs(47 * 3600)) });
+    apply(
+        env,
+        &json!({ "apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": data }),
+    );
+    let named = json!([{ "names": ["api.example.com"], "servingCertificate": { "name": "own" } }]);
+    let spec = json!({ "spec": { "configuration": { "apiServer": { "servingCerts": { "namedCertificates": named } } } } });
+    clusters(env).patch("prod", &PatchParams::default(), &Patch::Merge(spec)).await.unwrap();
+    let fleet = StatusQuery::default().read(&env.client()).await.unwrap();
+    assert!(fleet.to_string().contains("object: Secret clusters/own"), "{fleet}");
+    let served = Served::start(Runtime::new(env.client())).await;
+    shows(served.port, &["certificate-critical", ">Secret clusters/own<"]).await;
+    served.stop().await;
 }
 
 /// Leads the published address to servers that fail at each step. The API server of the test plays
