@@ -10,7 +10,9 @@ use crate::run::{Run, root, shown};
 use crate::setup::Tools;
 
 /// The package with the benchmarks. Each benchmark is a program.
-const PACKAGE: &str = "hcp-benches";
+pub(crate) const PACKAGE: &str = "hcp-benches";
+/// The option with which [`PACKAGE`] depends only on `hcp-metrics`.
+pub(crate) const ONLY_METRICS: &str = "--no-default-features";
 
 /// A benchmark.
 #[derive(Debug)]
@@ -32,7 +34,7 @@ enum Against {
     Kubernetes,
     /// The same, and the operators in `HYPERSHIFT_ASSETS`.
     HyperShift,
-    /// `hcp-peers`, with the code of Prometheus and `VictoriaMetrics`.
+    /// `hcp-peers`, with the code of Prometheus and `VictoriaMetrics`, and a real Prometheus 3.
     Peers,
 }
 
@@ -62,7 +64,7 @@ pub(crate) fn run(name: &str) -> Result<()> {
     let tools = Tools::default();
     let program = Run::cargo(["run", "--release", "--package", PACKAGE, "--bin", name]);
     let program = match bench.against {
-        // Cargo builds the whole package, and some of its dependencies need `protoc`.
+        // Some dependencies of the package's default features need `protoc`.
         Against::Nothing => {
             tools.protoc()?;
             program
@@ -70,10 +72,11 @@ pub(crate) fn run(name: &str) -> Result<()> {
         Against::Etcd => program.with_assets(&tools.with_etcd()?),
         Against::Kubernetes => program.with_assets(&tools.everything()?),
         Against::HyperShift => program.args(["--features", name]).with_assets(&tools.everything()?),
-        Against::Peers => {
-            tools.protoc()?;
-            program.args(["--", "--peers"]).args([tools.need_peers()?])
-        }
+        Against::Peers => program
+            .args([ONLY_METRICS, "--", "--peers"])
+            .args([tools.need_peers()?])
+            .args(["--prometheus"])
+            .args([tools.need_prometheus_3()?]),
     };
     let record = root().join("target/bench").join(format!("{name}.json"));
     make_room(&record)?;

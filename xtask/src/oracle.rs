@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use crate::bench::{ONLY_METRICS, PACKAGE};
 use crate::error::{Error, Result};
 use crate::run::Run;
 use crate::setup::Tools;
@@ -19,8 +20,8 @@ pub(crate) fn run(name: &str, options: &[String]) -> Result<()> {
         ));
     }
     let tools = Tools::default();
-    tools.protoc()?;
-    let program = ["run", "--quiet", "--release", "--package", "hcp-benches", "--bin", "oracle"];
+    let program =
+        ["run", "--quiet", "--release", "--package", PACKAGE, ONLY_METRICS, "--bin", "oracle"];
     compare(Run::cargo(program).args(["--"]), name, tools.need_peers()?, options)
 }
 

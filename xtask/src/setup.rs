@@ -135,17 +135,24 @@ impl Tools {
 
     /// Returns the Prometheus servers with which `hcp-metrics` is compared.
     pub(crate) fn prometheus(&self, extent: Extent) -> Vec<&Server> {
-        let reported = |server: Server| {
-            if let Ok(found) = &server.found {
-                report("prometheus", found.version, &found.file, found.how);
-            }
-            server
-        };
         let mut servers = vec![self.prometheus_2.get_or_init(|| reported(prometheus::version_2()))];
         if extent == Extent::All {
-            servers.push(self.prometheus_3.get_or_init(|| reported(prometheus::version_3())));
+            servers.push(self.prometheus_3());
         }
         servers
+    }
+
+    /// Returns the path of Prometheus 3. The error says why it cannot be built.
+    pub(crate) fn need_prometheus_3(&self) -> Result<&Path> {
+        let Server { name, found } = self.prometheus_3();
+        match found {
+            Ok(found) => Ok(&found.file),
+            Err(why) => Err(Error::new(*name, why, "install Go, or put Prometheus 3 on PATH")),
+        }
+    }
+
+    fn prometheus_3(&self) -> &Server {
+        self.prometheus_3.get_or_init(|| reported(prometheus::version_3()))
     }
 
     /// Finds or downloads `age`.
@@ -193,6 +200,14 @@ fn folder<'a>(cell: &'a OnceLock<Result<PathBuf>>, suite: &Suite) -> Result<&'a 
         Ok(found.folder)
     };
     cell.get_or_init(find).as_deref().map_err(Clone::clone)
+}
+
+/// Prints the place of the server, if it was found.
+fn reported(server: Server) -> Server {
+    if let Ok(found) = &server.found {
+        report("prometheus", found.version, &found.file, found.how);
+    }
+    server
 }
 
 fn report(name: &str, version: Version, file: &Path, how: &str) {

@@ -146,7 +146,7 @@ fn newline_scan(sink: &mut Sink<'_>, workload: &Workload) -> Result<(), Failure>
     let shown = Shown::Rate(workload.payload.len());
     let name = format!("text to kept text, {}", workload.name);
     for (against, scan, goal) in [
-        ("memchr, position of each newline", positions, Some(0.5)),
+        ("memchr, position of each newline", positions, Some(0.6)),
         ("memchr, newlines only counted", count, None),
     ] {
         let row = shown.row(&name, Tally::default(), &ours, (against, &scan), goal);
@@ -276,6 +276,6 @@ fn expect(name: &str, counted: Tally, known: Tally) -> Result<(), Failure> {
 
 /// Prints the progress, because a run takes minutes.
 #[expect(clippy::print_stderr, reason = "says that something happens")]
-fn progress(name: &str) {
+pub(crate) fn progress(name: &str) {
     eprintln!("measured: {name}");
 }

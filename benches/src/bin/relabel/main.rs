@@ -1,5 +1,5 @@
 //! `cargo xtask bench relabel`: compares our rules and our filter with the code of Prometheus and `VictoriaMetrics`, in
-//! one run on one core.
+//! one run on one core. Also compares a real Prometheus behind the proxy with one that has its own rules.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
 mod compare;
@@ -12,6 +12,7 @@ mod peers;
 mod proxy;
 mod race;
 mod scan;
+mod system;
 
 use std::alloc::System;
 use std::error::Error;
@@ -34,11 +35,13 @@ fn main() -> Result<(), Failure> {
         .install_default()
         .map_err(|_| "two crypto providers")?;
     let mut report = Report::new("relabel");
-    let peers = Peers::new(&argument()?, hcp_benches::pin()?)?;
+    let [peers, prometheus] = arguments()?;
+    let peers = Peers::new(&peers, hcp_benches::pin()?)?;
     let mut chart = Chart::new(
         "Relabelling and filtering on one core",
         "million series per second, logarithmic; longer is faster",
     );
+    report.rows.extend(system::rows(&prometheus)?);
     compare::rows(&peers, &mut report, &mut chart)?;
     report.rows.extend(proxy::many_targets(&peers)?);
     report.rows.extend(memory::rows()?);
@@ -52,13 +55,15 @@ fn main() -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the path of `hcp-peers` from the arguments `--peers FILE`.
-fn argument() -> Result<PathBuf, Failure> {
-    let mut words = std::env::args_os().skip(1);
-    match (words.next(), words.next(), words.next()) {
-        (Some(name), Some(file), None) if name == "--peers" => Ok(file.into()),
-        _ => {
-            Err("usage: relabel --peers FILE; `cargo xtask bench relabel` builds hcp-peers".into())
+/// Returns the paths of `hcp-peers` and of Prometheus 3.
+fn arguments() -> Result<[PathBuf; 2], Failure> {
+    let words: Vec<_> = std::env::args_os().skip(1).collect();
+    match words.as_slice() {
+        [first, peers, second, prometheus] if first == "--peers" && second == "--prometheus" => {
+            Ok([peers.into(), prometheus.into()])
         }
+        _ => Err("usage: relabel --peers FILE --prometheus FILE; \
+                  `cargo xtask bench relabel` builds both programs"
+            .into()),
     }
 }

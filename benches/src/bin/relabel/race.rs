@@ -41,6 +41,11 @@ pub(crate) struct Race {
 }
 
 impl Side {
+    /// Creates a side from the mean duration of a pass in each round.
+    pub(crate) fn of_rounds(passes: Vec<Duration>) -> Self {
+        Self { passes, ..Self::default() }
+    }
+
     /// Returns an amount per second. `amount` is the number of bytes or series in one pass.
     pub(crate) fn rate(&self, amount: f64) -> Figure {
         Figure::new(amount / median(self.passes.clone()).as_secs_f64(), self.spread())
@@ -57,7 +62,7 @@ impl Side {
             self.passes.iter().zip(&other.passes).map(<[_; 2]>::from).collect();
         let ratio = |[own, other]: &[&Duration; 2]| other.div_duration_f64(**own);
         rounds.sort_by(|one, next| ratio(one).total_cmp(&ratio(next)));
-        rounds[rounds.len() / 2].map(|pass| Self { passes: vec![*pass], ..Self::default() })
+        rounds[rounds.len() / 2].map(|pass| Self::of_rounds(vec![*pass]))
     }
 
     /// Returns the distance between the quartiles, divided by the median.

@@ -1,0 +1,66 @@
+//! A target that answers each request with the recorded kube-apiserver, when it is told to.
+
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::timeout;
+
+use crate::Failure;
+
+const PAYLOAD: &[u8] = include_bytes!("../../../../data/kube-apiserver.prom.gz");
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A server for one scraper.
+pub(super) struct Target {
+    listener: TcpListener,
+    connection: Option<BufReader<TcpStream>>,
+}
+
+impl Target {
+    pub(super) async fn bind() -> io::Result<Self> {
+        Ok(Self { listener: TcpListener::bind("127.0.0.1:0").await?, connection: None })
+    }
+
+    pub(super) fn address(&self) -> io::Result<SocketAddr> {
+        self.listener.local_addr()
+    }
+
+    /// Waits for the end of the next request.
+    pub(super) async fn next_request(&mut self) -> Result<(), Failure> {
+        let request = timeout(REQUEST_TIMEOUT, self.read_request()).await;
+        Ok(request.map_err(|_| "Prometheus does not scrape; see its messages above")??)
+    }
+
+    async fn read_request(&mut self) -> io::Result<()> {
+        loop {
+            let Some(connection) = &mut self.connection else {
+                self.connection = Some(BufReader::new(self.listener.accept().await?.0));
+                continue;
+            };
+            let mut line = String::new();
+            match connection.read_line(&mut line).await {
+                // Prometheus keeps its connection, but the proxy opens one for each scrape.
+                Ok(0) | Err(_) => self.connection = None,
+                Ok(_) if line == "\r\n" => return Ok(()),
+                Ok(_) => {}
+            }
+        }
+    }
+
+    /// Sends the payload. If that fails, Prometheus records a scrape without samples.
+    pub(super) async fn answer(&mut self) {
+        let head = format!(
+            "HTTP/1.1 200 OK\r\ncontent-type: text/plain; version=0.0.4\r\n\
+             content-encoding: gzip\r\ncontent-length: {}\r\n\r\n",
+            PAYLOAD.len()
+        );
+        if let Some(connection) = &mut self.connection
+            && connection.write_all(&[head.as_bytes(), PAYLOAD].concat()).await.is_err()
+        {
+            self.connection = None;
+        }
+    }
+}
