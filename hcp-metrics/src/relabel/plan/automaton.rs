@@ -14,6 +14,10 @@ use super::super::matcher::is_low;
 /// The maximum memory of an automaton in bytes. If it needs more, the regex engine is used instead.
 const NFA_LIMIT: usize = 1 << 20;
 const DFA_LIMIT: usize = 2 << 20;
+/// A single pattern may need more if it is long, as that of a derived set is: a list of names needs
+/// a state for nearly each of its bytes.
+const LONG_DFA_LIMIT: usize = 8 << 20;
+const DFA_BYTES_PER_NFA_STATE: usize = 1 << 10;
 
 /// One deterministic automaton for one or more patterns. Each pattern must match a text from end to end.
 #[derive(Clone, Debug)]
@@ -43,11 +47,15 @@ impl Automaton {
             .which_captures(WhichCaptures::None)
             .nfa_size_limit(Some(NFA_LIMIT));
         let nfa = thompson::Compiler::new().configure(config).build_many_from_hir(patterns).ok()?;
+        let limit = match patterns {
+            [_] => (nfa.states().len() * DFA_BYTES_PER_NFA_STATE).clamp(DFA_LIMIT, LONG_DFA_LIMIT),
+            _ => DFA_LIMIT,
+        };
         let config = dense::Config::new()
             .match_kind(MatchKind::All)
             .start_kind(StartKind::Anchored)
-            .dfa_size_limit(Some(DFA_LIMIT))
-            .determinize_size_limit(Some(2 * DFA_LIMIT));
+            .dfa_size_limit(Some(limit))
+            .determinize_size_limit(Some(2 * limit));
         let dfa = dense::Builder::new().configure(config).build_from_nfa(&nfa).ok()?;
         let config = start::Config::new().anchored(Anchored::Yes);
         let start = State(dfa.start_state(&config).ok()?);
@@ -204,6 +212,17 @@ mod tests {
     fn patterns_without_anchors_are_left_to_the_regex_engine() {
         assert!(automaton(&["a)|(b"]).is_none());
         assert!(automaton(&["a)(b"]).is_some());
+    }
+
+    #[test]
+    fn the_set_that_is_derived_from_kube_prometheus_is_settled_by_the_name() {
+        let set = include_str!("../../../../benches/rules/kube-prometheus-set.yaml");
+        let automaton = automaton(&[set.split('\'').nth(1).unwrap()]).unwrap();
+        for (name, matches) in [("apiserver_request_total;", 1), ("etcd_requests_total;", 0)] {
+            let state = automaton.feed(automaton.start(), name.as_bytes());
+            assert!(automaton.is_settled(state), "{name}");
+            assert_eq!(automaton.matches(state).count(), matches, "{name}");
+        }
     }
 
     #[test]
