@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::escape::{quote, unescape};
 use super::number;
-use super::quick::Quick;
+use super::quick::{Quick, Shape};
 use crate::label::{METRIC_NAME, NameScheme};
 use crate::relabel::{Applier, Output, Program};
 
@@ -40,6 +40,19 @@ pub(super) struct Changer {
     bound: Option<&'static str>,
     /// The effect on lines that differ only in the value of the last label, if that value does not matter and is not empty.
     pub(super) repeated: Option<Effect>,
+    /// The roles of the inputs of the applier's last program.
+    roles: Option<Roles>,
+}
+
+/// What a program does with the inputs of lines that have the same label names.
+#[derive(Clone, Copy, Debug)]
+struct Roles {
+    /// The names of the labels, and the label that Prometheus normalises.
+    key: (Shape, Option<&'static str>),
+    is_name_untouched: bool,
+    is_last_untouched: bool,
+    /// The input that the rules must see in its normal form.
+    normalised: Option<usize>,
 }
 
 impl Changer {
@@ -62,17 +75,28 @@ impl Changer {
             _ if input <= last => &series[quick.label_name(input - 1)],
             _ => target[input - last - 1].0.as_bytes(),
         };
-        let mut runner = applier.runner(1 + last + target.len(), name)?;
+        let key = (quick.shape(), bound);
+        let known = self.roles.take().filter(|roles| roles.key == key);
+        let mut runner = match known {
+            Some(_) => applier.same_runner()?,
+            None => applier.runner(1 + last + target.len(), name)?,
+        };
         let program = runner.program;
         let is_untouched = |input| {
             program.outputs.iter().any(|output| output.slot == input && output.is_untouched)
         };
+        let roles = *self.roles.insert(known.unwrap_or_else(|| {
+            Roles {
+                key,
+                is_name_untouched: is_untouched(0),
+                is_last_untouched: is_untouched(last),
+                normalised: bound
+                    .and_then(|bound| (1..=last).rfind(|input| name(*input) == bound.as_bytes()))
+                    .filter(|input| !is_untouched(*input)),
+            }
+        }));
         self.read(quick, std::str::from_utf8(series).ok()?, target);
-        let bound_input =
-            bound.and_then(|bound| (1..=last).rfind(|input| name(*input) == bound.as_bytes()));
-        let original = bound_input
-            .filter(|input| !is_untouched(*input))
-            .and_then(|input| Some((input, self.normalise(input)?)));
+        let original = roles.normalised.and_then(|input| Some((input, self.normalise(input)?)));
         self.values.clone_from(&self.inputs);
         let effect = match runner.run(&mut self.text, &mut self.values) {
             Some(rule) => Effect::Dropped(rule),
@@ -88,14 +112,19 @@ impl Changer {
                 self.write(program, last)?;
                 let name = quick.name();
                 (self.reusable, self.bound) =
-                    ((name.start == 0 && is_untouched(0)).then_some(name.end), bound);
+                    ((name.start == 0 && roles.is_name_untouched).then_some(name.end), bound);
                 Effect::Changed
             }
         };
         let is_renamed = effect == Effect::Changed && self.new_name().is_some();
-        self.repeated =
-            (!is_renamed && !self.inputs[last].is_empty() && is_untouched(last)).then_some(effect);
+        self.repeated = (!is_renamed && !self.inputs[last].is_empty() && roles.is_last_untouched)
+            .then_some(effect);
         Some(effect)
+    }
+
+    /// Must be called before the applier gets a series from elsewhere.
+    pub(super) const fn forget_names(&mut self) {
+        self.roles = None;
     }
 
     /// Reuses the previous result for a series that differs only in its name, as `_count` differs from `_sum`.
@@ -128,6 +157,18 @@ impl Changer {
     /// Returns the changed series before and after the value of the line's last label; see [`Self::repeated`].
     pub(super) fn around_last(&self) -> (&[u8], &[u8]) {
         (&self.series[..self.last.start], &self.series[self.last.end..])
+    }
+
+    /// Returns the changed labels of a bucket with their braces, before and after `le`. That must be
+    /// the last label of the line. Returns `None` if `le` or the metric name matter to the rules.
+    pub(super) fn labels_without_le(&self) -> Option<(&[u8], &[u8])> {
+        let name = self.reusable.filter(|_| self.repeated == Some(Effect::Changed))?;
+        let (before, after) = self.around_last();
+        let before = before.get(name..)?.strip_suffix(b"le=\"")?;
+        match before.strip_suffix(b",") {
+            Some(before) => Some((before, after.strip_prefix(b"\"")?)),
+            None => Some((before, after.strip_prefix(b"\",")?)),
+        }
     }
 
     fn read(&mut self, quick: &Quick, series: &str, target: &[(String, String)]) {

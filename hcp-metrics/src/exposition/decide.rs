@@ -6,7 +6,7 @@ use super::lexer::SampleTokens;
 use super::quick::{Quick, QuickLine};
 use super::rewrite::written;
 use super::{ErrorKind, FilterOptions, MetricKind, TargetLabels, number};
-use crate::label::{LabelCompat, Labels, METRIC_NAME};
+use crate::label::{LabelCompat, Labels, METRIC_NAME, is_same};
 use crate::relabel::{Action, Applier, End, Part, PlanId, Rules, Verdict};
 
 /// The prefix for an exposed label if the target has a label of the same name.
@@ -57,7 +57,12 @@ pub(crate) struct Decider {
     pub(super) changer: Changer,
     /// Remembered decisions for short values of the last label.
     known: Box<[Known; KNOWN]>,
+    /// The name of a histogram, and the result of [`Self::decide_totals`] for it.
+    totals: (Vec<u8>, [Option<Decision>; 2]),
 }
+
+/// The suffixes of the samples that follow the buckets of a histogram, in their usual order.
+pub(super) const TOTALS: [&[u8]; 2] = [b"_sum", b"_count"];
 
 /// A decision that depends only on the metric name and the value of the last label.
 #[derive(Clone, Copy, Debug)]
@@ -100,6 +105,7 @@ impl Decider {
             form: String::new(),
             changer: Changer::default(),
             known: Box::new([unknown; KNOWN]),
+            totals: (Vec::new(), [None; 2]),
         }
     }
 
@@ -177,15 +183,48 @@ impl Decider {
         kind: MetricKind,
         decide: impl FnOnce(&mut Self) -> Option<Decision>,
     ) -> Option<Decision> {
-        let hash = (value ^ self.plan.hash()).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        let at = usize::try_from(hash >> (u64::BITS - KNOWN.ilog2())).unwrap_or(0);
-        let known = self.known[at];
-        if (known.value, known.plan, known.kind) == (value, self.plan, kind) {
-            return Some(known.decision);
+        if let Some(decision) = self.known_last(kind)(value) {
+            return Some(decision);
         }
         let decision = decide(self)?;
-        self.known[at] = Known { plan: self.plan, value, kind, decision };
+        self.known[known_place(self.plan, value)] =
+            Known { plan: self.plan, value, kind, decision };
         Some(decision)
+    }
+
+    /// Returns a function that finds what [`Self::decide_last`] has remembered for a value.
+    #[inline]
+    pub(super) fn known_last(&self, kind: MetricKind) -> impl Fn(u64) -> Option<Decision> + Copy {
+        let plan = self.plan;
+        let all = &*self.known;
+        move |value| {
+            let known = &all[known_place(plan, value)];
+            ((known.value, known.plan, known.kind) == (value, plan, kind)).then_some(known.decision)
+        }
+    }
+
+    /// Returns the quick decisions about the [`TOTALS`] of a histogram, if their labels do not
+    /// matter. The current line is its bucket, and is called `name`.
+    #[inline]
+    pub(super) fn decide_totals(&mut self, name: &[u8], family: &[u8]) -> [Option<Decision>; 2] {
+        if !is_same(&self.totals.0, family) {
+            self.plan_totals(name, family);
+        }
+        self.totals.1
+    }
+
+    #[inline(never)]
+    fn plan_totals(&mut self, name: &[u8], family: &[u8]) {
+        let (total, decisions) = &mut self.totals;
+        family.clone_into(total);
+        for (suffix, decision) in TOTALS.into_iter().zip(decisions) {
+            total.extend_from_slice(suffix);
+            *decision =
+                self.applier.plan(total).end(self.applier.rules().steps()).map(Decision::from);
+            total.truncate(family.len());
+        }
+        // The calls above can have made the id invalid.
+        self.plan = self.applier.plan(name);
     }
 
     /// Applies the rules that the metric name does not settle.
@@ -283,6 +322,7 @@ impl Decider {
         if !self.filters_only {
             self.before.clone_from(&self.labels);
         }
+        self.changer.forget_names();
         match self.applier.apply(&mut self.labels) {
             Verdict::Drop(rule) => return Decision::Drop(rule),
             Verdict::NoLabels => return Decision::NoLabels,
@@ -370,6 +410,13 @@ impl Decider {
         }
         any
     }
+}
+
+/// Returns the place in [`Decider::known`] for a value of the last label.
+#[inline]
+fn known_place(plan: PlanId, value: u64) -> usize {
+    let hash = (value ^ plan.hash()).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    usize::try_from(hash >> (u64::BITS - KNOWN.ilog2())).unwrap_or(0)
 }
 
 /// Returns the name of the label whose value Prometheus 3 normalises for the rules, if there is one.

@@ -3,6 +3,7 @@
 mod run;
 #[cfg(test)]
 mod tests;
+mod totals;
 
 use fearless_simd::Level;
 
@@ -104,10 +105,12 @@ impl Engine {
         if within.len() > limit && !has_newline {
             return Err(stop(ErrorKind::LineTooLong));
         }
+        if !has_newline && !last {
+            // Even a malformed line can still become too long, and that error would take precedence.
+            return Err(Stop::NeedMore);
+        }
         match lexer::lex(self.options.format, buffer, start, last, &mut self.tokens) {
             Ok(line) if too_long(line.end - 1) => Err(stop(ErrorKind::LineTooLong)),
-            // The line can still become too long, and that error would take precedence.
-            Err(Stop::Malformed { .. }) if !has_newline && !last => Err(Stop::NeedMore),
             Err(Stop::Malformed { seen, .. }) if too_long(seen) => {
                 Err(stop(ErrorKind::LineTooLong))
             }

@@ -16,7 +16,8 @@ use fearless_simd::Simd;
 use super::MetricKind;
 use super::escape::Unescaped;
 use super::scan::{
-    self, Block, Class, WIDTH, common_prefix, is_equal, skip, skip_escaped, vectorized,
+    self, Block, Class, Prefix, WIDTH, Window, common_prefix, is_equal, skip, skip_escaped,
+    vectorized,
 };
 use crate::label::{METRIC_NAME, is_same};
 
@@ -45,6 +46,10 @@ pub(super) struct Alike {
     /// See [`QuickLine::end`].
     pub(super) end: usize,
 }
+
+/// See [`Quick::shape`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Shape(u64, usize);
 
 /// A `HELP` or `TYPE` line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -123,6 +128,8 @@ pub(super) struct Quick {
     /// The place after the metric name and its closing quote.
     block: usize,
     labels: Vec<Label>,
+    /// The number of labels that were ever added to `labels`.
+    added: u64,
     /// The names of labels that only the exact lexer can handle.
     reserved: Vec<String>,
 }
@@ -130,6 +137,9 @@ pub(super) struct Quick {
 /// If a series has this many labels, another one whose bit is taken is left to the exact lexer. A series therefore has at most twice
 /// as many labels here.
 const MOST_LABELS: usize = 64;
+
+/// The number of blocks that [`take_alike`] compares at once. Nearly all lines of kube-apiserver fit.
+const HEAD_BLOCKS: usize = 7;
 
 /// The number of labels from which a call of [`move_labels`] saves time.
 const MANY_LABELS: usize = 5;
@@ -315,17 +325,18 @@ impl Quick {
             return Unescaped { text: &line[self.name()], escaped: false };
         }
         let block = &line[self.block..];
-        let is_named = |label: &&Label| {
-            label.name().len() == name.len() && is_same(&block[label.name()], name.as_bytes())
-        };
         // Rules most often read `le`, which is the last label. The bits tell if an earlier label can have the name.
         let bit = bit(name.as_bytes());
-        let label =
-            self.labels.iter().rev().take_while(|label| label.names & bit != 0).find(is_named);
-        label.map_or_else(Unescaped::default, |label| Unescaped {
-            text: &block[label.value()],
-            escaped: label.escaped,
-        })
+        // `find` would not be inlined.
+        for label in self.labels.iter().rev() {
+            if label.names & bit == 0 {
+                break;
+            }
+            if label.name().len() == name.len() && is_same(&block[label.name()], name.as_bytes()) {
+                return Unescaped { text: &block[label.value()], escaped: label.escaped };
+            }
+        }
+        Unescaped::default()
     }
 
     /// Returns the place of the metric name in the line.
@@ -335,6 +346,11 @@ impl Quick {
 
     pub(super) const fn label_count(&self) -> usize {
         self.labels.len()
+    }
+
+    /// Returns a value that changes whenever the names of the labels change.
+    pub(super) const fn shape(&self) -> Shape {
+        Shape(self.added, self.labels.len())
     }
 
     /// Returns the place of a label's name in the line.
@@ -413,6 +429,7 @@ impl Quick {
         }
         let (value, names) = (equals + 2, names | bit(name));
         let (end, escaped) = skip_value(simd, block, value)?;
+        self.added += 1;
         self.labels.push(Label {
             start: at,
             value,
@@ -476,6 +493,12 @@ pub(super) fn alike<S: Simd>(simd: S, head: &[u8], text: &[u8], start: usize) ->
     if !scan::is_same(simd, head, begin) {
         return None;
     }
+    alike_rest(simd, rest, start + head.len())
+}
+
+/// Reads an [`Alike`] line from the value of its last label on. That begins at `at`.
+#[inline(always)]
+fn alike_rest<S: Simd>(simd: S, rest: &[u8; WIDTH], at: usize) -> Option<Alike> {
     let block = Block::new(simd, rest);
     // The end does not depend on the checks below, so the processor can already begin with the next line.
     let end = block.find(b'\n').trailing_zeros() as usize;
@@ -488,8 +511,50 @@ pub(super) fn alike<S: Simd>(simd: S, head: &[u8], text: &[u8], start: usize) ->
         return None;
     }
     let mask = (u64::MAX << (4 * length)) << (4 * length);
-    let (value, at) = (u64::from_le_bytes(*rest.first_chunk()?) & !mask, start + head.len());
+    let value = u64::from_le_bytes(*rest.first_chunk()?) & !mask;
     Some(Alike { value, series: at + length + 2, end: at + end + 1 })
+}
+
+/// Passes [`Alike`] lines of at most `limit` bytes and their starts to `take`, until it returns
+/// `false`. Returns the end of the lines that it has taken.
+#[inline(always)]
+pub(super) fn take_alike<S: Simd>(
+    simd: S,
+    head: &[u8],
+    (text, mut start): (&[u8], usize),
+    limit: usize,
+    mut take: impl FnMut(usize, Alike) -> bool,
+) -> usize {
+    if head.len() + WIDTH <= limit
+        && let Ok(length) = u8::try_from(head.len())
+        && let Some(first) = window(text, start)
+        && scan::is_same(simd, head, &first[..head.len()])
+        && let Some(prefix) = Prefix::<S, HEAD_BLOCKS>::new(simd, first, head.len())
+    {
+        while let Some(window) = window(text, start) {
+            if !prefix.begins(simd, window) {
+                return start;
+            }
+            let Some(rest) = window[usize::from(length)..].first_chunk() else { return start };
+            match alike_rest(simd, rest, start + head.len()) {
+                Some(line) if take(start, line) => start = line.end,
+                _ => return start,
+            }
+        }
+    }
+    // The head is very short or very long, or the text is about to end.
+    while let Some(line) = alike(simd, head, text, start)
+        && line.end - 1 - start <= limit
+        && take(start, line)
+    {
+        start = line.end;
+    }
+    start
+}
+
+#[inline(always)]
+fn window(text: &[u8], start: usize) -> Option<&Window> {
+    text.get(start..)?.first_chunk()
 }
 
 /// Skips [`Alike`] lines of at most `limit` bytes. Returns their end and their number.
@@ -498,16 +563,15 @@ pub(super) fn skip_alike<S: Simd>(
     simd: S,
     head: &[u8],
     text: &[u8],
-    mut start: usize,
+    start: usize,
     limit: usize,
 ) -> (usize, u64) {
     let mut count = 0;
-    while let Some(line) = alike(simd, head, text, start)
-        && line.end - 1 - start <= limit
-    {
-        (start, count) = (line.end, count + 1);
-    }
-    (start, count)
+    let end = take_alike(simd, head, (text, start), limit, |_, _| {
+        count += 1;
+        true
+    });
+    (end, count)
 }
 
 /// Reads a `HELP` or `TYPE` line. `likely` is a valid metric name, or empty.
@@ -571,7 +635,7 @@ const DIGITS: usize = 200;
 
 /// Returns the place after a value, its timestamp if it has one, and the newline.
 #[inline(always)]
-fn skip_sample<S: Simd>(simd: S, text: &[u8], start: usize) -> Option<usize> {
+pub(super) fn skip_sample<S: Simd>(simd: S, text: &[u8], start: usize) -> Option<usize> {
     let end = start + Block::at(simd, text, start).outside(Class::Digit).trailing_zeros() as usize;
     if end > start && *text.get(end)? == b'\n' {
         Some(end + 1)

@@ -223,6 +223,42 @@ pub(super) fn is_same<S: Simd>(simd: S, known: &[u8], new: &[u8]) -> bool {
     true
 }
 
+/// A text that is compared with the beginnings of many lines.
+#[derive(Clone, Copy)]
+pub(super) struct Prefix<S: Simd, const BLOCKS: usize> {
+    /// The places of the blocks. Those that would pass the end of the text repeat its last block.
+    places: [u8; BLOCKS],
+    blocks: [Block<S>; BLOCKS],
+}
+
+/// The bytes that a [`Prefix`] can read. With this length, no place needs a check.
+pub(super) type Window = [u8; u8::MAX as usize + WIDTH];
+
+impl<S: Simd, const BLOCKS: usize> Prefix<S, BLOCKS> {
+    /// Takes the first `length` bytes. Returns `None` unless they fill one block, and fit into all.
+    #[inline(always)]
+    pub(super) fn new(simd: S, window: &Window, length: usize) -> Option<Self> {
+        let last = length.checked_sub(WIDTH).filter(|_| length <= BLOCKS * WIDTH)?;
+        let mut this = Self { places: [0; BLOCKS], blocks: [Block::at(simd, window, 0); BLOCKS] };
+        for index in 1..BLOCKS {
+            this.places[index] = u8::try_from(last.min(index * WIDTH)).ok()?;
+            this.blocks[index] = Block::at(simd, window, this.places[index].into());
+        }
+        Some(this)
+    }
+
+    /// Compares all blocks without a branch, because the length of lines is hard to predict.
+    #[inline(always)]
+    pub(super) fn begins(&self, simd: S, window: &Window) -> bool {
+        let mut differences = self.blocks[0].0 ^ Block::at(simd, window, 0).0;
+        for index in 1..BLOCKS {
+            let block = Block::at(simd, window, self.places[index].into());
+            differences |= self.blocks[index].0 ^ block.0;
+        }
+        Block(differences).find(0) == u32::MAX
+    }
+}
+
 /// Counts the equal bytes at the beginning of two texts, up to `limit`.
 #[inline(always)]
 pub(super) fn common_prefix<S: Simd>(simd: S, known: &[u8], new: &[u8], limit: usize) -> usize {

@@ -276,6 +276,13 @@ impl Applier {
         Some(Runner { program: programs.get(steps, count, name)?, steps, scratch })
     }
 
+    /// Does the same as [`Self::runner`] for the names of the last series that these steps have seen.
+    #[inline]
+    pub(crate) fn same_runner(&mut self) -> Option<Runner<'_>> {
+        let Memory { programs, scratch, .. } = &mut self.memory;
+        Some(Runner { program: programs.again()?, steps: self.rules.steps(), scratch })
+    }
+
     /// Applies the steps after the leading filters, which end at the index `from`.
     fn change(&mut self, from: usize, labels: &mut Labels) -> Verdict {
         let (steps, Memory { programs, scratch, values, .. }) =

@@ -16,10 +16,10 @@ use crate::relabel::Part;
 /// A run of lines that the quick lexer has read.
 ///
 /// The kept lines are written in as few pieces as possible.
-struct Run {
+pub(super) struct Run {
     /// The place up to which all lines have been written or dropped.
-    kept: usize,
-    end: usize,
+    pub(super) kept: usize,
+    pub(super) end: usize,
     /// The length of the metadata lines before `end` that wait for a kept sample. If one follows at once, they need no copy.
     metadata: usize,
     /// The name of the family if the last line was metadata, or else an empty range.
@@ -31,7 +31,7 @@ struct Run {
 impl Run {
     /// Writes the kept lines before `end`.
     #[inline(always)]
-    fn write(&mut self, bytes: &[u8], end: usize, out: &mut Vec<u8>) {
+    pub(super) fn write(&mut self, bytes: &[u8], end: usize, out: &mut Vec<u8>) {
         copy(bytes, self.kept..end, out);
         self.kept = end;
     }
@@ -152,16 +152,34 @@ impl Engine {
             text[start..].get(..head.len()).is_some_and(|next| scan::is_same(simd, head, next));
         let needs_no_labels = self.decider.is_settled()
             && (decision != Decision::Keep || self.decider.added().is_empty());
-        let (end, count) = match (is_alike, needs_no_labels) {
-            (true, true) => vectorized!(simd, quick::skip_alike(simd, head, text, start, limit)),
+        match (is_alike, needs_no_labels) {
+            (true, true) => {
+                let skipped = vectorized!(simd, quick::skip_alike(simd, head, text, start, limit));
+                self.count_skipped(skipped, decision, run, out);
+            }
             (true, false) => {
-                return vectorized!(simd, self.quick_alike(simd, head, text, decision, run, out));
+                vectorized!(simd, self.quick_alike(simd, head, text, decision, run, out));
             }
             (false, true) if same_name => {
-                vectorized!(simd, self.quick.skip_siblings(simd, text, start, limit))
+                let skipped = vectorized!(simd, self.quick.skip_siblings(simd, text, start, limit));
+                return self.count_skipped(skipped, decision, run, out);
             }
             (false, _) => return,
-        };
+        }
+        if let Some(bucket) = self.bucket(head) {
+            vectorized!(simd, self.quick_totals(simd, bucket, text, run, out));
+        }
+    }
+
+    /// Counts samples that share the decision of the one before them.
+    #[inline(always)]
+    fn count_skipped(
+        &mut self,
+        (end, count): (usize, u64),
+        decision: Decision,
+        run: &mut Run,
+        out: &mut Vec<u8>,
+    ) {
         if let Decision::Drop(rule) = decision {
             run.kept = end;
             self.counts.dropped_by_rule[rule] += count;
@@ -188,13 +206,17 @@ impl Engine {
         let part = self.decider.part_of_last(text, &self.quick);
         let (mut start, mut kept, mut dropped) = (run.end, 0, 0);
         if part == Part::None && first == Decision::Keep && !adds_any {
-            (start, kept) = quick::skip_alike(simd, head, text, start, limit);
+            (start, kept) = vectorized!(simd, quick::skip_alike(simd, head, text, start, limit));
             return self.count_alike(start, (kept, 0), run, out);
         }
         if (part, first, self.decider.changer.repeated)
             == (Part::None, Decision::Rewrite, Some(Effect::Changed))
         {
             return vectorized!(simd, self.change_alike(simd, head, text, run, out));
+        }
+        if part == Part::Sole && first != Decision::Rewrite && !adds_any && !holds_any {
+            vectorized!(simd, self.filter_alike(simd, head, text, run, out));
+            start = run.end;
         }
         while let Some(line) = quick::alike(simd, head, text, start)
             && line.end - 1 - start <= limit
@@ -245,6 +267,46 @@ impl Engine {
         self.count_alike(start, (kept, dropped), run, out);
     }
 
+    /// Does the same as [`Self::quick_alike`] as long as the value of the last label is known to
+    /// keep or to drop a line.
+    #[inline(always)]
+    fn filter_alike<S: Simd>(
+        &mut self,
+        simd: S,
+        head: &[u8],
+        text: &[u8],
+        run: &mut Run,
+        out: &mut Vec<u8>,
+    ) {
+        let limit = self.options.max_line_bytes;
+        let known = self.decider.known_last(self.last_kind);
+        let mut kept = 0;
+        let mut dropped = 0;
+        let end = quick::take_alike(
+            simd,
+            head,
+            (text, run.end),
+            limit,
+            #[inline(always)]
+            |start, line| {
+                match known(line.value) {
+                    Some(Decision::Keep) => kept += 1,
+                    Some(Decision::Drop(rule)) => {
+                        if run.kept < start {
+                            out.extend_from_slice(&text[run.kept..start]);
+                        }
+                        run.kept = line.end;
+                        self.counts.dropped_by_rule[rule] += 1;
+                        dropped += 1;
+                    }
+                    _ => return false,
+                }
+                true
+            },
+        );
+        self.count_alike(end, (kept, dropped), run, out);
+    }
+
     /// Does the same as [`Self::quick_alike`] if the rules change all these lines in the same way.
     #[inline(always)]
     fn change_alike<S: Simd>(
@@ -256,24 +318,32 @@ impl Engine {
         out: &mut Vec<u8>,
     ) {
         let (before, after) = self.decider.changer.around_last();
-        let (mut start, mut kept) = (run.end, 0);
-        run.write(text, start, out);
-        while let Some(line) = quick::alike(simd, head, text, start)
-            && line.end - 1 - start <= self.options.max_line_bytes
-            && line.value != 0
-        {
-            out.extend_from_slice(before);
-            copy(text, start + head.len()..line.series - 2, out);
-            out.extend_from_slice(after);
-            copy(text, line.series..line.end, out);
-            (start, kept) = (line.end, kept + 1);
-        }
-        run.kept = start;
-        self.count_alike(start, (kept, 0), run, out);
+        let limit = self.options.max_line_bytes;
+        let mut kept = 0;
+        run.write(text, run.end, out);
+        run.kept = quick::take_alike(
+            simd,
+            head,
+            (text, run.end),
+            limit,
+            #[inline(always)]
+            |start, line| {
+                if line.value == 0 {
+                    return false;
+                }
+                out.extend_from_slice(before);
+                copy(text, start + head.len()..line.series - 2, out);
+                out.extend_from_slice(after);
+                copy(text, line.series..line.end, out);
+                kept += 1;
+                true
+            },
+        );
+        self.count_alike(run.kept, (kept, 0), run, out);
     }
 
     #[inline]
-    fn count_alike(
+    pub(super) fn count_alike(
         &mut self,
         end: usize,
         (kept, dropped): (u64, u64),
@@ -302,7 +372,7 @@ impl Engine {
     }
 
     /// Writes the sample at the end of the run up to the place for the target's labels, and then these labels.
-    fn add_labels(&self, text: &[u8], series: usize, run: &mut Run, out: &mut Vec<u8>) {
+    pub(super) fn add_labels(&self, text: &[u8], series: usize, run: &mut Run, out: &mut Vec<u8>) {
         let (at, before, behind) = insertion(&text[run.end..series]);
         run.write(text, run.end + at, out);
         out.extend_from_slice(before);

@@ -10,6 +10,9 @@ use crate::exposition::{FilterOptions, OnMalformed, TargetLabels};
 use crate::relabel::{Rule, Rules};
 
 const RULES: &[&str] = &[
+    r#"{"action": "drop", "source_labels": ["__name__"], "regex": "h_sum"}"#,
+    r#"{"action": "drop", "source_labels": ["__name__"], "regex": "._bucket"}"#,
+    r#"{"action": "keep", "source_labels": ["__name__", "a"], "regex": "h_count;x|._(sum|bucket);.*"}"#,
     r#"{"action": "drop", "source_labels": ["le"], "regex": "1\\.0|2"}"#,
     r#"{"action": "drop", "source_labels": ["a", "le"], "regex": "x.*;0.5"}"#,
     r#"{"action": "drop", "source_labels": ["b"], "regex": "\"\n.*"}"#,
@@ -66,17 +69,71 @@ fn lines() -> impl Strategy<Value = String> {
     )
 }
 
+/// Returns the series of a histogram: buckets, and then totals that mostly have the same labels.
+fn histogram() -> impl Strategy<Value = String> {
+    let metadata =
+        select(&["# TYPE h histogram\n", "# TYPE i histogram\n", "# TYPE h summary\n", ""][..]);
+    let labels = select(
+        &[
+            "a=\"x\"",
+            "a=\"y\"",
+            "a=\"\",b=\"x\"",
+            "b=\"\\n\",z=\"x\"",
+            "z=\"x\"",
+            "a=\"x\",z=\"X\"",
+        ][..],
+    );
+    // The lengths of lines are on both sides of each limit of `take_alike`.
+    let labels =
+        (labels, prop::option::of(0..240_usize)).prop_map(|(labels, length)| match length {
+            Some(length) => format!("{labels},y=\"{}\"", "y".repeat(length)),
+            None => labels.to_owned(),
+        });
+    let bounds = subsequence(&["", "0.5", "1", "2", "+Inf"][..], 1..5);
+    let totals =
+        select(&[["sum", "count"], ["sum", "count"], ["count", "sum"], ["sum", "sum"]][..]);
+    let series = (labels.clone(), bounds, totals, prop::option::weighted(0.1, labels));
+    (metadata, select(&["h", "h", "i"][..]), prop::collection::vec(series, 1..4)).prop_map(
+        |(metadata, name, all)| {
+            let mut text = vec![metadata.to_owned()];
+            for (labels, bounds, totals, other_labels) in all {
+                text.extend(
+                    bounds.iter().map(|le| format!("{name}_bucket{{{labels},le=\"{le}\"}} 1\n")),
+                );
+                let labels = other_labels.unwrap_or(labels);
+                text.extend(totals.map(|total| format!("{name}_{total}{{{labels}}} 1.5\n")));
+            }
+            text.concat()
+        },
+    )
+}
+
 proptest! {
     #![proptest_config(crate::test_size::sized(4000))]
 
     #[test]
+    fn a_bucket_that_differs_in_any_byte_is_not_taken_for_its_neighbour(
+        length in 0..240_usize,
+        place in any::<Index>(),
+    ) {
+        let line = format!("h_bucket{{a=\"{}\",le=\"1\"}} 1\n", "x".repeat(length));
+        let mut text = line.repeat(20).into_bytes();
+        text[3 * line.len() + place.index(line.len() - 1)] = 0xff;
+        let options = FilterOptions::default().with_on_malformed(OnMalformed::Skip);
+        let mut engine = Engine::new(Rules::compile(&[]).unwrap(), options);
+        let mut out = Vec::new();
+        engine.lines(&text, true, &mut out).unwrap();
+        prop_assert_eq!(out, line.repeat(19).into_bytes());
+    }
+
+    #[test]
     fn quick_paths_agree_with_the_exact_lexer(
         rules in prop::collection::vec(select(RULES), 0..4),
-        lines in prop::collection::vec(lines(), 1..10),
+        lines in prop::collection::vec(prop_oneof![lines(), histogram()], 1..14),
         compat in select(&[LabelCompat::Raw, LabelCompat::Prometheus3][..]),
         has_target in any::<bool>(),
         damage in any::<(Index, u8)>(),
-        limit in select(&[80, 1 << 20, 1 << 20][..]),
+        limit in select(&[28, 80, 1 << 20, 1 << 20, 1 << 20][..]),
     ) {
         let rules = Rule::list_from_json(&format!("[{}]", rules.join(","))).unwrap();
         let rules = Rules::compile(&rules).unwrap();

@@ -359,6 +359,17 @@ impl PlanId {
         (self.number as usize).checked_sub(1).filter(|step| *step < steps.len())
     }
 
+    /// Returns the result for every series with this plan, if no filter reads its labels.
+    pub(crate) fn end(self, steps: &[Step]) -> Option<End> {
+        if self.is_keep() {
+            Some(End::Keep)
+        } else if self.number as usize == 1 + steps.len() {
+            steps.iter().position(|step| !step.action.is_filter()).map(End::Apply)
+        } else {
+            self.drops(steps).map(End::Drop)
+        }
+    }
+
     /// Returns a number that differs between most plans. It does not use the low bytes, which hold short label values.
     pub(crate) const fn hash(self) -> u64 {
         (self.number as u64).rotate_right(12)

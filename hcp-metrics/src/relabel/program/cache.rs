@@ -24,6 +24,8 @@ pub(crate) struct Programs {
     entries: Vec<Entry>,
     /// The last two entries. The samples of a histogram alternate between two lists of names.
     latest: [usize; 2],
+    /// The entry of the last call of [`Self::get`], if it had one.
+    current: Option<usize>,
     bytes: usize,
     misses: usize,
 }
@@ -50,6 +52,7 @@ impl Programs {
                     && names.iter().enumerate().all(|(at, known)| is_same(known, name(at)))
             })
         };
+        self.current = None;
         let index = if let Some(index) = self.latest.into_iter().find(fits) {
             index
         } else {
@@ -62,7 +65,14 @@ impl Programs {
             self.latest = [index, self.latest[0]];
             index
         };
-        self.entries[index].program.as_ref()
+        self.current = Some(index);
+        self.again()
+    }
+
+    /// Returns the same as the last call of [`Self::get`].
+    #[inline]
+    pub(crate) fn again(&self) -> Option<&Program> {
+        self.entries[self.current?].program.as_ref()
     }
 
     #[cold]
