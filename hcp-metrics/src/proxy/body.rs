@@ -17,7 +17,11 @@ use crate::transfer::gunzip::PIECE;
 use super::deadline::Deadline;
 use super::error::ScrapeError;
 use super::going::Going;
-use super::pump::Pump;
+use super::pump::{Pump, Pumped};
+
+/// Encoded bytes are collected up to this number, unless the target pauses. Each write costs a
+/// system call, and wakes the scraper.
+const SEND_BYTES: usize = 64 << 10;
 
 /// The body of a response.
 ///
@@ -38,6 +42,8 @@ struct Streaming {
     source: Source,
     /// The first piece, if the source no longer has it.
     first: Option<Bytes>,
+    /// The buffer for filtered text on its way to the encoder.
+    text: Vec<u8>,
     /// The encoder, or `None` after the last piece.
     encoder: Option<Encoder>,
     going: Going,
@@ -51,7 +57,7 @@ impl ProxyBody {
     /// Creates a body that sends `first` and then the rest of the source.
     pub(super) fn stream(source: Source, first: Option<Bytes>, gzip: bool, going: Going) -> Self {
         let encoder = Some(Encoder::new(gzip));
-        let streaming = Streaming { source, first, encoder, going };
+        let streaming = Streaming { source, first, text: Vec::new(), encoder, going };
         let pieces = stream::try_unfold(streaming, async |mut streaming| {
             let span = streaming.going.span().clone();
             let piece = streaming.next().instrument(span).await?;
@@ -68,31 +74,32 @@ impl Streaming {
             let Some(encoder) = &mut self.encoder else {
                 return Ok(None);
             };
-            let piece = match self.first.take() {
-                // Compressing a long piece at once would block the thread.
-                Some(mut first) if first.len() > 4 * PIECE => {
-                    self.first = Some(first.split_off(PIECE));
-                    tokio::task::yield_now().await;
-                    Some(first)
-                }
-                Some(first) => Some(first),
-                None => match self.source.next().await {
-                    Ok(piece) => piece,
-                    Err(error) => {
-                        self.settle();
-                        self.going.target_failed(&error);
-                        return Err(error);
+            let next = match self.first.take() {
+                Some(mut first) => {
+                    // Compressing a long piece at once would block the thread.
+                    if first.len() > 2 * PIECE {
+                        self.first = Some(first.split_off(PIECE));
+                        tokio::task::yield_now().await;
                     }
-                },
+                    Ok(Some(encoder.encode(first).map_err(ScrapeError::Gzip)?))
+                }
+                None => self.source.next(encoder, &mut self.text).await,
             };
-            let bytes = if let Some(piece) = piece {
-                encoder.encode(piece)
-            } else {
-                self.settle();
-                self.going.succeeded();
-                self.encoder.take().map_or_else(|| Ok(Bytes::new()), Encoder::finish)
+            let bytes = match next {
+                Ok(Some(bytes)) => bytes,
+                Ok(None) => {
+                    self.settle();
+                    self.going.succeeded();
+                    let rest =
+                        self.encoder.take().map_or_else(|| Ok(Bytes::new()), Encoder::finish);
+                    rest.map_err(ScrapeError::Gzip)?
+                }
+                Err(error) => {
+                    self.settle();
+                    self.going.target_failed(&error);
+                    return Err(error);
+                }
             };
-            let bytes = bytes.map_err(ScrapeError::Gzip)?;
             if !bytes.is_empty() {
                 self.going.sent(bytes.len());
                 return Ok(Some(bytes));
@@ -108,18 +115,31 @@ impl Streaming {
 }
 
 impl Source {
-    async fn next(&mut self) -> Result<Option<Bytes>, ScrapeError> {
-        match self {
+    /// Returns the next encoded bytes, or `None` if only those remain that the encoder has.
+    async fn next(
+        &mut self,
+        encoder: &mut Encoder,
+        text: &mut Vec<u8>,
+    ) -> Result<Option<Bytes>, ScrapeError> {
+        let bytes = match self {
             Self::Merged(chunks, deadline) => {
                 deadline.check().await?;
-                Ok(chunks.next())
+                chunks.next().map(|chunk| encoder.encode(chunk))
             }
             Self::Target(pump) => {
-                let mut text = Vec::new();
-                let more = pump.next(&mut text).await?;
-                Ok((more || !text.is_empty()).then(|| text.into()))
+                let mut pumped = if pump.next(text).await? { Pumped::Some } else { Pumped::End };
+                loop {
+                    let waiting = encoder.write(text).map_err(ScrapeError::Gzip)?;
+                    text.clear();
+                    if pumped != Pumped::Some || waiting >= SEND_BYTES {
+                        break;
+                    }
+                    pumped = pump.next_arrived(text).await?;
+                }
+                (pumped != Pumped::End).then(|| encoder.flush())
             }
-        }
+        };
+        bytes.transpose().map_err(ScrapeError::Gzip)
     }
 }
 

@@ -1,6 +1,7 @@
 //! Reads, decompresses and filters the response of a target piece by piece.
 
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use http::HeaderMap;
 use http::header::CONTENT_TYPE;
 
@@ -43,6 +44,17 @@ pub(super) struct Pump {
     pub(super) content: ContentType,
     /// The counts of the filter after the end of the response.
     counts: Counts,
+}
+
+/// The reason why a [`Pump`] has stopped.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pumped {
+    /// It has appended bytes, and there may be more.
+    Some,
+    /// It would have to wait for the target.
+    Nothing,
+    /// The response has ended.
+    End,
 }
 
 /// Checks the response against the limits.
@@ -111,6 +123,15 @@ impl Pump {
 
     /// Appends the next filtered bytes to `out`. Returns `true` if there may be more.
     pub(super) async fn next(&mut self, out: &mut Vec<u8>) -> Result<bool, ScrapeError> {
+        Ok(self.pump(out, true).await? != Pumped::End)
+    }
+
+    /// Does the same as [`Self::next`] with the data that have already arrived.
+    pub(super) async fn next_arrived(&mut self, out: &mut Vec<u8>) -> Result<Pumped, ScrapeError> {
+        self.pump(out, false).await
+    }
+
+    async fn pump(&mut self, out: &mut Vec<u8>, may_wait: bool) -> Result<Pumped, ScrapeError> {
         let before = out.len();
         while out.len() == before {
             self.deadline.check().await?;
@@ -121,14 +142,21 @@ impl Pump {
                         continue;
                     }
                     Piece::Starved => {}
-                    Piece::End => return self.end(out).map(|()| false),
+                    Piece::End => return self.end(out).map(|()| Pumped::End),
                 }
             }
             if self.arrived.is_empty() {
-                match (self.deadline.limit(self.upstream.data()).await??, &mut self.gunzip) {
+                let data = if may_wait {
+                    self.deadline.limit(self.upstream.data()).await?
+                } else if let Some(data) = self.upstream.data().now_or_never() {
+                    data
+                } else {
+                    return Ok(Pumped::Nothing);
+                };
+                match (data?, &mut self.gunzip) {
                     (Some(data), _) => self.arrived = data,
                     (None, Some(gunzip)) => gunzip.end(),
-                    (None, None) => return self.end(out).map(|()| false),
+                    (None, None) => return self.end(out).map(|()| Pumped::End),
                 }
             }
             let piece = self.arrived.split_to(self.arrived.len().min(PIECE));
@@ -137,7 +165,7 @@ impl Pump {
                 None => fairly(|| self.guard.pass(self.filter.as_mut(), &piece, out)).await?,
             }
         }
-        Ok(true)
+        Ok(Pumped::Some)
     }
 
     fn end(&mut self, out: &mut Vec<u8>) -> Result<(), ScrapeError> {

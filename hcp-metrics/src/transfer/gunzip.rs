@@ -6,8 +6,9 @@ use std::io::{self, BufRead, Read};
 use bytes::{Buf, Bytes};
 use flate2::bufread::MultiGzDecoder;
 
-/// The largest size of a decompressed piece.
-pub(crate) const PIECE: usize = 32 << 10;
+/// The largest size of a decompressed piece. Each piece costs a copy of 32 KiB in the decompressor,
+/// a turn of the runtime, and a new start of the quick lexer. But no other task runs during a piece.
+pub(crate) const PIECE: usize = 64 << 10;
 
 /// A decompressor. Add data with [`feed`](Self::feed), and read them with [`piece`](Self::piece).
 pub(crate) struct Gunzip {

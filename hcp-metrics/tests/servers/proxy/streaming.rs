@@ -1,8 +1,10 @@
 //! One target, whose answer is filtered as it arrives.
 
+use std::io::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
+use flate2::write::GzDecoder;
 use hcp_metrics::LabelCompat;
 use hcp_metrics::exposition::{FilterOptions, TargetLabels, filter};
 use hcp_metrics::proxy::{Endpoint, Limits, ProxyConfig};
@@ -119,6 +121,36 @@ async fn text_is_passed_on_before_the_answer_is_complete() {
         text.extend(answer.body);
         let text = if encoding == "gzip" { gunzip(&text) } else { text };
         assert_eq!(text, b"a 1\nb 2\n");
+    }
+}
+
+#[tokio::test]
+async fn nothing_is_held_back_while_the_target_pauses_after_dropped_lines() {
+    let kept = "a 1\n".repeat(50_000);
+    let text = format!("{kept}{}", "b 2\n".repeat(50_000));
+    for encoding in ["identity", "gzip"] {
+        let rest = Arc::new(Semaphore::new(0));
+        let wait = Arc::clone(&rest);
+        let begin = format!("HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\n\r\n{text}");
+        let target = Fake::start(move |_| {
+            vec![Step::Send(begin.clone().into_bytes()), Step::Wait(Arc::clone(&wait))]
+        });
+        let target = target.await;
+        let proxy = Proxy::start(endpoint(target.target(), dropping("b"))).await;
+        let request = ask("/metrics/c", &[("accept-encoding", encoding)]);
+        let mut scraper = Scraper::send(proxy.address, request).await;
+        let mut decoder = GzDecoder::new(Vec::new());
+        while decoder.get_ref().len() < kept.len() {
+            let piece = scraper.piece().await.unwrap().unwrap();
+            if encoding == "gzip" {
+                decoder.write_all(&piece).unwrap();
+                decoder.flush().unwrap();
+            } else {
+                decoder.get_mut().extend_from_slice(&piece);
+            }
+        }
+        assert!(decoder.get_ref() == kept.as_bytes(), "{encoding}: another text");
+        rest.add_permits(1);
     }
 }
 
