@@ -44,7 +44,7 @@ pub(super) struct Changer {
     roles: Option<Roles>,
 }
 
-/// What a program does with the inputs of lines that have the same label names.
+/// The roles of the inputs in a program. Lines with the same label names share them.
 #[derive(Clone, Copy, Debug)]
 struct Roles {
     /// The names of the labels, and the label that Prometheus normalises.
@@ -159,8 +159,8 @@ impl Changer {
         (&self.series[..self.last.start], &self.series[self.last.end..])
     }
 
-    /// Returns the changed labels of a bucket with their braces, before and after `le`. That must be
-    /// the last label of the line. Returns `None` if `le` or the metric name matter to the rules.
+    /// Returns the changed labels of a bucket with their braces, before and after `le`. That must
+    /// be the line's last label. Returns `None` if `le` or the metric name matter to the rules.
     pub(super) fn labels_without_le(&self) -> Option<(&[u8], &[u8])> {
         let name = self.reusable.filter(|_| self.repeated == Some(Effect::Changed))?;
         let (before, after) = self.around_last();

@@ -106,7 +106,7 @@ impl Engine {
             return Err(stop(ErrorKind::LineTooLong));
         }
         if !has_newline && !last {
-            // Even a malformed line can still become too long, and that error would take precedence.
+            // Even a malformed line can still become too long, and that error takes precedence.
             return Err(Stop::NeedMore);
         }
         match lexer::lex(self.options.format, buffer, start, last, &mut self.tokens) {

@@ -138,7 +138,7 @@ pub(super) struct Quick {
 /// as many labels here.
 const MOST_LABELS: usize = 64;
 
-/// The number of blocks that [`take_alike`] compares at once. Nearly all lines of kube-apiserver fit.
+/// The number of blocks that [`take_alike`] compares at once. Most lines of kube-apiserver fit.
 const HEAD_BLOCKS: usize = 7;
 
 /// The number of labels from which a call of [`move_labels`] saves time.

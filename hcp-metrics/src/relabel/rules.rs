@@ -276,7 +276,7 @@ impl Applier {
         Some(Runner { program: programs.get(steps, count, name)?, steps, scratch })
     }
 
-    /// Does the same as [`Self::runner`] for the names of the last series that these steps have seen.
+    /// Does the same as [`Self::runner`] for the label names of the last series that had a runner.
     #[inline]
     pub(crate) fn same_runner(&mut self) -> Option<Runner<'_>> {
         let Memory { programs, scratch, .. } = &mut self.memory;

@@ -7,7 +7,7 @@ use bytes::{Buf, Bytes};
 use flate2::bufread::MultiGzDecoder;
 
 /// The largest size of a decompressed piece. Each piece costs a copy of 32 KiB in the decompressor,
-/// a turn of the runtime, and a new start of the quick lexer. But no other task runs during a piece.
+/// a turn of the runtime, and a new start of the quick lexer. But a piece blocks all other tasks.
 pub(crate) const PIECE: usize = 64 << 10;
 
 /// A decompressor. Add data with [`feed`](Self::feed), and read them with [`piece`](Self::piece).
