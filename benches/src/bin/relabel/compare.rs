@@ -161,7 +161,7 @@ fn target_labels(sink: &mut Sink<'_>, workload: &Workload) -> Result<(), Failure
     let target = TargetLabels::new([("pod", "kube-apiserver-0"), ("instance", "10.128.0.12:6443")]);
     let options = FilterOptions::default().with_compat(LabelCompat::Raw).with_target_labels(target);
     let pass = ours::filter_with(&rules, &workload.payload, options);
-    let name = format!("text to kept text with 2 target labels, {}", workload.name);
+    let name = format!("text with 2 target labels, {}", workload.name);
     let opponents = [against(VICTORIA, "vm-full", "raw", Some(10.0))];
     sink.run(&name, Shown::Rate(workload.payload.len()), pass, &files, &opponents).map(drop)
 }
@@ -192,7 +192,7 @@ fn whole_scrape(sink: &mut Sink<'_>, workload: &Workload) -> Result<(), Failure>
     let mut proxy = Proxy::start(sink.peers, workload, 1)?;
     let files = sink.peers.payload(workload)?;
     let opponents = [against(PROMETHEUS, "expfmt-proxy", "prometheus3", Some(10.0))];
-    let name = format!("proxy with TLS and gzip against expfmt, {}", workload.name);
+    let name = format!("proxy with TLS and gzip, against expfmt, {}", workload.name);
     let pass = Box::new(move || Ok(proxy.scrape()?.tally));
     sink.run(&name, Shown::PerSeries, pass, &files, &opponents).map(drop)
 }

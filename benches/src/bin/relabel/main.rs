@@ -1,5 +1,5 @@
 //! `cargo xtask bench relabel`: compares our rules and our filter with the code of Prometheus and `VictoriaMetrics`, in
-//! one run on one core. Also compares a real Prometheus behind the proxy with one that has its own rules.
+//! one run on one core. Also measures what the proxy saves a real Prometheus.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
 mod compare;

@@ -58,11 +58,16 @@ impl Side {
 
     /// Returns the round of each side that has the median ratio.
     pub(crate) fn median_rounds(&self, other: &Self) -> [Self; 2] {
-        let mut rounds: Vec<_> =
-            self.passes.iter().zip(&other.passes).map(<[_; 2]>::from).collect();
-        let ratio = |[own, other]: &[&Duration; 2]| other.div_duration_f64(**own);
+        let round = self.median_round(other);
+        [self, other].map(|side| Self::of_rounds(vec![side.passes[round]]))
+    }
+
+    /// Returns the index of the round that has the median ratio.
+    pub(crate) fn median_round(&self, other: &Self) -> usize {
+        let mut rounds: Vec<_> = (0..self.passes.len().min(other.passes.len())).collect();
+        let ratio = |round: &usize| other.passes[*round].div_duration_f64(self.passes[*round]);
         rounds.sort_by(|one, next| ratio(one).total_cmp(&ratio(next)));
-        rounds[rounds.len() / 2].map(|pass| Self::of_rounds(vec![*pass]))
+        rounds[rounds.len() / 2]
     }
 
     /// Returns the distance between the quartiles, divided by the median.

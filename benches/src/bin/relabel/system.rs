@@ -87,7 +87,7 @@ pub(crate) fn rows(program: &Path) -> Result<Vec<Row>, Failure> {
         };
         let ours = totals(&proxied);
         let theirs = totals(&own_rules);
-        let [own, other] = ours.median_rounds(&theirs).map(|round| millis(&round));
+        let [own, other] = ours.median_rounds(&theirs).map(|round| round.nanos(1e6).median);
         rows.push(Row::faster(
             &name,
             ("ms/scrape", Better::Smaller),
@@ -95,14 +95,10 @@ pub(crate) fn rows(program: &Path) -> Result<Vec<Row>, Failure> {
             ("Prometheus with its own rules", Figure::new(other, theirs.spread())),
             set.goal,
         ));
-        let proxy = Side::of_rounds(proxied.iter().map(|cost| cost.proxy).collect());
-        rows.push(Row::plain("  of this, the proxy", "ms/scrape", millis(&proxy)));
+        let proxy = proxied[ours.median_round(&theirs)].proxy;
+        rows.push(Row::plain("  of this, the proxy", "ms/scrape", proxy.as_secs_f64() * 1e3));
     }
     Ok(rows)
-}
-
-fn millis(side: &Side) -> f64 {
-    side.nanos(1e6).median
 }
 
 /// Returns the rounds of Prometheus with its own rules, and those of Prometheus behind the proxy.

@@ -1,4 +1,4 @@
-//! A target that answers each request with the recorded kube-apiserver, when it is told to.
+//! A target with the recorded kube-apiserver. Clocks can be read between request and response.
 
 use std::io;
 use std::net::SocketAddr;
