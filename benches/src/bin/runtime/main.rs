@@ -13,6 +13,7 @@ use hcp::etcd::ClusterState;
 use hcp::runtime::{FleetStatus, Omission};
 use hcp_benches::{Report, Row};
 use hcp_core::api;
+use hcp_core::k8s_openapi::api::apps::v1::StatefulSet;
 use hcp_testkit::{HostedEtcd, KubeEnv};
 use kube::api::{
     Api, ApiResource, DynamicObject, GroupVersionKind, Patch, PatchParams, PostParams,
@@ -54,6 +55,7 @@ async fn measure(count: u32, members: usize) -> Result<Vec<Row>, Failure> {
     env.install_crds(&api::crds()).await?;
     env.create_namespace("clusters").await?;
     let _etcd = HostedEtcd::start(&env, "prod", members).await?;
+    disown_etcd(&env).await?;
     let clusters = objects(&env, "HostedCluster");
     create(&clusters, &objects(&env, "NodePool"), count).await?;
     Box::pin(pods::create(&env, count)).await?;
@@ -95,6 +97,14 @@ async fn measure(count: u32, members: usize) -> Result<Vec<Row>, Failure> {
         Row::plain("from the start to the last backup", "s", started.as_secs_f64()),
         Row::plain("from a change to the status page, median", "ms", reaction.as_secs_f64() * 1e3),
     ])
+}
+
+/// The runtime refuses an etcd that another cluster owns, and this one plays that of all.
+async fn disown_etcd(env: &KubeEnv) -> Result<(), Failure> {
+    let sets = Api::<StatefulSet>::namespaced(env.client(), "clusters-prod");
+    let patch = Patch::Merge(json!({ "metadata": { "ownerReferences": null } }));
+    sets.patch("etcd", &PatchParams::default(), &patch).await?;
+    Ok(())
 }
 
 /// Counts the clusters with a healthy etcd, all their checks, and a backup. Also notes the highest number of those that seem broken.
