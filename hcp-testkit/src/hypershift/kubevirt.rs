@@ -32,6 +32,7 @@ impl InfraCluster {
         let client = env.client();
         env.create_namespace(EXTERNAL).await?;
         add_kinds(&client, Platform::KubeVirt.open_kinds()).await?;
+        describe_network(&client).await?;
         let mut stand_in = JoinSet::new();
         stand_in.spawn(async move {
             loop {
@@ -53,6 +54,17 @@ impl InfraCluster {
         let output = output.map_err(TestkitError::io("start", Path::new("kubectl")))?;
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
+}
+
+/// The operator reports a fault unless it can read the addresses of the third cluster.
+async fn describe_network(client: &Client) -> Result<(), TestkitError> {
+    let version = "config.openshift.io/v1";
+    add_kinds(client, &[(version, "Network", "Cluster")]).await?;
+    let network = json!({
+        "apiVersion": version, "kind": "Network", "metadata": { "name": "cluster" },
+        "spec": { "clusterNetwork": [{ "cidr": "10.128.0.0/14" }], "serviceNetwork": ["172.30.0.0/16"] },
+    });
+    apply(client, &network).await.map(drop).map_err(TestkitError::kube("describe the network"))
 }
 
 /// Adds what the operator and the provider need on a management cluster.
