@@ -10,6 +10,7 @@ use super::error::UsageError;
 use super::forecast::{Forecast, Risk};
 use super::graph::Graph;
 use super::harm::{Damage, Harm, Outcome};
+use super::other_targets;
 use super::passed_over::{self, PassedOver};
 use super::possible::Languages;
 use super::query::{NotUnderstood, Usage, User};
@@ -38,6 +39,9 @@ pub struct Breaks {
     pub unseen: BTreeSet<String>,
     /// Those of [`Self::unseen`] that count as metrics of other exporters, and were not checked.
     pub foreign: BTreeSet<String>,
+    /// The selectors that name a metric of a payload, but ask for another target. They were not checked.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub other_targets: BTreeSet<String>,
     /// The parts of the input that give no query.
     pub passed_over: Vec<PassedOver>,
 }
@@ -151,6 +155,7 @@ impl Usage {
             without_payload: lists.into_keys().map(str::to_owned).collect(),
             unseen,
             foreign,
+            other_targets: self.other_targets(scrapes),
             passed_over: self.passed_over.clone(),
         })
     }
@@ -257,6 +262,7 @@ impl fmt::Display for Breaks {
             let names = Printable::new(&names);
             writeln!(f, "not checked, because they seem to belong to other exporters: {names}")?;
         }
+        other_targets::write(f, "not checked", &self.other_targets)?;
         passed_over::write(f, &self.passed_over)?;
         let undecided = self.undecided.chunk_by(|one, next| one.user == next.user).count();
         let broken = self.broken.chunk_by(|one, next| one.user == next.user).count();

@@ -1,7 +1,7 @@
 //! The metric set that keeps only what queries need.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use hcp_core::Printable;
@@ -10,11 +10,11 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::error::UsageError;
-use super::keep;
 use super::passed_over::{self, PassedOver};
 use super::query::{NotUnderstood, Query, Usage, User};
 use super::scrape::{Scrape, as_key, by_component, key};
 use super::selector::Selector;
+use super::{keep, other_targets};
 use crate::label::{LabelsView, METRIC_NAME};
 use crate::relabel::{RelabelConfig, Rule, Rules};
 use crate::sets::{Component, SreSource};
@@ -32,6 +32,9 @@ pub struct DerivedSet {
     pub components: Vec<ComponentSet>,
     /// The queries whose needs are only [guessed](Usage::with_guesses).
     pub guessed: Vec<NotUnderstood>,
+    /// The selectors that name a metric of a payload, but ask for another target. The set keeps nothing for them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub other_targets: BTreeSet<String>,
     /// The parts of the input that give no query.
     pub passed_over: Vec<PassedOver>,
 }
@@ -85,6 +88,7 @@ impl Usage {
         Ok(DerivedSet {
             components: components.collect::<Result<_, _>>()?,
             guessed,
+            other_targets: self.other_targets(scrapes),
             passed_over: self.passed_over.clone(),
         })
     }
@@ -185,6 +189,7 @@ impl DerivedSet {
 impl fmt::Display for DerivedSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.components.iter().try_for_each(|set| set.fmt(f))?;
+        other_targets::write(f, "not kept", &self.other_targets)?;
         passed_over::write(f, &self.passed_over)?;
         self.guessed.iter().try_for_each(|query| writeln!(f, "{query}; its needs are guessed"))
     }
@@ -200,7 +205,10 @@ impl fmt::Display for ComponentSet {
             series - kept
         )?;
         for user in &self.need_everything {
-            writeln!(f, "  {user} can read any metric; give its selector a metric name")?;
+            writeln!(
+                f,
+                "  {user} can read any metric; give its selector a metric name, or leave the query out"
+            )?;
         }
         if !unused.is_empty() {
             writeln!(f, "  unused families: {}; the largest:", unused.len())?;

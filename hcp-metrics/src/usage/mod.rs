@@ -32,6 +32,7 @@ mod graph;
 mod harm;
 mod keep;
 mod obstacle;
+mod other_targets;
 mod passed_over;
 mod perses;
 mod possible;

@@ -33,6 +33,22 @@ fn breaks(query: &str, rules: &str, scrapes: &[Scrape]) -> Breaks {
 }
 
 #[test]
+fn a_selector_for_another_job_is_named_if_a_payload_has_its_metric() {
+    let scrapes = [scrape(HEALTHY).with_label("job", "web")];
+    for (query, is_named) in [
+        (r#"web_threads{job="api"}"#, true),
+        (r#"web_threads{job="web"}"#, false),
+        (r#"disk_threads{job="api"}"#, false),
+    ] {
+        let alerts = json!({ "rules": [{ "alert": "A", "expr": query }] }).to_string();
+        let set = Usage::read(&Input::from_text(&alerts)).unwrap().smallest_set(&scrapes).unwrap();
+        for text in [set.to_string(), breaks(query, "", &scrapes).to_string()] {
+            assert_eq!(text.contains(&format!("other labels:\n  {query}\n")), is_named, "{text}");
+        }
+    }
+}
+
+#[test]
 fn rules_and_selectors_decide_without_samples() {
     let only_good =
         "{action: keep, sourceLabels: [__name__, status], regex: 'web_calls_total;2..'}";

@@ -25,6 +25,7 @@ fn metrics_account_for_each_file_and_take_the_labels_of_targets() {
             ("drop.yaml", "etcd: [{action: drop, sourceLabels: [__name__], regex: go_.*}]"),
             ("q/alerts.yaml", "rules: [{alert: Busy, expr: 'go_threads{job=\"web\"} > 99'}]"),
             ("q/service.yaml", "kind: Service"),
+            ("typo.yaml", "Etcd: [{action: drop, sourceLabels: [__name__], regex: web_.*}]"),
         ],
         &[
             (&breaks("--queries q"), 1, "because no query was found: q/service.yaml"),
@@ -35,6 +36,12 @@ fn metrics_account_for_each_file_and_take_the_labels_of_targets() {
             ),
             (&breaks("--queries q -f q/service.yaml"), 1, "no relabel rules: q/service.yaml"),
             (&breaks("--queries q --target-label job=etcd"), 0, "affected: 0"),
+            (&breaks("--queries q --target-label job=etcd"), 0, "its target has other labels"),
+            (
+                "metrics breaks -f typo.yaml --payload etcd=all.prom --queries q",
+                0,
+                "unknown-component",
+            ),
             (&breaks("--queries q --target-label etcd:job=web --target-label job=a"), 1, "Busy"),
             (&breaks("--queries q --target-label cvo:job=etcd"), 2, "give its --payload"),
             (&breaks("--queries q --target-label job"), 2, "NAME=VALUE"),

@@ -1,0 +1,36 @@
+//! Finds the selectors that name a metric of a payload, but ask for another target.
+//!
+//! They need nothing of the payload, unless Prometheus labels its target differently.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use hcp_core::Printable;
+
+use super::query::Usage;
+use super::scrape::Scrape;
+use super::selector::Selector;
+
+impl Usage {
+    pub(super) fn other_targets(&self, scrapes: &[Scrape]) -> BTreeSet<String> {
+        let is_for_others = |selector: &&Selector| {
+            let Some(name) = selector.name() else { return false };
+            let sources = || scrapes.iter().filter(|scrape| scrape.metrics.contains_key(name));
+            sources().next().is_some() && !sources().any(|scrape| scrape.is_meant_by(selector))
+        };
+        self.selectors().filter(is_for_others).map(ToString::to_string).collect()
+    }
+}
+
+pub(super) fn write(
+    f: &mut fmt::Formatter<'_>,
+    effect: &str,
+    selectors: &BTreeSet<String>,
+) -> fmt::Result {
+    if selectors.is_empty() {
+        return Ok(());
+    }
+    writeln!(f, "{effect}, because a payload has the metric, but its target has other labels:")?;
+    selectors.iter().try_for_each(|selector| writeln!(f, "  {}", Printable::new(selector)))?;
+    writeln!(f, "  if your Prometheus changes labels such as job, give those of the target")
+}
