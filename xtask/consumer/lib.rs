@@ -2,6 +2,7 @@
 
 use std::error::Error;
 
+use hcp::core::api::HostedCluster;
 use hcp::core::jiff::Timestamp;
 use hcp::core::jiff::civil::time;
 use hcp::core::pause::{
@@ -13,6 +14,8 @@ use hcp::etcd::backup::{BackupStore, Moment, Recipients, Recorder, S3Config, Sch
 use hcp::etcd::kube::HostedEtcd;
 use hcp::etcd::recovery::Depth;
 use hcp::etcd::{DiagnosisPolicy, EtcdMetrics, History, Monitor, diagnose};
+use hcp::incidents::pods::PodState;
+use hcp::k8s_openapi::api::core::v1::Pod;
 use hcp::kube::Client;
 use hcp::metrics::HostedClusterRef;
 use hcp::metrics::dashboards::{NameStyle, Template};
@@ -113,8 +116,27 @@ pub async fn one_process(client: Client, store: BackupStore, stop: CancellationT
 
 pub async fn support(management_client: Client, hosted_client: Client) -> Result {
     let dump = Dump::new(management_client, "clusters/prod").hosted(hosted_client);
+    dump.check_name().await?;
     println!("{}", dump.write_to("./must-gather").await?);
     Ok(())
+}
+
+pub fn failing_pods(cluster: HostedCluster, pods: Vec<Pod>, now: Timestamp) {
+    let pods: Vec<_> = pods.iter().filter_map(|pod| PodState::of(pod, now)).collect();
+    for incident in hcp::incidents::pods::judge(&cluster, &pods, now) {
+        println!("{}: {}\n{}", incident.reason, incident.object, incident.message);
+    }
+}
+
+pub async fn leave_an_event(client: Client) {
+    use hcp::events::{Reason, Subject, record};
+
+    let prod = Subject::hosted_cluster("clusters", "prod");
+    if let Err(error) =
+        record(&client, &prod, Reason::PauseSet, "for ticket 42", Timestamp::now()).await
+    {
+        eprintln!("warning: {error}");
+    }
 }
 
 pub fn fewer_metrics() -> Result {
