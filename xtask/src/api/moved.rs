@@ -1,4 +1,4 @@
-//! Follows an item that has become a re-export from another of our crates.
+//! Follows an item that has become a re-export from another of our crates or modules.
 //!
 //! rustdoc shows only `pub use PATH` for it. Its fields, methods and traits are in the other crate.
 
@@ -50,6 +50,13 @@ impl Paths {
                 }
             }
         }
+        // rustdoc lists the methods and traits of a type under only one of its paths.
+        for aliases in self.own.values() {
+            for old in aliases {
+                let others = aliases.iter().filter(|new| *new != old);
+                forms.extend(others.filter_map(|new| replace_path(line, old, new)));
+            }
+        }
         forms
     }
 }
@@ -90,6 +97,7 @@ mod tests {
             own: [
                 ("b::private::Store".into(), vec!["b::Store".into()]),
                 ("b::other::Store".into(), vec!["b::other::Store".into()]),
+                ("b::Kind".into(), vec!["b::Kind".into(), "b::old::Kind".into()]),
             ]
             .into(),
         };
@@ -99,6 +107,9 @@ mod tests {
             ("impl Send for a::Store", &["impl Send for b::Store"]),
             ("impl Store", &["impl Store"]),
             ("impl Other", &[]),
+            ("impl Send for b::old::Kind", &["impl Send for b::Kind"]),
+            ("pub fn b::old::Kind::name()", &["pub fn b::Kind::name()"]),
+            ("impl Send for b::gone::Kind", &[]),
             ("pub struct a::StoreError", &[]),
             ("pub struct meta::Store", &[]),
             ("pub struct a::Client", &[]),
