@@ -23,6 +23,9 @@ const ROUNDS: &[&[&str]] = &[
     &["hcp-etcd/azure", "hcp/upgrade"],
     &["hcp-etcd/gcs", "hcp-metrics/layer", "hcp/fake"],
     &["hcp-etcd/signatures"],
+    &["hcp/incidents"],
+    &["hcp/check"],
+    &["hcp/usage"],
     &["hcp-etcd/schemars", "hcp/schemars"],
 ];
 
