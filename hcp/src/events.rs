@@ -12,7 +12,7 @@
 //! ```
 //!
 //! The status of a cluster lists these Events among its actions, beside those of the runtime.
-//! Kubernetes deletes an Event after some hours, so Events are no audit log.
+//! By default, Kubernetes deletes an Event after an hour, so Events cannot replace an audit log.
 
 use std::fmt;
 use std::time::Duration;

@@ -85,7 +85,7 @@ impl<'a> Layout<'a> {
             .find(|claim| claim.name_any() == mount.name)
     }
 
-    /// Returns the space quota in bytes, or `None` if it is no number, or may be set elsewhere.
+    /// Returns the space quota in bytes. Returns `None` if the value is not a number, or may be set elsewhere.
     pub(super) fn quota(&self) -> Option<u64> {
         const DEFAULT: u64 = 2 << 30;
         let settings = self.any_settings();

@@ -13,7 +13,7 @@ const FLAG: &str = "--monitoring-dashboards";
 const TO_ADD: &str = "installFlagsToAdd";
 const TO_REMOVE: &str = "installFlagsToRemove";
 
-/// Whether the HyperShift operator writes dashboards.
+/// The setting that makes the HyperShift operator write dashboards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Setting {

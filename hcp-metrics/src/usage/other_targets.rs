@@ -1,6 +1,6 @@
 //! Finds the selectors that name a metric of a payload, but ask for another target.
 //!
-//! They need nothing of the payload, unless Prometheus labels its target differently.
+//! They match no series of that payload, unless Prometheus changes the labels of its target.
 
 use std::collections::BTreeSet;
 use std::fmt;

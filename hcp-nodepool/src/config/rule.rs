@@ -9,21 +9,21 @@ hcp_core::rules! {
         Misplaced {
             /// The nearest place that has such a field.
             belongs: JsonPath,
-            /// What happens to the manifest.
+            /// The effect on the manifest.
             effect: &'static str,
         } = "field-misplaced", "the field is in the wrong place, so {effect}", "move it to {belongs}";
         /// The name of the field has the wrong case.
         Misspelt {
             /// The right name.
             name: &'static str,
-            /// What happens to the manifest.
+            /// The effect on the manifest.
             effect: &'static str,
         } = "field-misspelt", "the name is misspelt, so {effect}", "write {name}";
         /// The kind has no such field, unless a newer release has added it.
         Unknown {
             /// The kind of the manifest.
             kind: &'static str,
-            /// What happens to the manifest.
+            /// The effect on the manifest.
             effect: &'static str,
         } = "field-unknown",
             "no field of {kind} is known by this name; if there is none, {effect}",

@@ -1,4 +1,4 @@
-//! Whether the nodes of a pool have applied their `TuneD` profile.
+//! Checks whether the nodes of a pool have applied their `TuneD` profile.
 //!
 //! Source: Node Tuning Operator, `profileApplied` and `profileDegraded`.
 

@@ -1,4 +1,4 @@
-//! What a check has learned, apart from mistakes.
+//! The results of a check that are not mistakes.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! Whether another HyperShift operator supports the clusters of a fleet.
+//! Checks whether another HyperShift operator supports the clusters of a fleet.
 //!
 //! Source: HyperShift, `support/supportedversion`.
 

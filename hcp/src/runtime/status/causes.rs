@@ -139,7 +139,7 @@ pub(super) fn missing_object(text: &str) -> Option<(&str, &str)> {
     Some((kind, name))
 }
 
-/// Returns `true` for pods that restart, and that etcd does not need.
+/// Returns `true` for pods that only restart or are not ready, unless they are etcd's.
 fn only_follows_api(problem: &Problem) -> bool {
     matches!(
         &problem.kind,

@@ -72,7 +72,7 @@ pub(crate) fn etcd_advice(
     }
 }
 
-/// Returns `true` if all is well but for one member, whose pod a rollout replaces.
+/// Returns `true` if only one member is unhealthy, and a rollout is replacing its pod.
 pub(crate) fn is_being_updated(Report { diagnosis, .. }: &Report, replaced: &[String]) -> bool {
     use ClusterState::{AtRisk, Degraded, Unknown};
     use MemberState::{Healthy, Lagging, NoLeader, Unreachable};

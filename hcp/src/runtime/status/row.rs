@@ -309,7 +309,7 @@ impl Row {
     }
 
     fn advise(&self, problem: &Problem) -> ProblemStatus {
-        // Nothing may disturb a runbook, and only its owner knows its arguments.
+        // During a runbook, no command is suggested: it could disturb the run, whose arguments are unknown.
         let mut status = problem.status((!self.is_in_runbook).then(|| self.next_action(problem)));
         if problem.with_effects().any(|problem| problem.reason == Reason::Paused) {
             status.pause_owner.clone_from(&self.pause_owner);
