@@ -49,10 +49,10 @@ pub(crate) enum Topic {
     Certificate {
         is_paused: bool,
     },
-    /// `only_restart` is `true` if the pods may be fine, and fail only because the API does.
+    /// `may_be_effect` is `true` if the pods may be fine, and fail only because the API does.
     Pods {
         components: Vec<String>,
-        only_restart: bool,
+        may_be_effect: bool,
     },
     Operators,
     Requests,

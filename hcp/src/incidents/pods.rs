@@ -126,8 +126,8 @@ fn incident(
     let mut object = ObjectName::new("Pod", namespace, &first.pod.name);
     object.container = first.container.map(str::to_owned);
     let components = group.iter().chain(followers).map(|trouble| trouble.pod.component.clone());
-    let only_restart = group.iter().all(|trouble| trouble.kind.may_be_effect());
-    let topic = Topic::Pods { components: components.collect(), only_restart };
+    let may_be_effect = group.iter().all(|trouble| trouble.kind.may_be_effect());
+    let topic = Topic::Pods { components: components.collect(), may_be_effect };
     let action = match first.kind {
         Kind::Restarts => NextAction::ReadLastLog,
         _ => NextAction::InspectObject,

@@ -143,7 +143,7 @@ pub(super) fn missing_object(text: &str) -> Option<(&str, &str)> {
 fn only_follows_api(problem: &Problem) -> bool {
     matches!(
         &problem.kind,
-        ProblemKind::Incident(Topic::Pods { components, only_restart: true })
+        ProblemKind::Incident(Topic::Pods { components, may_be_effect: true })
             if components.iter().all(|component| component != "etcd")
     )
 }

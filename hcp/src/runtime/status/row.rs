@@ -330,7 +330,7 @@ impl Row {
         // The plan knows what to do about a member that restarts, or about a full database.
         let has_plan = matches!(
             problem.kind,
-            ProblemKind::Incident(Topic::Space | Topic::Pods { only_restart: true, .. })
+            ProblemKind::Incident(Topic::Space | Topic::Pods { may_be_effect: true, .. })
         );
         let has_more_alone =
             problem.reason == Reason::SlowDeletion || causes::is_of_version(problem);
