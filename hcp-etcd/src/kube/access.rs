@@ -105,7 +105,11 @@ impl PodRoute {
             |why: &dyn fmt::Display| ProbeError::new(Kind::Tunnel, format!("pod {name}: {why}"));
         let tunnel =
             timeout_at(dial.deadline, Tunnel::open(&self.pods, &name, dial.url.port())).await;
-        let tunnel = tunnel.map_err(|_| broken(&"no answer"))?.map_err(|error| broken(&error))?;
+        let tunnel = tunnel.map_err(|_| broken(&"no answer"))?.map_err(|error| match &error {
+            kube::Error::Api(status) => broken(&status.message),
+            kube::Error::Service(cause) => broken(cause),
+            other => broken(other),
+        })?;
         // The kubelet has just answered. If its own probe of the member fails too, the tunnel is not the reason for a silence.
         let is_confirmed = !is_ready(pod);
         dial.witness.note(is_confirmed.then_some(Suspect::Member));

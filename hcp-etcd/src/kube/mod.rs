@@ -52,4 +52,5 @@ pub use lease::LeaseLogbook;
 pub use members::PodMembers;
 pub use obstacle::RepairObstacle;
 pub use repairer::Repairer;
+pub use tunnel::Tunnel;
 pub use volumes::{VolumeAction, VolumeChange, VolumeKeeper};

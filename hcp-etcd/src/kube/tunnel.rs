@@ -3,9 +3,9 @@
 //! Each WebSocket message begins with the number of its channel. The first message of a channel only names the port.
 //! kube's `Portforwarder` speaks the same protocol, but needs a detached task, and copies the data once more.
 
-use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
+use std::{fmt, io};
 
 use futures_util::{SinkExt as _, StreamExt as _};
 use hyper::body::Bytes;
@@ -21,31 +21,41 @@ use tokio_tungstenite::tungstenite::Message;
 const DATA_CHANNEL: u8 = 0;
 const ERROR_CHANNEL: u8 = 1;
 
-/// A connection to a port of a pod. It holds one message at most, so a slow reader slows the sender down.
-pub(super) struct Tunnel {
+/// A connection to a port of a pod, through the API server. It needs no task of its own.
+///
+/// It holds one message at most, so a slow reader slows the sender down. Written bytes may wait
+/// until the stream is flushed.
+pub struct Tunnel {
     socket: WebSocketStream<TokioIo<Upgraded>>,
     unread: Bytes,
 }
 
 impl Tunnel {
-    /// Returns once the pod's node has answered. If nothing listens on the port, the first read fails.
-    pub(super) async fn open(pods: &Api<Pod>, pod: &str, port: u16) -> io::Result<Self> {
+    /// Returns once the pod's node has answered. If nothing listens on the port, the first read
+    /// fails with [`io::ErrorKind::ConnectionRefused`].
+    ///
+    /// # Errors
+    /// The refusal of the API server, or [`kube::Error::Service`] if the node does not answer.
+    pub async fn open(pods: &Api<Pod>, pod: &str, port: u16) -> kube::Result<Self> {
         let request = Request::new(pods.resource_url()).portforward(pod, &[port]);
-        let connection =
-            pods.clone().into_client().connect(request.map_err(io::Error::other)?).await;
-        let connection = connection.map_err(|error| match error {
-            kube::Error::Api(status) => io::Error::other(status.message),
-            other => io::Error::other(other),
-        });
-        let mut socket = connection?.into_stream();
+        let request = request.map_err(kube::Error::BuildRequest)?;
+        let mut socket = pods.clone().into_client().connect(request).await?.into_stream();
         let [low, high] = port.to_le_bytes();
         let mut expected = vec![[DATA_CHANNEL, low, high], [ERROR_CHANNEL, low, high]];
         while !expected.is_empty() {
-            let message = socket.next().await.ok_or(io::ErrorKind::UnexpectedEof)?;
-            let message = message.map_err(io::Error::other)?.into_data();
+            let ended =
+                || kube::Error::Service(io::Error::from(io::ErrorKind::UnexpectedEof).into());
+            let message = socket.next().await.ok_or_else(ended)?;
+            let message = message.map_err(|error| kube::Error::Service(error.into()))?.into_data();
             expected.retain(|greeting| greeting[..] != message[..]);
         }
         Ok(Self { socket, unread: Bytes::new() })
+    }
+}
+
+impl fmt::Debug for Tunnel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Tunnel").finish_non_exhaustive()
     }
 }
 

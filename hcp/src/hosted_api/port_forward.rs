@@ -8,8 +8,9 @@ use std::net::Ipv4Addr;
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use hcp_etcd::kube::Tunnel;
 use k8s_openapi::api::core::v1::Pod;
-use kube::api::{Api, ListParams, Portforwarder};
+use kube::api::{Api, ListParams};
 use kube::client::Body;
 use kube::{Client, Config, ResourceExt as _};
 use tokio::io::copy_bidirectional;
@@ -29,9 +30,6 @@ struct Endpoint {
     pod: String,
     port: u16,
 }
-
-/// Ends the task that kube starts for a port-forward.
-struct Tunnel(Portforwarder);
 
 /// Returns a client with the credentials of `config`. The client owns the task that forwards.
 pub(super) async fn client(pods: Api<Pod>, mut config: Config) -> Result<Client, Error> {
@@ -69,7 +67,7 @@ impl Endpoint {
     }
 
     async fn open(&self) -> kube::Result<Tunnel> {
-        self.pods.portforward(&self.pod, &[self.port]).await.map(Tunnel)
+        Tunnel::open(&self.pods, &self.pod, self.port).await
     }
 
     async fn serve(self, listener: TcpListener) {
@@ -92,16 +90,8 @@ impl Endpoint {
 
     async fn carry(&self, mut near: TcpStream) -> Result<(), Error> {
         near.set_nodelay(true)?;
-        let mut tunnel = self.open().await?;
-        let mut far = tunnel.0.take_stream(self.port).ok_or("the port-forward has no stream")?;
-        copy_bidirectional(&mut near, &mut far).await?;
+        copy_bidirectional(&mut near, &mut self.open().await?).await?;
         Ok(())
-    }
-}
-
-impl Drop for Tunnel {
-    fn drop(&mut self) {
-        self.0.abort();
     }
 }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use hcp_core::list_in_pages;
+use hcp_etcd::kube::Tunnel;
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::{Pod, Secret, Service};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
@@ -120,11 +121,8 @@ async fn ask(
     let provider = provider()?;
     let name = ServerName::try_from("localhost")?;
     let pods = Api::<Pod>::namespaced(client.clone(), namespace);
-    let mut tunnel = Box::pin(pods.portforward(&pod.name, &[port])).await?;
-    let stream = tunnel.take_stream(port).ok_or("the port-forward has no stream")?;
-    let answer = timeout(HANDSHAKE_TIMEOUT, presented(provider, stream, name)).await;
-    tunnel.abort();
-    match answer {
+    let tunnel = Box::pin(Tunnel::open(&pods, &pod.name, port)).await?;
+    match timeout(HANDSHAKE_TIMEOUT, presented(provider, tunnel, name)).await {
         Ok(Ok((own, _))) => Ok(Some(Certificate::from_der(&pod, &own, SystemClock.now())?)),
         Ok(Err(_)) => Ok(None),
         Err(_) => Err(format!("port {port} of pod {} does not answer", pod.name).into()),
