@@ -5,7 +5,6 @@ mod needs;
 use std::path::PathBuf;
 
 use anyhow::Result;
-use hcp::core::Severity;
 use hcp::core::input::Input;
 use hcp::usage::ActiveSet;
 use hcp_metrics::LabelCompat;
@@ -114,9 +113,6 @@ impl Command {
                 let rules = rules.read(RuleFiles::find)?;
                 let (usage, scrapes, live) = needs.read(kube).await?;
                 let breaks = usage.breaks_in(&rules, &scrapes)?;
-                // HyperShift may accept a set with such a mistake, but the proxy does not.
-                let findings = rules.lint(&[])?.findings;
-                findings.iter().filter(|it| it.severity == Severity::Warning).for_each(note);
                 let text = format!("{breaks}{}", lines(&live.unfetched));
                 output.either(text, &Answer { result: &breaks, live: &live })?;
                 live.metrics_set.iter().for_each(note);

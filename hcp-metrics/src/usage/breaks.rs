@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use hcp_core::Printable;
+use hcp_core::{Finding, Printable};
 use serde::Serialize;
 
 use super::error::UsageError;
@@ -16,6 +16,7 @@ use super::possible::Languages;
 use super::query::{NotUnderstood, Usage, User};
 use super::scrape::{Scrape, as_key, by_component, is_of_prometheus, key};
 use super::undecided::{Doubt, Undecided};
+use crate::lint::Lint;
 use crate::relabel::{Rule, Rules};
 use crate::sets::{Component, SreConfig};
 
@@ -44,6 +45,10 @@ pub struct Breaks {
     pub other_targets: BTreeSet<String>,
     /// The parts of the input that give no query.
     pub passed_over: Vec<PassedOver>,
+    /// The mistakes in the files of [`Usage::breaks_in`]. HyperShift may accept a set with such a
+    /// mistake, but the proxy does not.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<Finding<Lint>>,
 }
 
 /// A query that needs series which a relabel rule drops or changes.
@@ -157,6 +162,7 @@ impl Usage {
             foreign,
             other_targets: self.other_targets(scrapes),
             passed_over: self.passed_over.clone(),
+            warnings: Vec::new(),
         })
     }
 
@@ -247,6 +253,7 @@ impl Breaks {
 
 impl fmt::Display for Breaks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.warnings.iter().try_for_each(|warning| writeln!(f, "{warning}"))?;
         self.broken.iter().try_for_each(|one| writeln!(f, "{one}"))?;
         self.undecided.iter().try_for_each(|one| writeln!(f, "{one}"))?;
         self.not_understood.iter().try_for_each(|query| writeln!(f, "{query}"))?;

@@ -41,6 +41,8 @@ impl Usage {
     /// The errors of [`Self::breaks`], and an error if a list is refused.
     pub fn breaks_in(&self, files: &RuleFiles, scrapes: &[Scrape]) -> Result<Breaks, UsageError> {
         let mut report = files.lint(&[])?;
+        let mut warnings = report.findings.clone();
+        warnings.retain(|finding| finding.severity == Severity::Warning);
         report.findings.retain(|finding| finding.severity == Severity::Refusal);
         if !report.findings.is_empty() {
             return Err(FileError::Refused(report).into());
@@ -51,6 +53,6 @@ impl Usage {
             }
             lists => lists.iter().map(|list| (&*list.name, &*list.rules)).collect(),
         };
-        self.check(lists, scrapes)
+        Ok(Breaks { warnings, ..self.check(lists, scrapes)? })
     }
 }

@@ -42,6 +42,11 @@ fn metrics_account_for_each_file_and_take_the_labels_of_targets() {
                 0,
                 "unknown-component",
             ),
+            (
+                "metrics breaks -f typo.yaml --payload etcd=all.prom --queries q -o json",
+                0,
+                r#""warnings": ["#,
+            ),
             (&breaks("--queries q --target-label etcd:job=web --target-label job=a"), 1, "Busy"),
             (&breaks("--queries q --target-label cvo:job=etcd"), 2, "give its --payload"),
             (&breaks("--queries q --target-label job"), 2, "NAME=VALUE"),
