@@ -2,6 +2,7 @@
 
 mod plain_nodes;
 mod pool;
+mod server;
 mod stuck;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -32,57 +33,15 @@ use kube::api::{
 use kube::{Client, ResourceExt as _};
 use pool::{PASSES, Pool, Result, machines_of, now, rolling, serves, typed};
 use serde_json::{Value, json};
+use server::Server;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-#[tokio::test]
-async fn pools_roll_on_a_real_api_server() -> Result {
-    let Some(env) = KubeEnv::builder().start_or_skip().await? else { return Ok(()) };
-    env.install_crds(&[crds(), PlayedNodes::definitions()?].concat()).await?;
-    env.create_namespace("clusters").await?;
-    for pool in [
-        "large", "killed", "bad", "paused", "drained", "kept", "empty", "sized", "vanished",
-        "shared", "opened", "lost", "silent", "foreign", "mixed", "pruned", "late", "behind",
-        "moved", "left", "own", "timed", "beating", "garbled", "held", "visited", "older", "newer",
-    ] {
-        env.create_namespace(&machines_of(pool)).await?;
-    }
-    let client = env.client();
-    let small = async {
-        a_late_pod_does_not_restart_the_soak(&client).await?;
-        a_controller_may_die_after_any_write(&client).await?;
-        a_bad_release_stops_the_rollout(&client).await?;
-        nothing_changes_during_a_pause(&client).await?;
-        a_drain_ends_when_it_should(&env).await?;
-        a_new_timeout_leaves_system_pods_their_turn(&client).await?;
-        only_a_newer_cluster_api_skips_a_pod(&client).await?;
-        a_person_may_take_a_node_back(&client).await?;
-        a_clock_that_is_behind_leaves_no_cordon(&client).await?;
-        a_node_that_is_taken_back_at_the_last_moment_stays(&env).await?;
-        a_node_that_changes_during_each_pass_is_drained(&env).await?;
-        a_drain_of_an_earlier_machine_leaves_no_cordon(&client).await?;
-        a_machine_without_a_node_is_not_deleted_if_it_may_have_one(&client).await?;
-        a_node_that_is_left_over_keeps_no_machine(&client).await?;
-        an_update_in_place_leaves_the_machines_alone(&client).await?;
-        the_client_of_another_cluster_harms_no_machine(&client).await?;
-        a_pool_that_loses_its_number_keeps_its_nodes(&client).await?;
-        nobody_guesses_the_number_of_nodes(&client).await?;
-        the_template_of_another_pool_makes_no_machines(&client).await?;
-        cluster_api_may_keep_the_machines(&client).await
-    };
-    let (large, small) = tokio::join!(every_strategy_keeps_its_promise(&client), small);
-    large.and(small)?;
-    plain_nodes::roll_without_a_pool(&client).await?;
-    tokio::time::pause();
-    let client = frozen_clock_client(&client);
-    a_pool_says_at_once_what_is_wrong(&client).await?;
-    a_pool_that_cannot_be_read_says_so(&client).await?;
-    the_clock_of_the_api_server_counts(&client).await?;
-    one_replica_acts_and_another_takes_over(&client).await
-}
-
 /// 50 nodes with 50 pods and 25 budgets. One write in five fails.
-async fn every_strategy_keeps_its_promise(client: &Client) -> Result {
+#[tokio::test]
+async fn every_strategy_keeps_its_promise() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let mut pool = Pool::create(client, "large", 50, None).await?;
     let (shaky, faults) = faulty_client(client, {
         let mut faults = random_faults(1);
@@ -127,7 +86,10 @@ async fn delete_by_hand(pool: &Pool, strategy: &Value, release: &str, count: usi
     Ok(())
 }
 
-async fn a_controller_may_die_after_any_write(client: &Client) -> Result {
+#[tokio::test]
+async fn a_controller_may_die_after_any_write() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "killed", 3, None).await?;
     let in_place = json!({ "update": { "inPlace": { "maxUnavailable": 1 } } });
     for (strategy, release, promised) in [
@@ -160,7 +122,10 @@ async fn a_controller_may_die_after_any_write(client: &Client) -> Result {
     Ok(())
 }
 
-async fn a_bad_release_stops_the_rollout(client: &Client) -> Result {
+#[tokio::test]
+async fn a_bad_release_stops_the_rollout() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let mut pool = Pool::create(client, "bad", 3, None).await?;
     pool.nodes.broken_release = Some("4.17.0".to_owned());
     let mut strict = rolling(1, 0);
@@ -204,7 +169,10 @@ async fn a_new_timeout_reaches_existing_machines(pool: &Pool) -> Result {
     Ok(())
 }
 
-async fn nothing_changes_during_a_pause(client: &Client) -> Result {
+#[tokio::test]
+async fn nothing_changes_during_a_pause() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let mut pool = Pool::create(client, "paused", 4, None).await?;
     let writes = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&writes);
@@ -272,7 +240,10 @@ fn pod_on(node: &str, name: &str) -> Value {
     })
 }
 
-async fn a_late_pod_does_not_restart_the_soak(client: &Client) -> Result {
+#[tokio::test]
+async fn a_late_pod_does_not_restart_the_soak() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "visited", 1, None).await?;
     let node = pool.all_nodes().await?[0].name_any();
     pool.start(&json!({ "update": "blueGreen", "soak": "2h" }), "4.16.2").await?;
@@ -298,7 +269,10 @@ async fn a_late_pod_does_not_restart_the_soak(client: &Client) -> Result {
     Ok(())
 }
 
-async fn only_a_newer_cluster_api_skips_a_pod(client: &Client) -> Result {
+#[tokio::test]
+async fn only_a_newer_cluster_api_skips_a_pod() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pods = Api::<Pod>::default_namespaced(client.clone());
     for (name, is_evicted) in [("older", true), ("newer", false)] {
         let pool = Pool::create(client, name, 1, None).await?;
@@ -331,7 +305,10 @@ async fn only_a_newer_cluster_api_skips_a_pod(client: &Client) -> Result {
     Ok(())
 }
 
-async fn a_new_timeout_leaves_system_pods_their_turn(client: &Client) -> Result {
+#[tokio::test]
+async fn a_new_timeout_leaves_system_pods_their_turn() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "held", 1, None).await?;
     let node = pool.all_nodes().await?[0].name_any();
     let pods = Api::<Pod>::default_namespaced(client.clone());
@@ -358,7 +335,10 @@ async fn a_new_timeout_leaves_system_pods_their_turn(client: &Client) -> Result 
 }
 
 /// A pod whose budget never allows an eviction, and a pod that is replaced just before its eviction.
-async fn a_drain_ends_when_it_should(env: &KubeEnv) -> Result {
+#[tokio::test]
+async fn a_drain_ends_when_it_should() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let env = &server.env;
     let mut pool = Pool::create(&env.client(), "drained", 1, None).await?;
     let node = pool.all_nodes().await?[0].name_any();
     let pods = Api::<Pod>::default_namespaced(env.client());
@@ -462,7 +442,10 @@ async fn a_drain_ends_when_it_should(env: &KubeEnv) -> Result {
     pool.roll(&rolling(0, 1), "4.16.2").await
 }
 
-async fn a_person_may_take_a_node_back(client: &Client) -> Result {
+#[tokio::test]
+async fn a_person_may_take_a_node_back() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "opened", 2, None).await?;
     pool.start(&rolling(0, 1), "4.16.2").await?;
     let plan = pool.pass(now()).await?;
@@ -484,7 +467,10 @@ async fn a_person_may_take_a_node_back(client: &Client) -> Result {
 }
 
 /// For a controller whose clock is an hour behind, the drain begins before the machine exists.
-async fn a_clock_that_is_behind_leaves_no_cordon(client: &Client) -> Result {
+#[tokio::test]
+async fn a_clock_that_is_behind_leaves_no_cordon() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "behind", 2, None).await?;
     pool.start(&rolling(0, 1), "4.16.2").await?;
     for _ in 0..2 {
@@ -495,7 +481,10 @@ async fn a_clock_that_is_behind_leaves_no_cordon(client: &Client) -> Result {
 }
 
 /// A hosted cluster is moved while a node is drained: its machine is created again, elsewhere.
-async fn a_drain_of_an_earlier_machine_leaves_no_cordon(client: &Client) -> Result {
+#[tokio::test]
+async fn a_drain_of_an_earlier_machine_leaves_no_cordon() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "moved", 2, None).await?;
     for passes in [0, 1] {
         pool.start(&rolling(0, 1), "4.16.2").await?;
@@ -514,7 +503,10 @@ async fn a_drain_of_an_earlier_machine_leaves_no_cordon(client: &Client) -> Resu
 }
 
 /// A kubelet can report more often than slow evictions end.
-async fn a_node_that_changes_during_each_pass_is_drained(env: &KubeEnv) -> Result {
+#[tokio::test]
+async fn a_node_that_changes_during_each_pass_is_drained() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let env = &server.env;
     let mut pool = Pool::create(&env.client(), "beating", 2, None).await?;
     pool.start(&rolling(0, 1), "4.16.2").await?;
     let mut kubectl = env.kubectl();
@@ -543,7 +535,10 @@ async fn a_node_that_changes_during_each_pass_is_drained(env: &KubeEnv) -> Resul
 }
 
 /// Somebody uncordons a drained node when the controller has just read it.
-async fn a_node_that_is_taken_back_at_the_last_moment_stays(env: &KubeEnv) -> Result {
+#[tokio::test]
+async fn a_node_that_is_taken_back_at_the_last_moment_stays() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let env = &server.env;
     let mut pool = Pool::create(&env.client(), "late", 1, None).await?;
     let in_place = json!({ "update": { "inPlace": { "maxUnavailable": 1 } } });
     for strategy in [in_place, rolling(0, 1)] {
@@ -570,7 +565,10 @@ async fn a_node_that_is_taken_back_at_the_last_moment_stays(env: &KubeEnv) -> Re
 }
 
 /// A restore from a backup has lost the status of a machine. Later, a new machine gets the name of an earlier node.
-async fn a_machine_without_a_node_is_not_deleted_if_it_may_have_one(client: &Client) -> Result {
+#[tokio::test]
+async fn a_machine_without_a_node_is_not_deleted_if_it_may_have_one() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "lost", 1, None).await?;
     let machines = objects(client, CLUSTER_API, "Machine", "clusters-lost");
     let (nodes, parameters) = (Api::<Node>::all(client.clone()), PatchParams::default());
@@ -610,7 +608,10 @@ async fn a_machine_without_a_node_is_not_deleted_if_it_may_have_one(client: &Cli
 }
 
 /// A machine has never joined, and the node of an earlier one still exists. Neither has a `providerID`.
-async fn a_node_that_is_left_over_keeps_no_machine(client: &Client) -> Result {
+#[tokio::test]
+async fn a_node_that_is_left_over_keeps_no_machine() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "left", 2, None).await?;
     let machines = objects(client, CLUSTER_API, "Machine", "clusters-left");
     let (nodes, parameters) = (Api::<Node>::all(client.clone()), PatchParams::default());
@@ -632,7 +633,10 @@ async fn a_node_that_is_left_over_keeps_no_machine(client: &Client) -> Result {
 }
 
 /// A pool whose machines Cluster API creates, as `HyperShift` sets it up.
-async fn cluster_api_may_keep_the_machines(client: &Client) -> Result {
+#[tokio::test]
+async fn cluster_api_may_keep_the_machines() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "kept", 3, Some(3)).await?;
     pool.start(&rolling(1, 0), "4.16.2").await?;
     let refused = pool.pass(now()).await.expect_err("a refusal").to_string();
@@ -741,7 +745,10 @@ async fn others_must_do_their_part(pool: &Pool) -> Result {
     Ok(())
 }
 
-async fn an_update_in_place_leaves_the_machines_alone(client: &Client) -> Result {
+#[tokio::test]
+async fn an_update_in_place_leaves_the_machines_alone() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "sized", 2, None).await?;
     let in_place = json!({ "update": { "inPlace": { "maxUnavailable": 1 } } });
     pool.roll(&in_place, "4.16.2").await?;
@@ -773,7 +780,10 @@ async fn an_update_in_place_leaves_the_machines_alone(client: &Client) -> Result
 }
 
 /// A program that looks after many clusters mixes up their clients. The other cluster is empty, and then has a node with the same name.
-async fn the_client_of_another_cluster_harms_no_machine(client: &Client) -> Result {
+#[tokio::test]
+async fn the_client_of_another_cluster_harms_no_machine() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "mixed", 2, None).await?;
     let name = pool.all_nodes().await?[0].name_any();
     let machines = objects(client, CLUSTER_API, "Machine", "clusters-mixed");
@@ -800,7 +810,10 @@ async fn the_client_of_another_cluster_harms_no_machine(client: &Client) -> Resu
 }
 
 /// The annotation with the number of nodes is lost, for example because somebody applies a file without it.
-async fn a_pool_that_loses_its_number_keeps_its_nodes(client: &Client) -> Result {
+#[tokio::test]
+async fn a_pool_that_loses_its_number_keeps_its_nodes() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "pruned", 2, None).await?;
     pool.patch(&json!({ "metadata": { "annotations": { REPLICAS: null } } })).await?;
     pool.start(&rolling(0, 1), "4.16.2").await?;
@@ -849,7 +862,10 @@ impl MachineProvider for NoMachines {
     }
 }
 
-async fn nobody_guesses_the_number_of_nodes(client: &Client) -> Result {
+#[tokio::test]
+async fn nobody_guesses_the_number_of_nodes() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "own", 0, None).await?;
     let spec = json!({ "replicas": null, "autoScaling": { "min": 1, "max": 3 } });
     pool.patch(&json!({ "metadata": { "annotations": { REPLICAS: null } }, "spec": spec })).await?;
@@ -871,7 +887,10 @@ async fn the_controller_of_another_cluster_refuses_a_pool(pool: &Pool) -> Result
 }
 
 /// Two hosted clusters with one name have pools with one name, and the controller gets the machines of the wrong one.
-async fn the_template_of_another_pool_makes_no_machines(client: &Client) -> Result {
+#[tokio::test]
+async fn the_template_of_another_pool_makes_no_machines() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let pool = Pool::create(client, "foreign", 0, None).await?;
     let of_other = json!({ "metadata": { "annotations": { NODE_POOL: "staging/foreign" } } });
     let template = json!({ "spec": { "template": of_other } });
@@ -884,7 +903,11 @@ async fn the_template_of_another_pool_makes_no_machines(client: &Client) -> Resu
 }
 
 /// The controller has no permission for leases at first. Later, somebody deletes a node of the finished pool.
-async fn a_pool_says_at_once_what_is_wrong(client: &Client) -> Result {
+#[tokio::test]
+async fn a_pool_says_at_once_what_is_wrong() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    tokio::time::pause();
+    let client = &frozen_clock_client(&server.client);
     let pool = Pool::create(client, "silent", 1, None).await?;
     let (forbidden, _) = faulty_client(client, |call| {
         call.path.contains("/leases").then_some(KubeFault::Before(Harm::Status(403)))
@@ -916,7 +939,11 @@ async fn a_pool_says_at_once_what_is_wrong(client: &Client) -> Result {
 }
 
 /// The API server accepts the duration `1d`, but Go cannot parse it. The controller starts after that edit.
-async fn a_pool_that_cannot_be_read_says_so(client: &Client) -> Result {
+#[tokio::test]
+async fn a_pool_that_cannot_be_read_says_so() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    tokio::time::pause();
+    let client = &frozen_clock_client(&server.client);
     let pool = Pool::create(client, "garbled", 1, None).await?;
     let pools = objects(client, "hypershift.openshift.io", "NodePool", "clusters");
     let set = async |timeout| {
@@ -945,7 +972,11 @@ async fn a_pool_that_cannot_be_read_says_so(client: &Client) -> Result {
 }
 
 /// The clock of the controller is an hour behind, and a node has been down for an hour.
-async fn the_clock_of_the_api_server_counts(client: &Client) -> Result {
+#[tokio::test]
+async fn the_clock_of_the_api_server_counts() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    tokio::time::pause();
+    let client = &frozen_clock_client(&server.client);
     let pool = Pool::create(client, "timed", 3, None).await?;
     let mut repairs = rolling(0, 1);
     repairs["repairAfter"] = "50m".into();
@@ -967,7 +998,11 @@ async fn the_clock_of_the_api_server_counts(client: &Client) -> Result {
 
 /// Two replicas run. The one that acts is killed, and its successor loses its connection. Every answer takes two seconds. Tokio's clock
 /// is paused, so nobody waits for that, or for the lease to expire.
-async fn one_replica_acts_and_another_takes_over(client: &Client) -> Result {
+#[tokio::test]
+async fn one_replica_acts_and_another_takes_over() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    tokio::time::pause();
+    let client = &frozen_clock_client(&server.client);
     let pool = Pool::create(client, "shared", 2, None).await?;
     let writers = Arc::new(Mutex::new(Vec::new()));
     let cut_off = Arc::new(AtomicUsize::new(usize::MAX));

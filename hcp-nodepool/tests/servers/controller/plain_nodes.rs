@@ -16,21 +16,10 @@ struct Cluster {
     group: &'static str,
 }
 
-pub(super) async fn roll_without_a_pool(client: &Client) -> Result {
-    tokio::try_join!(
-        Box::pin(a_loop_gets_each_node_once(client)),
-        Box::pin(budgets_and_daemon_sets_are_respected(client)),
-        Box::pin(a_drain_may_time_out(client)),
-        Box::pin(the_cordons_of_others_stay(client)),
-        Box::pin(a_rollout_may_die_after_any_write(client)),
-        Box::pin(a_deleted_node_counts_until_it_is_replaced(client)),
-        Box::pin(a_node_that_does_not_return_stops_the_rollout(client)),
-        Box::pin(a_rollout_can_be_called_off(client)),
-    )?;
-    Ok(())
-}
-
-async fn a_loop_gets_each_node_once(client: &Client) -> Result {
+#[tokio::test]
+async fn a_loop_gets_each_node_once() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let cluster = Cluster::create(client, "loop", 2).await?;
     let mut rollout = cluster.rollout(client, 2);
     let mut updated = Vec::new();
@@ -50,7 +39,10 @@ async fn a_loop_gets_each_node_once(client: &Client) -> Result {
     Ok(())
 }
 
-async fn budgets_and_daemon_sets_are_respected(client: &Client) -> Result {
+#[tokio::test]
+async fn budgets_and_daemon_sets_are_respected() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let cluster = Cluster::create(client, "pods", 2).await?;
     let pods = Api::<Pod>::default_namespaced(client.clone());
     for name in ["plain-web", "plain-db", "plain-agent"] {
@@ -102,7 +94,10 @@ async fn budgets_and_daemon_sets_are_respected(client: &Client) -> Result {
     Ok(())
 }
 
-async fn a_drain_may_time_out(client: &Client) -> Result {
+#[tokio::test]
+async fn a_drain_may_time_out() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let cluster = Cluster::create(client, "slow", 1).await?;
     // No kubelet ends this pod.
     let mut pod = pod_on("slow-0", "plain-slow");
@@ -120,7 +115,10 @@ async fn a_drain_may_time_out(client: &Client) -> Result {
     Ok(())
 }
 
-async fn the_cordons_of_others_stay(client: &Client) -> Result {
+#[tokio::test]
+async fn the_cordons_of_others_stay() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let cluster = Cluster::create(client, "others", 3).await?;
     cluster.nodes.cordon("others-1").await?;
     let waits = steps(&mut cluster.rollout(client, 1), 2).await?;
@@ -143,7 +141,10 @@ async fn the_cordons_of_others_stay(client: &Client) -> Result {
     Ok(())
 }
 
-async fn a_rollout_may_die_after_any_write(client: &Client) -> Result {
+#[tokio::test]
+async fn a_rollout_may_die_after_any_write() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let cluster = Cluster::create(client, "dying", 3).await?;
     let mut deaths = 0;
     let mut rebooting: Option<String> = None;
@@ -173,7 +174,10 @@ async fn a_rollout_may_die_after_any_write(client: &Client) -> Result {
     cluster.assert_no_trace().await
 }
 
-async fn a_deleted_node_counts_until_it_is_replaced(client: &Client) -> Result {
+#[tokio::test]
+async fn a_deleted_node_counts_until_it_is_replaced() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let cluster = Cluster::create(client, "image", 3).await?;
     for (node, successor) in [("image-0", "image-0"), ("image-1", "image-9")] {
         assert_eq!(steps(&mut cluster.rollout(client, 1), 3).await?.drained, [node]);
@@ -189,7 +193,10 @@ async fn a_deleted_node_counts_until_it_is_replaced(client: &Client) -> Result {
     Ok(())
 }
 
-async fn a_node_that_does_not_return_stops_the_rollout(client: &Client) -> Result {
+#[tokio::test]
+async fn a_node_that_does_not_return_stops_the_rollout() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let cluster = Cluster::create(client, "stop", 2).await?;
     let mut strategy = Strategy::new(Update::in_place(1));
     strategy.soak = SignedDuration::from_mins(10);
@@ -209,7 +216,10 @@ async fn a_node_that_does_not_return_stops_the_rollout(client: &Client) -> Resul
     Ok(())
 }
 
-async fn a_rollout_can_be_called_off(client: &Client) -> Result {
+#[tokio::test]
+async fn a_rollout_can_be_called_off() -> Result {
+    let Some(server) = Server::shared().await? else { return Ok(()) };
+    let client = &server.client;
     let cluster = Cluster::create(client, "off", 3).await?;
     assert_eq!(steps(&mut cluster.rollout(client, 1), 2).await?.drained, ["off-0"]);
     let mut wider = cluster.rollout(client, 2);

@@ -9,11 +9,8 @@ use kube::client::Body;
 use super::*;
 
 #[tokio::test]
+#[ignore = "long: cargo xtask test --all"]
 async fn rollouts_go_on_or_say_why_not() -> Result {
-    if !hcp_testkit::is_full_run() {
-        hcp_testkit::leave_out("it needs an API server of its own; set HCP_TEST_ALL=1");
-        return Ok(());
-    }
     let Some(env) = KubeEnv::builder().start_or_skip().await? else { return Ok(()) };
     env.install_crds(&[crds(), PlayedNodes::definitions()?].concat()).await?;
     env.create_namespace("clusters").await?;
