@@ -20,7 +20,7 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Find, download or build the programs that tests and benchmarks need, and print where they are.
     Assets,
-    /// Repair and restore real etcd members on loopback, check two upgrades, and simulate rollouts.
+    /// Repair and restore real etcd members on loopback.
     Demo,
     /// Run the stages of CI.
     Test(Selection),
@@ -66,6 +66,10 @@ mod tests {
             ("test --quick", Command::Test(Selection { quick: true, ..only("") })),
             ("test --all --only fmt", Command::Test(Selection { all: true, ..only("fmt") })),
             ("test --only fmt --only doc", Command::Test(only("fmt doc"))),
+            (
+                "test --changed",
+                Command::Test(Selection { changed: Some("HEAD".into()), ..only("") }),
+            ),
             ("bench quorum", Command::Bench { name: "quorum".to_owned() }),
             ("oracle relabel", oracle("")),
             ("oracle relabel --cases 5", oracle("--cases 5")),
@@ -96,6 +100,7 @@ mod tests {
             ("test --only", "a value is required"),
             ("test --only --list", "a value is required"),
             ("test --only fmt --list", "cannot be used with"),
+            ("test --changed --all", "cannot be used with"),
             ("test --quick --all", "cannot be used with"),
         ] {
             let error = read(line).expect_err(line);

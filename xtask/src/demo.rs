@@ -22,8 +22,8 @@ pub(crate) fn run() -> Result<()> {
     println!("compiling the demo (some minutes, once)");
     thread::scope(|scope| {
         // `tools` keeps the result.
-        scope.spawn(|| tools.with_etcd());
+        scope.spawn(|| tools.with_any_etcd());
         cargo("build").quietly("fix what the compiler names above")
     })?;
-    cargo("run").with_assets(&tools.with_etcd()?).show("see the error above")
+    cargo("run").with_assets(&tools.with_any_etcd()?).show("see the error above")
 }

@@ -9,6 +9,7 @@
 mod api;
 mod assets;
 mod bench;
+mod changes;
 mod cli;
 mod compile;
 mod conda;

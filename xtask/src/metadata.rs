@@ -1,14 +1,22 @@
 //! The packages of this workspace, read from `cargo metadata`.
 
-use cargo_metadata::{CrateType, MetadataCommand, Package};
+use cargo_metadata::{CrateType, DependencyKind, MetadataCommand, Package};
 
 use crate::error::{Error, Result};
-use crate::run::root;
+use crate::run::{root, shown};
 
 /// The workspace's own packages.
 #[derive(Debug)]
 pub(crate) struct Metadata {
     packages: Vec<Package>,
+}
+
+/// A package and its dependencies in the workspace, each by its folder.
+#[derive(Debug)]
+pub(crate) struct Member {
+    pub(crate) folder: String,
+    pub(crate) uses: Vec<String>,
+    pub(crate) tests_use: Vec<String>,
 }
 
 /// Runs `cargo metadata`.
@@ -34,6 +42,22 @@ impl Metadata {
                 },
             )?;
         Ok(package.features.keys().cloned().collect())
+    }
+
+    /// Returns all packages.
+    pub(crate) fn members(&self) -> Vec<Member> {
+        let member = |package: &Package| {
+            let folders = |of_tests: bool| {
+                let used = package.dependencies.iter();
+                let used =
+                    used.filter(|used| (used.kind == DependencyKind::Development) == of_tests);
+                used.filter_map(|used| Some(shown(used.path.as_ref()?.as_std_path()))).collect()
+            };
+            let manifest = shown(package.manifest_path.as_std_path());
+            let folder = manifest.trim_end_matches("/Cargo.toml").to_owned();
+            Member { folder, uses: folders(false), tests_use: folders(true) }
+        };
+        self.packages.iter().map(member).collect()
     }
 
     /// The names of all examples that are programs.

@@ -11,7 +11,7 @@ use crate::peers::{self, Peers};
 use crate::prometheus::{self, Server};
 use crate::protoc;
 use crate::run::{Run, path_folders, shown, variable};
-use crate::suite::{AGE, ETCD, KUBELET, KUBERNETES, REGISTRY, Suite};
+use crate::suite::{AGE, ETCD, ETCD_UNOPTIMIZED, KUBELET, KUBERNETES, REGISTRY, Suite};
 use crate::version::Version;
 
 /// The programs on this machine. Each one is searched when a command first needs it.
@@ -85,6 +85,14 @@ impl Tools {
     pub(crate) fn with_etcd(&self) -> Result<Folders> {
         self.protoc()?;
         Ok(Folders { etcd: self.etcd()?.to_owned(), kubernetes: None })
+    }
+
+    /// Like [`Tools::with_etcd`], but a missing etcd is built in the shortest time.
+    pub(crate) fn with_any_etcd(&self) -> Result<Folders> {
+        self.protoc()?;
+        let is_built = golang::stamp(&ETCD) == golang::Stamp::Current;
+        let suite = if is_built { &ETCD } else { &ETCD_UNOPTIMIZED };
+        Ok(Folders { etcd: folder(&self.etcd, suite)?.to_owned(), kubernetes: None })
     }
 
     /// Finds or installs `protoc`.

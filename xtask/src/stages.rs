@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
+use crate::changes::Changes;
 use crate::error::{Error, Result};
 use crate::extent::Extent;
 use crate::peers::Peers;
@@ -38,6 +39,7 @@ pub(crate) enum Track {
 /// The tools, test programs and notes that all stages share.
 pub(crate) struct Context {
     extent: Extent,
+    changes: Option<Changes>,
     tools: Tools,
     programs: OnceLock<Result<Programs>>,
     pub(crate) notes: Notes,
@@ -97,14 +99,31 @@ pub(crate) const STAGES: &[Stage] = &[
 ];
 
 impl Context {
-    pub(crate) fn new(extent: Extent) -> Self {
-        Self { extent, tools: Tools::default(), programs: OnceLock::new(), notes: Notes::default() }
+    pub(crate) fn new(extent: Extent, changes: Option<Changes>) -> Self {
+        let notes = Notes::default();
+        Self { extent, changes, tools: Tools::default(), programs: OnceLock::new(), notes }
+    }
+
+    /// Returns `false` for a stage whose result the changes cannot affect.
+    pub(crate) fn needs(&self, stage: &Stage) -> bool {
+        self.changes.as_ref().is_none_or(|changes| match stage.name {
+            "faults" => changes.affect(FAULTS, ""),
+            "examples" | "doctest" | "api" => changes.has_code(),
+            _ => true,
+        })
     }
 
     /// Builds the test programs and examples, once. Later, cargo would have to wait for the stages in the background.
     fn programs(&self) -> Result<&Programs> {
         self.tools.protoc()?;
-        self.programs.get_or_init(|| Programs::build(self.extent)).as_ref().map_err(Clone::clone)
+        let build = || {
+            let programs = Programs::build(self.extent)?;
+            Ok(match &self.changes {
+                Some(changes) => programs.affected_by(changes, &self.notes),
+                None => programs,
+            })
+        };
+        self.programs.get_or_init(build).as_ref().map_err(Clone::clone)
     }
 
     fn run_program(&self, name: &str, arguments: &[&str], assets: &Folders) -> Result<Verdict> {
@@ -209,9 +228,6 @@ fn vet(_: &Context) -> Result<Verdict> {
 fn test(context: &Context) -> Result<Verdict> {
     if context.extent < Extent::All {
         context.notes.leave_out("the full numbers of seeds and cases (--all)".to_owned());
-        context
-            .notes
-            .leave_out("the ignored tests of hcp/tests/hosted_clusters (--all)".to_owned());
     }
     if context.extent == Extent::Quick {
         context.tools.age()?;

@@ -62,6 +62,10 @@ pub(crate) const ETCD: Suite = Suite {
     ],
 };
 
+/// The etcd of the demo. Without optimization, it compiles faster, but is too slow for the tests.
+pub(crate) const ETCD_UNOPTIMIZED: Suite =
+    Suite { flags: &["-gcflags=all=-N -l -dwarf=false"], below_assets: "etcd-unoptimized", ..ETCD };
+
 /// etcd 3.6, on which the fault matrix of `hcp-etcd` can run again.
 #[rustfmt::skip]
 pub(crate) const ETCD_3_6: Suite = Suite {

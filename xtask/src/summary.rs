@@ -28,7 +28,7 @@ pub(crate) struct Notes {
 }
 
 impl Notes {
-    /// Notes the time of a program, and its tests that have called `hcp_testkit::leave_out`.
+    /// Notes the time of a program, and its tests that are ignored or have left the run.
     pub(crate) fn ran(&self, program: &str, ended: &Ended) {
         let verdict = if ended.failure.is_some() { "FAILED" } else { "passed" };
         self.programs
@@ -37,6 +37,13 @@ impl Notes {
             .push(row(program, ended.took, verdict));
         for test in ended.output.lines().filter_map(|line| line.strip_prefix("LEFT OUT: ")) {
             self.leave_out(format!("{program}: {test}"));
+        }
+        let tests = ended.output.lines().filter_map(|line| line.strip_prefix("test "));
+        for (test, why) in tests.filter_map(|line| line.split_once(" ... ignored, ")) {
+            // Another test starts such a one as its child process.
+            if !why.starts_with("run by") {
+                self.leave_out(format!("{program}: {test} ({why})"));
+            }
         }
     }
 
@@ -112,7 +119,9 @@ mod tests {
     #[test]
     fn a_test_that_leaves_the_run_is_named() {
         let notes = Notes::default();
-        notes.ran("hcp/src", &Run::new("echo").args(["ok\nLEFT OUT: a (why)"]).listen());
-        assert_eq!(Vec::from_iter(notes.left_out.into_inner().unwrap()), ["hcp/src: a (why)"]);
+        let output = "ok\nLEFT OUT: a (why)\ntest b ... ignored, long\ntest c ... ok";
+        notes.ran("hcp/src", &Run::new("echo").args([output]).listen());
+        let named = Vec::from_iter(notes.left_out.into_inner().unwrap());
+        assert_eq!(named, ["hcp/src: a (why)", "hcp/src: b (long)"]);
     }
 }

@@ -4,6 +4,7 @@
 use std::panic::resume_unwind;
 use std::thread::{self, ScopedJoinHandle};
 
+use crate::changes::Changes;
 use crate::error::{Error, Result};
 use crate::extent::Extent;
 use crate::run::{Ended, Run, Took, stopwatch, variable};
@@ -22,6 +23,10 @@ pub(crate) struct Selection {
     /// Also run the long repeats: more seeds, other versions of etcd and Prometheus, features, packages.
     #[arg(long)]
     pub(crate) all: bool,
+    /// Run only what the changes since this commit can affect.
+    #[arg(long, value_name = "COMMIT", num_args = 0..=1, default_missing_value = "HEAD")]
+    #[arg(conflicts_with_all = ["all", "only"])]
+    pub(crate) changed: Option<String>,
     /// Run only this stage. Can be repeated.
     #[arg(long, value_name = "STAGE")]
     pub(crate) only: Vec<String>,
@@ -53,10 +58,11 @@ pub(crate) fn run(selection: &Selection) -> Result<()> {
     }
     let start = stopwatch();
     let extent = selection.extent();
-    let context = Context::new(extent);
+    let context =
+        Context::new(extent, selection.changed.as_deref().map(Changes::since).transpose()?);
     let outcomes = if selection.only.is_empty() {
         let (stages, others): (Vec<_>, Vec<_>) =
-            STAGES.iter().partition(|stage| is_part_of(stage, extent));
+            STAGES.iter().partition(|stage| is_part_of(stage, extent) && context.needs(stage));
         if !others.is_empty() {
             let names: Vec<_> = others.iter().map(|stage| stage.name).collect();
             context.notes.leave_out(format!("stages (see --list): {}", names.join(", ")));

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use cargo_metadata::Message;
 
+use crate::changes::Changes;
 use crate::error::{Error, Result};
 use crate::extent::Extent;
 use crate::run::{Run, shown};
@@ -17,8 +18,16 @@ pub(crate) const FAULTS: &str = "hcp-etcd/tests/fault_matrix";
 pub(crate) const HYPERSHIFT: &str = "hcp/tests/hypershift";
 /// The tests of `hcp-etcd` on real servers.
 pub(crate) const ETCD_SERVERS: &str = "hcp-etcd/tests/servers";
-/// The journeys of runbooks and the runtime. Its ignored tests are long, and belong to `--all`.
-const HOSTED_CLUSTERS: &str = "hcp/tests/hosted_clusters";
+/// The journeys of runbooks and the runtime.
+pub(crate) const HOSTED_CLUSTERS: &str = "hcp/tests/hosted_clusters";
+/// The programs whose ignored tests are long, and belong to `--all`.
+const WITH_LONG_TESTS: [&str; 5] = [
+    HOSTED_CLUSTERS,
+    "hcp/tests/dump",
+    "hcp-metrics/tests/servers",
+    "hcp-nodepool/tests/servers",
+    "hcpctl/tests/files.rs",
+];
 /// The programs that take minutes. They start first, and the other programs with servers last.
 const LONG: [&str; 2] = [HOSTED_CLUSTERS, "hcp-nodepool/tests/servers"];
 /// The ends of the names of programs in which all tests need servers.
@@ -57,7 +66,7 @@ impl Program {
             .env("GOGC", "400")
             // Tests with servers often wait.
             .env("RUST_TEST_THREADS", if self.needs_servers() { "3" } else { "2" });
-        let run = if extent == Extent::All && self.name == HOSTED_CLUSTERS {
+        let run = if extent == Extent::All && WITH_LONG_TESTS.contains(&self.name.as_str()) {
             run.args(["--include-ignored"])
         } else {
             run
@@ -103,6 +112,20 @@ impl Programs {
             return Err(failed("cargo does not name the test programs"));
         }
         Ok(Self { built, extent })
+    }
+
+    /// Drops the programs that the changes cannot affect, and notes them.
+    pub(crate) fn affected_by(mut self, changes: &Changes, notes: &Notes) -> Self {
+        self.built.retain(|program| {
+            // Without the compiler's list of its sources, a program must run.
+            let sources = std::fs::read_to_string(program.file.with_extension("d")).ok();
+            let is_affected = sources.is_none_or(|sources| changes.affect(&program.name, &sources));
+            if !is_affected {
+                notes.leave_out(format!("{} (not affected)", program.name));
+            }
+            is_affected
+        });
+        self
     }
 
     /// Returns the command of one program. With `cargo test --package`, cargo would compile it a second time.

@@ -59,10 +59,8 @@ async fn real_prometheus_2() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long: cargo xtask test --all"]
 async fn real_prometheus_3() {
-    if !hcp_testkit::is_full_run() {
-        return hcp_testkit::leave_out("needs --all");
-    }
     let kube_apiserver = Counts { scraped: "81707", kept: 77_072 };
     compare(3, LabelCompat::Prometheus3, &kube_apiserver).await;
 }

@@ -115,10 +115,8 @@ async fn a_backup_of_openshift_is_read() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn a_backup_of_kubernetes_is_read() {
-    if !hcp_testkit::is_full_run() {
-        return hcp_testkit::leave_out("only with --all");
-    }
     Box::pin(journeys("/registry")).await;
 }
 

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use hcp_testkit::{S3Server, eventually, is_full_run, leave_out};
+use hcp_testkit::{S3Server, eventually, leave_out};
 
 use super::{IDENTITY, SIGNING, SNAPSHOT, Store, TRUSTED, snapshot};
 use crate::{ends, hcpctl, json};
@@ -73,9 +73,10 @@ async fn a_folder_in_a_bucket_is_a_store() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
 async fn seaweedfs_keeps_backups_with_and_without_object_lock() {
-    if !is_full_run() || Command::new("weed").arg("version").output().is_err() {
-        return leave_out("only with --all, and with SeaweedFS's `weed` on PATH");
+    if Command::new("weed").arg("version").output().is_err() {
+        return leave_out("it needs SeaweedFS's `weed` on PATH");
     }
     let directory = tempfile::tempdir().unwrap();
     let free = [(); 8].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());

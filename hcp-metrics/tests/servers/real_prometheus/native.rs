@@ -27,10 +27,8 @@ const CHANGES: &str = r"
 ";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long: cargo xtask test --all"]
 async fn real_prometheus_3_stores_the_same_native_histograms() {
-    if !hcp_testkit::is_full_run() {
-        return hcp_testkit::leave_out("needs --all");
-    }
     let Some(program) = bench::program(3) else { return };
     let own = Prometheus::start(&program, "").await.unwrap().own_metrics(PROTOBUF).await.unwrap();
     let now = now();
