@@ -48,6 +48,8 @@ pub mod hypershift;
 mod kube_env;
 #[cfg(feature = "kube")]
 mod kube_faults;
+#[cfg(feature = "manual")]
+pub mod manual;
 mod membership;
 mod pki;
 #[cfg(feature = "kube")]

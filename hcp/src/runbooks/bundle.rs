@@ -24,7 +24,7 @@ use super::view::object::ObjectId;
 /// Each bundle is a directory with the name of its backup. `manifest.json` names the backup and the objects. It is written last, so a
 /// directory without it is incomplete. The objects are a `List`, without owners and finalizers. Only node pools have a status. The cluster, its pools and its
 /// machines are paused. If the source is lost, create the missing ones in their namespaces on the destination, and
-/// follow "Rescue by hand" in `docs/MOVE.md`. Use the newest bundle. `kubectl` reports `AlreadyExists` for the
+/// follow `docs/RESCUE.md`. Use the newest bundle. `kubectl` reports `AlreadyExists` for the
 /// objects that the move has copied.
 ///
 /// ```sh

@@ -61,7 +61,7 @@ use crate::NextAction;
 /// the new etcd hold the last write of the old one before the API starts. The old control plane is
 /// removed only after the new one has taken over every machine.
 ///
-/// `docs/MOVE.md` has the requirements, what people must not do during a run, and the rescue by hand.
+/// `docs/MOVE.md` has the requirements, and what people must not do during a run.
 pub struct MoveCluster {
     shell: Shell<MoveState>,
     choices: MoveChoices,

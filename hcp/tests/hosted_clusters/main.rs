@@ -1,4 +1,5 @@
-//! Works on hosted clusters of a real kube-apiserver, with real etcd.
+//! Works on hosted clusters of a real kube-apiserver, with real etcd: through the library, and
+//! through the `hcpctl` that cargo has built.
 //!
 //! Ignored tests run with `--all`. The tables in `src/runbooks/model/` have their decisions, and other
 //! journeys have their usual effects.
@@ -6,6 +7,9 @@
 
 #[path = "../age_keys/mod.rs"]
 mod age_keys;
+mod commands;
+#[path = "../ctl/mod.rs"]
+mod ctl;
 mod errors;
 #[path = "../frozen/mod.rs"]
 mod frozen;

@@ -30,6 +30,8 @@ use crate::{change_record, forget_the_dead, keys};
 
 const SEND_TAIL: &str = "send the last writes to the destination";
 
+const MOVE: &str = "move clusters/prod --context old --to-context new --ca-file ca.crt";
+
 type Listener<'a> = Box<dyn FnMut(&Progress<'_>) + Send + 'a>;
 
 /// Returns `true` if the health check may delete machines.
@@ -307,13 +309,14 @@ impl World {
         let leases = Api::<Lease>::namespaced(destination.clone(), NAMESPACE);
         let mut lease = leases.get("hcp-runbook").await.unwrap();
         leases.delete("hcp-runbook", &DeleteParams::default()).await.unwrap();
-        // A person follows "Giving a run up by hand".
-        let mut documented = include_str!("../../../docs/MOVE.md").lines();
-        let command = documented.find_map(|it| it.strip_prefix("kubectl")).unwrap();
+        let mut documented = include_str!("../../../docs/RESCUE.md").lines();
+        let command =
+            documented.find(|line| line.contains("get configmap hcp-stopped-RUN")).unwrap();
         let name = format!("hcp-stopped-{}", lease.annotations()["hcp/run"]);
-        let command = format!("kubectl{}", command.replace("hcp-stopped-RUN", &name));
+        let command = command.replace("hcp-stopped-RUN", &name);
         let (env, mut shell) = (&self.destination.env, Command::new("sh"));
-        shell.args(["-c", &command.replace("kubectl", "\"$KUBECTL\"")]);
+        shell.args(["-c", &command.replace("keep ", "\"$KUBECTL\" ")]);
+        shell.env("NS", "clusters").env("PLANE", NAMESPACE);
         shell.env("KUBECTL", env.kubectl().get_program()).env("KUBECONFIG", env.kubeconfig());
         let output = tokio::task::spawn_blocking(move || shell.output().unwrap()).await.unwrap();
         let pools = self.destination.operator.api("NodePool");
@@ -687,16 +690,16 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     Bundle::new("", &std::fs::read_to_string(&key).unwrap()).unwrap_err();
     let bundle = Bundle::new(directory.path(), &output_of("age-keygen", &["-y", &key])).unwrap();
     let bundle = bundle.with_program(find_asset("age", |_| Ok(())).unwrap());
+    let ctl = world.ctl();
     let mut killed = 0;
     let test = async {
         world.is_ready().await;
         // Neither the pods of the destination nor its kubelet can be reached. The API must stay up.
         drop(world.new.hide_pods().await.unwrap());
-        let refused = world.plan(&source, &destination).await.unwrap().run(|_| {}).await;
-        let refused = refused.unwrap_err().to_string();
+        let refused = ctl.ends(&format!("{MOVE} --yes"), 1).await.err;
         assert!(refused.contains("cannot be reached from this program"), "{refused}");
         assert!(world.source.serves().await);
-        world.plan(&source, &destination).await.unwrap().undo(|_| {}).await.unwrap();
+        assert_eq!(ctl.json(&format!("{MOVE} --undo --yes")).await["result"], "undone");
         let _kubelet = world.new.hide_pods().await.unwrap();
         // The cluster owns a retired key, which its older backups need.
         let key = json!({ "metadata": { "name": "old-key", "ownerReferences": [owner(&world.source, "prod").await] } });
@@ -734,6 +737,7 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     assert!(killed > 5, "killed {killed} times");
     let again = MoveCluster::try_plan(&source, &destination, "clusters/prod", &world.store).await;
     assert!(matches!(again, Ok(MovePlan::Finished)), "{again:?}");
+    ctl.ends(&format!("{MOVE} --yes"), 0).await.assert_snapshot("move-has-finished");
     assert!(checks_machines(&world.destination).await);
     let keys = keys(&world.new).await;
     assert!(written.iter().all(|key| keys.contains(key)), "{written:?}\n{keys:?}");

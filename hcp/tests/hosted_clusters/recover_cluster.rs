@@ -12,10 +12,12 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use crate::age_keys::{reading, writing};
+use crate::ctl::Ctl;
 use crate::two_sides::{PATIENCE, World};
 use crate::{forget_the_dead, keys, released};
 
 const PROD: &str = "clusters/prod";
+const RECOVER: &str = "recover clusters/prod --source-is-off --identity-file key.txt";
 /// A key that was made for this test, and opens nothing.
 const OTHER_IDENTITY: &str =
     "AGE-SECRET-KEY-1FNCYDGQCR0FYXKF565YUF3GD3SNLR7QWTSDYQKLK868HGMLQ9AKSJKFMMG";
@@ -85,8 +87,9 @@ async fn lose_source(world: &World) {
 async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_have_changed() {
     let Some(world) = World::new().boxed_local().await else { return };
     let _kubelet = world.new.hide_pods().await.unwrap();
-    let directory = tempfile::tempdir().unwrap();
-    let (keyless, store) = (writing(directory.path()), reading(directory.path()));
+    let ctl = Ctl::new(world.destination.env.kubeconfig());
+    let store = ctl.encrypted_store();
+    let keyless = writing(&ctl.directory().join("store"));
     let test = async {
         world.is_ready().await;
         let destination = world.destination.env.client();
@@ -111,7 +114,9 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
                 .unwrap();
             assert!(!plan(&world, &store).await.unwrap().is_continued());
         }
-        eprintln!("{}", plan(&world, &store).await.unwrap());
+        let planned = ctl.ends(&format!("{RECOVER} --dry-run"), 0).await;
+        planned.assert_snapshot("recovery-plan").assert_shown("docs/RECOVER.md", "hcpctl recover");
+        planned.assert_steps_listed("docs/RECOVER.md");
         killed_at(&world, &store, |progress| progress.number == 3).await;
         killed_at(&world, &store, |progress| progress.number == 7).await;
         assert!(
@@ -123,18 +128,16 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
                 .unwrap_err()
                 .has("recovery-serves")
         );
-        plan(&world, &store)
+        ctl.ends(&format!("{RECOVER} --undo --dry-run"), 1)
             .await
-            .unwrap()
-            .leaving_silent_nodes()
-            .run(|progress| eprintln!("{progress}"))
-            .await
-            .unwrap()
+            .assert_snapshot("recovery-has-no-undo");
+        ctl.json(&format!("{RECOVER} --leave-silent-nodes --yes")).await
     };
     let (recovered, _) = world.with_operators(test.boxed_local()).await;
-    eprintln!("{recovered}");
-    assert_eq!([&recovered.adopted, &recovered.without_machine], [&["computer-0"], &["newcomer"]]);
-    assert_eq!((&*recovered.silent[0].name, recovered.silent[0].objects.len()), ("computer-1", 2));
+    assert_eq!(recovered["adopted"], json!(["computer-0"]));
+    assert_eq!(recovered["without_machine"], json!(["newcomer"]));
+    assert_eq!(recovered["silent"][0]["name"], "computer-1");
+    assert_eq!(recovered["silent"][0]["objects"].as_array().unwrap().len(), 2);
     for objects in [world.destination.machines(), world.destination.infrastructure()] {
         for (name, is_paused) in [("computer-0", false), ("computer-1", true)] {
             assert_eq!(

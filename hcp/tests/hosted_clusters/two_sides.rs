@@ -20,6 +20,7 @@ use kube::runtime::{WatchStreamExt as _, watcher};
 use kube::{Client, ResourceExt as _};
 use serde_json::{Value, json};
 
+use crate::ctl::Ctl;
 use crate::played_operator::{PlayedOperator, Specs, definitions, paused_until};
 
 const PROD: &str = "clusters/prod";
@@ -448,6 +449,11 @@ impl World {
         config.endpoint = config.endpoint.map(|url| url.replace("localhost", "127.0.0.1"));
         let store = BackupStore::s3(&config).unwrap();
         Some(Self { source, destination, old, new, s3, store, cloud })
+    }
+
+    /// Returns a user of both sides and of the store.
+    pub(crate) fn ctl(&self) -> Ctl {
+        Ctl::of_two(&self.source.env, &self.destination.env).with_s3(&self.s3)
     }
 
     pub(crate) async fn plan(

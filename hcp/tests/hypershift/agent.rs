@@ -110,7 +110,7 @@ pub(crate) async fn clean_up(bed: &Bed, ctl: &Ctl, returned: &ManagementCluster)
 }
 
 /// Leads the address of the node ports to a side as soon as its API answers.
-async fn lead(bed: &Bed, side: &ManagementCluster, hosted: &Client) {
+pub(crate) async fn lead(bed: &Bed, side: &ManagementCluster, hosted: &Client) {
     let answers = async || hosted.apiserver_version().await.ok();
     eventually("the API", Duration::from_secs(30 * 60), answers).await.unwrap();
     bed.cloud.lead_names_to(side.api_address());

@@ -8,6 +8,7 @@ mod age_keys;
 mod agent;
 mod bed;
 mod commands;
+#[path = "../ctl/mod.rs"]
 mod ctl;
 mod data_plane;
 mod disasters;
@@ -21,6 +22,7 @@ mod moments;
 mod moves;
 mod on_premises;
 mod pools;
+mod rescue;
 #[path = "../scraped/mod.rs"]
 mod scraped;
 mod stalls;
@@ -148,6 +150,23 @@ async fn bare_metal_with_4_15() {
         ("a recovery", agent::recover(&bed, &ctl, &other).boxed_local()),
         ("a scale-up", agent::scale_up(&bed, &ctl).boxed_local()),
         ("a clean-up", agent::clean_up(&bed, &ctl, &other).boxed_local()),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn runs_are_rescued_by_hand_on_bare_metal_with_4_15() {
+    let Some(bed) = Bed::of(Platform::Agent, "4.15.40").boxed_local().await else { return };
+    let other = bed.add_side().await;
+    let ctl = ctl::Ctl::of_two(bed.management.env(), other.env());
+    bed.run([
+        ("a restore", rescue::of_a_restore(&bed, &ctl).boxed_local()),
+        ("a move keeps the source", rescue::keep_source(&bed, &ctl, &other).boxed_local()),
+        (
+            "a move keeps the destination",
+            rescue::keep_destination(&bed, &ctl, &other).boxed_local(),
+        ),
     ])
     .await;
 }

@@ -7,7 +7,7 @@ use hcp_etcd::backup::Backup;
 
 use crate::NextAction;
 
-pub(super) const BY_HAND: &str = "see \"Rescue by hand\" in docs/MOVE.md";
+pub(super) const BY_HAND: &str = "see \"Rescue by hand\" in docs/RESCUE.md";
 pub(super) const ANEW: &str = "replace this restore by a new one, and name its backup";
 pub(super) const GIVE_UP: &str = "undo and give up the destination, which loses all writes there";
 pub(super) const TOUCH_NOTHING: &str = "do not unpause, start or delete anything yet, because \

@@ -13,6 +13,7 @@ reasons! {
     Wait(cluster, namespace):
 
     // Requests
+    // A request to a Kubernetes API, etcd or the store has failed, and is repeated.
     RequestFailed { cause: String } = "request-failed" {
         place: "Namespace {namespace}",
         problem: "{cause}",
@@ -33,6 +34,7 @@ reasons! {
         problem: "waiting for the operators",
         details: "{gaps}",
     }
+    // The operators have not confirmed the end of the pause.
     UnpauseUnconfirmed { side: Side, problem: String } = "unpause-unconfirmed" {
         place: "HostedCluster {cluster} on the {side}",
         problem: "{problem}",
@@ -82,6 +84,7 @@ reasons! {
         place: "HostedCluster {cluster} on the destination",
         problem: "the move goes back now: {cause}",
     }
+    // The old control-plane namespace is being deleted, but something holds it.
     NamespaceRemains { side: Side, conditions: String } = "namespace-remains" {
         place: "Namespace {namespace} on the {side}",
         problem: "{conditions}",
@@ -183,6 +186,7 @@ reasons! {
         remedy: "start etcd there or repair the connection, or {remedy}",
         next: remedy.actions(),
     }
+    // The backup of the destination fails.
     DestinationBackupFails { cause: String } = "destination-backup-fails" {
         place: "StatefulSet {namespace}/etcd on the destination",
         problem: "{cause}",

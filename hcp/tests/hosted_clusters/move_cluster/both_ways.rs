@@ -6,7 +6,7 @@ use hcp::runbooks::MoveCluster;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 
-use super::{SEND_TAIL, World, checks_machines, put};
+use super::{MOVE, SEND_TAIL, World, checks_machines, put};
 use crate::keys;
 
 const START: &str = "start the control plane on the destination";
@@ -21,10 +21,17 @@ async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
     let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(log.reopen().unwrap());
     // With a subscriber for this thread alone, `tracing` drops the events that another test hits first.
     tracing::subscriber::set_global_default(subscriber.finish()).unwrap();
+    let ctl = world.ctl();
     let test = async {
         world.is_ready().await;
         reports_two_obstacles_at_once(&world).await;
         assert!(plan().await.undo_steps().await.unwrap_err().has("nothing-to-undo"));
+        ctl.ends(&format!("{MOVE} --undo --dry-run"), 1).await.assert_snapshot("move-has-no-undo");
+        let planned = ctl.ends(&format!("{MOVE} --max-outage 15m --dry-run"), 0).await;
+        planned.assert_snapshot("move-plan").assert_shown("docs/MOVE.md", "hcpctl move");
+        planned.assert_steps_listed("docs/MOVE.md");
+        ctl.interrupt_at(&format!("{MOVE} --yes"), "[5/13] start etcd on the destination: done")
+            .await;
 
         // An API server without a pod writes after the last writes were sent.
         world.killed_at(SEND_TAIL, true).await;
@@ -32,7 +39,8 @@ async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
         put(&world.old, "early").await;
         let stopped = plan().await.try_run(|_| {}).await.unwrap_err();
         assert!(stopped.has("late-writes") && stopped.to_string().contains("early"), "{stopped}");
-        plan().await.undo(|_| {}).await.unwrap();
+        let undone = ctl.ends(&format!("{MOVE} --undo --yes"), 0).await;
+        undone.assert_shown("docs/MOVE.md", "hcpctl move");
 
         world.killed_at(START, true).await;
         put(&world.new, "first").await;
@@ -90,5 +98,6 @@ async fn reports_two_obstacles_at_once(world: &World) {
             ("permissions", "RBAC on the destination")
         ]
     );
+    world.ctl().ends(&format!("{MOVE} --dry-run"), 1).await.assert_snapshot("move-is-refused");
     pause(Value::Null).await;
 }

@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim};
 use kube::Api;
 
 use super::{NAMESPACE, PROD, World};
-use crate::age_keys::{reading, writing};
+use crate::ctl::Ctl;
 use crate::keys;
 
 impl World {
@@ -48,8 +48,8 @@ impl World {
 async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
     let Some(mut world) = World::new().boxed_local().await else { return };
     let _kubelet = world.etcd.hide_pods().await.unwrap();
-    let directory = tempfile::tempdir().unwrap();
-    world.store = reading(directory.path());
+    let ctl = Ctl::new(world.env.kubeconfig());
+    world.store = ctl.encrypted_store();
     world.put("a").await;
     let old = world.back_up().await;
     let database = world.volume("etcd-0").await.join("data/member/snap/db");
@@ -69,7 +69,8 @@ async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
         let running = world.salvage().await;
         let revisions = running.survivors().members.iter().map(|member| member.data.revision());
         assert!(revisions.eq([Some(old.revision + 2), None, None]));
-        assert_eq!(running.save("etcd-0").await.unwrap().revision, old.revision + 2);
+        let save = "backup salvage clusters/prod --member etcd-0 --recipients-file recipients.txt";
+        assert_eq!(ctl.json(&format!("{save} --yes")).await["revision"], old.revision + 2);
         assert!(running.save("etcd-1").await.unwrap_err().has("member-unreadable"));
 
         // A start that fails would also write to the database.
@@ -85,24 +86,20 @@ async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
         let backup = crashing.save("etcd-0").await.unwrap();
         assert!(std::fs::read(&database).unwrap() == stale);
 
-        let keyless = RestoreInPlace::plan(
-            &world.env.client(),
-            PROD,
-            &writing(directory.path()),
-            Some(&backup),
-        )
-        .await;
-        assert!(keyless.unwrap_err().to_string().contains("identit"));
+        let restore = format!("restore clusters/prod --backup {}", backup.id());
+        ctl.ends(&format!("{restore} --dry-run"), 3).await.assert_snapshot("restore-lacks-the-key");
         let by_url = world.plan_from(&backup).await.with_delivery(Delivery::PresignedUrl);
         assert!(
             by_url.try_run(|progress| unreachable!("{progress}")).await.unwrap_err().has("no-url")
         );
-        let plan = world.plan_from(&backup).await;
         world.etcd.hold_volume("etcd-0", false).await.unwrap();
         for member in ["etcd-1", "etcd-2"] {
             world.etcd.fail_starts(member, false).await.unwrap();
         }
-        plan.run(|progress| eprintln!("{progress}")).await.unwrap();
+        let restored = ctl.ends(&format!("{restore} --identity-file key.txt --yes"), 0).await;
+        restored
+            .assert_steps_listed("docs/RESTORE.md")
+            .assert_shown("docs/RESTORE.md", "hcpctl restore");
     };
     world.with_operators(test.boxed_local()).await;
     assert_eq!(keys(&world.etcd).await, ["a", "b"]);

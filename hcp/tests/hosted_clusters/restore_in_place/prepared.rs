@@ -7,8 +7,10 @@ use hcp_testkit::eventually;
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{PersistentVolume, Pod};
 use kube::api::{Api, DeleteParams, ListParams};
+use serde_json::json;
 
-use super::{NAMESPACE, PROD, World};
+use super::{NAMESPACE, World};
+use crate::ctl::Ctl;
 use crate::keys;
 use crate::two_sides::PATIENCE;
 
@@ -24,24 +26,19 @@ async fn the_data_arrive_before_the_stop_and_the_script_finishes_what_a_lost_pod
     world.put("after").await;
     let sets = Api::<StatefulSet>::namespaced(client.clone(), NAMESPACE);
     let generation = async || sets.get("etcd").await.unwrap().metadata.generation.unwrap();
-    let finish = async || {
-        let mut options = hcp::runbooks::RunOptions::default();
-        options.store_ca = std::fs::read_to_string(world.s3.ca()).ok();
-        let request = hcp::restore(&client, PROD, &world.store).options(options);
-        let hcp::runbooks::Planned::Ready(plan) = request.plan().await.unwrap() else {
-            panic!("ended")
-        };
-        plan.run(|progress| println!("{progress}")).await.unwrap()
-    };
+    let ctl = Ctl::new(world.env.kubeconfig()).with_s3(&world.s3);
+    let restore = "restore clusters/prod --ca-file ca.crt";
+    let finish = async || ctl.json(&format!("{restore} --yes")).await;
 
     let test = async {
-        let plan = world.plan(&client).await.unwrap().to_string();
-        assert!(plan.contains("from step 4 to step 9, for about"), "{plan}");
+        let plan = ctl.ends(&format!("{restore} --dry-run"), 0).await;
+        plan.assert_snapshot("restore-plan").assert_steps_listed("docs/RESTORE.md");
+        plan.assert_shown("docs/RESTORE.md", "hcpctl restore");
         drop(world.stalled_after_step(UNPACK).await);
         let servers = Api::<Deployment>::namespaced(client.clone(), NAMESPACE);
         assert_eq!(servers.get("kube-apiserver").await.unwrap().spec.unwrap().replicas, Some(3));
         assert_eq!(world.directories().await, ["data", "data.restored.held"]);
-        world.plan(&client).await.unwrap().undo(|_| {}).await.unwrap();
+        assert_eq!(ctl.json(&format!("{restore} --undo --yes")).await["result"], "undone");
         let is_free = async || (world.directories().await == ["data"]).then_some(());
         eventually("the removal of the unpacked data", PATIENCE, is_free).await.unwrap();
         assert_eq!(keys(&world.etcd).await, ["after", "before"]);
@@ -49,7 +46,7 @@ async fn the_data_arrive_before_the_stop_and_the_script_finishes_what_a_lost_pod
         let before = generation().await;
         drop(world.stalled_after_step("put the backup in place").await);
         let result = finish().await;
-        assert!(result.outage_seconds.is_some() && result.notes.is_empty(), "{result:?}");
+        assert!(result["outage_seconds"].is_u64() && result["notes"] == json!([]), "{result}");
         assert_eq!(generation().await, before + 2, "etcd has stopped once, and started once");
         assert_eq!(world.directories().await, ["data", "data.before"]);
         assert_eq!(keys(&world.etcd).await, ["before"]);
@@ -58,7 +55,7 @@ async fn the_data_arrive_before_the_stop_and_the_script_finishes_what_a_lost_pod
         drop(world.stalled_after_step("stop etcd").await);
         let pods = Api::<Pod>::namespaced(client.clone(), NAMESPACE);
         pods.delete("hcp-prepare-etcd-1", &DeleteParams::default()).await.unwrap();
-        let notes = finish().await.notes.concat();
+        let notes = finish().await["notes"].to_string();
         assert!(
             notes.contains("longer than planned, because a pod hcp-prepare has ended"),
             "{notes}"

@@ -11,12 +11,14 @@ use hcp_testkit::{HostedEtcd, KubeEnv, eventually, faulty_client};
 use kube::Client;
 use kube::api::{Api, DynamicObject, Patch, PatchParams, PostParams};
 use rcgen::{CertificateParams, KeyPair, date_time_ymd};
+use regex::Regex;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use super::deploy::{deployed, kubectl, mounted_config};
 use super::http::{PATIENCE, Served, get, shows};
 use super::sample;
+use crate::ctl::Ctl;
 use crate::played_operator::resource;
 
 const QUOTA: i64 = 32 << 20;
@@ -34,6 +36,9 @@ async fn a_full_etcd_an_ending_certificate_and_a_killed_pod_are_not_ok() {
     let healthy = served.until(|prod| prod.severity == Severity::Ok).await.clusters.remove(0);
     assert_eq!(cause(&healthy, Part::Secrets), Some(Omission::Forbidden), "{healthy}");
     assert_eq!(cause(&healthy, Part::Pods), None, "{healthy}");
+    let mut ctl = Ctl::new(env.kubeconfig());
+    ctl.variables.push(("HCP_STORE", String::new()));
+    ctl.ends("status", 0).await.assert_snapshot("status-is-ok");
     Box::pin(addresses(&env, &base)).await;
 
     fill(&etcd).await;
@@ -48,6 +53,10 @@ async fn a_full_etcd_an_ending_certificate_and_a_killed_pod_are_not_ok() {
         assert!(page.contains(&format!(">{object} clusters-prod/")), "{page}");
     }
     served.stop().await;
+    let mut printed = ctl.ends("status", 1).await;
+    let changing = Regex::new(r"(kube-apiserver-)[\w-]+|(\(137\), ).*|(which is )\d+").unwrap();
+    printed.out = changing.replace_all(&printed.out, "$1$2$3…").into_owned();
+    printed.assert_snapshot("status-has-three-problems");
 
     let prod = status(&base, |query| query.usage = true).await;
     println!("{prod}");

@@ -3,12 +3,14 @@
 //! With `HCPCTL_RELEASED`, that program runs the commands that are interrupted. So the journeys
 //! continue and undo the runs of a release.
 
+use std::ffi::OsStr;
 use std::io::{BufRead as _, BufReader, read_to_string};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::{env, thread};
+use std::{env, fs, thread};
 
-use serde_json::Value;
+use hcp_testkit::KubeEnv;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::task::spawn_blocking;
 
@@ -16,6 +18,8 @@ use tokio::task::spawn_blocking;
 pub(crate) struct Ctl {
     kubeconfig: PathBuf,
     directory: TempDir,
+    /// More variables, which win over those of [`Self::command`].
+    pub(crate) variables: Vec<(&'static str, String)>,
 }
 
 /// The output of a command.
@@ -30,8 +34,31 @@ struct Running(Child);
 impl Ctl {
     pub(crate) fn new(kubeconfig: &Path) -> Self {
         let directory = tempfile::tempdir().unwrap();
-        std::fs::create_dir(directory.path().join("store")).unwrap();
-        Self { kubeconfig: kubeconfig.to_owned(), directory }
+        fs::create_dir(directory.path().join("store")).unwrap();
+        Self { kubeconfig: kubeconfig.to_owned(), directory, variables: Vec::new() }
+    }
+
+    /// A user of two management clusters, with the contexts `old` and `new`.
+    pub(crate) fn of_two(old: &KubeEnv, new: &KubeEnv) -> Self {
+        let mut ctl = Self::new(Path::new(""));
+        let mut both = json!({ "apiVersion": "v1", "kind": "Config", "current-context": "old" });
+        let files = [("old", old), ("new", new)].map(|(name, side)| {
+            let mut file: Value =
+                serde_json::from_slice(&fs::read(side.kubeconfig()).unwrap()).unwrap();
+            file["contexts"][0]["context"] = json!({ "cluster": name, "user": name });
+            (name, file)
+        });
+        for list in ["clusters", "users", "contexts"] {
+            let entries = files.iter().map(|(name, file)| {
+                let mut entry = file[list][0].clone();
+                entry["name"] = (*name).into();
+                entry
+            });
+            both[list] = entries.collect();
+        }
+        ctl.write("kubeconfig", &both.to_string());
+        ctl.kubeconfig = ctl.directory().join("kubeconfig");
+        ctl
     }
 
     pub(crate) fn directory(&self) -> &Path {
@@ -39,7 +66,7 @@ impl Ctl {
     }
 
     pub(crate) fn write(&self, file: &str, text: &str) {
-        std::fs::write(self.directory().join(file), text).unwrap();
+        fs::write(self.directory().join(file), text).unwrap();
     }
 
     /// Runs a command, whose arguments spaces separate, and checks its exit code.
@@ -80,17 +107,26 @@ impl Ctl {
         printed
     }
 
-    fn start(&self, line: &str, is_interrupted: bool) -> Running {
-        let built = env::current_exe().unwrap().ancestors().nth(2).unwrap().join("hcpctl");
-        let released = env::var_os("HCPCTL_RELEASED").filter(|_| is_interrupted);
-        let program = released.or_else(|| env::var_os("HCPCTL"));
-        let mut command = Command::new(program.unwrap_or_else(|| built.into()));
-        command.args(line.split_whitespace()).current_dir(self.directory()).env_clear();
+    /// Prepares a program in the directory and with the variables of this user.
+    pub(crate) fn command(&self, program: impl AsRef<OsStr>) -> Command {
+        let mut command = Command::new(program);
+        command.current_dir(self.directory()).env_clear().stdin(Stdio::null());
         command.env("KUBECONFIG", &self.kubeconfig).env("HCP_STORE", "store");
-        command.env("TMPDIR", env::temp_dir());
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command.env("TMPDIR", env::temp_dir()).envs(self.variables.iter().cloned());
+        command
+    }
+
+    fn start(&self, line: &str, is_interrupted: bool) -> Running {
+        let released = env::var_os("HCPCTL_RELEASED").filter(|_| is_interrupted);
+        let mut command = self.command(released.map_or_else(program, PathBuf::from));
+        command.args(line.split_whitespace()).stdout(Stdio::piped()).stderr(Stdio::piped());
         Running(command.spawn().expect("build hcpctl, or give its absolute path in HCPCTL"))
     }
+}
+
+pub(crate) fn program() -> PathBuf {
+    let built = || env::current_exe().unwrap().ancestors().nth(2).unwrap().join("hcpctl");
+    env::var_os("HCPCTL").map_or_else(built, PathBuf::from)
 }
 
 impl Drop for Running {
