@@ -10,6 +10,8 @@ mod etcd;
 mod help;
 mod inputs;
 mod logins;
+#[cfg(target_os = "linux")]
+mod manual;
 mod reference;
 mod released;
 mod stores;

@@ -1,23 +1,37 @@
-//! Makes `docs/REFERENCE.md` from the help of the program.
+//! Makes the pages of the reference: `docs/REFERENCE.md` from the help of the program, and the
+//! lists of ids and metrics from the source.
+
+mod ids;
+mod metrics;
 
 use std::fs;
 
 use crate::help::{self, Argument, Help};
 
-const PAGE: &str = "../docs/REFERENCE.md";
 const REWRITE: &str = "HCP_REWRITE=1 cargo test --all-features --test files reference";
 
 #[test]
-fn the_reference_is_up_to_date() {
-    let page = page(&help::all());
-    if std::env::var_os("HCP_REWRITE").is_some() {
-        fs::write(PAGE, &page).unwrap();
-    }
-    let is_current = fs::read_to_string(PAGE).is_ok_and(|stored| stored == page);
-    assert!(is_current, "docs/REFERENCE.md is out of date; run `{REWRITE}`");
+fn the_commands_are_up_to_date() {
+    assert_current("docs/REFERENCE.md", &page(&help::all()));
 }
 
-fn page(all: &[Help]) -> String {
+/// Compares a page with its paragraphs and tables.
+fn assert_current(path: &str, parts: &[String]) {
+    let head = format!("<!-- Do not edit. This command writes the page: {REWRITE} -->");
+    let page = format!("{head}\n\n{}\n", parts.join("\n\n"));
+    let file = format!("../{path}");
+    if std::env::var_os("HCP_REWRITE").is_some() {
+        fs::write(&file, &page).unwrap();
+    }
+    let is_current = fs::read_to_string(file).is_ok_and(|stored| stored == page);
+    assert!(is_current, "{path} is out of date; run `{REWRITE}`");
+}
+
+fn source(path: &str) -> String {
+    fs::read_to_string(format!("../{path}")).unwrap()
+}
+
+fn page(all: &[Help]) -> Vec<String> {
     let commands: Vec<_> = all.iter().filter(|help| !help.has_subcommands).collect();
     let is_global = |argument: &&Argument| {
         commands.iter().all(|help| help.arguments.iter().any(|own| own.syntax == argument.syntax))
@@ -28,9 +42,9 @@ fn page(all: &[Help]) -> String {
         row(&link, &help.about)
     });
     let mut parts = vec![
-        format!("<!-- Do not edit. This command writes the page: {REWRITE} -->"),
         "# Reference of hcpctl".to_owned(),
-        "These are all commands and flags, as `-h` prints them. [hcpctl](HCPCTL.md) explains their use."
+        "These are all commands and flags, as `-h` prints them. [hcpctl](HCPCTL.md) explains their use. \
+         Other pages list the [ids](REFERENCE-IDS.md) and the [metrics](REFERENCE-METRICS.md)."
             .to_owned(),
         table("command", index),
         "## Global options".to_owned(),
@@ -45,7 +59,7 @@ fn page(all: &[Help]) -> String {
             parts.push(arguments(own));
         }
     }
-    parts.join("\n\n") + "\n"
+    parts
 }
 
 fn arguments<'a>(all: impl IntoIterator<Item = &'a Argument>) -> String {

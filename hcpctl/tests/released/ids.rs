@@ -13,26 +13,40 @@ use serde_json::{Value, from_value, json};
 use super::frozen::assert_kept;
 
 /// The reasons of the runtime's Events. No type lists them, so they are searched in its source.
-const EVENTS: &[&str] = &[
-    "BackupDeleted",
-    "BackupTaken",
-    "EtcdMaintained",
-    "EtcdMemberReplacing",
-    "EtcdMemberRestarted",
-    "EtcdVolumeReleased",
-    "EtcdVolumeRetained",
-    "EtcdVolumeSetAside",
-    "NodeDrainEnded",
-    "NodeDrainStarted",
-    "NodeReleased",
+pub(crate) const EVENTS: &[(&str, &str)] = &[
+    ("BackupDeleted", "A backup has expired, and was deleted."),
+    ("BackupTaken", "The store has a new backup."),
+    ("EtcdMaintained", "A member was compacted or defragmented, or its alarm was disarmed."),
+    ("EtcdMemberReplacing", "A step in the replacement of a member was taken."),
+    ("EtcdMemberRestarted", "A member was restarted with its data."),
+    ("EtcdVolumeReleased", "A kept volume is deleted, because its cluster is gone."),
+    ("EtcdVolumeRetained", "A volume of etcd will outlive its claim."),
+    ("EtcdVolumeSetAside", "A volume has lost its claim, and is kept."),
+    ("MachineDeleted", "The controller has deleted a machine."),
+    ("MachineUpdated", "The update of a machine in place has begun."),
+    ("MachinesCreated", "The controller has created machines. A MachineSet gives no such Event."),
+    ("NodeDrainEnded", "The drain of a node has ended, or has timed out."),
+    ("NodeDrainStarted", "The drain of a node has begun."),
+    ("NodeReleased", "The controller has taken its cordon back."),
 ];
 
 #[test]
 fn released_ids_are_kept() {
+    let kinds = kinds();
+    let lines =
+        kinds.iter().flat_map(|(kind, ids)| ids.iter().map(move |id| format!("{kind} {id}")));
+    assert_kept("ids.txt", lines);
+}
+
+/// Returns the ids of each type.
+pub(crate) fn kinds() -> Vec<(&'static str, Vec<String>)> {
     let runbooks = fs::read_to_string("../hcp/tests/data/reason-ids.txt").unwrap();
     let source = source_in(Path::new("../hcp/src"));
-    let events = EVENTS.iter().filter(|reason| source.contains(&format!("\"{reason}\"")));
-    let kinds = [
+    let events = EVENTS
+        .iter()
+        .map(|(reason, _)| reason)
+        .filter(|reason| source.contains(&format!("\"{reason}\"")));
+    vec![
         ("check::CheckRule", owned(hcp::check::CheckRule::IDS)),
         ("core::FeatureRule", owned(core::features::FeatureRule::IDS)),
         ("core::InputRule", owned(core::input::InputRule::IDS)),
@@ -42,6 +56,7 @@ fn released_ids_are_kept() {
         ("core::PauseWarning", owned(core::pause::PauseWarning::IDS)),
         ("core::PlatformRule", owned(core::platform::PlatformRule::IDS)),
         ("core::ReadRule", owned(core::api::read::ReadRule::IDS)),
+        ("core::SkewRule", owned(core::version::SkewRule::IDS)),
         ("core::SriovRule", owned(core::platform::SriovRule::IDS)),
         ("core::UpgradeRule", owned(core::upgrade::UpgradeRule::IDS)),
         ("etcd::Action", owned(etcd::recovery::Action::NAMES)),
@@ -68,10 +83,7 @@ fn released_ids_are_kept() {
         ("runtime::Part", variants::<runtime::Part>(json!("?"))),
         ("runtime::Reason", runtime_reasons()),
         ("runtime::Severity", variants::<runtime::Severity>(json!("?"))),
-    ];
-    let lines =
-        kinds.iter().flat_map(|(kind, ids)| ids.iter().map(move |id| format!("{kind} {id}")));
-    assert_kept("ids.txt", lines);
+    ]
 }
 
 fn owned(ids: impl IntoIterator<Item = impl ToString>) -> Vec<String> {

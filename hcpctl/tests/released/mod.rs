@@ -4,4 +4,4 @@ mod command_line;
 mod config;
 #[path = "../../../hcp/tests/frozen/mod.rs"]
 mod frozen;
-mod ids;
+pub(crate) mod ids;

@@ -1,0 +1,47 @@
+//! Tests the manual. `CONTRIBUTING.md` says how a page marks the commands that run.
+
+mod names;
+mod sessions;
+
+use std::fs;
+use std::path::Path;
+
+use hcp_testkit::manual::Page;
+
+/// Returns the Markdown files in the root of the repository, and in its folders.
+fn pages() -> Vec<Page> {
+    let entries = |folder: &Path| fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let folders = entries(Path::new("..")).filter(|path| path.is_dir());
+    let mut files: Vec<_> = folders.chain(["..".into()]).flat_map(|path| entries(&path)).collect();
+    files.retain(|file| file.extension().is_some_and(|extension| extension == "md"));
+    files.sort();
+    let read = |file: &Path| Page::read(file.strip_prefix("..").unwrap().to_str().unwrap());
+    files.iter().map(|file| read(file).unwrap()).collect()
+}
+
+#[test]
+fn each_link_leads_to_a_file_and_its_heading() {
+    let mut broken = Vec::new();
+    for page in pages() {
+        for link in page.links.iter().filter(|link| !link.text.contains("://")) {
+            let (file, anchor) = link.text.split_once('#').unwrap_or((&link.text, ""));
+            let own = Path::new(&page.path);
+            let path = if file.is_empty() { own.to_owned() } else { own.with_file_name(file) };
+            let has_anchor = |target: Page| target.anchors.iter().any(|found| found == anchor);
+            let exists = match anchor {
+                "" => Path::new("..").join(path).exists(),
+                _ => Page::read(path.to_str().unwrap()).is_ok_and(has_anchor),
+            };
+            broken.extend((!exists).then(|| format!("{}:{}: {}", page.path, link.line, link.text)));
+        }
+    }
+    assert!(broken.is_empty(), "{}", broken.join("\n"));
+}
+
+#[test]
+fn the_readme_leads_to_each_page() {
+    let readme = Page::read("README.md").unwrap();
+    for page in pages().iter().filter(|page| page.path.starts_with("docs/")) {
+        assert!(readme.links.iter().any(|link| link.text == page.path), "{}", page.path);
+    }
+}
