@@ -358,3 +358,16 @@ mod upgrade_operator {
         Ok(turn.again_after().map_or(Action::await_change(), Action::requeue))
     }
 }
+
+pub mod first_screen {
+    use hcp_etcd::{Client, ClientOptions, backup::BackupStore};
+
+    #[tokio::main]
+    async fn main() -> Result<(), Box<dyn std::error::Error>> {
+        let client = Client::discover(["127.0.0.1:2379"], ClientOptions::default()).await?;
+        println!("{}", client.diagnose().await); // also finds members whose data differ
+        let backup = BackupStore::directory("backups")?.take("main", &client).await?;
+        println!("{backup}"); // it has been read back and verified
+        Ok(())
+    }
+}
