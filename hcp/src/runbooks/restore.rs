@@ -462,6 +462,13 @@ impl fmt::Display for RestoreInPlace {
                 backup.time
             )?;
         }
+        if !backup.unsaved_keys.is_empty() {
+            // Otherwise, the plan has been refused.
+            writeln!(
+                f,
+                "The cluster still has the encryption key, so this backup is enough for a restore."
+            )?;
+        }
         self.unsaved.iter().try_for_each(|gap| writeln!(f, "{gap}"))?;
         let space = needed_space(backup).div_ceil(1_000_000);
         writeln!(f, "Each volume of etcd needs {space} MB of free space.")?;

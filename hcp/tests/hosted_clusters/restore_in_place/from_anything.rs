@@ -51,6 +51,8 @@ async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
     let ctl = Ctl::new(world.env.kubeconfig());
     world.store = ctl.encrypted_store();
     world.put("a").await;
+    let mut etcd = world.etcd.client("etcd-0").await.unwrap();
+    etcd.put("/kubernetes.io/secrets/a/b", "k8s:enc:aescbc:v1:key-2:x", None).await.unwrap();
     let old = world.back_up().await;
     let database = world.volume("etcd-0").await.join("data/member/snap/db");
     // A hash commits the database.
@@ -97,6 +99,9 @@ async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
             world.etcd.fail_starts(member, false).await.unwrap();
         }
         let restored = ctl.ends(&format!("{restore} --identity-file key.txt --yes"), 0).await;
+        for words in ["INCOMPLETE", "The cluster still has the encryption key"] {
+            assert!(restored.err.contains(words), "{}", restored.err);
+        }
         restored
             .assert_steps_listed("docs/RESTORE.md")
             .assert_shown("docs/RESTORE.md", "hcpctl restore");
