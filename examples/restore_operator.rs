@@ -104,3 +104,26 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         .await;
     Ok(cx.runs.stop().await?) // the next process need not wait for the Lease
 }
+
+#[cfg(test)]
+mod tests {
+    use hcp::runbooks::FakeCluster;
+    use kube::api::PostParams;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_restore_happens_once() -> Result<(), Box<dyn std::error::Error>> {
+        let fake = FakeCluster::new("clusters/prod")?;
+        let jobs = Api::<Restore>::namespaced(fake.client(), "clusters");
+        let spec = serde_json::from_value(json!({ "cluster": "prod" }))?;
+        jobs.create(&PostParams::default(), &Restore::new("monday", spec)).await?;
+        for _ in 0..100 {
+            // Each call of `runs` is a new process, so this operator is killed after each turn.
+            let cx = Context { client: fake.client(), store: fake.store(), runs: fake.runs() };
+            reconcile(Arc::new(jobs.get("monday").await?), Arc::new(cx)).await?;
+        }
+        assert_eq!((fake.restores(), fake.serves()), (1, true));
+        Ok(())
+    }
+}

@@ -246,8 +246,8 @@ mod restore_operator {
     use std::time::Duration;
 
     use hcp::etcd::backup::BackupStore;
-    use hcp::runbooks::{FakeCluster, Planned, RunStatus, Runs};
-    use kube::api::{Api, Patch, PatchParams, PostParams};
+    use hcp::runbooks::{Planned, RunStatus, Runs};
+    use kube::api::{Api, Patch, PatchParams};
     use kube::runtime::controller::Action;
     use kube::{Client, CustomResource, ResourceExt as _};
     use schemars::JsonSchema;
@@ -281,28 +281,6 @@ mod restore_operator {
         let status = Patch::Merge(json!({ "status": turn.status(job.status.as_ref()) }));
         cx.jobs.patch_status(&job.name_any(), &PatchParams::default(), &status).await?;
         Ok(turn.again_after().map_or_else(Action::await_change, Action::requeue))
-    }
-
-    async fn test() -> super::Result {
-        let fake = FakeCluster::new("clusters/prod")?;
-        let jobs = Api::namespaced(fake.client(), "clusters");
-        jobs.create(
-            &PostParams::default(),
-            &Restore::new("a", RestoreSpec { cluster: "clusters/prod".into() }),
-        )
-        .await?;
-        for _ in 0..100 {
-            // Each call of `runs` is a new process, so this operator is killed after each turn.
-            let cx = Context {
-                client: fake.client(),
-                store: fake.store(),
-                runs: fake.runs(),
-                jobs: jobs.clone(),
-            };
-            reconcile(Arc::new(jobs.get("a").await?), Arc::new(cx)).await?;
-        }
-        assert_eq!((fake.restores(), fake.serves()), (1, true));
-        Ok(())
     }
 
     async fn for_people(client: Client, store: BackupStore) -> super::Result {
