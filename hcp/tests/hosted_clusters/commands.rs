@@ -6,6 +6,14 @@ use hcp_testkit::manual::{Page, masked};
 
 use crate::age_keys::{IDENTITY, RECIPIENT, reading};
 use crate::ctl::{Ctl, Printed};
+use crate::two_sides::World;
+
+impl World {
+    /// Returns a user of both sides and of the store.
+    pub(crate) fn ctl(&self) -> Ctl {
+        Ctl::of_two(&self.source.env, &self.destination.env).with_s3(&self.s3)
+    }
+}
 
 impl Ctl {
     /// Puts the store into `HCP_STORE`. `ca.crt` is its certificate authority.

@@ -20,7 +20,6 @@ use kube::runtime::{WatchStreamExt as _, watcher};
 use kube::{Client, ResourceExt as _};
 use serde_json::{Value, json};
 
-use crate::ctl::Ctl;
 use crate::played_operator::{PlayedOperator, Specs, definitions, paused_until};
 
 const PROD: &str = "clusters/prod";
@@ -390,7 +389,7 @@ pub(crate) struct World {
     pub(crate) destination: Side,
     pub(crate) old: HostedEtcd,
     pub(crate) new: HostedEtcd,
-    s3: S3Server,
+    pub(crate) s3: S3Server,
     pub(crate) store: BackupStore,
     pub(crate) cloud: Arc<Mutex<Cloud>>,
 }
@@ -449,11 +448,6 @@ impl World {
         config.endpoint = config.endpoint.map(|url| url.replace("localhost", "127.0.0.1"));
         let store = BackupStore::s3(&config).unwrap();
         Some(Self { source, destination, old, new, s3, store, cloud })
-    }
-
-    /// Returns a user of both sides and of the store.
-    pub(crate) fn ctl(&self) -> Ctl {
-        Ctl::of_two(&self.source.env, &self.destination.env).with_s3(&self.s3)
     }
 
     pub(crate) async fn plan(
