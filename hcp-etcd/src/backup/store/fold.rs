@@ -119,7 +119,10 @@ impl BackupStore {
         for file in stretch.files[..end].iter().rev() {
             let (store, folder, path) =
                 (self.clone(), folder.clone(), folder.clone().join(file.name()));
-            let bytes = self.segment_bytes(&path).await?;
+            let last_good = file.first.saturating_sub(1).max(stretch.base.revision);
+            // A file that is cut between two segments would give an earlier revision.
+            let whole = self.checked_segments(&folder, file).await;
+            let (bytes, _) = whole.map_err(|error| interrupted(error, last_good))?;
             let search = self.blocking(move || {
                 let (mut rest, mut found) = (&bytes[..], None);
                 loop {
@@ -137,15 +140,8 @@ impl BackupStore {
                     }
                 }
             });
-            match search.await {
-                Ok(None) => {}
-                Ok(Some(revision)) => return Ok(revision.max(stretch.base.revision)),
-                Err(error) => {
-                    return Err(interrupted(
-                        error,
-                        file.first.saturating_sub(1).max(stretch.base.revision),
-                    ));
-                }
+            if let Some(revision) = search.await.map_err(|error| interrupted(error, last_good))? {
+                return Ok(revision.max(stretch.base.revision));
             }
         }
         Ok(stretch.base.revision)

@@ -118,7 +118,7 @@ impl BackupStore {
     }
 
     /// Returns the bytes of a file and its last header, if it has the revisions in its name.
-    async fn checked_segments(
+    pub(super) async fn checked_segments(
         &self,
         folder: &Path,
         file: &SegmentFile,

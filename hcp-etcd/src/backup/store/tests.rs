@@ -172,6 +172,22 @@ async fn no_fault_gives_a_fold_that_is_wrong_and_passes() {
 }
 
 #[tokio::test]
+async fn a_time_in_a_file_that_is_cut_between_two_segments_is_refused() {
+    let mut random = Rng::with_seed(1);
+    let world = World::new(&mut random).await;
+    world.record(&mut random, None).await;
+    let objects = &world.store.objects;
+    let first_file =
+        async || objects.list(Some(&chains_of(PROD))).try_next().await.unwrap().unwrap();
+    let first_segment = objects.get(&first_file().await.location).await.unwrap().bytes().await;
+    world.merge().await;
+    objects.put(&first_file().await.location, first_segment.unwrap().into()).await.unwrap();
+    let found = world.state_at(Moment::Time(world.revisions[REVISIONS - 1].at)).await;
+    let error = found.map(|(revision, _)| revision).unwrap_err();
+    assert!(error.to_string().contains("lacks some of its revisions"), "{error}");
+}
+
+#[tokio::test]
 async fn a_fold_with_another_hash_than_etcd_had_is_not_stored() {
     let mut random = Rng::with_seed(1);
     let world = World::new(&mut random).await;
