@@ -235,9 +235,16 @@ async fn nothing_changes_during_a_pause() -> Result {
 fn pod_on(node: &str, name: &str) -> Value {
     json!({
         "apiVersion": "v1", "kind": "Pod",
-        "metadata": { "name": name, "labels": { "app": name, "pool": "drained" } },
+        "metadata": { "name": name, "labels": { "app": name } },
         "spec": { "nodeName": node, "containers": [{ "name": "app", "image": "app" }] },
     })
+}
+
+/// Returns a pod that the played kubelets of this pool end after its eviction.
+fn played_pod_on(node: &str, pool: &str, name: &str) -> Value {
+    let mut pod = pod_on(node, name);
+    pod["metadata"]["labels"]["pool"] = pool.into();
+    pod
 }
 
 #[tokio::test]
@@ -339,18 +346,18 @@ async fn a_new_timeout_leaves_system_pods_their_turn() -> Result {
 async fn a_drain_ends_when_it_should() -> Result {
     let Some(server) = Server::shared().await? else { return Ok(()) };
     let env = &server.env;
-    let mut pool = Pool::create(&env.client(), "drained", 1, None).await?;
+    let mut pool = Pool::create(&server.client, "drained", 1, None).await?;
     let node = pool.all_nodes().await?[0].name_any();
-    let pods = Api::<Pod>::default_namespaced(env.client());
+    let pods = Api::<Pod>::default_namespaced(server.client.clone());
     let ready = json!({ "status": {
         "phase": "Running", "conditions": [{ "type": "Ready", "status": "True" }],
     } });
-    let pod = |name| pod_on(&node, name);
+    let pod = |name| played_pod_on(&node, "drained", name);
     for name in ["db-0", "web-0"] {
         pods.create(&PostParams::default(), &typed(&pod(name))?).await?;
         pods.patch_status(name, &PatchParams::default(), &Patch::Merge(&ready)).await?;
     }
-    let budgets = Api::<PodDisruptionBudget>::default_namespaced(env.client());
+    let budgets = Api::<PodDisruptionBudget>::default_namespaced(server.client.clone());
     let budget = json!({ "metadata": { "name": "db" }, "spec": {
         "minAvailable": 1, "selector": { "matchLabels": { "app": "db-0" } },
     } });
@@ -369,7 +376,7 @@ async fn a_drain_ends_when_it_should() -> Result {
         kubectl
     });
     let mut evictions = 0;
-    pool.client = faulty_client(&env.client(), move |call| {
+    pool.client = faulty_client(&server.client, move |call| {
         if !call.path.ends_with("/web-0/eviction") {
             return None;
         }
@@ -424,7 +431,7 @@ async fn a_drain_ends_when_it_should() -> Result {
     pool.patch(&json!({ "spec": { "nodeDrainTimeout": "20m" } })).await?;
     // The machine cannot be deleted. Meanwhile, a person gives the pods more time.
     let machine = format!("/machines/{node}");
-    pool.client = faulty_client(&env.client(), move |call| {
+    pool.client = faulty_client(&server.client, move |call| {
         call.path.ends_with(&machine).then_some(KubeFault::Before(Harm::Status(500)))
     })
     .0;
@@ -507,11 +514,11 @@ async fn a_drain_of_an_earlier_machine_leaves_no_cordon() -> Result {
 async fn a_node_that_changes_during_each_pass_is_drained() -> Result {
     let Some(server) = Server::shared().await? else { return Ok(()) };
     let env = &server.env;
-    let mut pool = Pool::create(&env.client(), "beating", 2, None).await?;
+    let mut pool = Pool::create(&server.client, "beating", 2, None).await?;
     pool.start(&rolling(0, 1), "4.16.2").await?;
     let mut kubectl = env.kubectl();
     kubectl.args(["label", "nodes", "--selector", &format!("{NODE_POOL}=beating"), "beat=1"]);
-    pool.client = faulty_client(&env.client(), move |call| {
+    pool.client = faulty_client(&server.client, move |call| {
         if call.path.ends_with("/eviction") {
             kubectl.output().expect("kubectl");
         }
@@ -539,7 +546,7 @@ async fn a_node_that_changes_during_each_pass_is_drained() -> Result {
 async fn a_node_that_is_taken_back_at_the_last_moment_stays() -> Result {
     let Some(server) = Server::shared().await? else { return Ok(()) };
     let env = &server.env;
-    let mut pool = Pool::create(&env.client(), "late", 1, None).await?;
+    let mut pool = Pool::create(&server.client, "late", 1, None).await?;
     let in_place = json!({ "update": { "inPlace": { "maxUnavailable": 1 } } });
     for strategy in [in_place, rolling(0, 1)] {
         pool.start(&strategy, "4.16.2").await?;
@@ -547,7 +554,7 @@ async fn a_node_that_is_taken_back_at_the_last_moment_stays() -> Result {
         assert_eq!(draining(&pool.pass(now()).await?), Some(&*node));
         let mut kubectl = env.kubectl();
         kubectl.args(["uncordon", &node]);
-        pool.client = faulty_client(&env.client(), move |call| {
+        pool.client = faulty_client(&server.client, move |call| {
             // This is the last read of a pass.
             if call.path.contains("/hostedclusters/") {
                 assert!(kubectl.output().expect("kubectl").status.success());
@@ -557,7 +564,7 @@ async fn a_node_that_is_taken_back_at_the_last_moment_stays() -> Result {
         .0;
         let refused = pool.pass(now()).await.expect_err("a refusal");
         assert!(refused.is_conflict(), "{refused}");
-        pool.client = env.client();
+        pool.client = server.client.clone();
         pool.nodes.tick().await?;
         pool.assert_whole(1).await?;
     }

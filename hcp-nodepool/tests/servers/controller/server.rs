@@ -26,7 +26,7 @@ static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
 
 pub(super) struct Server {
     pub(super) env: Arc<KubeEnv>,
-    /// A client that lives on the runtime of this test.
+    /// Use this, and not the client of `env`. A connection ends with the test that has opened it.
     pub(super) client: Client,
 }
 
