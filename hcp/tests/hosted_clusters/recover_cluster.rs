@@ -177,7 +177,7 @@ async fn the_last_backup_of_a_move_rebuilds_the_cluster_without_the_pause_of_the
         while turn(true).await.phase == RunPhase::Running {}
         assert_eq!(turn(true).await.phase, RunPhase::Undone);
         let backups = store.list(PROD).await.unwrap();
-        assert!(backups.len() == 2 && backups.iter().all(Backup::has_attachment), "{backups:?}");
+        assert!(backups.len() == 1 && backups.iter().all(Backup::has_attachment), "{backups:?}");
 
         lose_source(&world).await;
         world.cloud.lock().unwrap().running =

@@ -19,7 +19,8 @@ fn has(status: &ClusterStatus, reason: Reason) -> bool {
     status.problems.iter().any(|problem| problem.reason == reason)
 }
 
-#[tokio::test(flavor = "multi_thread")]
+/// With more than one thread, the connection could answer while this one sleeps.
+#[tokio::test]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_starved_probe_blames_no_member_and_a_health_check_notices_a_restart() {
     let Some(env) = Box::pin(sample::management()).await else { return };
