@@ -18,6 +18,7 @@ use kube::{Client, CustomResource, CustomResourceExt as _, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+const USAGE: &str = "usage: restore_operator crd | DIRECTORY | s3://BUCKET REGION";
 const FINALIZER: &str = "example.com/restore";
 
 /// A restore of a hosted cluster. Deleting it undoes a restore that is not finished.
@@ -87,13 +88,18 @@ async fn hold(jobs: &Api<Restore>, job: &Restore, holds: bool) -> Result<Action,
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let mut arguments = std::env::args().skip(1);
-    let mut store = StoreConfig::new(arguments.next().ok_or("give `crd`, or the store")?);
-    if store.url == "crd" {
-        println!("{}", json!(Restore::crd()));
-        return Ok(());
-    }
-    store.region = arguments.next();
+    let arguments: Vec<_> = std::env::args().skip(1).collect();
+    let words: Vec<_> = arguments.iter().map(String::as_str).collect();
+    let mut store = match &words[..] {
+        [word @ ("crd" | "--help")] => {
+            let crd = json!(Restore::crd()).to_string();
+            println!("{}", if *word == "crd" { &crd } else { USAGE });
+            return Ok(());
+        }
+        [url] | [url, _] if !url.starts_with('-') => StoreConfig::new(*url),
+        _ => return Err(USAGE.into()),
+    };
+    store.region = arguments.get(1).cloned();
     let client = Client::try_default().await?;
     let cx = Arc::new(Context { client: client.clone(), store: store.open()?, runs: Runs::new() });
     Controller::new(Api::all(client), kube::runtime::watcher::Config::default())
