@@ -897,12 +897,18 @@ mod tests {
     }
 
     #[test]
-    fn a_joining_member_gets_the_time_to_read_a_large_store() {
-        for (gigabytes, expected) in [(0_u64, "snapshot"), (8, "catch-up")] {
+    fn a_joining_member_gets_the_time_to_start_and_to_read_a_large_store() {
+        for (gigabytes, replace_after, silent, expected) in [
+            (0_u64, 300, 400, "snapshot"),
+            (8, 300, 400, "catch-up"),
+            // Somebody wants a failed member replaced at once. Its successor must still be able to start.
+            (0, 0, 59, "catch-up"),
+            (0, 0, 61, "snapshot"),
+        ] {
             let mut seen = one_lost();
             let (at, name) = (seen.at, seen.members[2].name.clone());
             let ago = |seconds| at.checked_sub(Duration::from_secs(seconds)).unwrap();
-            let runs = ProcessState::Running { since: ago(400) };
+            let runs = ProcessState::Running { since: ago(silent) };
             *process(&mut seen, 2) = ProcessObservation::new(runs, DataState::Present, "2", "new");
             let mut history = History { seen_at: Some(at), ..History::default() };
             let past = history.members.entry(name.clone()).or_default();
@@ -912,13 +918,15 @@ mod tests {
                 let list = member.member_list.as_mut().unwrap();
                 let added = list.iter_mut().find(|m| m.name == name.as_str()).unwrap();
                 (added.is_learner, added.name, added.client_urls) = (true, String::new(), vec![]);
-                let (id, advanced_at) = (added.id, ago(400));
+                let (id, advanced_at) = (added.id, ago(silent));
                 past.joining = Some(Joining { id, applied: 0, received: 0, advanced_at });
             }
             let diagnosis = diagnose(&seen, &history, &DiagnosisPolicy::default(), at);
-            let plan = plan(&diagnosis, None, &RecoveryPolicy::default(), at);
+            let replace_after = Duration::from_secs(replace_after);
+            let policy = RecoveryPolicy { replace_after, ..RecoveryPolicy::default() };
+            let plan = plan(&diagnosis, None, &policy, at);
             let Action::Replace(replacement) = plan.action else { panic!("{plan}") };
-            assert_eq!(replacement.steps[0].name(), expected, "{gigabytes} GiB");
+            assert_eq!(replacement.steps[0].name(), expected, "{gigabytes} GiB, {silent} s");
         }
     }
 

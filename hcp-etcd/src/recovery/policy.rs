@@ -22,7 +22,8 @@ pub struct RecoveryPolicy {
     #[serde(with = "seconds")]
     pub hung_after: Duration,
     /// The time after which a failing member is replaced, whatever the cause. A joining member is given up after the
-    /// same time without progress, or later if the store is large. Default: 5 min, because a volume may only be late.
+    /// same time without progress, but not before `hung_after`, and later if the store is large. Default: 5 min, because
+    /// a volume may only be late.
     #[serde(with = "seconds")]
     pub replace_after: Duration,
     /// The time in which the supervisor must start a replaced member for the first time. Default: 15 min, because a

@@ -54,8 +54,10 @@ impl Stage {
         let started_at = process.and_then(ProcessObservation::running_since);
         let advanced_at = advanced_at.max(started_at).unwrap_or(now);
         let waits_for_us = member.is_stopped() || is_caught_up(diagnosis, member) == Some(true);
+        // A new process is silent for some seconds, even if `replace_after` is zero.
+        let patience = policy.replace_after.max(policy.hung_after);
         // When the member has received the whole store, it reads all of it before it answers.
-        let patience = policy.replace_after.saturating_add(reading_store_takes(diagnosis));
+        let patience = patience.saturating_add(reading_store_takes(diagnosis));
         let is_stuck = !waits_for_us && now >= after(advanced_at, patience);
         if lost_its_log || is_stuck {
             return Self::Listed;
