@@ -283,7 +283,16 @@ pub(crate) async fn slow_join() -> Result<Shown, Failure> {
     remove(&arena.cluster, member).await?;
     arena.cluster.wait_ended(member, PATIENCE).await?;
     arena.cluster.proxies()?.delay(member, Duration::from_millis(10));
-    let outcome = arena.recover_with(async |_| Ok(()), |step| *step == Step::Verify).await?;
+    // Over this link, the reads of a new voter can time out for longer than this policy waits before it calls a person.
+    let heals_after_promotion = |cluster: &EtcdCluster, progress: &Progress<'_>| {
+        if let (Progress::Done { step: Step::Promote, .. }, Ok(links)) =
+            (progress, cluster.proxies())
+        {
+            links.heal(member);
+        }
+        false
+    };
+    let outcome = arena.recover_watched(heals_after_promotion).await?;
     End::Replaced(1).check(&outcome)?;
     arena.account().await
 }
