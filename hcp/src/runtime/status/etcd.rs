@@ -18,7 +18,7 @@ pub(crate) fn of_etcd(
     let mut problems = Vec::new();
     let diagnosis = &report.diagnosis;
     if diagnosis.cluster != ClusterState::Healthy || report.plan.is_refusal() {
-        let advice = etcd_advice(&report.plan, rival, is_in_runbook);
+        let advice = etcd_advice(diagnosis.cluster, &report.plan, rival, is_in_runbook);
         let reason = if is_in_runbook { Reason::Paused } else { etcd_reason(report) };
         let mut errors =
             report.observation.members.iter().filter_map(|member| member.status.as_ref().err());
@@ -60,13 +60,17 @@ fn etcd_reason(Report { diagnosis, .. }: &Report) -> Reason {
 
 /// Returns what to do about an etcd that is not healthy. A runbook stops and replaces members on purpose, so a repair would be wrong then.
 pub(crate) fn etcd_advice(
+    state: ClusterState,
     plan: &impl fmt::Display,
     rival: Option<Repairer>,
     is_in_runbook: bool,
 ) -> String {
     const WAIT: &str = "a restore or a move has not finished; do not repair etcd; if the runbook no longer runs, run it again";
+    const NO_QUORUM: &str = "waiting helps only if the members can come back with their data; if most are damaged or empty, restore the cluster";
     match rival {
         _ if is_in_runbook => WAIT.to_owned(),
+        // Without a quorum, HyperShift cannot repair a member either.
+        _ if state == ClusterState::QuorumLost => format!("{plan}{NO_QUORUM}"),
         Some(rival) => format!("{plan}{rival}"),
         None => plan.to_string(),
     }

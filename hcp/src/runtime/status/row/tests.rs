@@ -273,9 +273,17 @@ fn no_repair_of_etcd_is_advised_during_a_runbook() {
         let marker = json!({ "owner": owner, "since": "2026-03-01T11:00:00Z" });
         prod["metadata"]["annotations"][MARKER_ANNOTATION] = marker.to_string().into();
         let row = Row::new(&serde_json::from_value(prod.clone()).unwrap(), &[], Timestamp::MAX);
-        let advice = etcd_advice(&"replace etcd-1", None, row.is_in_runbook);
+        let advice = etcd_advice(ClusterState::AtRisk, &"replace etcd-1", None, row.is_in_runbook);
         assert!(advice.starts_with(expected), "{advice}");
     }
+}
+
+#[test]
+fn without_a_quorum_nobody_is_told_to_wait_for_a_repair() {
+    let advice = |state| etcd_advice(state, &"wait\n", Some(Repairer::HyperShift), false);
+    let (lost, at_risk) = (advice(ClusterState::QuorumLost), advice(ClusterState::AtRisk));
+    assert!(lost.ends_with("restore the cluster") && !lost.contains("HyperShift"), "{lost}");
+    assert!(at_risk.contains("HyperShift repairs") && !at_risk.contains("restore"), "{at_risk}");
 }
 
 #[test]
