@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use hcp::etcd::backup::{BackupStore, Schedule};
 use hcp::runtime::Runtime;
-use hcp_testkit::{HostedEtcd, KubeEnv};
+use hcp_testkit::{HostedEtcd, KubeEnv, eventually};
 use jiff::civil::time;
 use kube::Client;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -24,6 +24,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 
 type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
+
+const PATIENCE: Duration = Duration::from_secs(180);
 
 #[tokio::main]
 async fn main() -> Result {
@@ -59,15 +61,14 @@ async fn alone() -> Result {
     let directory = format!("target/runtime-{}", std::process::id());
     let runtime = runtime(env.client(), &directory)?.run(listener, stop.clone());
     let look = async {
-        let mut page = String::new();
-        while !page.contains("<td>healthy, 1 may fail<td>now") {
-            tokio::time::sleep(Duration::from_millis(200)).await;
-            page = get(&address).await?;
-        }
+        let _stops = stop.drop_guard_ref();
+        let page = eventually("a healthy etcd with a backup", PATIENCE, async || {
+            let page = get(&address).await.ok();
+            page.filter(|page| page.contains("<td>healthy, 1 may fail</td><td>now"))
+        });
         let file = format!("{directory}/status.html");
-        std::fs::write(&file, page)?;
+        std::fs::write(&file, page.await?)?;
         println!("This is what the person on call sees: {file}");
-        stop.cancel();
         Result::Ok(())
     };
     tokio::join!(runtime, look).1

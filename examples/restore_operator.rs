@@ -91,9 +91,12 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     let words: Vec<_> = arguments.iter().map(String::as_str).collect();
     let mut store = match &words[..] {
-        [word @ ("crd" | "--help")] => {
-            let crd = json!(Restore::crd()).to_string();
-            println!("{}", if *word == "crd" { &crd } else { USAGE });
+        ["crd"] => {
+            println!("{}", json!(Restore::crd()));
+            return Ok(());
+        }
+        ["--help"] => {
+            println!("{USAGE}");
             return Ok(());
         }
         [url] | [url, _] if !url.starts_with('-') => StoreConfig::new(*url),
