@@ -3,8 +3,8 @@
 //! `read` fetches the objects of one namespace. `monitor` refuses what HyperShift does not write,
 //! `targets` finds the pods and their labels, and `dial` connects.
 //!
-//! Nothing in these objects can choose an address. It is always that of a pod in the same
-//! namespace, and the certificates are always those that HyperShift has put there for metrics.
+//! These objects cannot choose an address or a certificate. The proxy only connects to pods in the
+//! same namespace, with the certificates that HyperShift has put there for metrics.
 
 mod certificates;
 mod dial;

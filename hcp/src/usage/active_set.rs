@@ -69,7 +69,7 @@ fn of_operator(deployment: &Value) -> Result<MetricsSet, String> {
     let container = containers.into_iter().flatten().find(|one| one["name"] == "operator");
     let container = container.ok_or("the Deployment has no container operator")?;
     let mut variables = container["env"].as_array().into_iter().flatten();
-    // Of two variables with one name, the last counts.
+    // If a variable is set twice, Kubernetes uses the last value.
     match variables.rfind(|variable| variable["name"] == METRICS_SET) {
         Some(variable) if variable["valueFrom"].is_null() => {
             let set = variable["value"].as_str().unwrap_or_default().parse::<MetricsSet>();

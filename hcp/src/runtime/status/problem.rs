@@ -161,7 +161,7 @@ impl Problem {
     pub(super) fn status(&self, next_action: Option<NextAction>) -> ProblemStatus {
         let mut message = self.to_string().trim_end().to_owned();
         for effect in &self.effects {
-            // The diagnosis of etcd may know why its pod restarts, so it is no mere effect.
+            // The diagnosis of etcd may explain why its pod restarts, so it is not labelled as an effect.
             message.push_str(if effect.scope == Scope::Etcd { "\n" } else { "\neffect: " });
             message.push_str(effect.to_string().trim_end());
         }

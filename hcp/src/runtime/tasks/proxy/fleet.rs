@@ -1,6 +1,6 @@
 //! The proxy for all control planes. One task listens, and another keeps its settings fresh.
 //!
-//! Whatever cannot be read again stays as it was, and the status page says so.
+//! If a setting cannot be read again, the proxy keeps its last value, and the status page shows the error.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
