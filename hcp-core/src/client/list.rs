@@ -3,7 +3,7 @@
 use ::kube::api::{Api, ListParams};
 use ::kube::core::{ListMeta, Request};
 use ::kube::{Error, Resource};
-use futures_util::AsyncReadExt as _;
+use futures_util::io::{AsyncReadExt as _, copy_buf};
 use http_body_util::LengthLimitError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -152,7 +152,8 @@ impl<'a, K: Resource + Clone + DeserializeOwned> Pages<'a, K> {
             body => Box::pin(body?),
         };
         let mut json = Vec::new();
-        body.take(limit as u64 + 1).read_to_end(&mut json).await.map_err(Error::ReadEvents)?;
+        // `read_to_end` would fill the free room of the buffer with zeros after each wait for the network.
+        copy_buf(body.take(limit as u64 + 1), &mut json).await.map_err(Error::ReadEvents)?;
         Ok((json.len() <= limit).then_some(json))
     }
 }

@@ -6,6 +6,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::io::copy_buf;
 use futures_util::{AsyncBufReadExt as _, AsyncReadExt as _, StreamExt as _, stream};
 use hcp_core::yaml;
 use kube::Client;
@@ -492,7 +493,7 @@ impl Source {
         let response = async {
             let mut body = Vec::new();
             let stream = self.client.request_stream(request).await?;
-            pin!(stream).take(RESPONSE).read_to_end(&mut body).await?;
+            copy_buf(pin!(stream).take(RESPONSE), &mut body).await?;
             Ok(body)
         };
         timeout_at(self.limit(), response)

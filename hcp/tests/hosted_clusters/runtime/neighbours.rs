@@ -9,6 +9,7 @@ use hcp::etcd::backup::{BackupStore, Identities, Schedule};
 use hcp::runtime::Runtime;
 use hcp_testkit::{KubeEnv, eventually, faulty_client};
 use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::apimachinery::pkg::version::Info;
 use kube::api::{Api, PostParams};
 use serde_json::{Value, from_value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
@@ -48,6 +49,9 @@ async fn answer(client: TcpStream, sent: Arc<AtomicUsize>) -> std::io::Result<()
     client.write_all(b"HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n").await?;
     if head.contains("watch=true") {
         std::future::pending::<()>().await;
+    }
+    if head.starts_with("GET /version") {
+        return client.write_all(json!(Info::default()).to_string().as_bytes()).await;
     }
     let number =
         |key: &str| head.split(['&', ' ']).find_map(|it| it.strip_prefix(key)?.parse().ok());
