@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use hcp_etcd::health::ProcessObservation;
 use hcp_etcd::recovery::{
@@ -283,16 +283,23 @@ pub(crate) async fn slow_join() -> Result<Shown, Failure> {
     remove(&arena.cluster, member).await?;
     arena.cluster.wait_ended(member, PATIENCE).await?;
     arena.cluster.proxies()?.delay(member, Duration::from_millis(10));
-    // Over this link, the reads of a new voter can time out for longer than this policy waits before it calls a person.
-    let heals_after_promotion = |cluster: &EtcdCluster, progress: &Progress<'_>| {
-        if let (Progress::Done { step: Step::Promote, .. }, Ok(links)) =
-            (progress, cluster.proxies())
-        {
-            links.heal(member);
+    // Over this link, etcd sends the same entries again and again. A member may then never catch up, or get no answer
+    // to its reads. So the link heals with the promotion, or when the member has had three times the time of a stuck one.
+    let mut slow_until = None;
+    let heals = |cluster: &EtcdCluster, progress: &Progress<'_>| {
+        match progress {
+            Progress::Done { step: Step::StartFresh, .. } => {
+                slow_until = Some(Instant::now() + 3 * policy().replace_after);
+            }
+            Progress::Done { step: Step::Promote, .. } => slow_until = Some(Instant::now()),
+            _ => {}
+        }
+        if slow_until.is_some_and(|until| Instant::now() >= until) {
+            cluster.proxies().expect("the cluster has proxies").heal(member);
         }
         false
     };
-    let outcome = arena.recover_watched(heals_after_promotion).await?;
+    let outcome = arena.recover_watched(heals).await?;
     End::Replaced(1).check(&outcome)?;
     arena.account().await
 }
