@@ -41,6 +41,8 @@ async fn a_signal_during_a_drill_leaves_nothing_behind() {
         fs::set_permissions(&etcd, Permissions::from_mode(0o700)).unwrap();
         let plain = store.backup(&format!("drill a/b {IDENTITY}"));
         let mut drill = Command::new("env");
+        // The tests themselves may run under `nohup`.
+        drill.arg("--default-signal=HUP");
         drill.args(is_nohup.then_some("nohup")).arg(plain.get_program()).args(plain.get_args());
         drill.current_dir("..").arg("--store").arg(store.directory.path());
         drill.arg("--programs").arg(programs.path()).arg("--scratch-directory").arg(scratch.path());
