@@ -116,18 +116,16 @@ impl BackupStore {
         };
         let folder = stretch.chain.id.directory(&stretch.base.cluster);
         let end = stretch.files.iter().position(|file| file.until >= time).map_or(0, |it| it + 1);
-        for file in stretch.files[..end].iter().rev() {
+        for &file in stretch.files[..end].iter().rev() {
             let (store, folder, path) =
                 (self.clone(), folder.clone(), folder.clone().join(file.name()));
             let last_good = file.first.saturating_sub(1).max(stretch.base.revision);
-            // A file that is cut between two segments would give an earlier revision.
-            let whole = self.checked_segments(&folder, file).await;
-            let (bytes, _) = whole.map_err(|error| interrupted(error, last_good))?;
+            let bytes = self.segment_bytes(&path).await.map_err(|it| interrupted(it, last_good))?;
             let search = self.blocking(move || {
-                let (mut rest, mut found) = (&bytes[..], None);
-                loop {
-                    let batch = store
-                        .open_segment(&path, &store.next_segment(&folder, &path, &mut rest)?)?;
+                let mut found = None;
+                // A file that is cut between two segments would give an earlier revision.
+                for segment in store.all_segments(&folder, &file, &bytes)? {
+                    let batch = store.open_segment(&path, &segment)?;
                     if let Some(doubtful) = batch.first_in_doubt(time) {
                         let problem = format!("no recorder was listening at {time}, so its revision is unknown; name a revision");
                         return Err(BackupError::NotRecorded { problem, last_good: Some(doubtful - 1) });
@@ -135,10 +133,8 @@ impl BackupStore {
                     found = found.max(
                         batch.revisions.iter().filter(|it| it.at <= time).map(|it| it.number).max(),
                     );
-                    if rest.is_empty() {
-                        return Ok(found);
-                    }
                 }
+                Ok(found)
             });
             if let Some(revision) = search.await.map_err(|error| interrupted(error, last_good))? {
                 return Ok(revision.max(stretch.base.revision));

@@ -10,7 +10,7 @@ use super::BackupStore;
 use crate::backup::continuous::batch::Batch;
 use crate::backup::continuous::chain::{Chain, ChainId, SegmentFile, chains_of};
 use crate::backup::continuous::coverage::{Coverage, to_merge};
-use crate::backup::continuous::segment::{Header, LARGEST};
+use crate::backup::continuous::segment::{Header, LARGEST, Segment};
 use crate::backup::{Backup, BackupError, Recorded};
 use crate::health::HashKv;
 
@@ -118,28 +118,36 @@ impl BackupStore {
     }
 
     /// Returns the bytes of a file and its last header, if it has the revisions in its name.
-    pub(super) async fn checked_segments(
+    async fn checked_segments(
         &self,
         folder: &Path,
         file: &SegmentFile,
     ) -> Result<(Vec<u8>, Header), BackupError> {
-        let path = folder.clone().join(file.name());
-        let damaged = |problem: &str| BackupError::Damaged {
-            object: path.to_string(),
-            problem: problem.to_owned(),
-        };
-        let bytes = self.segment_bytes(&path).await?;
-        let (mut rest, mut next, mut last) = (&bytes[..], file.first, None);
-        while !rest.is_empty() {
-            let header = self.next_segment(folder, &path, &mut rest)?.header;
-            if header.first <= next {
-                next = next.max(header.last.saturating_add(1));
-            }
-            last = Some(header);
-        }
-        let last = last.filter(|last| last.last == file.last && next > file.last);
-        let last = last.ok_or_else(|| damaged("lacks some of its revisions"))?;
+        let bytes = self.segment_bytes(&folder.clone().join(file.name())).await?;
+        let mut segments = self.all_segments(folder, file, &bytes)?;
+        let last = segments.pop().ok_or_else(|| lacks_revisions(folder, file))?.header;
         Ok((bytes, last))
+    }
+
+    /// Splits a file into its segments. Fails unless they have all the revisions in the file's name.
+    pub(super) fn all_segments<'a>(
+        &self,
+        folder: &Path,
+        file: &SegmentFile,
+        mut rest: &'a [u8],
+    ) -> Result<Vec<Segment<'a>>, BackupError> {
+        let path = folder.clone().join(file.name());
+        let (mut segments, mut next) = (Vec::new(), file.first);
+        while !rest.is_empty() {
+            let segment = self.next_segment(folder, &path, &mut rest)?;
+            if segment.header.first <= next {
+                next = next.max(segment.header.last.saturating_add(1));
+            }
+            segments.push(segment);
+        }
+        let is_whole =
+            segments.last().is_some_and(|it| it.header.last == file.last) && next > file.last;
+        if is_whole { Ok(segments) } else { Err(lacks_revisions(folder, file)) }
     }
 
     /// Reads a file that was just listed or written.
@@ -208,4 +216,9 @@ impl BackupStore {
         }
         Ok(())
     }
+}
+
+fn lacks_revisions(folder: &Path, file: &SegmentFile) -> BackupError {
+    let object = folder.clone().join(file.name()).to_string();
+    BackupError::Damaged { object, problem: "lacks some of its revisions".to_owned() }
 }
