@@ -110,8 +110,8 @@ async fn recover(config: &Path, kill_at: Option<usize>) -> Result<Outcome, Failu
     let tls = Tls::from_files(&files.ca, &files.cert, &files.key)?;
     let options = ClientOptions::default().with_tls(tls);
     let client = Client::new(config.topology.clone(), options)?;
-    // No member hangs in this row, so a failed one can be replaced at once. If etcd loses the first proposal of a new
-    // member, that member is silent for seven seconds.
+    // No member hangs in this row, so a failed one can be replaced at once. A new member needs a long `hung_after`: if
+    // etcd loses its first proposal, it is silent for seven seconds.
     let mut policy = policy();
     policy.replace_after = Duration::from_millis(500);
     policy.hung_after = Duration::from_secs(60);

@@ -22,8 +22,8 @@ three members, or five if the row says so.
 In every row, no acknowledged write was lost: the test reads each acknowledged key with a linearizable read. If the cluster has no
 quorum at the end, nothing was touched. No member was removed if that could have cost the quorum.
 
-The slow link becomes fast again after 24 seconds, or when the member is a voter. Over a link that stays slow, etcd may repeat its
-entries without end. The executor takes that for progress, and waits until its deadline.
+In the row `joins over a slow link`, the link gets fast again after 24 seconds, or when the member is promoted. If a link stays slow,
+the leader may resend the same entries without end. The executor counts this traffic as progress, and waits until its deadline.
 
 The table leaves out waiting, and the stopping of processes. On a slow machine, the diagnosis and the steps can differ. The test
 `fault_matrix` of `hcp-etcd` prints the table, and fails if a fault ends in another way than here.

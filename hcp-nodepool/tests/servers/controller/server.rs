@@ -26,7 +26,7 @@ static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
 
 pub(super) struct Server {
     pub(super) env: Arc<KubeEnv>,
-    /// Use this, and not the client of `env`. A connection ends with the test that has opened it.
+    /// The client of this test. The client of `env` is shared, and its connections close when another test ends.
     pub(super) client: Client,
 }
 
