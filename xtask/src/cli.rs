@@ -39,6 +39,12 @@ pub(crate) enum Command {
     },
     /// Fuzz with libFuzzer (needs nightly Rust).
     Fuzz(Wish),
+    /// Freeze the items, flags, ids, routes and metrics of a release, and begin the next version.
+    Release {
+        /// The released commit. The sources of the crates must not differ from it.
+        #[arg(default_value = "HEAD")]
+        commit: String,
+    },
 }
 
 #[cfg(test)]
@@ -61,6 +67,7 @@ mod tests {
         for (line, command) in [
             ("assets", Command::Assets),
             ("demo", Command::Demo),
+            ("release", Command::Release { commit: "HEAD".to_owned() }),
             ("test", Command::Test(only(""))),
             ("test --list", Command::Test(Selection { list: true, ..only("") })),
             ("test --quick", Command::Test(Selection { quick: true, ..only("") })),

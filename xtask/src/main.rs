@@ -29,6 +29,7 @@ mod peers;
 mod prometheus;
 mod protoc;
 mod pure_core;
+mod release;
 mod run;
 mod setup;
 mod stages;
@@ -54,6 +55,7 @@ fn main() -> ExitCode {
         Command::Demo => demo::run(),
         Command::Test(selection) => test::run(&selection),
         Command::Bench { name } => bench::run(&name),
+        Command::Release { commit } => release::run(&commit),
         Command::Fuzz(wish) => fuzz::run(&wish),
         Command::Oracle { name, options } => oracle::run(&name, &options),
     };
