@@ -51,3 +51,26 @@ fn every_released_key_keeps_its_meaning() {
 
     assert_eq!(config.node_pools[0].selector.to_string(), "tier=bronze");
 }
+
+#[test]
+fn the_keys_of_0_1_1_keep_their_meaning() {
+    let config = Config::read("tests/data/released/config-5856c1d0.yaml").unwrap();
+    assert!(config.try_addresses);
+    let mut store = StoreConfig::new("s3://backups");
+    store.signing_key_file = Some("/keys/signing".into());
+    store.trusted_keys_file = Some("/keys/trusted".into());
+    assert_eq!(config.store, Some(store));
+    assert_eq!(config.repairs[0].first_start_within, Some(Duration::from_secs(420)));
+    assert_eq!(config.backups[0].continuous, Some(Duration::from_secs(36 * 3600)));
+    assert_eq!(config.backups[0].drill, Some(Schedule::daily(time(4, 0, 0, 0))));
+
+    let proxy = config.metrics_proxy.unwrap();
+    assert_eq!(proxy.listen.to_string(), "0.0.0.0:9443");
+    assert_eq!(proxy.selector.to_string(), "tier=gold");
+    assert_eq!(
+        [Some(proxy.token_file), proxy.certificate_file, proxy.key_file],
+        ["/keys/token", "/keys/tls.crt", "/keys/tls.key"].map(|file| Some(file.into()))
+    );
+    assert_eq!((&*proxy.operator_namespace, proxy.interval.as_secs()), ("operators", 50));
+    assert!(proxy.prometheus2 && proxy.port_forward);
+}
