@@ -46,6 +46,12 @@ impl Component {
             Some(release) => Ok(Self::of_release(release)),
             // Without the `v`, the tag is more likely that of another program, such as nginx.
             None if tag.starts_with("v1.") => Self::of_version(tag).map_err(|_| OTHER_TAG),
+            None if repository.starts_with("release:")
+                || repository.starts_with("ocp-release:") =>
+            {
+                let minor = tag.parse::<Minor>().map_err(|_| OTHER_TAG)?;
+                Ok(Self { text: tag.to_owned(), release: None, product: Product::OpenShift(minor) })
+            }
             None => Err(OTHER_TAG),
         }
     }
@@ -55,12 +61,15 @@ impl Component {
         Self { text: release.to_string(), release: Some(release), product }
     }
 
-    /// Reads two or three numbers, and whatever a vendor has added behind `-` or `+`.
+    /// Reads two or three numbers, and whatever a vendor has added behind `-`, `+` or `_`.
     fn of_version(text: &str) -> Result<Self, &'static str> {
-        let plain = text.strip_prefix('v').unwrap_or(text);
-        let (numbers, suffix) = plain.split_once(['-', '+']).unwrap_or((plain, ""));
+        let plain = text.strip_prefix("openshift-").unwrap_or(text);
+        let plain = plain.strip_prefix('v').unwrap_or(plain);
+        let (numbers, suffix) = plain.split_once(['-', '+', '_']).unwrap_or((plain, ""));
         // A range such as `1.29-1.31`, or a list, is not one version.
-        let is_range = suffix.trim_start_matches('v').starts_with("1.");
+        // But in `1.30.2-1.1`, the suffix is the revision of a Debian package.
+        let is_revision = numbers.matches('.').count() == 2 && suffix.len() == "1.1".len();
+        let is_range = suffix.trim_start_matches('v').starts_with("1.") && !is_revision;
         let is_word = |letter: char| letter.is_ascii_alphanumeric() || "-+._".contains(letter);
         if is_range || !suffix.chars().all(is_word) {
             return Err(NO_VERSION);
@@ -73,7 +82,8 @@ impl Component {
             }
             _ => return Err(NO_VERSION),
         };
-        Ok(Self { text: text.to_owned(), release: plain.parse().ok(), product })
+        let release = plain.split_once('_').map_or(plain, |(release, _)| release).parse().ok();
+        Ok(Self { text: text.to_owned(), release, product })
     }
 
     pub(super) const fn is_openshift(&self) -> bool {
