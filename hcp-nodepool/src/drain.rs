@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use hcp_core::Printable;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
-use kube_core::{Selector, SelectorExt as _};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta, OwnerReference};
+use kube_core::{ResourceExt as _, Selector, SelectorExt as _};
 use serde::{Deserialize, Serialize};
 
 /// The label that exempts a pod from drains, with the value `skip`, or lets it run to its end first, with `wait-completed`.
@@ -69,6 +70,9 @@ pub struct PodStep {
     pub uid: String,
     /// The step for the pod.
     pub step: Step,
+    /// The words with which an admission webhook or policy has denied the last eviction.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub denial: Option<String>,
 }
 
 /// A step for a pod during a drain.
@@ -88,6 +92,8 @@ pub enum Step {
     AfterOthers,
     /// Leave the pod on the node, for this reason.
     Skip(Skip),
+    /// Wait, also after the timeout: the host protects the pod.
+    Protected,
 }
 
 /// The reason why a pod does not have to leave.
@@ -104,6 +110,10 @@ pub enum Skip {
     Label,
     /// The pod should have been deleted minutes ago: the node does not respond.
     Unreachable,
+    /// The pod has come through the cordon during the drain, and so would its replacement.
+    Returned,
+    /// The host spares the pod, or runs in it.
+    Spared,
 }
 
 /// Plans the next step of a drain.
@@ -146,13 +156,15 @@ pub fn plan<'a>(
     timeout: Option<SignedDuration>,
     now: Timestamp,
 ) -> Drain {
-    plan_with(pods, &mut Budgets::new(budgets), responds, started, timeout, now)
+    plan_with(pods, &mut Budgets::new(budgets), &|_| None, responds, started, timeout, now)
 }
 
-/// Does the same as [`plan`] with budgets that several nodes share.
+/// Does the same as [`plan`] with budgets that several nodes share. `choose` may replace the
+/// eviction of a pod by another step.
 pub(crate) fn plan_with<'a>(
     pods: impl IntoIterator<Item = &'a Pod>,
     budgets: &mut Budgets<'_>,
+    choose: &dyn Fn(&Pod) -> Option<Step>,
     responds: bool,
     started: Timestamp,
     timeout: Option<SignedDuration>,
@@ -170,7 +182,12 @@ pub(crate) fn plan_with<'a>(
     let mut others_left = false;
     let mut steps = Vec::with_capacity(pods.len());
     for pod in pods {
-        let step = match fixed_step(pod, responds, now) {
+        let given = match (fixed_step(pod, responds, now), choose(pod)) {
+            (fixed @ Some(Step::Skip(_)), _)
+            | (fixed @ Some(Step::Terminating), Some(Step::Protected)) => fixed,
+            (fixed, chosen) => chosen.or(fixed),
+        };
+        let step = match given {
             Some(step) => step,
             None if is_system(pod) && others_left && has_time => Step::AfterOthers,
             // The request makes KubeVirt move the machine, although a budget forbids the eviction.
@@ -181,8 +198,9 @@ pub(crate) fn plan_with<'a>(
         let ObjectMeta { namespace, name, uid, .. } = &pod.metadata;
         let [namespace, name, uid] =
             [namespace, name, uid].map(|text| text.clone().unwrap_or_default());
-        steps.push(PodStep { namespace, name, uid, step });
+        steps.push(PodStep { namespace, name, uid, step, denial: None });
     }
+    let timeout = timeout.filter(|_| steps.iter().all(|pod| pod.step != Step::Protected));
     let ends = timeout.and_then(|timeout| started.checked_add(timeout).ok());
     let state = if steps.iter().all(|pod| matches!(pod.step, Step::Skip(_))) {
         DrainState::Drained
@@ -231,29 +249,64 @@ impl Drain {
 
     /// The pods that have to leave and cannot be evicted now.
     pub fn blockers(&self) -> impl Iterator<Item = &PodStep> {
-        self.pods.iter().filter(|pod| !matches!(pod.step, Step::Evict | Step::Skip(_)))
+        let waits = |pod: &&PodStep| !matches!(pod.step, Step::Evict | Step::Skip(_));
+        self.pods.iter().filter(move |pod| waits(pod) || pod.denial.is_some())
     }
+
+    /// Returns the namespace and name of each pod with such a step.
+    #[cfg(feature = "kube")]
+    pub(crate) fn names(&self, is_meant: fn(&Step) -> bool) -> Vec<String> {
+        let pods = self.pods.iter().filter(|pod| is_meant(&pod.step));
+        pods.map(|pod| format!("{}/{}", pod.namespace, pod.name)).collect()
+    }
+}
+
+impl PodStep {
+    /// Returns `true` if a budget, a webhook or the host forbids the eviction.
+    pub(crate) const fn is_blocked(&self) -> bool {
+        matches!(self.step, Step::Blocked(_) | Step::Protected) || self.denial.is_some()
+    }
+}
+
+/// Returns `true` if no controller would create the pod again after its eviction.
+#[must_use]
+pub fn is_bare(pod: &Pod) -> bool {
+    controller_of(pod).is_none()
+}
+
+/// Returns `true` if the pod has an `emptyDir` volume, whose data an eviction deletes.
+#[must_use]
+pub fn has_empty_dir(pod: &Pod) -> bool {
+    let mut volumes = pod.spec.iter().flat_map(|spec| &spec.volumes).flatten();
+    volumes.any(|volume| volume.empty_dir.is_some())
+}
+
+pub(crate) fn controller_of(pod: &Pod) -> Option<&OwnerReference> {
+    pod.owner_references().iter().find(|owner| owner.controller == Some(true))
+}
+
+pub(crate) fn is_static(pod: &Pod) -> bool {
+    pod.annotations().contains_key("kubernetes.io/config.mirror")
+        || controller_of(pod).is_some_and(|owner| owner.kind == "Node")
+}
+
+pub(crate) fn has_finished(pod: &Pod) -> bool {
+    let phase = pod.status.as_ref().and_then(|status| status.phase.as_deref());
+    matches!(phase, Some("Succeeded" | "Failed"))
 }
 
 /// The step that follows from the pod alone, or `None` if the pod is to be evicted.
 fn fixed_step(pod: &Pod, responds: bool, now: Timestamp) -> Option<Step> {
-    let (metadata, status) = (&pod.metadata, pod.status.as_ref());
-    let owners = metadata.owner_references.as_deref().unwrap_or_default();
-    let is_owned_by = |kind: &str| {
-        owners.iter().any(|owner| owner.kind == kind && owner.controller == Some(true))
-    };
-    let has_annotation = |name: &str| metadata.annotations.iter().any(|all| all.contains_key(name));
-    let phase = status.and_then(|status| status.phase.as_deref());
-    let label = metadata.labels.as_ref().and_then(|labels| labels.get(DRAIN_LABEL));
-    if is_owned_by("DaemonSet") {
+    let label = pod.labels().get(DRAIN_LABEL);
+    if controller_of(pod).is_some_and(|owner| owner.kind == "DaemonSet") {
         Some(Step::Skip(Skip::DaemonSet))
-    } else if has_annotation("kubernetes.io/config.mirror") || is_owned_by("Node") {
+    } else if is_static(pod) {
         Some(Step::Skip(Skip::Static))
-    } else if matches!(phase, Some("Succeeded" | "Failed")) {
+    } else if has_finished(pod) {
         Some(Step::Skip(Skip::Finished))
     } else if label.is_some_and(|label| label == "skip") {
         Some(Step::Skip(Skip::Label))
-    } else if let Some(deletion) = &metadata.deletion_timestamp {
+    } else if let Some(deletion) = &pod.metadata.deletion_timestamp {
         // The API server writes the end of the grace period here.
         let is_lost = !responds && now.duration_since(deletion.0) > GONE_AFTER;
         Some(if is_lost { Step::Skip(Skip::Unreachable) } else { Step::Terminating })
@@ -333,7 +386,7 @@ fn selects(selector: &LabelSelector, labels: &BTreeMap<String, String>) -> bool 
         && (!more || Selector::try_from(selector.clone()).is_ok_and(|it| it.matches(labels)))
 }
 
-fn is_ready(pod: &Pod) -> bool {
+pub(crate) fn is_ready(pod: &Pod) -> bool {
     let conditions = pod.status.as_ref().and_then(|status| status.conditions.as_deref());
     let mut conditions = conditions.unwrap_or_default().iter();
     conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
@@ -360,13 +413,15 @@ impl fmt::Display for Drain {
             DrainState::Waiting => f.write_str("waits for ")?,
         }
         let left = self.pods.iter().filter(|pod| !matches!(pod.step, Step::Skip(_)));
-        let (mut blocked, mut others): (Vec<_>, Vec<_>) =
-            left.partition(|pod| matches!(pod.step, Step::Blocked(_)));
+        let (mut blocked, mut others): (Vec<_>, Vec<_>) = left.partition(|pod| pod.is_blocked());
         // A pod that needs a person is named first.
         blocked.append(&mut others);
         for (place, pod) in blocked.iter().take(MOST).enumerate() {
             let comma = if place == 0 { "" } else { ", " };
             write!(f, "{comma}{}/{}{}", pod.namespace, pod.name, pod.step)?;
+            if let Some(denial) = &pod.denial {
+                write!(f, " ({})", Printable::new(denial))?;
+            }
         }
         match blocked.len().saturating_sub(MOST) {
             0 => Ok(()),
@@ -382,6 +437,7 @@ impl fmt::Display for Step {
             Self::Evict | Self::Skip(_) => Ok(()),
             Self::Terminating => f.write_str(" (being deleted)"),
             Self::RunsToItsEnd => write!(f, " (labelled {DRAIN_LABEL}=wait-completed)"),
+            Self::Protected => f.write_str(" (protected: move or delete it yourself)"),
             Self::AfterOthers => f.write_str(" (leaves after all others)"),
             Self::Blocked(budgets) => match budgets.as_slice() {
                 [budget] => write!(f, " (PodDisruptionBudget {budget} allows no disruption)"),

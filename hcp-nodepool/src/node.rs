@@ -10,6 +10,9 @@ use crate::rollout;
 pub(crate) const ZONE: &str = "topology.kubernetes.io/zone";
 /// A node that is not ready so soon after it has joined has never been ready.
 const JOINING: SignedDuration = SignedDuration::from_mins(1);
+/// The taints of a node that an autoscaler removes.
+const AUTOSCALER_TAINT: &str = "ToBeDeletedByClusterAutoscaler";
+const KARPENTER_TAINT: &str = "karpenter.sh/disrupted";
 /// The prefix of the annotations of the machine config daemon.
 pub(crate) const DAEMON: &str = "machineconfiguration.openshift.io";
 
@@ -29,6 +32,22 @@ pub(crate) fn is_ready(node: &Node) -> bool {
 
 pub(crate) fn is_cordoned(node: &Node) -> bool {
     node.spec.as_ref().is_some_and(|spec| spec.unschedulable == Some(true))
+}
+
+/// Returns `true` for the roles with which kubeadm, OpenShift, k3s and RKE mark etcd and API servers.
+pub(crate) fn is_control_plane(node: &Node) -> bool {
+    node.labels().iter().any(|(label, value)| {
+        let role = label.strip_prefix("node-role.kubernetes.io/");
+        matches!(role, Some("control-plane" | "controlplane" | "etcd" | "master"))
+            && value != "false"
+    })
+}
+
+/// Returns `true` if an autoscaler has begun to remove the node.
+#[cfg(feature = "kube")]
+pub(crate) fn is_being_scaled_down(node: &Node) -> bool {
+    let mut taints = node.spec.iter().flat_map(|spec| &spec.taints).flatten();
+    taints.any(|taint| [AUTOSCALER_TAINT, KARPENTER_TAINT].contains(&&*taint.key))
 }
 
 /// Completes the state of a machine with that of its node, except for its drain.
@@ -57,12 +76,13 @@ pub(crate) fn complete(mut state: rollout::Node, node: &Node) -> rollout::Node {
 /// Returns the condition or the taint with which a node keeps new pods away because of a problem.
 pub(crate) fn refusal(node: &Node) -> Option<&String> {
     const BAD: [&str; 4] = ["DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"];
-    const TAINTS: [&str; 5] = [
+    const TAINTS: [&str; 6] = [
         "/uninitialized",
         "/agent-not-ready",
         "istio.io/not-ready",
         "/out-of-service",
-        "ToBeDeletedByClusterAutoscaler",
+        AUTOSCALER_TAINT,
+        KARPENTER_TAINT,
     ];
     let mut conditions = node.status.iter().flat_map(|it| &it.conditions).flatten();
     let bad = conditions.find(|it| it.status == "True" && BAD.contains(&&*it.type_));

@@ -94,7 +94,7 @@ fn blockers(node: &Node, reads_label: bool, seen: &Observation, now: Timestamp) 
                 Some(Cause::PodTerminating { pod, finalizers: object.finalizers().to_vec() })
             }
             Step::RunsToItsEnd => Some(Cause::PodCompleting { pod }),
-            Step::Evict | Step::AfterOthers | Step::Skip(_) => None,
+            Step::Evict | Step::AfterOthers | Step::Protected | Step::Skip(_) => None,
         }
     };
     seen.pods.iter().filter(is_here).filter_map(cause).collect()

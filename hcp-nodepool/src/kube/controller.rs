@@ -33,7 +33,7 @@ use super::evictions::Evictions;
 use super::gate::{Constraints, gate};
 use super::lease::{Leadership, TERM};
 use super::machines::AnyProvider;
-use super::nodes::{Nodes, PARALLEL};
+use super::nodes::{DrainRules, Nodes, PARALLEL};
 use super::objection::{Objection, disagreement, objection};
 use super::{
     ControllerError, Machine, MachineProvider, Machines, PROGRESSING, STALLED, status, tenant,
@@ -56,8 +56,8 @@ pub(super) const LONGEST: Duration = Duration::from_secs(120);
 /// No node is drained or deleted until `HyperShift` has answered the latest change of the spec, because that may be a rollback. While it
 /// refuses the spec, the rollout waits as outside its windows.
 ///
-/// A Job may ignore a cordon. If its pod starts after the end of a drain, the controller does not wait for the pod, unless it has the label
-/// [`DRAIN_LABEL`](crate::drain::DRAIN_LABEL).
+/// A Job or a Deployment may ignore a cordon. If its pod comes after the start of a drain, the
+/// controller does not wait for it, unless it has the label [`DRAIN_LABEL`](crate::drain::DRAIN_LABEL).
 ///
 /// A third condition, `NewNodesPending`, records since when the pool waits for its next good node.
 ///
@@ -382,10 +382,15 @@ impl Controller {
             |node: &KubeNode| machines.all.iter().any(|machine| machine.node == node.metadata.name);
         let timeout = pool.spec.node_drain_timeout.as_ref();
         let timeout = timeout.map(|timeout| SignedDuration::from_nanos(timeout.nanoseconds()));
-        let has_limit = strategy.max_drains.or(strategy.max_drains_per_zone).is_some();
-        let evicts_all = machines.evicts_skipped_pods;
-        let nodes =
-            Nodes::read(&self.hosted, None, timeout, is_ours, has_limit, evicts_all, now).await?;
+        let rules = DrainRules {
+            owner: None,
+            is_ours: &is_ours,
+            timeout,
+            has_limit: strategy.max_drains.or(strategy.max_drains_per_zone).is_some(),
+            evicts_skipped_pods: machines.evicts_skipped_pods,
+            choose: &|_, _, _| None,
+        };
+        let nodes = Nodes::read(&self.hosted, &rules, now).await?;
         // This read comes last, so that a pause takes effect as soon as possible.
         let clusters = Api::<HostedCluster>::namespaced(self.management.clone(), &self.namespace);
         let cluster = clusters.get_opt(&self.cluster).await;

@@ -1,5 +1,7 @@
 //! [`DrainRecord`]: the stored form of a drain.
 
+use std::collections::BTreeMap;
+
 use ::kube::ResourceExt as _;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Node as KubeNode;
@@ -25,6 +27,18 @@ pub(super) const CORDONED_BEFORE: &str = "hcp-nodepool/cordoned-before";
 pub(super) const MACHINE_DELETED: &str = "hcp-nodepool/machine-deleted";
 /// On a node that a `NodeRollout` drains: its namespace and name. The controller writes no owner.
 const DRAIN_OWNER: &str = "hcp-nodepool/drain-owner";
+/// On a node that is drained: the creation time of the newest pod that it had after the cordon.
+const DRAIN_NEWEST_POD: &str = "hcp-nodepool/drain-newest-pod";
+/// On a node that is drained: the denied evictions, as JSON with a message for each pod's UID.
+const DRAIN_DENIALS: &str = "hcp-nodepool/drain-denials";
+/// On a node that a `NodeRollout` drains: the earlier values of [`SHIELDS`], as JSON.
+const DRAIN_SHIELDS: &str = "hcp-nodepool/drain-shields";
+
+/// The annotations that keep autoscalers from removing a node because it is empty.
+const SHIELDS: [&str; 2] =
+    ["cluster-autoscaler.kubernetes.io/scale-down-disabled", "karpenter.sh/do-not-disrupt"];
+/// The number of denials that a node records.
+const MOST_DENIALS: usize = 10;
 
 /// The annotations in which the controller records the drain of a node. Changes are returned as merge patches of the annotations.
 #[derive(Clone, Copy)]
@@ -73,12 +87,53 @@ impl DrainRecord<'_> {
         self.has(DRAIN_ASKED) || self.has(DRAIN_ENDED)
     }
 
+    pub(super) fn newest_pod(self) -> Option<Timestamp> {
+        self.time(DRAIN_NEWEST_POD)
+    }
+
+    /// Returns the message with which the last eviction of a pod was denied.
+    pub(super) fn denial(self, uid: &str) -> Option<String> {
+        Some(self.json(DRAIN_DENIALS)?[uid].as_str()?.to_owned())
+    }
+
+    /// Returns the patch for the latest answers, or `None` if they are recorded already.
+    pub(super) fn denials(
+        self,
+        drain: &Drain,
+        answers: &BTreeMap<String, Option<String>>,
+    ) -> Option<Value> {
+        let denials = drain.pods.iter().filter_map(|pod| {
+            Some((&pod.uid, answers.get(&pod.uid).unwrap_or(&pod.denial).as_ref()?))
+        });
+        let denials: BTreeMap<_, _> = denials.take(MOST_DENIALS).collect();
+        let text = (!denials.is_empty()).then(|| json!(denials).to_string());
+        (text.as_ref() != self.0.annotations().get(DRAIN_DENIALS))
+            .then(|| json!({ DRAIN_DENIALS: text }))
+    }
+
+    /// Returns the patch for the first list of pods, or `None` if there was an earlier one.
+    pub(super) fn first_list(self, newest_pod: Timestamp) -> Option<Value> {
+        self.newest_pod().is_none().then(|| json!({ DRAIN_NEWEST_POD: newest_pod.to_string() }))
+    }
+
+    /// Returns the patch that keeps autoscalers away, or `None` if the node has it.
+    pub(super) fn shield(self) -> Option<Value> {
+        let before = BTreeMap::from(SHIELDS.map(|name| (name, self.0.annotations().get(name))));
+        let mut patch = json!({ DRAIN_SHIELDS: json!(before).to_string() });
+        for name in SHIELDS {
+            patch[name] = "true".into();
+        }
+        (!self.has(DRAIN_SHIELDS)).then_some(patch)
+    }
+
     /// Returns the patch for the start of a drain.
     pub(super) fn begin(started: Timestamp, was_cordoned: bool, owner: Option<&str>) -> Value {
         json!({
             DRAIN_OWNER: owner,
             DRAIN_STARTED: started.to_string(),
             DRAIN_CONTINUED: null,
+            DRAIN_NEWEST_POD: null,
+            DRAIN_DENIALS: null,
             DRAIN_ENDED: null,
             DRAIN_FIRST_ENDED: null,
             MACHINE_DELETED: null,
@@ -110,8 +165,11 @@ impl DrainRecord<'_> {
     }
 
     /// Returns the patch that removes the record.
-    pub(super) fn removal() -> Value {
-        json!({
+    pub(super) fn removal(self) -> Value {
+        let mut patch = json!({
+            DRAIN_NEWEST_POD: null,
+            DRAIN_DENIALS: null,
+            DRAIN_SHIELDS: null,
             DRAIN_OWNER: null,
             DRAIN_STARTED: null,
             DRAIN_ASKED: null,
@@ -121,11 +179,21 @@ impl DrainRecord<'_> {
             DRAIN_FIRST_ENDED: null,
             MACHINE_DELETED: null,
             CORDONED_BEFORE: null,
-        })
+        });
+        if let Some(before) = self.json(DRAIN_SHIELDS) {
+            for name in SHIELDS {
+                patch[name] = before[name].as_str().into();
+            }
+        }
+        patch
     }
 
     /// Reads the time in an annotation, or returns `None` if there is none.
     pub(super) fn time(self, annotation: &str) -> Option<Timestamp> {
+        self.0.annotations().get(annotation)?.parse().ok()
+    }
+
+    fn json(self, annotation: &str) -> Option<Value> {
         self.0.annotations().get(annotation)?.parse().ok()
     }
 

@@ -3,6 +3,7 @@
 //! The API server first charges the budget, and then deletes the pod. If the client hangs up in between, the pod stays, and the budget
 //! blocks it for two minutes.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::future::ready;
 use std::sync::{Mutex, PoisonError};
@@ -18,7 +19,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 use tower::service_fn;
 
 use super::error::{ControllerError, unless_gone};
@@ -28,6 +29,21 @@ use crate::drain::PodStep;
 const LOST: Duration = Duration::from_secs(40);
 /// The number of evictions of one node at the same time.
 const PARALLEL: usize = 10;
+
+/// The number of characters that are quoted from a denial.
+const QUOTED: usize = 400;
+
+/// The answers to requests for evictions.
+#[derive(Default)]
+pub(super) struct Answers {
+    /// For the UID of each pod with an answer: the denial of a webhook or a policy, if there is one.
+    pub(super) denials: BTreeMap<String, Option<String>>,
+    /// The first request that has failed.
+    pub(super) failure: Option<ControllerError>,
+}
+
+/// The denial of one eviction, if there is one.
+type Answer = Result<Option<String>, ControllerError>;
 
 /// The evictions in a hosted cluster. Requests outlast the pass that has sent them, and end with this value.
 pub(super) struct Evictions {
@@ -46,18 +62,27 @@ impl Evictions {
         mut pods: Vec<&PodStep>,
         limit: Duration,
         now: Timestamp,
-    ) -> Result<(), ControllerError> {
+    ) -> Answers {
         // Slow requests may take all the time of a pass. So each pass begins with another pod.
         let first = usize::try_from(now.as_second()).unwrap_or_default() % pods.len().max(1);
         pods.rotate_left(first);
         let client = without_retries(self.client.clone());
         let requests: Vec<_> =
             pods.into_iter().map(|pod| self.send(client.clone(), pod.clone())).collect();
-        let answers = stream::iter(requests).buffer_unordered(PARALLEL).collect::<Vec<_>>();
-        timeout(limit, answers).await.into_iter().flatten().collect()
+        let mut answers = Answers::default();
+        let mut open = stream::iter(requests).buffer_unordered(PARALLEL);
+        let end = Instant::now() + limit;
+        while let Ok(Some((uid, answer))) = timeout_at(end, open.next()).await {
+            match answer {
+                Ok(denial) => answers.denials.extend([(uid, denial)]),
+                Err(error) => answers.failure = answers.failure.or(Some(error)),
+            }
+        }
+        answers
     }
 
-    async fn send(&self, client: Client, pod: PodStep) -> Result<(), ControllerError> {
+    async fn send(&self, client: Client, pod: PodStep) -> (String, Answer) {
+        let uid = pod.uid.clone();
         let (sender, answer) = oneshot::channel();
         {
             let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
@@ -69,11 +94,11 @@ impl Evictions {
                 }
             });
         }
-        answer.await.unwrap_or(Err(ControllerError::Slow))
+        (uid, answer.await.unwrap_or(Err(ControllerError::Slow)))
     }
 }
 
-async fn evict(client: Client, pod: PodStep) -> Result<(), ControllerError> {
+async fn evict(client: Client, pod: PodStep) -> Answer {
     let PodStep { namespace, name, uid, .. } = &pod;
     let pods = Api::<Pod>::namespaced(client, namespace);
     // `Api::evict` of kube 5.0 does not send preconditions.
@@ -84,11 +109,27 @@ async fn evict(client: Client, pod: PodStep) -> Result<(), ControllerError> {
     let parameters = PostParams::default();
     let evicted = pods.create_subresource("eviction", name, &parameters, &eviction).await;
     match evicted.map(|_: Value| ()) {
+        Err(::kube::Error::Api(status)) if is_denial(&status.message) => {
+            Ok(Some(status.message.chars().take(QUOTED).collect()))
+        }
         // The pod has been replaced, or its budget is used up. The next pass asks again if necessary.
-        Err(::kube::Error::Api(status)) if matches!(status.code, 409 | 429) => Ok(()),
+        Err(::kube::Error::Api(status)) if matches!(status.code, 409 | 429) => Ok(None),
         evicted => unless_gone(evicted)
+            .map(|()| None)
             .map_err(ControllerError::api(format!("evict pod {namespace}/{name}"))),
     }
+}
+
+/// Returns `true` for a refusal by admission control. A webhook chooses its own status code, so
+/// only the API server's words tell.
+fn is_denial(message: &str) -> bool {
+    const SOURCES: [&str; 4] = [
+        "admission webhook",
+        "failed calling webhook",
+        "ValidatingAdmissionPolicy",
+        "because it is being terminated",
+    ];
+    SOURCES.iter().any(|source| message.contains(source))
 }
 
 /// Returns a client whose requests the host's client cannot repeat. By default, it would repeat a refused eviction even during a pause.

@@ -43,9 +43,14 @@ struct Seen {
     time: Option<Timestamp>,
 }
 
+/// Returns a name that no other replica has.
+pub(super) fn replica_name() -> String {
+    format!("hcp-nodepool-{:016x}", RandomState::new().hash_one(()))
+}
+
 impl Leadership {
     pub(super) fn new(client: Client, namespace: &str, cluster: &str) -> Self {
-        let replica = format!("hcp-nodepool-{:016x}", RandomState::new().hash_one(()));
+        let replica = replica_name();
         let (leases, name) =
             (Api::namespaced(client, namespace), format!("hcp-nodepool-{cluster}"));
         Self { leases, name, replica, seen: Mutex::default() }

@@ -41,10 +41,12 @@ mod nodes;
 mod objection;
 mod observe;
 mod pending_write;
+mod placement;
 mod revision;
 mod status;
 mod tenant;
 mod versions;
+mod volumes;
 
 pub use cluster_api::ClusterApi;
 pub use controller::Controller;

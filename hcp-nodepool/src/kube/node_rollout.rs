@@ -1,9 +1,15 @@
 //! [`NodeRollout`]: drains plain `Node`s in turn, for a host that updates them itself.
 //!
-//! A step reads the nodes and the record of [`updates`], asks the planner, lets [`adjust`] fit the
-//! plan, and acts through the controller's code for drains.
+//! This file has the public interface. [`step`] takes a step: it lets [`observe`] read the cluster,
+//! asks the planner, lets [`adjust`] fit the plan, and notes the [`updates`] in the [`record`].
 
+mod access;
 mod adjust;
+mod observe;
+mod pod_choice;
+mod record;
+mod static_pods;
+mod step;
 mod updates;
 
 use std::collections::BTreeSet;
@@ -11,25 +17,23 @@ use std::error::Error;
 use std::fmt;
 use std::time::Duration;
 
-use ::kube::api::{Api, DeleteParams, PostParams, Preconditions};
-use ::kube::{Client, ResourceExt as _};
+use ::kube::Client;
 use futures_util::future::BoxFuture;
-use futures_util::{StreamExt as _, stream};
 use hcp_core::Severity;
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::api::core::v1::{ConfigMap, Node as KubeNode};
+use k8s_openapi::api::core::v1::{Node as KubeNode, Pod};
+use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep, timeout};
 
-use self::adjust::adjust;
-use self::updates::Updates;
-use super::controller::{LONGEST, now, wait};
-use super::drain_record::DrainRecord;
-use super::error::unless_gone;
+use self::pod_choice::PodChoice;
+use self::record::Record;
+use self::updates::Replica;
+use super::ControllerError;
+use super::controller::{LONGEST, now};
 use super::evictions::Evictions;
-use super::gate::{Constraints, gate};
-use super::nodes::{Nodes, PARALLEL};
-use super::{ControllerError, Machine, Machines};
-use crate::rollout::{self, Action, Observed, Plan, Strategy, Update};
+use super::lease::replica_name;
+use super::nodes::Nodes;
+use crate::rollout::{Action, Plan, Strategy, Update};
 
 /// The longest time between two steps of [`NodeRollout::next`].
 const POLL_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
@@ -52,20 +56,23 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 ///
 /// An update has ended when its node is ready and no longer outdated. The node is then uncordoned.
 /// So `is_outdated` must read something that changes only *after* the update, such as the version
-/// of the kernel or of the kubelet. To call a rollout off, run it with no outdated nodes.
+/// of the kernel or of the kubelet.
+///
+/// Control-plane nodes go one at a time, and only while the others and their static pods are ready.
 ///
 /// Evictions respect `PodDisruptionBudget`s. The pods of `DaemonSet`s and static pods stay. Pods
-/// without a controller, and the data in `emptyDir` volumes, are lost.
+/// without a controller, and the data in `emptyDir` volumes, are lost unless you
+/// [protect](Self::with_protected_pods) them.
 ///
 /// A node that somebody else has cordoned is neither drained nor uncordoned, and counts as out of
 /// service. So does a node that is not ready, and one whose `Node` is deleted during its update.
 ///
-/// # Restarts
+/// # Restarts and replicas
 ///
-/// The process may be killed at any time. Drains are recorded in annotations of the nodes, and
-/// updates in the ConfigMap `hcp-nodepool-NAME`, which is deleted at the end. A new `NodeRollout`
-/// returns the drained nodes again that are still outdated, so **your update must be safe to
-/// repeat**. Run one process for each name.
+/// The process may be killed at any time, and several may run with the same namespace and name.
+/// Drains are recorded in annotations of the nodes, and updates in the ConfigMap
+/// `hcp-nodepool-NAME`, which is deleted at the end. Each node is returned to one caller. It is
+/// returned again only if its update seems to be lost: see [`Self::with_repeat_after`].
 ///
 /// # Permissions
 ///
@@ -79,8 +86,12 @@ pub struct NodeRollout {
     drain_timeout: Option<SignedDuration>,
     selects: Box<dyn Fn(&KubeNode) -> bool + Send + Sync>,
     evictions: Evictions,
-    /// The nodes whose running update this value has asked for.
-    returned: BTreeSet<String>,
+    volume_timeout: SignedDuration,
+    pod_choice: PodChoice,
+    health_check: Option<HealthCheck>,
+    /// The UID of the host's pod, or `None` if it runs outside the cluster.
+    own_pod: OnceCell<Option<String>>,
+    replica: Replica,
     /// `true` once a step has succeeded. Before that, a failure is more likely a wrong address.
     has_worked: bool,
 }
@@ -92,20 +103,14 @@ pub struct NodeRollout {
 pub struct NodeStep {
     /// The progress, the actions of this step, and the reasons why the rollout waits.
     pub plan: Plan,
-    /// The drained nodes that you must update now. This `NodeRollout` does not return them again.
+    /// The drained nodes that you must update now.
     pub drained: Vec<String>,
+    /// Those of `drained` that were returned before: see [`NodeRollout::with_repeat_after`].
+    pub repeated: Vec<String>,
 }
 
 type IsOutdated<'a> = &'a (dyn Fn(&KubeNode) -> bool + Sync);
-
-/// The state of the cluster in one step.
-struct Seen {
-    nodes: Nodes,
-    /// A stand-in for each node, because the code for drains knows nodes by their machines.
-    machines: Machines,
-    observed: Observed,
-    updates: Updates,
-}
+type HealthCheck = Box<dyn Fn(KubeNode) -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
 
 impl NodeRollout {
     /// A rollout over all nodes, one at a time. It keeps its ConfigMap in `namespace`.
@@ -121,7 +126,15 @@ impl NodeRollout {
             strategy: Strategy::new(Update::in_place(1)),
             drain_timeout: None,
             selects: Box::new(|_| true),
-            returned: BTreeSet::new(),
+            volume_timeout: SignedDuration::from_mins(2),
+            pod_choice: PodChoice::default(),
+            health_check: None,
+            own_pod: OnceCell::new(),
+            replica: Replica {
+                id: replica_name(),
+                returned: BTreeSet::new(),
+                repeat_after: SignedDuration::from_mins(10),
+            },
             has_worked: false,
         }
     }
@@ -151,6 +164,66 @@ impl NodeRollout {
         self
     }
 
+    /// Waits at most this long for the volumes of a drained node to detach. Default: two minutes.
+    #[must_use]
+    pub const fn with_volume_timeout(mut self, timeout: SignedDuration) -> Self {
+        self.volume_timeout = timeout;
+        self
+    }
+
+    /// Sets the time after which an update counts as lost. Default: ten minutes.
+    ///
+    /// A process may die between getting a node and updating it. So another `NodeRollout` returns
+    /// the node again if the first has taken no step for this time, and the node is still outdated
+    /// and has neither restarted nor gone down. Choose more than your update needs to reach its
+    /// reboot. With [`SignedDuration::MAX`], a lost update stops the rollout at its deadline.
+    #[must_use]
+    pub const fn with_repeat_after(mut self, time: SignedDuration) -> Self {
+        self.replica.repeat_after = time;
+        self
+    }
+
+    /// Never evicts these pods, and does not update their nodes, not even after the drain timeout.
+    /// Each call adds pods. The pods that `selects` gets have no containers in their spec.
+    ///
+    /// [`is_bare`](crate::drain::is_bare) and [`has_empty_dir`](crate::drain::has_empty_dir) select
+    /// the pods that `kubectl drain` protects by default.
+    #[must_use]
+    pub fn with_protected_pods(
+        mut self,
+        selects: impl Fn(&Pod) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.pod_choice.protected.push(Box::new(selects));
+        self
+    }
+
+    /// Leaves these pods on their nodes during the update, as those of a `DaemonSet`. Each call
+    /// adds pods. The host's own pod is spared anyway if no other node would take it.
+    #[must_use]
+    pub fn with_spared_pods(
+        mut self,
+        selects: impl Fn(&Pod) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.pod_choice.spared.push(Box::new(selects));
+        self
+    }
+
+    /// Counts a ready node as out of service while `check` fails for it, or takes over ten seconds.
+    ///
+    /// Each step checks all selected nodes that are ready. An updated node is uncordoned first, so
+    /// the check may wait for its pods. If it does not pass by the deadline, the rollout stops.
+    #[must_use]
+    pub fn with_health_check<F>(
+        mut self,
+        check: impl Fn(KubeNode) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = Result<(), String>> + Send + 'static,
+    {
+        self.health_check = Some(Box::new(move |node| Box::pin(check(node))));
+        self
+    }
+
     /// Takes steps until a node is drained, and returns its name. Returns `None` when all nodes are
     /// updated and in service. `report` gets the plan whenever it changes.
     ///
@@ -166,15 +239,16 @@ impl NodeRollout {
         let mut reported = None;
         let mut succeeded = Instant::now();
         loop {
-            let NodeStep { mut plan, mut drained } = match self.pass(&is_outdated, 1, now()).await {
-                Ok(step) => step,
-                Err(error) if self.may_retry(&error, succeeded) => {
-                    tracing::warn!(rollout = self.name, error = &error as &dyn Error);
-                    sleep(POLL_INTERVAL.unsigned_abs()).await;
-                    continue;
-                }
-                Err(error) => return Err(error),
-            };
+            let NodeStep { mut plan, mut drained, .. } =
+                match self.pass(&is_outdated, 1, now()).await {
+                    Ok(step) => step,
+                    Err(error) if self.may_retry(&error, succeeded) => {
+                        tracing::warn!(rollout = self.name, error = &error as &dyn Error);
+                        sleep(POLL_INTERVAL.unsigned_abs()).await;
+                        continue;
+                    }
+                    Err(error) => return Err(error),
+                };
             succeeded = Instant::now();
             let again = plan.look_again.take();
             if reported.as_ref() != Some(&plan) {
@@ -187,7 +261,7 @@ impl NodeRollout {
             // Other nodes go back into service first.
             if let Some(stop) = stop.filter(|_| !plan.actions.iter().any(is_uncordon)) {
                 return Err(ControllerError::Refused(format!(
-                    "rollout {} has stopped: {}; repair the node, and start the rollout again",
+                    "rollout {} has stopped: {}; repair and update the node, or use `call_off`; then start the rollout again",
                     self.name, stop.rule
                 )));
             }
@@ -202,7 +276,8 @@ impl NodeRollout {
     }
 
     /// Cordons, evicts and uncordons what is due, and returns. Call this from a loop of your own,
-    /// again at [`Plan::look_again`]. Keep the rollout between calls: its evictions end with it.
+    /// again at [`Plan::look_again`]. Each call may have a new `NodeRollout`. But dropping one
+    /// cancels its unanswered evictions, and starts the time of [`Self::with_repeat_after`].
     ///
     /// # Errors
     ///
@@ -216,167 +291,55 @@ impl NodeRollout {
         self.pass(&is_outdated, usize::MAX, now).await
     }
 
-    /// Takes a step that returns at most `most` drained nodes.
+    /// Ends the rollout in any state: takes its cordons back, and deletes its record. Stop all
+    /// replicas first, or their next step begins it again.
+    ///
+    /// Returns the nodes whose update has not ended. They may still reboot. If the record cannot be
+    /// read, these are all nodes that the rollout had cordoned.
+    ///
+    /// # Errors
+    ///
+    /// A request has failed. Call this again.
+    pub fn call_off(&mut self) -> BoxFuture<'_, Result<Vec<String>, ControllerError>> {
+        within_limit(async move {
+            let Self { client, namespace, name, .. } = &*self;
+            let record = Record::read(client, namespace, name).await;
+            let cordoned = Nodes::release_all_of(client, &self.owner()).await?;
+            let unfinished = match record {
+                Ok(record) if !record.exists() => return Ok(Vec::new()),
+                Ok(record) => record.content.updates.running(),
+                Err(ControllerError::Refused(_)) => cordoned,
+                Err(error) => return Err(error),
+            };
+            Record::discard(client, namespace, name).await?;
+            Ok(unfinished)
+        })
+    }
+
     fn pass<'a>(
         &'a mut self,
         is_outdated: IsOutdated<'a>,
         most: usize,
         now: Timestamp,
     ) -> BoxFuture<'a, Result<NodeStep, ControllerError>> {
-        Box::pin(async move {
-            let pass = async {
-                let seen = self.observe(is_outdated, now).await?;
-                self.returned.retain(|node| seen.updates.is_running(node));
-                let plan = self.plan(&seen, most, now);
-                self.act(plan, seen, now).await
-            };
-            let step = timeout(LONGEST, pass).await.map_err(|_| ControllerError::Slow)??;
-            self.returned.extend(step.drained.iter().cloned());
+        within_limit(async move {
+            let step = self.take_step(is_outdated, most, now).await?;
+            self.replica.returned.extend(step.drained.iter().cloned());
             self.has_worked = true;
             Ok(step)
         })
     }
 
-    async fn observe(
-        &self,
-        is_outdated: IsOutdated<'_>,
-        now: Timestamp,
-    ) -> Result<Seen, ControllerError> {
-        let Strategy { update, repair_after, max_drains, max_drains_per_zone, soak, .. } =
-            self.strategy;
-        if !matches!(update, Update::InPlace { .. }) || repair_after.is_some() {
-            return Err(ControllerError::Refused(format!(
-                "rollout {} cannot create or delete machines; use `Update::in_place`, without `repair_after`",
-                self.name
-            )));
-        }
-        let name = format!("hcp-nodepool-{}", self.name);
-        let map = self.maps().get_opt(&name).await;
-        let action = format!("read ConfigMap {}/{name}", self.namespace);
-        let map = map.map_err(ControllerError::api(action))?;
-        let mut updates = Updates::read(&self.namespace, &name, map.as_ref())?;
-
-        let owner = format!("{}/{}", self.namespace, self.name);
-        let is_ours = |node: &KubeNode| DrainRecord(node).is_of(Some(&owner));
-        let has_limit = max_drains.or(max_drains_per_zone).is_some();
-        let limit = self.drain_timeout;
-        let nodes =
-            Nodes::read(&self.client, Some(&owner), limit, is_ours, has_limit, false, now).await?;
-
-        // A node that is no longer selected must not keep our cordon.
-        let is_wanted = |node: &KubeNode| (self.selects)(node) || updates.has(&node.name_any());
-        let members = nodes.iter().filter(|node| is_wanted(node) || is_ours(node));
-        let mut observed =
-            Observed::from_nodes(&self.name, members, |node| is_wanted(node) && is_outdated(node));
-        let mut machines = Machines::default();
-        for state in &mut observed.nodes {
-            let machine = Machine { node: Some(state.name.clone()), ..Machine::new(state.clone()) };
-            state.drain = nodes.drain_of(&machine).cloned();
-            machines.all.push(machine);
-        }
-        observed.other_drains = nodes.other_drains(&machines);
-        updates.apply(&mut observed, soak, now);
-        if observed.nodes.is_empty() {
-            return Err(ControllerError::Refused(format!(
-                "rollout {} has no nodes; check the cluster of the client, and `with_nodes`",
-                self.name
-            )));
-        }
-        Ok(Seen { nodes, machines, observed, updates })
+    /// The text with which the rollout marks its cordons.
+    fn owner(&self) -> String {
+        format!("{}/{}", self.namespace, self.name)
     }
+}
 
-    fn plan(&self, seen: &Seen, most: usize, now: Timestamp) -> Plan {
-        let Seen { nodes, machines, observed, .. } = seen;
-        let mut plan = rollout::plan(observed, &self.strategy, now);
-        adjust(&mut plan, observed, &self.returned, most);
-        let stale = machines.all.iter().filter(|machine| nodes.has_old_drain(machine));
-        let stale_drains = stale.map(|machine| machine.state.name.clone()).collect();
-        let mut plan = gate(plan, observed, Constraints { stale_drains, ..Constraints::default() });
-        plan.finished &= plan.actions.is_empty();
-        let next = now.saturating_add(wait(&plan, observed, now).min(POLL_INTERVAL)).unwrap_or(now);
-        plan.look_again = Some(plan.look_again.map_or(next, |time| time.min(next)));
-        plan
-    }
-
-    async fn act(
-        &self,
-        mut plan: Plan,
-        mut seen: Seen,
-        now: Timestamp,
-    ) -> Result<NodeStep, ControllerError> {
-        let steps: Vec<_> =
-            plan.actions.iter().map(|action| self.carry_out(action, &seen, now)).collect();
-        let results: Vec<_> = stream::iter(steps).buffered(PARALLEL).collect().await;
-        let mut failure = seen.nodes.failure.take();
-        let mut drained = Vec::new();
-        for (action, result) in std::mem::take(&mut plan.actions).into_iter().zip(results) {
-            match result {
-                Ok(()) => {
-                    if let Action::Update { node } = &action {
-                        seen.updates.begin(node, seen.observed.replicas, now);
-                        drained.push(node.clone());
-                    }
-                    plan.actions.push(action);
-                }
-                // The node has changed since it was read. The next step sees how.
-                Err(error) if error.is_conflict() => {}
-                Err(error) => failure = failure.or(Some(error)),
-            }
-        }
-        // The record comes before the update, which may delete the node and its annotations.
-        self.save(&seen.updates).await?;
-        match failure {
-            Some(error) if drained.is_empty() => return Err(error),
-            // One node must not hold up the others. If the failure lasts, the next step returns it.
-            Some(error) => tracing::warn!(rollout = self.name, error = &error as &dyn Error),
-            None => {}
-        }
-        Ok(NodeStep { plan, drained })
-    }
-
-    async fn carry_out(
-        &self,
-        action: &Action,
-        Seen { nodes, machines, .. }: &Seen,
-        now: Timestamp,
-    ) -> Result<(), ControllerError> {
-        let machine = machines.all.iter().find(|machine| machine.node.as_deref() == action.node());
-        match (action, machine) {
-            (Action::Drain { .. }, Some(machine)) => {
-                nodes.drain(machine, &self.evictions, now).await.map(drop)
-            }
-            (Action::Update { .. }, Some(machine)) => nodes.confirm(machine, now).await,
-            (Action::Uncordon { .. }, Some(machine)) => nodes.uncordon(machine).await,
-            (Action::Create { .. } | Action::Delete { .. }, _) | (_, None) => {
-                Err(ControllerError::Refused(format!(
-                    "rollout {} cannot {action}; report this as a fault of hcp-nodepool",
-                    self.name
-                )))
-            }
-        }
-    }
-
-    /// Writes the record if it has changed. The API server refuses this if somebody else has too.
-    async fn save(&self, updates: &Updates) -> Result<(), ControllerError> {
-        let Some(map) = updates.changed() else { return Ok(()) };
-        let name = map.name_any();
-        let maps = self.maps();
-        let post = PostParams::default();
-        let saved = match map.resource_version() {
-            None => maps.create(&post, &map).await.map(drop),
-            resource_version if updates.is_empty() => {
-                let same = Preconditions { resource_version, uid: None };
-                let delete = DeleteParams::default().preconditions(same);
-                unless_gone(maps.delete(&name, &delete).await)
-            }
-            Some(_) => maps.replace(&name, &post, &map).await.map(drop),
-        };
-        saved.map_err(ControllerError::api(format!("write ConfigMap {}/{name}", self.namespace)))
-    }
-
-    fn maps(&self) -> Api<ConfigMap> {
-        Api::namespaced(self.client.clone(), &self.namespace)
-    }
+fn within_limit<'a, T>(
+    work: impl Future<Output = Result<T, ControllerError>> + Send + 'a,
+) -> BoxFuture<'a, Result<T, ControllerError>> {
+    Box::pin(async { timeout(LONGEST, Box::pin(work)).await.map_err(|_| ControllerError::Slow)? })
 }
 
 const fn is_uncordon(action: &Action) -> bool {

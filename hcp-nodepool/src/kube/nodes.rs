@@ -1,21 +1,23 @@
 //! The nodes of the hosted cluster: reads them, cordons and drains them.
 
+mod read;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ::kube::api::{Api, ListParams, Patch, PatchParams};
 use ::kube::{Client, ResourceExt as _};
-use futures_util::{StreamExt as _, stream};
 use hcp_core::NODE_POOL;
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::api::core::v1::{Node as KubeNode, Pod};
+use k8s_openapi::api::core::v1::Node as KubeNode;
 use serde_json::{Value, json};
 
+pub(super) use self::read::DrainRules;
 use super::drain_record::DrainRecord;
 use super::error::unless_gone;
-use super::evictions::Evictions;
+use super::evictions::{Answers, Evictions};
 use super::{ControllerError, Machine, Machines, tenant};
-use crate::drain::{self, Drain, DrainState, PodStep, Step};
+use crate::drain::{self, Drain, Step};
 use crate::node::{ZONE, complete, is_cordoned, ready};
 use crate::rollout::{Node, OtherDrain};
 
@@ -36,85 +38,18 @@ pub(super) struct Nodes {
     owner: Option<String>,
     all: BTreeMap<String, KubeNode>,
     drains: BTreeMap<String, Drain>,
+    listed: BTreeMap<String, Listed>,
     /// The first failure to read the pods of a node.
     pub(super) failure: Option<ControllerError>,
 }
 
-impl Nodes {
-    /// Reads the nodes, and the pods of those that are being drained. `timeout` applies to the nodes for which `is_ours` holds. Without a
-    /// `has_limit` on drains, the pods of other nodes do not matter.
-    pub(super) async fn read(
-        client: &Client,
-        owner: Option<&str>,
-        timeout: Option<SignedDuration>,
-        is_ours: impl Fn(&KubeNode) -> bool,
-        has_limit: bool,
-        evicts_skipped_pods: bool,
-        now: Timestamp,
-    ) -> Result<Self, ControllerError> {
-        let mut nodes = Self::list(client, &ListParams::default()).await?;
-        nodes.owner = owner.map(str::to_owned);
-        let draining = nodes.all.iter().filter(|(_, node)| {
-            has_drain(node) && is_cordoned(node) && (has_limit || is_ours(node))
-        });
-        let draining: Vec<_> = draining.map(|(name, _)| name.clone()).collect();
-        if draining.is_empty() {
-            return Ok(nodes);
-        }
-        let budgets = tenant::budgets(client).await?;
-        let lists =
-            draining.into_iter().map(async |name| (tenant::pods_on(client, &name).await, name));
-        let mut lists = stream::iter(lists).buffered(PARALLEL);
-        // Otherwise each node would ask for the same disruption, and all but one would wait for their refusals.
-        let mut shared = drain::Budgets::new(&budgets);
-        while let Some((pods, name)) = lists.next().await {
-            let Some(node) = nodes.all.get(&name) else { continue };
-            let timeout = timeout.filter(|_| is_ours(node));
-            let record = DrainRecord(node);
-            let ended = record.ended();
-            let started = record.started().zip(record.continued());
-            // The time begins when the first pod is asked to leave.
-            let started = started.map_or(now, |(started, continued)| {
-                let until = ended.unwrap_or(now).min(now);
-                // The time stands still after the end. Pods may have come back since.
-                let took =
-                    until.duration_since(drain::without_gap(started, continued, timeout, until));
-                // System pods get half of the timeout, even if somebody has set or shortened it meanwhile.
-                let most = timeout.filter(|it| it.is_positive() && record.holds_system_pods());
-                now.saturating_sub(most.map_or(took, |it| took.min(it / 2))).unwrap_or(now)
-            });
-            let drain = match pods {
-                Ok(mut pods) => {
-                    pods.retain(|pod| !is_late_job(pod, ended));
-                    if evicts_skipped_pods {
-                        for pod in &mut pods {
-                            pod.labels_mut()
-                                .retain(|key, value| key != drain::DRAIN_LABEL || value != "skip");
-                        }
-                    }
-                    let responds = ready(node).is_none_or(|ready| ready.status != "Unknown");
-                    let plan =
-                        |started| drain::plan(&pods, &budgets, responds, started, timeout, now);
-                    let drain = if is_ours(node) {
-                        drain::plan_with(&pods, &mut shared, responds, started, timeout, now)
-                    } else {
-                        plan(started)
-                    };
-                    if has_unasked_pods(node, &drain, &pods, now) { plan(now) } else { drain }
-                }
-                // Other nodes go on. This one waits for a pass in which its pods can be read.
-                Err(error) => {
-                    nodes.failure.get_or_insert(error);
-                    let (ends, state, pods) = (None, DrainState::Waiting, Vec::new());
-                    Drain { started, ends, ended: None, state, pods }
-                }
-            };
-            let first = ended.map(|ended| record.first_ended().unwrap_or(ended));
-            nodes.drains.insert(name, Drain { ended: first, ..drain });
-        }
-        Ok(nodes)
-    }
+/// The facts about the pods of a node that its [`Drain`] lacks.
+struct Listed {
+    newest_pod: Timestamp,
+    volumes_to_detach: Vec<String>,
+}
 
+impl Nodes {
     async fn list(client: &Client, which: &ListParams) -> Result<Self, ControllerError> {
         let nodes = tenant::nodes(&Api::all(client.clone()), which, |_| true).await?;
         let all = nodes.into_iter().map(|node| (node.name_any(), node)).collect();
@@ -123,12 +58,46 @@ impl Nodes {
             owner: None,
             all,
             drains: BTreeMap::new(),
+            listed: BTreeMap::new(),
             failure: None,
         })
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &KubeNode> {
         self.all.values()
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&KubeNode> {
+        self.all.get(name)
+    }
+
+    /// The volumes that evicted pods have left on a node.
+    pub(super) fn volumes_to_detach(&self, name: &str) -> &[String] {
+        self.listed.get(name).map_or(&[], |listed| &listed.volumes_to_detach)
+    }
+
+    /// Undoes all drains of a `NodeRollout`, and returns their nodes.
+    pub(super) async fn release_all_of(
+        client: &Client,
+        owner: &str,
+    ) -> Result<Vec<String>, ControllerError> {
+        let mut released = Vec::new();
+        loop {
+            let mut nodes = Self::list(client, &ListParams::default()).await?;
+            nodes.owner = Some(owner.to_owned());
+            let mut is_done = true;
+            for (name, node) in nodes.all.iter().filter(|(_, node)| nodes.owns(node)) {
+                match nodes.undo(name, node).await {
+                    Ok(()) => released.push(name.clone()),
+                    Err(error) if error.is_conflict() => is_done = false,
+                    Err(error) => return Err(error),
+                }
+            }
+            if is_done {
+                return Ok(released);
+            }
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
     }
 
     /// Undoes all drains of a pool, for which somebody else is responsible now.
@@ -194,40 +163,25 @@ impl Nodes {
     ) -> Result<bool, ControllerError> {
         let Some((name, node)) = self.of(machine) else { return Ok(false) };
         // The clock of the API server may be ahead.
-        let after_creation = |started: Timestamp| started.max(machine.state.created);
+        let created = machine.state.created;
         let record = DrainRecord(node);
-        let mut evicted = Ok(());
-        let annotations = match self.drain_of(machine) {
-            None => {
-                let owner = self.owner.as_deref();
-                DrainRecord::begin(after_creation(now), is_cordoned_by_others(node, owner), owner)
-            }
-            Some(drain) if drain.is_over() => {
-                evicted = evictions.ask(drain.evictions().collect(), EVICTIONS, now).await;
-                record.end(now)
-            }
-            Some(drain) => {
-                let gap =
-                    drain::longest_gap(drain.ends.map(|end| end.duration_since(drain.started)));
-                let is_recent = |it: Timestamp| now.duration_since(it).abs() < gap / 2;
-                // KubeVirt refuses each request until it has moved the machine.
-                let is_slow = record.continued().is_some_and(|it| !is_recent(it))
-                    && drain.evictions().any(|pod| !pod.name.starts_with("virt-launcher-"));
-                let limit = if is_slow { SLOW_EVICTIONS } else { EVICTIONS };
-                evicted = evictions.ask(drain.evictions().collect(), limit, now).await;
-                // The timeout stands still while the requests cannot reach the pods.
-                if evicted.as_ref().is_err_and(is_unasked)
-                    || drain.pods.is_empty()
-                    || record.continued().is_some_and(is_recent)
-                {
-                    return evicted.map(|()| true);
-                }
-                // The API server refuses these requests, but the webhook of an operator may wait for them.
-                let blocked = drain.pods.iter().filter(|pod| matches!(pod.step, Step::Blocked(_)));
-                let _ = evictions.ask(blocked.collect(), Duration::from_secs(1), now).await;
-                record.progress(drain, after_creation(drain.started), now)
-            }
-        };
+        let owner = self.owner.as_deref();
+        let mut patches = Vec::from_iter(owner.and_then(|_| record.shield()));
+        let mut failure = None;
+        if let Some(drain) = self.drain_of(machine) {
+            let (answers, progress) = evict(drain, record, created, evictions, now).await;
+            let listed = self.listed.get(name);
+            patches.extend(listed.and_then(|listed| record.first_list(listed.newest_pod)));
+            patches.extend(progress.into_iter().chain(record.denials(drain, &answers.denials)));
+            failure = answers.failure;
+        } else {
+            let was_cordoned = is_cordoned_by_others(node, owner);
+            patches.push(DrainRecord::begin(now.max(created), was_cordoned, owner));
+        }
+        if patches.is_empty() {
+            return failure.map_or(Ok(true), Err);
+        }
+        let annotations = joined(patches);
         match self.patch(name, node, true, &annotations).await {
             // Slow evictions can outlast every report of the kubelet, so each pass would end here.
             Err(error) if error.is_conflict() => {
@@ -241,9 +195,9 @@ impl Nodes {
                     again.all.get(name).filter(is_same).filter(|it| has_drain(it)).ok_or(error)?;
                 self.patch(name, node, true, &annotations).await?;
             }
-            patched => patched?,
+            written => written?,
         }
-        evicted.map(|()| true)
+        failure.map_or(Ok(true), Err)
     }
 
     /// Records the end of the drain of a machine's node, if there was one. The API server refuses this if the node has changed since it was
@@ -256,7 +210,9 @@ impl Nodes {
         let (Some((name, node)), Some(_)) = (self.of(machine), self.drain_of(machine)) else {
             return Ok(());
         };
-        self.patch(name, node, true, &DrainRecord(node).end(now)).await
+        let record = DrainRecord(node);
+        let first = self.listed.get(name).and_then(|listed| record.first_list(listed.newest_pod));
+        self.patch(name, node, true, &joined(first.into_iter().chain([record.end(now)]))).await
     }
 
     /// Records that a machine is being deleted, so that [`Self::release`] lets no pods onto its node.
@@ -276,11 +232,11 @@ impl Nodes {
 
     async fn undo(&self, name: &str, node: &KubeNode) -> Result<(), ControllerError> {
         let cordoned = is_cordoned_by_others(node, self.owner.as_deref());
-        self.patch(name, node, cordoned, &DrainRecord::removal()).await
+        self.patch(name, node, cordoned, &DrainRecord(node).removal()).await
     }
 
     /// Returns `true` if the node has the record of a drain, and it is not that of another rollout.
-    fn owns(&self, node: &KubeNode) -> bool {
+    pub(super) fn owns(&self, node: &KubeNode) -> bool {
         DrainRecord(node).is_of(self.owner.as_deref())
     }
 
@@ -314,42 +270,52 @@ impl Nodes {
     }
 }
 
-/// Returns `true` if a drain has timed out after an interruption, with pods that have had no chance to leave. Either they have come
-/// since, or nothing blocks them any more. The time begins again then.
-fn has_unasked_pods(node: &KubeNode, drain: &Drain, pods: &[Pod], now: Timestamp) -> bool {
-    let gap = drain::longest_gap(None) * 2;
-    let is_later = |at: Timestamp| {
-        DrainRecord(node).continued().is_some_and(|continued| at.duration_since(continued) > gap)
-    };
-    let is_unasked = |it: &PodStep| match it.step {
-        Step::Skip(_) => false,
-        Step::Evict if !DrainRecord(node).has_asked() => true,
-        _ => pods
-            .iter()
-            .filter(|pod| pod.metadata.uid.as_ref() == Some(&it.uid))
-            .filter_map(Pod::creation_timestamp)
-            .any(|at| is_later(at.0)),
-    };
-    drain.state == DrainState::TimedOut && is_later(now) && drain.pods.iter().any(is_unasked)
+/// Evicts the pods that may go now. Also returns the patch for the progress, if one is due.
+async fn evict(
+    drain: &Drain,
+    record: DrainRecord<'_>,
+    created: Timestamp,
+    evictions: &Evictions,
+    now: Timestamp,
+) -> (Answers, Option<Value>) {
+    if drain.is_over() {
+        let answers = evictions.ask(drain.evictions().collect(), EVICTIONS, now).await;
+        return (answers, Some(record.end(now)));
+    }
+    let gap = drain::longest_gap(drain.ends.map(|end| end.duration_since(drain.started)));
+    let is_recent = record.continued().map(|time| now.duration_since(time).abs() < gap / 2);
+    // KubeVirt refuses each request until it has moved the machine.
+    let is_slow = is_recent == Some(false)
+        && drain.evictions().any(|pod| !pod.name.starts_with("virt-launcher-"));
+    let limit = if is_slow { SLOW_EVICTIONS } else { EVICTIONS };
+    let mut answers = evictions.ask(drain.evictions().collect(), limit, now).await;
+    // The timeout stands still while the requests cannot reach the pods.
+    if answers.failure.as_ref().is_some_and(is_unasked)
+        || drain.pods.is_empty()
+        || is_recent == Some(true)
+    {
+        return (answers, None);
+    }
+    // The API server refuses these requests, but the webhook of an operator may wait for them.
+    let blocked = drain.pods.iter().filter(|pod| matches!(pod.step, Step::Blocked(_)));
+    let refusals = evictions.ask(blocked.collect(), Duration::from_secs(1), now).await;
+    answers.denials.extend(refusals.denials);
+    (answers, Some(record.progress(drain, drain.started.max(created), now)))
+}
+
+/// Joins patches of annotations.
+fn joined(patches: impl IntoIterator<Item = Value>) -> Value {
+    patches.into_iter().filter_map(|patch| patch.as_object().cloned()).flatten().collect()
 }
 
 /// Returns `true` if an eviction has failed for lack of a connection or a permission, and not because of the pod.
 fn is_unasked(error: &ControllerError) -> bool {
     match error {
         ControllerError::Api { source: ::kube::Error::Api(status), .. } => {
-            let is_of_pod = |it: &&str| status.message.to_lowercase().contains(*it);
-            matches!(status.code, 401 | 403)
-                && !["admission", "being terminated"].iter().any(is_of_pod)
+            matches!(status.code, 401 | 403) && !status.message.to_lowercase().contains("admission")
         }
         _ => true,
     }
-}
-
-/// Returns `true` for the pod of a Job that has ignored the cordon of an empty node. A `CronJob` would prolong the drain for ever.
-fn is_late_job(pod: &Pod, ended: Option<Timestamp>) -> bool {
-    ended.zip(pod.creation_timestamp()).is_some_and(|(ended, created)| created.0 >= ended)
-        && pod.owner_references().iter().any(|owner| owner.kind == "Job")
-        && !pod.labels().contains_key(drain::DRAIN_LABEL)
 }
 
 /// Returns `true` if the controller or a rollout has begun to drain the node.
@@ -367,32 +333,6 @@ fn is_cordoned_by_others(node: &KubeNode, owner: Option<&str>) -> bool {
 mod tests {
     use super::*;
     use crate::kube::drain_record::*;
-
-    #[test]
-    fn only_a_job_that_comes_after_the_end_of_a_drain_is_ignored() {
-        let pod = |kind: &str| -> Pod {
-            let owner = json!({ "apiVersion": "v1", "kind": kind, "name": "a", "uid": "a" });
-            let metadata =
-                json!({ "creationTimestamp": "1970-01-01T00:01:00Z", "ownerReferences": [owner] });
-            serde_json::from_value(json!({ "metadata": metadata })).unwrap()
-        };
-        assert!(is_late_job(&pod("Job"), Some(Timestamp::UNIX_EPOCH)));
-        assert!(!is_late_job(&pod("Job"), Some(Timestamp::MAX)) && !is_late_job(&pod("Job"), None));
-        assert!(!is_late_job(&pod("ReplicaSet"), Some(Timestamp::UNIX_EPOCH)));
-    }
-
-    #[test]
-    fn a_pod_that_may_leave_after_a_pause_is_asked_before_the_timeout_counts() {
-        let at = |minutes| Timestamp::UNIX_EPOCH + SignedDuration::from_mins(minutes);
-        let (pods, mut node) = ([Pod::default()], KubeNode::default());
-        node.annotations_mut().insert(DRAIN_CONTINUED.to_owned(), at(9).to_string());
-        let drain =
-            drain::plan(&pods, &[], true, at(0), Some(SignedDuration::from_mins(10)), at(10));
-        assert!(!has_unasked_pods(&node, &drain, &pods, at(10)));
-        assert!(has_unasked_pods(&node, &drain, &pods, at(60)));
-        node.annotations_mut().insert(DRAIN_ASKED.to_owned(), "true".to_owned());
-        assert!(!has_unasked_pods(&node, &drain, &pods, at(60)));
-    }
 
     #[test]
     fn a_drain_of_the_release_is_recognised_as_ours() {

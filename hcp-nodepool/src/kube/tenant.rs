@@ -14,6 +14,8 @@ use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
 use super::ControllerError;
+use super::placement::pin;
+use crate::drain::is_static;
 use crate::node::{is_cordoned, is_ready, refusal};
 
 /// The memory for all nodes, in bytes. It is enough for some thousands.
@@ -39,14 +41,17 @@ pub(super) async fn nodes(
     list_within(api, which, NODES, slim).await.map_err(ControllerError::api("list the nodes"))
 }
 
-/// Returns the pods of a node, without their containers and managed fields.
+/// Returns the pods of a node, without their containers and nearly all managed fields.
 pub(super) async fn pods_on(client: &Client, node: &str) -> Result<Vec<Pod>, ControllerError> {
     let slim = |mut pod: Pod| {
-        pod.metadata.managed_fields = None;
+        pod.metadata.managed_fields = pin(&pod).map(|entry| vec![entry]);
         if let Some(spec) = &mut pod.spec {
             (spec.containers, spec.init_containers) = (Vec::new(), None);
         }
-        if let Some(status) = &mut pod.status {
+        // The containers of static pods show whether a status is from before a reboot.
+        if !is_static(&pod)
+            && let Some(status) = &mut pod.status
+        {
             (status.container_statuses, status.init_container_statuses) = (None, None);
         }
         Some(pod)

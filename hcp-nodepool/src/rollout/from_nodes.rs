@@ -4,16 +4,17 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Node as KubeNode;
 use kube_core::ResourceExt as _;
 
+use super::rule::NEW;
 use super::{Node, Observed};
-use crate::node::complete;
+use crate::node::{complete, is_control_plane};
 
-/// The revision of a node that is not outdated.
-const NEW: &str = "the new version";
 /// The revision of an outdated node.
 pub(crate) const OLD: &str = "the old version";
 
 impl Observed {
     /// A pool of these nodes. Plan it with [`Update::in_place`](super::Update::in_place).
+    ///
+    /// Control-plane nodes go one at a time. Their static pods are not read: set [`Node::unhealthy`].
     ///
     /// Every cordon counts as somebody else's. For the nodes that you drain and update, set
     /// [`Node::drain`] and [`Node::updating`]. `kube::NodeRollout` does this, and acts on the plan.
@@ -41,7 +42,8 @@ impl Observed {
         let state = |node: &KubeNode| {
             let revision = if is_outdated(node) { OLD } else { NEW };
             let created = node.creation_timestamp().map_or(Timestamp::UNIX_EPOCH, |time| time.0);
-            complete(Node::new(node.name_any(), revision, created), node)
+            let state = complete(Node::new(node.name_any(), revision, created), node);
+            Node { control_plane: is_control_plane(node), ..state }
         };
         let nodes: Vec<_> = nodes.into_iter().map(state).collect();
         Self::new(name, u32::try_from(nodes.len()).unwrap_or(u32::MAX), NEW, nodes)

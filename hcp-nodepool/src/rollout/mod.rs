@@ -1,9 +1,11 @@
 //! Rolling out a change: which nodes to create, drain, update and delete now.
 
+mod control_plane;
 mod from_nodes;
 mod plan;
 mod planner;
 mod rule;
+mod schema;
 mod strategy;
 
 use jiff::Timestamp;
@@ -47,6 +49,9 @@ pub struct Observed {
     pub held: bool,
     /// The drains in other pools of the cluster. They count for the limits on drains.
     pub other_drains: Vec<OtherDrain>,
+    /// The control-plane nodes outside the pool. Those of the pool wait while one of them is down.
+    #[serde(default)]
+    pub other_control_plane: Vec<Node>,
 }
 
 /// A drain in another pool.
@@ -101,6 +106,15 @@ pub struct Node {
     pub old_machine: bool,
     /// The problem that the machine reports, for people.
     pub problem: Option<String>,
+    /// `true` if the node runs etcd or an API server. Such nodes go one at a time.
+    #[serde(default)]
+    pub control_plane: bool,
+    /// The time since which a ready node fails a health check. It is then not in service.
+    #[serde(default)]
+    pub unhealthy: Option<Timestamp>,
+    /// `true` if no drain may begin on the node. Other nodes go first.
+    #[serde(default)]
+    pub protected: bool,
 }
 
 /// An update in place.
@@ -131,6 +145,7 @@ impl Observed {
             paused: None,
             held: false,
             other_drains: Vec::new(),
+            other_control_plane: Vec::new(),
         }
     }
 }
@@ -155,6 +170,9 @@ impl Node {
             skip_repair: false,
             old_machine: false,
             problem: None,
+            control_plane: false,
+            unhealthy: None,
+            protected: false,
         }
     }
 

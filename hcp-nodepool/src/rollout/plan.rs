@@ -2,10 +2,11 @@
 
 use std::fmt;
 
-use hcp_core::Finding;
+use hcp_core::{Finding, JsonPath, Severity};
 use jiff::Timestamp;
 use serde::Serialize;
 
+use super::rule::few;
 use super::{Observed, RolloutRule};
 
 /// The actions that are due now. Made by [`plan`](super::plan).
@@ -96,6 +97,10 @@ impl Plan {
         }
     }
 
+    pub(crate) fn find(&mut self, severity: Severity, rule: RolloutRule) {
+        self.findings.push(Finding::new(severity, JsonPath::root(), rule));
+    }
+
     /// The numbers of nodes, in a sentence.
     pub(crate) fn progress(&self) -> String {
         let Self { pool, revision, wanted, updated, in_service, .. } = self;
@@ -133,7 +138,6 @@ impl Action {
 
 /// One line for each kind of action: `drain a, b, c and 9 more (outdated: 4.15.9)`.
 pub(crate) fn summary<'a>(actions: impl IntoIterator<Item = &'a Action>) -> Vec<String> {
-    const MOST: usize = 3;
     let mut kinds: Vec<(String, String, Vec<&str>)> = Vec::new();
     for action in actions {
         let (verb, why) = action.words();
@@ -142,14 +146,7 @@ pub(crate) fn summary<'a>(actions: impl IntoIterator<Item = &'a Action>) -> Vec<
             None => kinds.push((verb, why, action.node().into_iter().collect())),
         }
     }
-    let line = |(verb, why, nodes): (String, String, Vec<&str>)| {
-        let names = nodes[..nodes.len().min(MOST)].join(", ");
-        match nodes.len().saturating_sub(MOST) {
-            0 => format!("{verb}{names}{why}"),
-            more => format!("{verb}{names} and {more} more{why}"),
-        }
-    };
-    kinds.into_iter().map(line).collect()
+    kinds.into_iter().map(|(verb, why, nodes)| format!("{verb}{}{why}", few(&nodes))).collect()
 }
 
 impl fmt::Display for Plan {

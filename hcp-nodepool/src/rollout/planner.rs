@@ -18,7 +18,9 @@ use jiff::Timestamp;
 
 use self::capacity::DrainSlots;
 use self::disposition::{Disposition, DrainReview, Work};
-use self::explain::{explain_drain, explain_limit, explain_wait, finding, needs_explanation};
+use self::explain::{
+    explain_control_plane, explain_drain, explain_limit, explain_wait, needs_explanation,
+};
 use self::goal::Goal;
 use self::pool::Pool;
 use self::timers::look_again;
@@ -284,14 +286,15 @@ impl<'a> Pass<'a> {
             if drained.len() == most {
                 break;
             }
-            let is_needed = self.pool.must_stay(node, floor);
+            let is_needed =
+                self.pool.must_stay(node, floor) || self.drains.must_wait(self.goal, node);
             if is_needed || !(is_repair || self.drains.has_room(&node.zone)) {
                 limited |= !is_needed;
                 // No other node may go instead of the one that somebody has chosen.
                 most -= usize::from(node.delete_first && why(node) == Why::Surplus);
                 continue;
             }
-            self.drains.take(&node.zone);
+            self.drains.begin(node);
             self.pool.capacity.take(self.goal, node);
             self.plan.actions.push(Action::Drain { node: node.name.clone(), why: why(node) });
             drained.insert(&node.name);
@@ -334,6 +337,7 @@ impl<'a> Pass<'a> {
         if needs_explanation(self.goal, &self.plan) {
             self.plan.findings.extend(explain_wait(&self.pool));
         }
+        self.plan.findings.extend(explain_control_plane(self.goal));
         let mut unchanged = nodes.iter().filter(|node| node.old_machine);
         if let Some(node) = unchanged.next() {
             let node = node.name.clone();
@@ -345,7 +349,7 @@ impl<'a> Pass<'a> {
     }
 
     fn find(&mut self, severity: Severity, rule: RolloutRule) {
-        self.plan.findings.push(finding(severity, rule));
+        self.plan.find(severity, rule);
     }
 }
 

@@ -1,10 +1,13 @@
 //! The findings of a plan: reasons why a rollout waits or has stopped.
 
-use std::borrow::Cow;
+use std::borrow::{Borrow, Cow};
 use std::fmt;
 
 use hcp_core::Rule;
 use jiff::Timestamp;
+
+/// The revision of a plain node that is not outdated.
+pub(super) const NEW: &str = "the new version";
 
 /// The condition of a `NodePool` in which the controller reports warnings.
 pub(crate) const STALLED: &str = "RolloutStalled";
@@ -118,6 +121,45 @@ pub enum RolloutRule {
     },
     /// An autoscaled pool has old machines. With `OnDelete`, Cluster API removes an old one, whichever the autoscaler has chosen.
     AutoscalerMayDrain,
+    /// A control-plane node waits, because another one is out of service.
+    ControlPlane {
+        /// The name of the node.
+        node: String,
+        /// The name of the other node.
+        other: String,
+        /// The state of the other node.
+        problem: String,
+    },
+    /// A node has pods that the host protects. It is not cordoned, and other nodes go first.
+    PodsProtected {
+        /// The name of the node.
+        node: String,
+        /// The namespace and name of each pod.
+        pods: Vec<String>,
+    },
+    /// Pods stay on a node during its update, because they are spared or ignore the cordon.
+    PodsStay {
+        /// The name of the node.
+        node: String,
+        /// The namespace and name of each pod.
+        pods: Vec<String>,
+    },
+    /// A drained node still has volumes. Its update waits for a limited time.
+    VolumesAttached {
+        /// The name of the node.
+        node: String,
+        /// The volumes, as the status of the Node names them.
+        volumes: Vec<String>,
+        /// The end of the wait.
+        until: Timestamp,
+    },
+    /// The host is asked again for an update of which the node shows no sign.
+    UpdateRepeated {
+        /// The name of the node.
+        node: String,
+    },
+    /// Another replica takes this step of the rollout.
+    OtherReplica,
 }
 
 impl Rule for RolloutRule {
@@ -138,6 +180,12 @@ impl Rule for RolloutRule {
             Self::WaitsFor { .. } => "waits-for",
             Self::NoDaemon { .. } => "no-daemon",
             Self::AutoscalerMayDrain => "autoscaler-may-drain",
+            Self::ControlPlane { .. } => "control-plane",
+            Self::PodsProtected { .. } => "pods-protected",
+            Self::PodsStay { .. } => "pods-stay",
+            Self::VolumesAttached { .. } => "volumes-attached",
+            Self::UpdateRepeated { .. } => "update-repeated",
+            Self::OtherReplica => "other-replica",
         }
     }
 
@@ -145,17 +193,20 @@ impl Rule for RolloutRule {
         match self {
             Self::Paused { .. } => "the rollout continues when this ends",
             Self::WindowClosed { .. } => "wait, or change the windows",
+            Self::NotReady { revision, .. } if revision == NEW => {
+                "repair and update the node, or call the rollout off"
+            }
             Self::NotReady { .. } => {
                 "set the earlier release and configuration again, or repair the node"
             }
             Self::DrainBlocked { ends: Some(end), .. } => {
                 return format!(
-                    "run more replicas of these pods or correct their PodDisruptionBudgets; those that are left at {end:.0} end with the node, so save what they need"
+                    "run more replicas of these pods, correct their PodDisruptionBudgets, or follow a quoted denial; those that are left at {end:.0} end with the node, so save what they need"
                 )
                 .into();
             }
             Self::DrainBlocked { ends: None, .. } => {
-                "run more replicas of these pods, correct their PodDisruptionBudgets, or set `nodeDrainTimeout`, for which 0 means no limit"
+                "run more replicas of these pods, correct their PodDisruptionBudgets, follow a quoted denial, or set a drain timeout (`nodeDrainTimeout`), for which 0 means no limit"
             }
             Self::DrainSlow { .. } => "look at the pods that do not end; if their node is dead, switch it off, and delete them with --force",
             Self::DrainTimedOut { .. } => "check that these pods run elsewhere",
@@ -171,6 +222,12 @@ impl Rule for RolloutRule {
             Self::NoDaemon { .. } => "choose the update `rolling`, or run a daemon that reports in the node's annotation machineconfiguration.openshift.io/state; HyperShift starts none for this pool",
             Self::AutoscalerMayDrain => "set spec.autoScaling.min to spec.autoScaling.max until the rollout has finished",
             Self::WaitsFor { .. } => "look at the machine if this takes long",
+            Self::ControlPlane { .. } => "if this lasts, bring that node back into service",
+            Self::PodsProtected { .. } => "save their data, and delete them",
+            Self::PodsStay { .. } => "expect their downtime if the node reboots",
+            Self::VolumesAttached { .. } => "if their pods do not start elsewhere, check the storage driver",
+            Self::UpdateRepeated { .. } => "if the first update is still running, raise `with_repeat_after`",
+            Self::OtherReplica => "wait; the lock of a killed replica expires after 30 seconds",
         }
         .into()
     }
@@ -179,6 +236,20 @@ impl Rule for RolloutRule {
 impl fmt::Display for RolloutRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::ControlPlane { node, other, problem } => {
+                write!(f, "{node} waits for the control-plane node {other}: {problem}")
+            }
+            Self::PodsProtected { node, pods } => {
+                write!(f, "{node} is not drained, because it has protected pods: {}", few(pods))
+            }
+            Self::PodsStay { node, pods } => write!(f, "these pods stay on {node}: {}", few(pods)),
+            Self::VolumesAttached { node, volumes, until } => {
+                write!(f, "{node} still has volumes, and waits until {until:.0}: {}", few(volumes))
+            }
+            Self::UpdateRepeated { node } => {
+                write!(f, "{node} shows no sign of its update, and is returned again")
+            }
+            Self::OtherReplica => f.write_str("another replica takes this step"),
             Self::NoProgress { since } => {
                 write!(f, "no further node has come into service or has left since {since:.0}")
             }
@@ -222,6 +293,16 @@ impl fmt::Display for RolloutRule {
                 })
             }
         }
+    }
+}
+
+/// Lists the first names: `a, b, c and 9 more`.
+pub(super) fn few(names: &[impl Borrow<str>]) -> String {
+    const MOST: usize = 3;
+    let first = names[..names.len().min(MOST)].join(", ");
+    match names.len().saturating_sub(MOST) {
+        0 => first,
+        more => format!("{first} and {more} more"),
     }
 }
 

@@ -3,6 +3,7 @@
 mod applied;
 mod changes;
 mod cluster_api;
+mod control_plane;
 mod diagnosis;
 mod drain;
 mod edits;

@@ -2,6 +2,7 @@
 
 mod plain_nodes;
 mod pool;
+mod schema;
 mod server;
 mod stuck;
 

@@ -162,6 +162,12 @@ fn rollout_rules() -> Vec<String> {
         RolloutRule::WaitsFor { node: text(), state: "", count: 1, problem: None },
         RolloutRule::NoDaemon { node: text(), count: 1 },
         RolloutRule::AutoscalerMayDrain,
+        RolloutRule::ControlPlane { node: text(), other: text(), problem: text() },
+        RolloutRule::PodsProtected { node: text(), pods: Vec::new() },
+        RolloutRule::PodsStay { node: text(), pods: Vec::new() },
+        RolloutRule::VolumesAttached { node: text(), volumes: Vec::new(), until: since },
+        RolloutRule::UpdateRepeated { node: text() },
+        RolloutRule::OtherReplica,
     ];
     owned(rules.iter().map(RolloutRule::id))
 }

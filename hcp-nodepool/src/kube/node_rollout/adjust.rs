@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::drain::Drain;
-use crate::rollout::{Action, Node, Observed, Plan, Why};
+use hcp_core::Severity;
+use jiff::{SignedDuration, Timestamp};
 
-/// Leaves the cordons of others alone, and asks for up to `most` updates. `returned` are the nodes
-/// whose update this process has asked for already.
-pub(super) fn adjust(
-    plan: &mut Plan,
-    observed: &Observed,
-    returned: &BTreeSet<String>,
-    most: usize,
-) {
+use super::observe::Seen;
+use super::updates::Again;
+use crate::drain::{Drain, DrainState, Skip, Step};
+use crate::rollout::{Action, Node, OLD, Observed, Plan, RolloutRule, Why};
+
+/// Keeps the nodes of running updates drained, and asks again for the updates that were lost.
+pub(super) fn continue_updates(plan: &mut Plan, seen: &Seen, soak: SignedDuration, now: Timestamp) {
+    let Seen { observed, again, .. } = seen;
     let is_running = |node: &&Node| node.updating.is_some() && node.revision != observed.revision;
     for state in observed.nodes.iter().filter(is_running).filter(|node| node.deleting.is_none()) {
         let node = state.name.clone();
@@ -20,12 +20,40 @@ pub(super) fn adjust(
             // The node has lost its cordon or has got pods, and may reboot at any moment.
             let why = Why::Outdated(state.revision.clone());
             plan.actions.extend(state.ready.then_some(Action::Drain { node, why }));
-        } else if !returned.contains(&node) {
-            // The earlier process may have died before it began the update.
+        } else if again.contains_key(&node)
+            && observed.control_plane_blocker(state, soak, now).is_none()
+        {
             plan.actions.insert(0, Action::Update { node });
         }
     }
+}
 
+/// Holds updates back while volumes are attached, for at most `limit` after the last pod has left.
+pub(super) fn wait_for_volumes(
+    plan: &mut Plan,
+    seen: &Seen,
+    limit: SignedDuration,
+    now: Timestamp,
+) {
+    for (place, node, drain) in updates(plan, &seen.observed) {
+        let volumes = seen.nodes.volumes_to_detach(&node).to_vec();
+        // After a timeout, the remaining pods keep their volumes.
+        if volumes.is_empty() || drain.state == DrainState::TimedOut {
+            continue;
+        }
+        let until = drain.ended.unwrap_or(now).saturating_add(limit).unwrap_or(Timestamp::MAX);
+        if now < until {
+            // This records the end of the drain.
+            let why = Why::Outdated(OLD.to_owned());
+            plan.actions[place] = Action::Drain { node: node.clone(), why };
+        }
+        let severity = if now < until { Severity::Notice } else { Severity::Warning };
+        plan.find(severity, RolloutRule::VolumesAttached { node, volumes, until });
+    }
+}
+
+/// Leaves the cordons of others alone, and asks for up to `most` updates.
+pub(super) fn limit(plan: &mut Plan, observed: &Observed, most: usize) {
     let foreign: BTreeSet<_> = observed
         .nodes
         .iter()
@@ -43,4 +71,30 @@ pub(super) fn adjust(
         }
         Action::Create { .. } | Action::Delete { .. } | Action::Uncordon { .. } => true,
     });
+}
+
+/// Names the repeated updates, and the pods that an update interrupts.
+pub(super) fn explain_updates(plan: &mut Plan, seen: &Seen) {
+    for (_, node, drain) in updates(plan, &seen.observed) {
+        if seen.again.get(&node) == Some(&Again::Abandoned) {
+            plan.find(Severity::Warning, RolloutRule::UpdateRepeated { node: node.clone() });
+        }
+        let pods = drain.names(|step| matches!(step, Step::Skip(Skip::Returned | Skip::Spared)));
+        if !pods.is_empty() {
+            plan.find(Severity::Notice, RolloutRule::PodsStay { node, pods });
+        }
+    }
+}
+
+/// Returns the place, the node and the drain of each update in the plan.
+fn updates<'a>(plan: &Plan, observed: &'a Observed) -> Vec<(usize, String, &'a Drain)> {
+    let update = |(place, action): (usize, &Action)| match action {
+        Action::Update { node } => Some((place, node.clone(), drain_of(observed, node)?)),
+        _ => None,
+    };
+    plan.actions.iter().enumerate().filter_map(update).collect()
+}
+
+pub(super) fn drain_of<'a>(observed: &'a Observed, node: &str) -> Option<&'a Drain> {
+    observed.nodes.iter().find(|state| state.name == node)?.drain.as_ref()
 }

@@ -23,6 +23,8 @@ pub(super) struct DrainSlots<'a> {
     strategy: &'a Strategy,
     /// The number of nodes that are being drained, by zone.
     drains: BTreeMap<&'a str, u32>,
+    /// `true` if this plan begins the drain of a control-plane node.
+    has_control_plane: bool,
 }
 
 impl Capacity {
@@ -59,7 +61,8 @@ impl Capacity {
 
 impl<'a> DrainSlots<'a> {
     pub(super) fn new(goal: &Goal<'a>) -> Self {
-        let mut slots = Self { strategy: goal.strategy, drains: BTreeMap::new() };
+        let mut slots =
+            Self { strategy: goal.strategy, drains: BTreeMap::new(), has_control_plane: false };
         for other in &goal.observed.other_drains {
             slots.take(&other.zone);
         }
@@ -69,7 +72,17 @@ impl<'a> DrainSlots<'a> {
         slots
     }
 
-    pub(super) fn take(&mut self, zone: &'a str) {
+    pub(super) fn begin(&mut self, node: &'a Node) {
+        self.take(&node.zone);
+        self.has_control_plane |= node.control_plane;
+    }
+
+    /// Returns `true` for a control-plane node while another one is out of service.
+    pub(super) fn must_wait(&self, goal: &Goal<'_>, node: &Node) -> bool {
+        node.control_plane && (self.has_control_plane || goal.blocker(node).is_some())
+    }
+
+    fn take(&mut self, zone: &'a str) {
         *self.drains.entry(zone).or_default() += 1;
     }
 

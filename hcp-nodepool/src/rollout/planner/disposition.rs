@@ -75,6 +75,12 @@ impl<'a> DrainReview<'a> {
         if pool.returns(node, &self.expected) {
             return Disposition::Return;
         }
+        let blocker =
+            goal.blocker(node).filter(|_| node.updating.is_none() && !goal.is_fresh(node));
+        // Two cordoned control-plane nodes would wait for each other.
+        if blocker.is_some_and(|other| other.cordoned) {
+            return if node.ready { Disposition::Return } else { Disposition::Uncordon };
+        }
         if self.needs_repair(pool, node) {
             return Disposition::Remove(self.removal(pool, node));
         }
@@ -150,7 +156,7 @@ impl<'a> DrainReview<'a> {
             Some(updating) => updating.to != goal.observed.revision,
             None => !goal.is_fresh(node) && !pool.halted,
         };
-        if !is_due || self.may_be_needed(pool, node) {
+        if !is_due || self.may_be_needed(pool, node) || goal.blocker(node).is_some() {
             Work::Wait
         } else if is_drained(node) {
             Work::Update
@@ -163,7 +169,7 @@ impl<'a> DrainReview<'a> {
     fn removal(&self, pool: &Pool<'_>, node: &Node) -> Work {
         if !is_drained(node) {
             Work::Evict
-        } else if self.may_be_needed(pool, node) {
+        } else if self.may_be_needed(pool, node) || pool.goal.blocker(node).is_some() {
             Work::Wait
         } else {
             Work::Delete

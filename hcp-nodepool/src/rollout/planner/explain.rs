@@ -19,6 +19,7 @@ enum Awaited {
     Updating,
     Starting,
     Down,
+    Unhealthy,
     RefusingPods,
     Soaking,
     KeptForRollback,
@@ -34,8 +35,10 @@ impl Awaited {
             Some((Self::Updating, updating.started))
         } else if !node.ready {
             Some((if node.has_been_ready() { Self::Down } else { Self::Starting }, node.since))
+        } else if let Some(since) = node.unhealthy {
+            Some((Self::Unhealthy, since))
         } else if node.drain.is_some() {
-            Some((Self::KeptForRollback, goal.now))
+            goal.blocker(node).is_none().then_some((Self::KeptForRollback, goal.now))
         } else if node.refuses_pods {
             Some((Self::RefusingPods, node.since))
         } else if goal.is_fresh(node) {
@@ -51,6 +54,7 @@ impl Awaited {
             Self::Updating => "is being updated",
             Self::Starting => "is not ready yet",
             Self::Down => "is not ready any more",
+            Self::Unhealthy => "is ready, but not healthy",
             Self::RefusingPods => "is ready, but accepts no pods",
             Self::Soaking => "is ready, but not for long enough",
             Self::KeptForRollback => {
@@ -61,7 +65,7 @@ impl Awaited {
     }
 }
 
-pub(super) fn finding(severity: Severity, rule: RolloutRule) -> Finding<RolloutRule> {
+fn finding(severity: Severity, rule: RolloutRule) -> Finding<RolloutRule> {
     Finding::new(severity, JsonPath::root(), rule)
 }
 
@@ -78,7 +82,7 @@ pub(super) fn explain_drain(goal: &Goal<'_>, node: &Node) -> Option<Finding<Roll
         return None;
     }
     let any = |is_meant: fn(&PodStep) -> bool| drain.pods.iter().any(is_meant);
-    let needs_person = any(|pod| matches!(pod.step, Step::Blocked(_) | Step::RunsToItsEnd));
+    let needs_person = any(|pod| pod.is_blocked() || pod.step == Step::RunsToItsEnd);
     let never = any(|pod| matches!(&pod.step, Step::Blocked(budgets) if budgets.len() > 1));
     // With a short timeout, a person has to know in time.
     let half = ends.map_or(USUAL_DRAIN, |end| end.duration_since(drain.started) / 2);
@@ -89,6 +93,24 @@ pub(super) fn explain_drain(goal: &Goal<'_>, node: &Node) -> Option<Finding<Roll
     } else {
         is_long.then(|| finding(severity, RolloutRule::DrainSlow { node, pods }))
     }
+}
+
+/// Says that a control-plane node waits for another one, unless the rollout is busy with that one.
+pub(super) fn explain_control_plane(goal: &Goal<'_>) -> Option<Finding<RolloutRule>> {
+    let is_due =
+        |node: &&Node| node.control_plane && !goal.is_fresh(node) && node.updating.is_none();
+    goal.observed.nodes.iter().filter(is_due).find_map(|node| {
+        let other = goal.blocker(node).filter(|other| !goal.is_busy(other))?;
+        let (severity, problem) = match &other.problem {
+            _ if other.deleting.is_some() => (Severity::Warning, "it is being deleted"),
+            _ if !other.ready => (Severity::Warning, "it is not ready"),
+            _ if other.cordoned => (Severity::Warning, "somebody has cordoned it"),
+            _ if other.unhealthy.is_none() => (Severity::Notice, "its soak time is not over"),
+            problem => (Severity::Warning, problem.as_deref().unwrap_or("it is not healthy")),
+        };
+        let [node, other, problem] = [&*node.name, &other.name, problem].map(str::to_owned);
+        Some(finding(severity, RolloutRule::ControlPlane { node, other, problem }))
+    })
 }
 
 /// Says once that nodes wait for other drains. A person must know if the drain of another pool does not end.

@@ -79,7 +79,12 @@ impl<'a> Goal<'a> {
     /// Returns `true` if the node counts as in service.
     pub(super) fn serves(&self, node: &Node) -> bool {
         let soaked = !self.is_fresh(node) || self.has_passed(node.since, self.strategy.soak);
-        self.is_up(node) && !node.refuses_pods && soaked
+        self.is_up(node) && !node.refuses_pods && node.unhealthy.is_none() && soaked
+    }
+
+    /// Returns the control-plane node for which this one must wait.
+    pub(super) fn blocker(&self, node: &Node) -> Option<&'a Node> {
+        self.observed.control_plane_blocker(node, self.strategy.soak, self.now)
     }
 
     pub(super) fn has_passed(&self, since: Timestamp, duration: SignedDuration) -> bool {

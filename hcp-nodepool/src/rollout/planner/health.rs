@@ -16,6 +16,7 @@ impl<'a> Pool<'a> {
             let since = match &node.updating {
                 Some(update) if update.to == *target && !was_dead(node, update) => update.started,
                 None if self.goal.is_fresh(node) && !node.ready => node.since,
+                None if self.goal.is_fresh(node) => node.unhealthy?,
                 _ => return None,
             };
             let stays = node.drain.is_none() || self.goal.is_in_place();

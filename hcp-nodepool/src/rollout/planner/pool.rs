@@ -94,7 +94,14 @@ impl<'a> Pool<'a> {
         let would_return = node.ready
             && self.capacity.up_for(node) < self.needed(node) + usize::from(self.goal.is_up(node));
         let returns = !self.goal.is_fresh(node) && self.returns(node, &self.capacity);
-        is_at_floor || would_return || returns || self.goal.is_busy(node)
+        // An update may heal a node. But if many fail their check, the cause is elsewhere.
+        let is_one_of_many = node.unhealthy.is_some() && self.capacity.in_service < floor;
+        node.protected
+            || is_one_of_many
+            || is_at_floor
+            || would_return
+            || returns
+            || self.goal.is_busy(node)
     }
 
     /// Returns `true` if a drained node is neither surplus, nor one that the strategy renews.

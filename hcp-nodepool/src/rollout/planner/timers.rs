@@ -21,7 +21,10 @@ pub(super) fn look_again(goal: &Goal<'_>, is_finished: bool) -> Option<Timestamp
         let broken = repair_after.filter(|_| !node.ready).map(|after| (node.since, after));
         let back =
             repair_after.filter(|_| node.ready && !is_finished).map(|_| (node.since, RETURNING));
-        [back, deletion, update, drain, end, ready, late, lost, broken].into_iter().flatten()
+        let unhealthy = node.unhealthy.map(|since| (since, *deadline));
+        [unhealthy, back, deletion, update, drain, end, ready, late, lost, broken]
+            .into_iter()
+            .flatten()
     });
     let times =
         times.chain(goal.observed.other_drains.iter().map(|drain| (drain.started, *deadline)));

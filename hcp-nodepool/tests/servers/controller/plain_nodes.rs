@@ -1,5 +1,12 @@
 //! Rollouts over plain nodes. The test plays the kubelets, and the program that updates the nodes.
 
+mod beside_kubectl;
+mod control_plane;
+mod pods;
+mod refusals;
+mod replicas;
+mod webhook;
+
 use hcp_nodepool::kube::{NodeRollout, NodeStep};
 use hcp_nodepool::rollout::{Strategy, Update};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -149,10 +156,14 @@ async fn a_rollout_may_die_after_any_write() -> Result {
     let mut deaths = 0;
     let mut rebooting: Option<String> = None;
     for pass in 0..PASSES {
-        let step =
-            async |client: Client| cluster.rollout(&client, 1).step(is_outdated, now()).await;
-        // A step has at most two writes, so two of three steps die if they have something to do.
-        let step = killed_after_write(client, 1 + pass % 3, step).await.transpose()?;
+        // The lock and the order of a killed process expire.
+        let time = later(i64::try_from(pass)?);
+        let step = async |client: Client| {
+            let rollout = cluster.rollout(&client, 1);
+            rollout.with_repeat_after(SignedDuration::from_secs(50)).step(is_outdated, time).await
+        };
+        // A step has at most three writes, so three of four steps die if they have something to do.
+        let step = killed_after_write(client, 1 + pass % 4, step).await.transpose()?;
         let out = cluster.out_of_service().await?;
         assert!(out.len() <= 1, "{out:?}");
         match step {
@@ -208,7 +219,6 @@ async fn a_node_that_does_not_return_stops_the_rollout() -> Result {
 
     // The update needed no reboot, so the node has been ready for long. It soaks nevertheless.
     cluster.report("stop-0", "new", true).await?;
-    let later = |minutes| now() + SignedDuration::from_mins(minutes);
     for minutes in [20, 21, 29] {
         assert!(draining(&rollout.step(is_outdated, later(minutes)).await?.plan).is_none());
     }
@@ -223,7 +233,7 @@ async fn a_rollout_can_be_called_off() -> Result {
     let cluster = Cluster::create(client, "off", 3).await?;
     assert_eq!(steps(&mut cluster.rollout(client, 1), 2).await?.drained, ["off-0"]);
     let mut wider = cluster.rollout(client, 2);
-    assert_eq!(steps(&mut wider, 2).await?.drained, ["off-0"], "a new process gets the node again");
+    assert!(steps(&mut wider, 1).await?.drained.is_empty(), "no second order for off-0");
     assert_eq!(cluster.out_of_service().await?, ["off-0", "off-1"]);
     // Neither node is selected any more.
     let mut rollout = wider.with_nodes(|node| node.name_any() == "off-2");
@@ -240,6 +250,46 @@ async fn steps(rollout: &mut NodeRollout, count: usize) -> Result<NodeStep> {
         all.drained.extend(step.drained);
     }
     Ok(all)
+}
+
+fn later(minutes: i64) -> Timestamp {
+    now() + SignedDuration::from_mins(minutes)
+}
+
+/// Creates an object of any kind. Pods and service accounts are in `default` unless they say otherwise.
+async fn create(client: &Client, object: &Value) -> Result {
+    let object: DynamicObject = typed(object)?;
+    let kind = ApiResource::from_gvk(&object.types.as_ref().expect("a kind").try_into()?);
+    let api = match object.namespace() {
+        Some(namespace) => Api::namespaced_with(client.clone(), &namespace, &kind),
+        None if kind.group.is_empty() => Api::default_namespaced_with(client.clone(), &kind),
+        None => Api::all_with(client.clone(), &kind),
+    };
+    api.create(&PostParams::default(), &object).await?;
+    Ok(())
+}
+
+/// Does what the scheduler does.
+async fn bind(pods: &Api<Pod>, pod: &str, node: &str) -> Result {
+    let binding = json!({ "metadata": { "name": pod }, "target": { "name": node } });
+    let _: Value =
+        pods.create_subresource("binding", pod, &PostParams::default(), &binding).await?;
+    Ok(())
+}
+
+async fn grant(client: &Client, group: &str, verb: &str, resource: &str) -> Result {
+    for mut object in [
+        json!({ "kind": "ClusterRole", "rules": [{ "apiGroups": ["*"], "verbs": [verb], "resources": [resource] }] }),
+        json!({
+            "kind": "ClusterRoleBinding", "roleRef": { "kind": "ClusterRole", "name": group },
+            "subjects": [{ "kind": "Group", "name": group }],
+        }),
+    ] {
+        object["apiVersion"] = "rbac.authorization.k8s.io/v1".into();
+        object["metadata"] = json!({ "name": group });
+        create(client, &object).await?;
+    }
+    Ok(())
 }
 
 fn is_outdated(node: &Node) -> bool {
@@ -273,6 +323,21 @@ impl Cluster {
         let conditions =
             json!([{ "type": "Ready", "status": if ready { "True" } else { "False" } }]);
         let status = json!({ "nodeInfo": { "kernelVersion": kernel }, "conditions": conditions });
+        self.set_status(name, status).await
+    }
+
+    /// Reports a reboot so quick that the Node has stayed ready.
+    async fn reboot(&self, name: &str, kernel: &str) -> Result {
+        self.set_status(name, json!({ "nodeInfo": { "kernelVersion": kernel, "bootID": now() } }))
+            .await
+    }
+
+    async fn patch(&self, name: &str, patch: Value) -> Result {
+        self.nodes.patch(name, &PatchParams::default(), &Patch::Merge(patch)).await?;
+        Ok(())
+    }
+
+    async fn set_status(&self, name: &str, status: Value) -> Result {
         let patch = Patch::Merge(json!({ "status": status }));
         self.nodes.patch_status(name, &PatchParams::default(), &patch).await?;
         Ok(())

@@ -1,0 +1,209 @@
+//! One step: read, plan, take the lock, act, and record.
+
+use std::collections::BTreeSet;
+use std::error::Error;
+
+use futures_util::{StreamExt as _, stream};
+use hcp_core::Severity;
+use jiff::{SignedDuration, Timestamp};
+
+use super::adjust::{self, drain_of};
+use super::observe::Seen;
+use super::record::{Lock, Record};
+use super::updates::Again;
+use super::{IsOutdated, NodeRollout, NodeStep, POLL_INTERVAL, access};
+use crate::kube::controller::wait;
+use crate::kube::gate::{Constraints, gate};
+use crate::kube::nodes::PARALLEL;
+use crate::kube::{ControllerError, tenant};
+use crate::rollout::{self, Action, Observed, Plan, RolloutRule, Update};
+
+impl NodeRollout {
+    /// Takes a step that returns at most `most` drained nodes.
+    pub(super) async fn take_step(
+        &mut self,
+        is_outdated: IsOutdated<'_>,
+        most: usize,
+        now: Timestamp,
+    ) -> Result<NodeStep, ControllerError> {
+        let is_in_place = matches!(self.strategy.update, Update::InPlace { .. });
+        if !is_in_place || self.strategy.repair_after.is_some() {
+            return Err(ControllerError::Refused(format!(
+                "rollout {} cannot create or delete machines; use `Update::in_place` (`update: {{inPlace: {{maxUnavailable: 1}}}}`), without `repair_after`",
+                self.name
+            )));
+        }
+        // The record comes first. If it is unchanged at our write, no replica has cordoned a node
+        // since we listed them.
+        let mut record = Record::read(&self.client, &self.namespace, &self.name).await?;
+        let stored = &record.content.updates;
+        self.replica.returned.retain(|node| stored.is_running(node));
+        let mut seen = self.observe(&mut record, is_outdated, now).await?;
+        let plan = self.rehearsed_plan(&mut seen, most, now).await?;
+        if record.is_locked_against(&self.replica.id, now) {
+            return Ok(give_way(plan, now));
+        }
+        match self.act(plan.clone(), seen, record, now).await {
+            Err(error) if error.is_conflict() => Ok(give_way(plan, now)),
+            step => step,
+        }
+    }
+
+    /// Plans until no drain would begin on a node with protected pods.
+    async fn rehearsed_plan(
+        &self,
+        seen: &mut Seen,
+        most: usize,
+        now: Timestamp,
+    ) -> Result<Plan, ControllerError> {
+        let mut rehearsed = BTreeSet::new();
+        let mut protected = Vec::new();
+        loop {
+            let mut plan = self.plan(seen, most, now);
+            let mut new = new_drains(&plan, &seen.observed);
+            new.retain(|node| rehearsed.insert(node.clone()));
+            if new.is_empty() {
+                for rule in protected {
+                    plan.find(Severity::Warning, rule);
+                }
+                return Ok(plan);
+            }
+            for state in &mut seen.observed.nodes {
+                if new.contains(&state.name) {
+                    let pods = self.rehearse(&state.name, &seen.nodes, now).await?;
+                    state.protected = !pods.is_empty();
+                    let rule = RolloutRule::PodsProtected { node: state.name.clone(), pods };
+                    protected.extend(state.protected.then_some(rule));
+                }
+            }
+        }
+    }
+
+    fn plan(&self, seen: &Seen, most: usize, now: Timestamp) -> Plan {
+        let Seen { nodes, machines, observed, .. } = seen;
+        let mut plan = rollout::plan(observed, &self.strategy, now);
+        adjust::wait_for_volumes(&mut plan, seen, self.volume_timeout, now);
+        adjust::continue_updates(&mut plan, seen, self.strategy.soak, now);
+        adjust::limit(&mut plan, observed, most);
+        let stale = machines.all.iter().filter(|machine| nodes.has_old_drain(machine));
+        let stale_drains = stale.map(|machine| machine.state.name.clone()).collect();
+        let mut plan = gate(plan, observed, Constraints { stale_drains, ..Constraints::default() });
+        plan.finished &= plan.actions.is_empty();
+        let next = now.saturating_add(wait(&plan, observed, now).min(POLL_INTERVAL)).unwrap_or(now);
+        plan.look_again = Some(plan.look_again.map_or(next, |time| time.min(next)));
+        plan
+    }
+
+    async fn act(
+        &self,
+        mut plan: Plan,
+        mut seen: Seen,
+        mut record: Record,
+        now: Timestamp,
+    ) -> Result<NodeStep, ControllerError> {
+        self.lock(&plan, &seen.observed, &mut record, now).await?;
+        let steps: Vec<_> =
+            plan.actions.iter().map(|action| self.carry_out(action, &seen, now)).collect();
+        let results: Vec<_> = stream::iter(steps).buffered(PARALLEL).collect().await;
+        let mut failure = seen.nodes.failure.take();
+        let Seen { nodes, observed, static_pods, again, .. } = &seen;
+        let updates = &mut record.content.updates;
+        let mut drained = Vec::new();
+        for (action, result) in std::mem::take(&mut plan.actions).into_iter().zip(results) {
+            match result {
+                Ok(()) => {
+                    if let Action::Update { node: name } = &action
+                        && let Some(node) = nodes.get(name)
+                    {
+                        updates.order(node, static_pods.get(name), observed, &self.replica, now);
+                        drained.push(name.clone());
+                    }
+                    plan.actions.push(action);
+                }
+                // The node has changed since it was read. The next step sees how.
+                Err(error) if error.is_conflict() => {}
+                Err(error) => failure = failure.or(Some(error)),
+            }
+        }
+        if updates.is_empty() && observed.nodes.iter().all(|node| node.revision == plan.revision) {
+            record.delete().await?;
+        } else {
+            // The record comes before the update, which may delete the node and its annotations.
+            record.content.lock = None;
+            record.save().await?;
+        }
+        match failure {
+            Some(error) if drained.is_empty() => return Err(error),
+            // One node must not hold up the others. If the failure lasts, the next step returns it.
+            Some(error) => tracing::warn!(rollout = self.name, error = &error as &dyn Error),
+            None => {}
+        }
+        adjust::explain_updates(&mut plan, &seen);
+        let mut repeated = drained.clone();
+        repeated.retain(|node| again.get(node) == Some(&Again::Abandoned));
+        Ok(NodeStep { plan, drained, repeated })
+    }
+
+    /// Takes the lock, unless the plan only continues drains. Before the first cordon, this also
+    /// proves that the record can be written.
+    async fn lock(
+        &self,
+        plan: &Plan,
+        observed: &Observed,
+        record: &mut Record,
+        now: Timestamp,
+    ) -> Result<(), ControllerError> {
+        let needs_lock = plan.actions.iter().any(|action| match action {
+            Action::Drain { node, .. } => drain_of(observed, node).is_none(),
+            Action::Uncordon { .. } => record.exists(),
+            _ => true,
+        });
+        if !needs_lock {
+            return Ok(());
+        }
+        if !record.exists() {
+            tenant::budgets(&self.client).await?;
+            let name = Record::name_of(&self.name);
+            access::check_record(&self.client, &self.namespace, &name).await?;
+        }
+        record.content.lock = Some(Lock { holder: self.replica.id.clone(), taken: now });
+        record.save().await
+    }
+
+    async fn carry_out(
+        &self,
+        action: &Action,
+        Seen { nodes, machines, .. }: &Seen,
+        now: Timestamp,
+    ) -> Result<(), ControllerError> {
+        let machine = machines.all.iter().find(|machine| machine.node.as_deref() == action.node());
+        match (action, machine) {
+            (Action::Drain { .. }, Some(machine)) => {
+                nodes.drain(machine, &self.evictions, now).await.map(drop)
+            }
+            (Action::Update { .. }, Some(machine)) => nodes.confirm(machine, now).await,
+            (Action::Uncordon { .. }, Some(machine)) => nodes.uncordon(machine).await,
+            (Action::Create { .. } | Action::Delete { .. }, _) | (_, None) => {
+                Err(ControllerError::Refused(format!(
+                    "rollout {} cannot {action}; report this as a fault of hcp-nodepool",
+                    self.name
+                )))
+            }
+        }
+    }
+}
+
+fn new_drains(plan: &Plan, observed: &Observed) -> Vec<String> {
+    let drains = plan.actions.iter().filter(|action| matches!(action, Action::Drain { .. }));
+    let new = drains.filter_map(Action::node).filter(|node| drain_of(observed, node).is_none());
+    new.map(str::to_owned).collect()
+}
+
+/// Returns the step of a replica that leaves the actions to another one.
+fn give_way(mut plan: Plan, now: Timestamp) -> NodeStep {
+    plan.actions.clear();
+    plan.finished = false;
+    plan.find(Severity::Notice, RolloutRule::OtherReplica);
+    plan.look_again = now.checked_add(SignedDuration::from_secs(2)).ok();
+    NodeStep { plan, drained: Vec::new(), repeated: Vec::new() }
+}

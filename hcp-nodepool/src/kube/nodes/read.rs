@@ -1,0 +1,174 @@
+//! Reads the nodes, and plans the drains that have begun.
+
+use ::kube::api::ListParams;
+use ::kube::{Client, ResourceExt as _};
+use futures_util::{StreamExt as _, stream};
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::core::v1::{Node as KubeNode, Pod};
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+
+use super::{Listed, Nodes, PARALLEL, has_drain};
+use crate::drain::{self, Budgets, Drain, DrainState, PodStep, Skip, Step};
+use crate::kube::drain_record::DrainRecord;
+use crate::kube::placement::has_returned;
+use crate::kube::{ControllerError, tenant, volumes};
+use crate::node::{is_cordoned, ready};
+
+/// The way in which the controller or a rollout drains.
+pub(in crate::kube) struct DrainRules<'a> {
+    /// The `NodeRollout`, or `None` for the controller.
+    pub(in crate::kube) owner: Option<&'a str>,
+    /// Selects the nodes to which `timeout` and `choose` apply.
+    pub(in crate::kube) is_ours: &'a (dyn Fn(&KubeNode) -> bool + Sync),
+    pub(in crate::kube) timeout: Option<SignedDuration>,
+    /// Without a limit on drains, the pods of other nodes do not matter.
+    pub(in crate::kube) has_limit: bool,
+    pub(in crate::kube) evicts_skipped_pods: bool,
+    pub(in crate::kube) choose: Choose<'a>,
+}
+
+/// Returns the step that replaces the eviction of a pod, given all pods of its node.
+type Choose<'a> = &'a (dyn Fn(&Pod, &[Pod], &Nodes) -> Option<Step> + Sync);
+
+impl Nodes {
+    /// Reads the nodes, and the pods of those that are being drained.
+    pub(in crate::kube) async fn read(
+        client: &Client,
+        rules: &DrainRules<'_>,
+        now: Timestamp,
+    ) -> Result<Self, ControllerError> {
+        let mut nodes = Self::list(client, &ListParams::default()).await?;
+        nodes.owner = rules.owner.map(str::to_owned);
+        let draining = nodes.all.iter().filter(|(_, node)| {
+            has_drain(node) && is_cordoned(node) && (rules.has_limit || (rules.is_ours)(node))
+        });
+        let draining: Vec<_> = draining.map(|(name, _)| name.clone()).collect();
+        if draining.is_empty() {
+            return Ok(nodes);
+        }
+        let budgets = tenant::budgets(client).await?;
+        let lists =
+            draining.into_iter().map(async |name| (tenant::pods_on(client, &name).await, name));
+        let mut lists = stream::iter(lists).buffered(PARALLEL);
+        // Otherwise each node would ask for the same disruption, and all but one would wait for their refusals.
+        let mut shared = Budgets::new(&budgets);
+        while let Some((pods, name)) = lists.next().await {
+            let Some(node) = nodes.all.get(&name) else { continue };
+            let record = DrainRecord(node);
+            let drain = match pods {
+                Ok(pods) => {
+                    let created = pods.iter().filter_map(|pod| Some(pod.creation_timestamp()?.0));
+                    let newest_pod = created.max().unwrap_or(Timestamp::UNIX_EPOCH);
+                    let volumes_to_detach = volumes::to_detach(node, &pods);
+                    nodes.listed.insert(name.clone(), Listed { newest_pod, volumes_to_detach });
+                    nodes.plan_drain(node, pods, &budgets, &mut shared, rules, now)
+                }
+                // Other nodes go on. This one waits for a pass in which its pods can be read.
+                Err(error) => {
+                    nodes.failure.get_or_insert(error);
+                    let timeout = rules.timeout.filter(|_| (rules.is_ours)(node));
+                    let started = counted_start(record, timeout, now);
+                    let (ends, state, pods) = (None, DrainState::Waiting, Vec::new());
+                    Drain { started, ends, ended: None, state, pods }
+                }
+            };
+            let first = record.ended().map(|ended| record.first_ended().unwrap_or(ended));
+            nodes.drains.insert(name, Drain { ended: first, ..drain });
+        }
+        Ok(nodes)
+    }
+
+    fn plan_drain(
+        &self,
+        node: &KubeNode,
+        mut pods: Vec<Pod>,
+        budgets: &[PodDisruptionBudget],
+        shared: &mut Budgets<'_>,
+        rules: &DrainRules<'_>,
+        now: Timestamp,
+    ) -> Drain {
+        if rules.evicts_skipped_pods {
+            for pod in &mut pods {
+                pod.labels_mut().retain(|key, value| key != drain::DRAIN_LABEL || value != "skip");
+            }
+        }
+        let record = DrainRecord(node);
+        let is_ours = (rules.is_ours)(node);
+        let timeout = rules.timeout.filter(|_| is_ours);
+        let responds = ready(node).is_none_or(|ready| ready.status != "Unknown");
+        let choose = |pod: &Pod| {
+            let returned = has_returned(pod, record.newest_pod());
+            let chosen = (rules.choose)(pod, &pods, self).filter(|_| is_ours);
+            chosen.or_else(|| returned.then_some(Step::Skip(Skip::Returned)))
+        };
+        let plan = |budgets: &mut Budgets<'_>, started| {
+            drain::plan_with(&pods, budgets, &choose, responds, started, timeout, now)
+        };
+        let started = counted_start(record, timeout, now);
+        let mut drain =
+            if is_ours { plan(shared, started) } else { plan(&mut Budgets::new(budgets), started) };
+        if has_unasked_pods(node, &drain, &pods, now) {
+            drain = plan(&mut Budgets::new(budgets), now);
+        }
+        for pod in &mut drain.pods {
+            if matches!(pod.step, Step::Evict | Step::Blocked(_)) {
+                pod.denial = record.denial(&pod.uid);
+            }
+        }
+        drain
+    }
+}
+
+/// Returns the start of a drain, without the time that does not count for its timeout.
+fn counted_start(
+    record: DrainRecord<'_>,
+    timeout: Option<SignedDuration>,
+    now: Timestamp,
+) -> Timestamp {
+    // The time begins when the first pod is asked to leave.
+    let Some((started, continued)) = record.started().zip(record.continued()) else { return now };
+    let until = record.ended().unwrap_or(now).min(now);
+    // The time stands still after the end. Pods may have come back since.
+    let took = until.duration_since(drain::without_gap(started, continued, timeout, until));
+    // System pods get half of the timeout, even if somebody has set or shortened it meanwhile.
+    let most = timeout.filter(|timeout| timeout.is_positive() && record.holds_system_pods());
+    now.saturating_sub(most.map_or(took, |most| took.min(most / 2))).unwrap_or(now)
+}
+
+/// Returns `true` if a drain has timed out after an interruption, with pods that have had no chance to leave. Either they have come
+/// since, or nothing blocks them any more. The time begins again then.
+fn has_unasked_pods(node: &KubeNode, drain: &Drain, pods: &[Pod], now: Timestamp) -> bool {
+    let gap = drain::longest_gap(None) * 2;
+    let is_later = |at: Timestamp| {
+        DrainRecord(node).continued().is_some_and(|continued| at.duration_since(continued) > gap)
+    };
+    let is_unasked = |it: &PodStep| match it.step {
+        Step::Skip(_) => false,
+        Step::Evict if !DrainRecord(node).has_asked() => true,
+        _ => pods
+            .iter()
+            .filter(|pod| pod.metadata.uid.as_ref() == Some(&it.uid))
+            .filter_map(Pod::creation_timestamp)
+            .any(|at| is_later(at.0)),
+    };
+    drain.state == DrainState::TimedOut && is_later(now) && drain.pods.iter().any(is_unasked)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kube::drain_record::*;
+
+    #[test]
+    fn a_pod_that_may_leave_after_a_pause_is_asked_before_the_timeout_counts() {
+        let at = |minutes| Timestamp::UNIX_EPOCH + SignedDuration::from_mins(minutes);
+        let (pods, mut node) = ([Pod::default()], KubeNode::default());
+        node.annotations_mut().insert(DRAIN_CONTINUED.to_owned(), at(9).to_string());
+        let drain =
+            drain::plan(&pods, &[], true, at(0), Some(SignedDuration::from_mins(10)), at(10));
+        assert!(!has_unasked_pods(&node, &drain, &pods, at(10)));
+        assert!(has_unasked_pods(&node, &drain, &pods, at(60)));
+        node.annotations_mut().insert(DRAIN_ASKED.to_owned(), "true".to_owned());
+        assert!(!has_unasked_pods(&node, &drain, &pods, at(60)));
+    }
+}
