@@ -50,6 +50,7 @@
 //! | `files` | no | the module `files`: rules in monitors, ConfigMaps and `prometheus.yml`; saved payloads |
 //! | `layer` | no | the module `layer`, without TLS and without a runtime |
 //! | `proxy` | no | the module `proxy`, with tokio, hyper and rustls |
+//! | `schemars` | no | `JsonSchema` for [`relabel::Rule`], for your custom resources |
 //! | `usage` | no | the module `usage`, with a parser for PromQL |
 //!
 //! Without `files` and `proxy`, the crate does no I/O and reads no clock. The proxy installs no crypto provider, subscriber or signal handler, and leaves no task

@@ -23,6 +23,7 @@ const SHORT: &[Example] = &[
         "filter_file",
         &[RULES, "benches/data/kube-apiserver.prom.gz", "target/kube-apiserver-kept.prom"],
     ),
+    ("filter_server", &[]),
     ("lint_sre_config", &[]),
     ("metrics_usage", &["derive", "examples/data/usage", "etcd=benches/data/etcd.prom.gz"]),
     ("filtering_proxy", &[RULES, "once"]),

@@ -82,6 +82,7 @@ mod tests {
     fn every_example_of_the_manual_is_compiled() {
         let mut program = code(include_str!("../consumer/lib.rs"));
         program.push_str(&code(include_str!("../../examples/restore_operator.rs")));
+        program.push_str(&code(include_str!("../../examples/filter_server.rs")));
         // The example of a crate's README is a doc test.
         for name in super::CRATES {
             let readme = super::root().join(name).join("README.md");

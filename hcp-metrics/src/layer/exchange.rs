@@ -12,8 +12,9 @@ use http_body_util::Full;
 
 use super::error::LayerError;
 use super::read::{Kept, read};
+use super::warning::Warning;
 use super::{ActiveRules, BoxError, Settings};
-use crate::exposition::{ProtobufError, ProtobufErrorKind};
+use crate::exposition::{Counts, ProtobufError, ProtobufErrorKind};
 use crate::transfer::accept::{Accept, ContentType, allows_gzip};
 use crate::transfer::any_filter::{AnyFilter, FilterError};
 use crate::transfer::headers::{is_gzip, joined, shown};
@@ -83,7 +84,8 @@ impl Exchange {
             Err(error) => Err(error),
         };
         let mut response = match kept {
-            Ok(kept) => {
+            Ok((kept, counts)) => {
+                self.warn_once(&counts);
                 for name in OUTDATED {
                     head.headers.remove(name);
                 }
@@ -94,6 +96,14 @@ impl Exchange {
         let length = response.body().len();
         response.headers_mut().insert(CONTENT_LENGTH, length.into());
         response.map(|body| if self.is_head { Full::default() } else { Full::new(body) })
+    }
+
+    fn warn_once(&self, counts: &Counts) {
+        if let Some(warning) = Warning::of(self.rules.rules.rules(), &self.settings.options, counts)
+            && !self.rules.has_warned.swap(true, Ordering::Relaxed)
+        {
+            tracing::warn!("{warning}; {}", Warning::REMEDY);
+        }
     }
 
     fn filter_for(&self, headers: &HeaderMap) -> Result<(AnyFilter, Kept), LayerError> {

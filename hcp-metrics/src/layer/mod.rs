@@ -21,12 +21,16 @@
 //! | another type or encoding, a malformed body, or too many kept bytes | the status 500 with the cause, which is also logged |
 //! | protobuf that cannot express the result of the rules | a redirect to the same address; your server is then asked for text, until the rules are replaced |
 //!
+//! Prometheus adds `job` and `instance` after this filter. The layer logs one warning if a rule
+//! reads them, or if nothing is kept. See [`FilterOptions::with_target_labels`].
+//!
 //! The layer holds the kept samples of a response in memory, but never the whole response. It needs
 //! no particular runtime.
 
 mod error;
 mod exchange;
 mod read;
+mod warning;
 
 use std::pin::Pin;
 use std::sync::atomic::AtomicBool;
@@ -65,6 +69,7 @@ struct ActiveRules {
     rules: Rules,
     /// `true` once protobuf could not express the result of these rules.
     needs_text: AtomicBool,
+    has_warned: AtomicBool,
 }
 
 #[derive(Clone, Debug)]
@@ -126,7 +131,11 @@ impl FilterLayer {
 
 impl ActiveRules {
     fn new(rules: Rules) -> Arc<Self> {
-        Arc::new(Self { rules, needs_text: AtomicBool::new(false) })
+        Arc::new(Self {
+            rules,
+            needs_text: AtomicBool::new(false),
+            has_warned: AtomicBool::new(false),
+        })
     }
 }
 

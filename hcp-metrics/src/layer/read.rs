@@ -11,6 +11,7 @@ use http_body_util::BodyExt as _;
 
 use super::BoxError;
 use super::error::LayerError;
+use crate::exposition::Counts;
 use crate::transfer::any_filter::AnyFilter;
 use crate::transfer::encoder::Encoder;
 use crate::transfer::gunzip::{Gunzip, PIECE, Piece};
@@ -27,12 +28,12 @@ pub(super) struct Kept {
     limit: usize,
 }
 
-/// Returns the kept samples of a body.
+/// Returns the kept samples of a body, and their counts.
 pub(super) async fn read<B>(
     body: B,
     mut filter: AnyFilter,
     mut kept: Kept,
-) -> Result<Bytes, LayerError>
+) -> Result<(Bytes, Counts), LayerError>
 where
     B: Body<Data = Bytes>,
     B::Error: Into<BoxError>,
@@ -54,11 +55,12 @@ where
         gunzip.end();
         kept.add_packed(&mut filter, gunzip).await?;
     }
-    let skipped = filter.finish(&mut kept.pending)?.lines_skipped;
+    let counts = filter.finish(&mut kept.pending)?;
+    let skipped = counts.lines_skipped;
     if skipped > 0 {
         tracing::warn!(skipped, "malformed lines of the metrics were left out");
     }
-    kept.finish()
+    Ok((kept.finish()?, counts))
 }
 
 impl Kept {

@@ -12,6 +12,8 @@ mod program;
 mod recall;
 mod rule;
 mod rules;
+#[cfg(feature = "schemars")]
+mod schema;
 mod step;
 mod template;
 mod validate;

@@ -4,6 +4,8 @@ use super::Action;
 
 /// A relabel rule as an operator wrote it. `None` stands for a field that was left out, which is not the same as an empty field.
 ///
+/// serde reads and writes it as a [`RelabelConfig`](super::RelabelConfig), for custom resources.
+///
 /// Source: Prometheus, `relabel_config`; prometheus-operator, `RelabelConfig`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]

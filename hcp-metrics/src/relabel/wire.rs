@@ -1,6 +1,6 @@
 //! The two spellings of rules: Prometheus' snake case and prometheus-operator's camel case.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Action, Field, Rule};
 
@@ -113,6 +113,19 @@ impl From<RelabelConfig> for Rule {
             target_label: config.target_label,
             replacement: config.replacement,
         }
+    }
+}
+
+impl Serialize for Rule {
+    /// Fails for a rule that is [`NotExpressible`].
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        RelabelConfig::try_from(self).map_err(serde::ser::Error::custom)?.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Rule {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        RelabelConfig::deserialize(deserializer).map(Self::from)
     }
 }
 

@@ -9,7 +9,9 @@ use axum::body::Body;
 use axum::routing::{any, get};
 use bytes::Bytes;
 use futures_util::stream;
+use hcp_metrics::exposition::{FilterOptions, TargetLabels};
 use hcp_metrics::layer::FilterLayer;
+use hcp_metrics::relabel::{Rule, Rules};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
 use http_body_util::Full;
 use hyper::body::Incoming;
@@ -231,4 +233,31 @@ async fn a_server_of_hyper_is_filtered() {
     running.spawn(hyper::server::conn::http1::Builder::new().serve_connection(server, service));
     let answer = Scraper::over(scraper, ask("/metrics", &[])).await.expect("an answer");
     assert_eq!(answer.finish().await.text(), KEPT);
+}
+
+#[tokio::test]
+async fn rules_that_need_a_target_label_get_one_warning() {
+    // With a single subscriber, `tracing` would cache that another test's thread wants no events.
+    let _second = tracing::Dispatch::new(tracing_subscriber::fmt().with_writer(io::sink).finish());
+    for (label, is_given, warning) in [
+        ("job", false, Some("a rule reads the label `job`")),
+        ("namespace", false, Some("the rules drop all 2 samples")),
+        ("job", true, None),
+    ] {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let logger = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
+        let _logging = tracing::subscriber::set_default(logger);
+        let rule = Rule::keep_names(".+;up").with_source_labels([label, "__name__"]);
+        let target = is_given.then(|| TargetLabels::new([(label, "a")]));
+        let filter = FilterLayer::new(Rules::compile(&[rule]).unwrap())
+            .with_options(FilterOptions::default().with_target_labels(target));
+        let server = Server::of(&filter, 200, &[], PLAIN.as_bytes()).await;
+        for _ in 0..2 {
+            let kept = String::from_utf8(server.get("/metrics", &[]).await.body).unwrap();
+            assert_eq!(kept, if is_given { "# TYPE up gauge\nup{job=\"a\"} 1\n" } else { "" });
+        }
+        let log = std::fs::read_to_string(log).unwrap();
+        assert_eq!(log.matches("with_target_labels").count(), warning.iter().len(), "{log}");
+        assert!(log.contains(warning.unwrap_or_default()), "{log}");
+    }
 }

@@ -9,6 +9,8 @@ mod layer;
 mod proxy;
 #[cfg(all(feature = "proxy", feature = "yaml"))]
 mod real_prometheus;
+#[cfg(feature = "schemars")]
+mod schema;
 
 #[cfg(all(feature = "proxy", feature = "yaml"))]
 const PROTOBUF: &str =
