@@ -27,16 +27,27 @@ pub(crate) fn other_versions() -> Result<()> {
     let manual = Program::of_manual(MANUAL)?;
     compiled::versions_besides(LATEST)?.iter().try_for_each(|version| {
         println!("k8s-openapi with {version}");
-        beside_the_workspace(manual.with_feature(LATEST, version)?)
+        beside_the_workspace(manual.with_value(LATEST, version)?)
     })
 }
 
 /// Checks the manual and the README of each crate alone, with no features but those of its lines.
 pub(crate) fn readmes() -> Result<()> {
-    let mut programs = vec![Program::of_manual(MANUAL)?];
+    let mut programs = vec![Program::of_manual(MANUAL)?, Program::of_operator()?];
     for name in CRATES {
         programs.push(Program::of_readme(&format!("{name}/README.md"))?);
     }
+    alone(programs)
+}
+
+/// Checks a host that has kube 3, and one that has kube 4.
+pub(crate) fn other_kube() -> Result<()> {
+    let kube_3 = Program::of_readme("docs/OTHER-KUBE.md")?;
+    let kube_4 = kube_3.with_value("3", "4")?.with_value("0.27", "0.28")?;
+    alone(vec![kube_3, kube_4])
+}
+
+fn alone(programs: Vec<Program>) -> Result<()> {
     programs.into_iter().try_for_each(|program| {
         println!("the lines of {}", program.page);
         let remedy = format!("correct {}, or the crate that is named above", program.page);

@@ -86,6 +86,8 @@ pub(crate) const STAGES: &[Stage] = &[
         what: "as `consumer`, with every other version feature of k8s-openapi", run: |context| with_protoc(context, consumer::other_versions) },
     Stage { name: "readmes", from: Extent::All, track: Track::Background,
         what: "the lines and the example of each crate's README compile alone", run: |context| with_protoc(context, consumer::readmes) },
+    Stage { name: "other-kube", from: Extent::All, track: Track::Background,
+        what: "the four primitives compile in hosts with kube 3 and kube 4", run: |context| with_protoc(context, consumer::other_kube) },
     Stage { name: "features", from: Extent::All, track: Track::Background,
         what: "every crate compiles without features, and with each one alone", run: |context| with_protoc(context, pure_core::try_features) },
     Stage { name: "faults-3.5.12", from: Extent::All, track: Track::Servers,

@@ -36,6 +36,14 @@ impl Program {
         Ok(Self { name: "readme", page: page.to_owned(), lines, source })
     }
 
+    /// Takes a copy of the operator that reboots nodes, with the lines of its README.
+    pub(super) fn of_operator() -> Result<Self> {
+        let page = "examples/node_reboot/README.md";
+        let lines = dependency_lines(page, &read(page)?)?;
+        let source = format!("#![allow(dead_code)]\n{}", read("examples/node_reboot/main.rs")?);
+        Ok(Self { name: "operator", page: page.to_owned(), lines, source })
+    }
+
     /// Takes all examples of the manual.
     pub(super) fn of_samples() -> Result<Self> {
         let page = "xtask/consumer/Cargo.toml";
@@ -46,10 +54,11 @@ impl Program {
         Ok(Self { name: "samples", page: page.to_owned(), lines, source })
     }
 
-    pub(super) fn with_feature(&self, old: &str, new: &str) -> Result<Self> {
+    /// Replaces a feature or a version in the lines.
+    pub(super) fn with_value(&self, old: &str, new: &str) -> Result<Self> {
         let lines = self.lines.replace(&format!("{old:?}"), &format!("{new:?}"));
         if lines == self.lines {
-            let cause = format!("its first lines lack the feature {old:?}");
+            let cause = format!("its first lines lack {old:?}");
             return Err(Error::new(
                 &self.page,
                 cause,
