@@ -25,7 +25,7 @@ pub use builder::KubeEnvBuilder;
 use crate::ports::Ports;
 use crate::server_process::ServerProcess;
 use crate::{EtcdCluster, Pki, TestkitError};
-use access::Access;
+pub(crate) use access::Access;
 
 /// The field manager of applied objects.
 const FIELD_MANAGER: &str = "hcp-testkit";

@@ -15,6 +15,8 @@
 //! [`KubeEnv`] is a real `kube-apiserver` with its own etcd. [`faulty_client`] loses, delays and refuses requests to
 //! it, and [`HostedEtcd`] runs the etcd of a hosted cluster in its pods.
 //!
+//! [`RealNodes`] is a cluster with real kubelets and containers, whose nodes can lose power.
+//!
 //! The module `hypershift` (a feature) runs whole management clusters with the real operators.
 //!
 //! Large functions return a boxed future. Their code is then compiled once in this crate, and not again in every test.
@@ -61,6 +63,8 @@ mod prometheus;
 mod proxy;
 mod quota;
 #[cfg(feature = "kube")]
+mod real_nodes;
+#[cfg(feature = "kube")]
 mod registry;
 #[cfg(feature = "s3")]
 mod s3;
@@ -91,6 +95,8 @@ pub use played_nodes::PlayedNodes;
 #[cfg(feature = "kube")]
 pub use prometheus::{Prometheus, PrometheusProgram, PrometheusSample, PrometheusSeries};
 pub use proxy::PeerProxies;
+#[cfg(feature = "kube")]
+pub use real_nodes::{RealNode, RealNodes, RealNodesBuilder};
 #[cfg(feature = "kube")]
 pub use registry::Registry;
 #[cfg(feature = "s3")]

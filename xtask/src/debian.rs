@@ -26,7 +26,8 @@ pub(crate) fn fetch(suite: &Suite) -> Result<(), String> {
     }
     let folder = own_folder();
     let unpacked = folder.join(format!(".debian.{}", process::id()));
-    let outcome = unpack(suite, &unpacked).and_then(|programs| place(suite, &programs, &folder));
+    let outcome =
+        unpack(suite.debian, &unpacked).and_then(|programs| place(suite, &programs, &folder));
     // Ignore errors: nobody reads this folder below `target/` again.
     let _ = fs::remove_dir_all(&unpacked);
     outcome
@@ -45,7 +46,7 @@ pub(crate) fn install(package: &str) -> Result<(), String> {
 }
 
 /// Returns the version that apt would install. If the package lists are missing, root downloads them first.
-fn candidate(package: &str) -> Result<String, String> {
+pub(crate) fn candidate(package: &str) -> Result<String, String> {
     let ask = || Ok(parse_candidate(&Run::new("apt-cache").args(["policy", package]).capture()?));
     let mut candidate: Result<Option<String>, String> = ask();
     if candidate == Ok(None) && is_root() {
@@ -64,10 +65,10 @@ fn parse_candidate(policy: &str) -> Option<String> {
 }
 
 /// Downloads and unpacks the packages, which does not need root. Returns the folder with the programs.
-fn unpack(suite: &Suite, into: &Path) -> Result<PathBuf, String> {
+pub(crate) fn unpack(packages: &[&str], into: &Path) -> Result<PathBuf, String> {
     let cannot = |error: std::io::Error| format!("{}: {error}", shown(into));
     fs::create_dir_all(into).map_err(cannot)?;
-    Run::new("apt-get").dir(into).args(["download"]).args(suite.debian).capture()?;
+    Run::new("apt-get").dir(into).args(["download"]).args(packages).capture()?;
     for entry in fs::read_dir(into).map_err(cannot)? {
         let package = entry.map_err(cannot)?.path();
         if package.extension().is_some_and(|extension| extension == "deb") {

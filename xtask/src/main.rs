@@ -23,6 +23,7 @@ mod fuzz;
 mod golang;
 mod lanes;
 mod metadata;
+mod nodes;
 mod oracle;
 mod package;
 mod peers;

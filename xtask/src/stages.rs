@@ -13,7 +13,7 @@ use crate::setup::{Folders, Tools};
 use crate::suite::{CLUSTER_API, ETCD_3_5_12, ETCD_3_6, ETCD_3_7, KUBELET, Suite};
 use crate::summary::{Notes, Verdict};
 use crate::test_programs::{ETCD_SERVERS, FAULTS, HYPERSHIFT, Programs};
-use crate::{api, compile, conda, consumer, examples, golang, oracle, package, pure_core};
+use crate::{api, compile, conda, consumer, examples, golang, nodes, oracle, package, pure_core};
 
 /// A stage.
 pub(crate) struct Stage {
@@ -40,6 +40,8 @@ pub(crate) enum Track {
 pub(crate) struct Context {
     extent: Extent,
     changes: Option<Changes>,
+    /// `true` if `--only` has named the stages.
+    is_named: bool,
     tools: Tools,
     programs: OnceLock<Result<Programs>>,
     pub(crate) notes: Notes,
@@ -60,6 +62,8 @@ pub(crate) const STAGES: &[Stage] = &[
         what: "unit and integration tests", run: test },
     Stage { name: "examples", from: Extent::Default, track: Track::Servers,
         what: "the self-contained examples, once each", run: run_examples },
+    Stage { name: "nodes", from: Extent::Default, track: Track::Servers,
+        what: "real kubelets and containers; the long journeys with --all or --only", run: real_nodes },
     Stage { name: "clippy", from: Extent::Default, track: Track::Background,
         what: "lints, all targets and features, warnings denied", run: |context| with_protoc(context, compile::lint) },
     Stage { name: "doctest", from: Extent::Default, track: Track::Background,
@@ -101,16 +105,23 @@ pub(crate) const STAGES: &[Stage] = &[
 ];
 
 impl Context {
-    pub(crate) fn new(extent: Extent, changes: Option<Changes>) -> Self {
+    pub(crate) fn new(extent: Extent, changes: Option<Changes>, is_named: bool) -> Self {
         let notes = Notes::default();
-        Self { extent, changes, tools: Tools::default(), programs: OnceLock::new(), notes }
+        Self {
+            extent,
+            changes,
+            is_named,
+            tools: Tools::default(),
+            programs: OnceLock::new(),
+            notes,
+        }
     }
 
     /// Returns `false` for a stage whose result the changes cannot affect.
     pub(crate) fn needs(&self, stage: &Stage) -> bool {
         self.changes.as_ref().is_none_or(|changes| match stage.name {
             "faults" => changes.affect(FAULTS, ""),
-            "examples" | "doctest" | "api" => changes.has_code(),
+            "nodes" | "examples" | "doctest" | "api" => changes.has_code(),
             _ => true,
         })
     }
@@ -214,6 +225,22 @@ fn hypershift(context: &Context) -> Result<Verdict> {
         .args(["--ignored", "--test-threads=1"])
         .with_assets(&assets)
         .show("fix the tests that are named above")?;
+    Ok(Verdict::Passed)
+}
+
+fn real_nodes(context: &Context) -> Result<Verdict> {
+    if let Some(why) = nodes::obstacle() {
+        return Ok(Verdict::Unsupported(why));
+    }
+    if let Err(why) = nodes::provide() {
+        return Ok(Verdict::NotRun(why));
+    }
+    let assets = context.tools.with_etcd()?;
+    let with_long = context.is_named || context.extent == Extent::All;
+    if with_long {
+        golang::pinned(&ETCD_3_6)?;
+    }
+    context.programs()?.run_on_nodes(with_long, &assets, &context.notes)?;
     Ok(Verdict::Passed)
 }
 

@@ -11,6 +11,8 @@ use crate::run::{Ended, Took, processor_time, variable};
 pub(crate) enum Verdict {
     Passed,
     NotRun(String),
+    /// This kind of machine cannot run the stage. That is no failure in CI either.
+    Unsupported(String),
 }
 
 /// The result and the duration of a stage.
@@ -62,7 +64,9 @@ pub(crate) fn print(outcomes: &[Outcome], notes: Notes, wall: Duration) -> Resul
     );
     let stages = outcomes.iter().map(|Outcome { stage, took, result }| match result {
         Ok(Verdict::Passed) => row(stage, *took, "passed"),
-        Ok(Verdict::NotRun(why)) => row(stage, *took, &format!("NOT RUN: {why}")),
+        Ok(Verdict::NotRun(why) | Verdict::Unsupported(why)) => {
+            row(stage, *took, &format!("NOT RUN: {why}"))
+        }
         Err(_) => row(stage, *took, "FAILED"),
     });
     let total = Took { wall, processor: processor_time(std::process::id()) };

@@ -58,8 +58,8 @@ pub(crate) fn run(selection: &Selection) -> Result<()> {
     }
     let start = stopwatch();
     let extent = selection.extent();
-    let context =
-        Context::new(extent, selection.changed.as_deref().map(Changes::since).transpose()?);
+    let changes = selection.changed.as_deref().map(Changes::since).transpose()?;
+    let context = Context::new(extent, changes, !selection.only.is_empty());
     let outcomes = if selection.only.is_empty() {
         let (stages, others): (Vec<_>, Vec<_>) =
             STAGES.iter().partition(|stage| is_part_of(stage, extent) && context.needs(stage));
@@ -120,7 +120,9 @@ fn run_here(stage: &Stage, context: &Context) -> Outcome {
     let result = (stage.run)(context);
     match &result {
         Ok(Verdict::Passed) => {}
-        Ok(Verdict::NotRun(why)) => eprintln!("warning: {}{NOT_RUN}{why}", stage.name),
+        Ok(Verdict::NotRun(why) | Verdict::Unsupported(why)) => {
+            eprintln!("warning: {}{NOT_RUN}{why}", stage.name);
+        }
         Err(error) => eprintln!("{error}"),
     }
     Outcome { stage: stage.name, took: Took { wall: start.elapsed(), processor: None }, result }

@@ -20,6 +20,8 @@ pub(crate) const HYPERSHIFT: &str = "hcp/tests/hypershift";
 pub(crate) const ETCD_SERVERS: &str = "hcp-etcd/tests/servers";
 /// The journeys of runbooks and the runtime.
 pub(crate) const HOSTED_CLUSTERS: &str = "hcp/tests/hosted_clusters";
+/// The end of the names of programs that start real nodes. They are a separate stage.
+const NODES: &str = "/tests/nodes";
 /// The programs whose ignored tests are long, and belong to `--all`.
 const WITH_LONG_TESTS: [&str; 5] = [
     HOSTED_CLUSTERS,
@@ -31,7 +33,7 @@ const WITH_LONG_TESTS: [&str; 5] = [
 /// The programs that take minutes. They start first, and the other programs with servers last.
 const LONG: [&str; 2] = [HOSTED_CLUSTERS, "hcp-nodepool/tests/servers"];
 /// The ends of the names of programs in which all tests need servers.
-const WITH_SERVERS: [&str; 4] = ["/servers", "/hosted_clusters", FAULTS, HYPERSHIFT];
+const WITH_SERVERS: [&str; 5] = ["/servers", "/hosted_clusters", NODES, FAULTS, HYPERSHIFT];
 /// The unit tests of `hcp-etcd` that run etcd's programs. Unit tests that need an API server leave a quick run by themselves.
 const WITH_ETCD: [&str; 2] = ["grpc::change::tests::", "snapshot::restore::tests::"];
 
@@ -55,6 +57,10 @@ pub(crate) struct Programs {
 impl Program {
     fn needs_servers(&self) -> bool {
         WITH_SERVERS.iter().any(|end| self.name.ends_with(end))
+    }
+
+    fn needs_nodes(&self) -> bool {
+        self.name.ends_with(NODES)
     }
 
     fn command(&self, extent: Extent) -> Run {
@@ -136,13 +142,30 @@ impl Programs {
         Ok(program.command(self.extent))
     }
 
-    /// Runs every program but the fault matrix. [`ETCD_SERVERS`] runs alone, because its probes time out beside many API servers.
+    /// Runs every program without a stage of its own. [`ETCD_SERVERS`] runs alone, because its
+    /// probes time out beside many API servers.
     pub(crate) fn run(&self, assets: &Folders, notes: &Notes) -> Result<()> {
-        let programs = self.built.iter().filter(|program| program.name != FAULTS);
+        let programs =
+            self.built.iter().filter(|program| program.name != FAULTS && !program.needs_nodes());
         let (etcd, others): (Vec<_>, Vec<_>) = programs
             .map(|program| (program.name.clone(), program.command(self.extent).with_assets(assets)))
             .partition(|(name, _)| name == ETCD_SERVERS);
         run_in_lanes([etcd, others], notes)
+    }
+
+    /// Runs the tests on real nodes, one at a time.
+    pub(crate) fn run_on_nodes(
+        &self,
+        with_long: bool,
+        assets: &Folders,
+        notes: &Notes,
+    ) -> Result<()> {
+        let alone = |program: &Program| {
+            let command = program.command(self.extent).with_assets(assets);
+            let long = with_long.then_some("--include-ignored");
+            vec![(program.name.clone(), command.args(["--test-threads=1"]).args(long))]
+        };
+        run_in_lanes(self.built.iter().filter(|program| program.needs_nodes()).map(alone), notes)
     }
 
     /// Runs the tests that need no servers, and notes the others.

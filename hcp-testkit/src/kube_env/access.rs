@@ -29,21 +29,21 @@ const ADMINS: &str = "system:masters";
 
 /// The administrator's certificate, and a TLS configuration that uses it.
 #[derive(Debug, Clone)]
-pub(super) struct Access {
+pub(crate) struct Access {
     certificate: Certificate,
     tls: Arc<ClientConfig>,
 }
 
 impl Access {
     /// Issues a certificate for the group [`ADMINS`].
-    pub(super) fn new(pki: &Pki) -> Result<Self, TestkitError> {
+    pub(crate) fn new(pki: &Pki) -> Result<Self, TestkitError> {
         let certificate = pki.client_cert_in_group("admin", ADMINS)?;
         let tls = Arc::new(tls_config(pki.ca(), &certificate)?);
         Ok(Self { certificate, tls })
     }
 
     /// Returns a kubeconfig. It refers to the files of the certificate and the key.
-    pub(super) fn kubeconfig(&self, ca: &Path, server: &Uri) -> String {
+    pub(crate) fn kubeconfig(&self, ca: &Path, server: &Uri) -> String {
         json!({
             "apiVersion": "v1",
             "kind": "Config",
@@ -68,12 +68,12 @@ impl Access {
     }
 
     /// Returns a client of the server at `uri`.
-    pub(super) fn client(&self, uri: Uri) -> Result<Client, TestkitError> {
+    pub(crate) fn client(&self, uri: Uri) -> Result<Client, TestkitError> {
         self.build(Config::new(uri))
     }
 
     /// Returns a client that sends every request as another user.
-    pub(super) fn client_as(
+    pub(crate) fn client_as(
         &self,
         uri: Uri,
         user: &str,
