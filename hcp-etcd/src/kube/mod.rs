@@ -46,7 +46,7 @@ mod volumes;
 pub use ::kube;
 
 pub use access::Access;
-pub use certificates::Certificates;
+pub use certificates::{Certificates, SecretKeys};
 pub use discovery::{HostedEtcd, KubeError, StatefulSetConfig};
 pub use lease::LeaseLogbook;
 pub use members::PodMembers;
