@@ -298,11 +298,15 @@ pub(crate) fn has_finished(pod: &Pod) -> bool {
 /// The step that follows from the pod alone, or `None` if the pod is to be evicted.
 fn fixed_step(pod: &Pod, responds: bool, now: Timestamp) -> Option<Step> {
     let label = pod.labels().get(DRAIN_LABEL);
+    // A kubelet reports the end of an evicted pod before it removes the pod. With a reboot in
+    // between, a StatefulSet could not create the replacement.
+    let awaits_kubelet =
+        responds && pod.metadata.deletion_timestamp.is_some() && pod.finalizers().is_empty();
     if controller_of(pod).is_some_and(|owner| owner.kind == "DaemonSet") {
         Some(Step::Skip(Skip::DaemonSet))
     } else if is_static(pod) {
         Some(Step::Skip(Skip::Static))
-    } else if has_finished(pod) {
+    } else if has_finished(pod) && !awaits_kubelet {
         Some(Step::Skip(Skip::Finished))
     } else if label.is_some_and(|label| label == "skip") {
         Some(Step::Skip(Skip::Label))

@@ -157,3 +157,14 @@ fn a_system_pod_is_evicted_before_the_timeout_although_others_block() {
     assert_eq!(evicted(&plan(&pods, &[budget("db", "db", 0)], 10, 4)), [""; 0]);
     assert_eq!(evicted(&plan(&pods, &[budget("db", "db", 0)], 10, 5)), ["router"]);
 }
+
+#[test]
+fn an_evicted_pod_that_has_ended_holds_the_drain_up_until_its_kubelet_removes_it() {
+    let ended = |finalizers: &[&str]| {
+        let metadata = json!({ "deletionTimestamp": START, "finalizers": finalizers });
+        [pod("db-0", "db", &json!({ "metadata": metadata, "status": { "phase": "Succeeded" } }))]
+    };
+    assert_eq!(plan(&ended(&[]), &[], 0, 0).state, DrainState::Waiting);
+    assert_eq!(plan_on(false, &ended(&[]), &[], 0, 0).state, DrainState::Drained);
+    assert_eq!(plan(&ended(&["example.com/kept"]), &[], 0, 0).state, DrainState::Drained);
+}
