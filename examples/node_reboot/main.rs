@@ -145,7 +145,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
                 .run(reconcile, |_, _, _| Action::requeue(Duration::from_secs(3)), cx)
                 .filter_map(async |result| result.err())
                 .for_each(async |error| {
-                    eprintln!("{error}: {:?}", std::error::Error::source(&error))
+                    eprintln!("{error}: {:?}", std::error::Error::source(&error));
                 })
                 .await;
         }
