@@ -177,6 +177,7 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
         // Monitors that start at the same time must not compare their leaders at the same time.
         let mut whole = Instant::now() + DAY * u32::try_from(random % 100).unwrap_or(0) / 100;
         let mut unproved = false;
+        let mut was_unverified = false;
         loop {
             let began = Instant::now();
             let is_due = compared.is_none_or(|at| at.elapsed() >= self.config.compare_every);
@@ -193,6 +194,13 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
             if is_due {
                 compared = Some(began);
             }
+            // One failed comparison must not leave the state unknown until the next regular one.
+            let is_unverified =
+                turn.diagnosis.is_unverified() && !turn.diagnosis.all_stores_agree();
+            if is_unverified && !was_unverified {
+                compared = None;
+            }
+            was_unverified = is_unverified;
             if depth == Depth::Everyone {
                 whole = began + DAY;
             }

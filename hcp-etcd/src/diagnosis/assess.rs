@@ -11,6 +11,7 @@ mod next_history;
 mod store_trust;
 #[cfg(test)]
 mod tests;
+mod unverified;
 
 use std::borrow::Cow;
 
@@ -218,7 +219,13 @@ fn cluster_state(
     } else if members.iter().all(well) && alarms.is_empty() {
         // Followers that cannot reach each other may fail to elect the next leader.
         let is_apart = |m: &MemberDiagnosis| m.evidence.contains(&Evidence::PeersCannotConnect);
-        if members.iter().any(is_apart) { ClusterState::AtRisk } else { ClusterState::Healthy }
+        if members.iter().any(is_apart) {
+            ClusterState::AtRisk
+        } else if members.iter().any(MemberDiagnosis::has_failed_check) {
+            ClusterState::Unknown
+        } else {
+            ClusterState::Healthy
+        }
     } else if members.iter().all(|m| well(m) || !m.is_checked()) && alarms.is_empty() {
         ClusterState::Unknown
     } else if at_best.fault_tolerance() <= 0 {

@@ -5,6 +5,7 @@ use std::fmt;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::FailedCheck;
 use crate::health::{AlarmKind, ExitCause, ProbeErrorKind};
 use crate::time::whole_seconds;
 use crate::topology::{ClusterId, MemberId, MemberName};
@@ -142,6 +143,16 @@ pub enum Evidence {
         /// The name in the member list.
         listed: String,
     },
+    /// The member answers, but one of its checks has no result.
+    #[non_exhaustive]
+    CheckFailed {
+        /// The check, and the cause.
+        failure: FailedCheck,
+    },
+    /// The member's `/metrics` gave no answer, so a broken link between followers is not noticed.
+    ///
+    /// This changes no state, because etcd may serve HTTP on another port on purpose.
+    ConnectionsUnknown,
 }
 
 impl fmt::Display for Evidence {
@@ -149,6 +160,10 @@ impl fmt::Display for Evidence {
         match self {
             Self::NoAnswer { kind } => write!(f, "{kind}"),
             Self::ReadFailed { kind } => write!(f, "linearizable read fails: {kind}"),
+            Self::CheckFailed { failure } => failure.fmt(f),
+            Self::ConnectionsUnknown => {
+                f.write_str("its links were not checked: /metrics gives no answer")
+            }
             Self::NotChecked { why } => f.write_str(why),
             Self::NameDiffers { listed } => write!(f, "its name in the member list is {listed:?}"),
             Self::FollowsNoLeader => f.write_str("follows no leader"),

@@ -6,6 +6,7 @@
 mod assess;
 mod bugs;
 mod evidence;
+mod failed_check;
 mod history;
 mod identity;
 mod lineage;
@@ -26,6 +27,7 @@ use crate::topology::{ClusterId, MemberId, MemberName};
 pub use assess::diagnose;
 pub use bugs::KnownBug;
 pub use evidence::Evidence;
+pub use failed_check::FailedCheck;
 pub use history::{Heard, HighWater, History, Joining, MemberHistory};
 pub use lineage::LostHistory;
 
@@ -196,6 +198,7 @@ pub enum ClusterState {
     Split,
     /// Most members cannot be asked, for example because of a tunnel, a certificate or a login. The cluster may be healthy.
     /// Or some were [not checked](MemberDiagnosis::is_checked), and the others are healthy.
+    /// Or all serve, but a [check has failed](MemberDiagnosis::failed_checks).
     Unknown,
 }
 
@@ -264,6 +267,15 @@ impl Diagnosis {
         let is_voter = |m: &&MemberDiagnosis| m.seat.is_some_and(|seat| seat.role == Role::Voter);
         let answer = self.members.iter().filter(is_voter).filter(|m| m.answers_as.is_some());
         matches!(self.stores, Stores::Agree { members } if members >= answer.count())
+    }
+
+    /// Returns `true` if the state is unknown only because a
+    /// [check has failed](MemberDiagnosis::failed_checks). All members serve then.
+    #[must_use]
+    pub fn is_unverified(&self) -> bool {
+        self.cluster == ClusterState::Unknown
+            && self.members.iter().all(MemberDiagnosis::is_healthy_voter)
+            && self.is_quorum_proved()
     }
 
     /// Returns the history for the next diagnosis.
@@ -347,6 +359,19 @@ impl MemberDiagnosis {
     #[must_use]
     pub fn is_checked(&self) -> bool {
         !self.evidence.iter().any(|evidence| matches!(evidence, Evidence::NotChecked { .. }))
+    }
+
+    /// Returns the checks that were tried, and have no result. The member's
+    /// [`state`](Self::state) rests only on the others.
+    pub fn failed_checks(&self) -> impl Iterator<Item = &FailedCheck> {
+        self.evidence.iter().filter_map(|evidence| match evidence {
+            Evidence::CheckFailed { failure } => Some(failure),
+            _ => None,
+        })
+    }
+
+    fn has_failed_check(&self) -> bool {
+        self.failed_checks().next().is_some()
     }
 
     /// Returns `true` if the member list knows the member by another name than the topology does.
@@ -515,12 +540,14 @@ impl fmt::Display for Diagnosis {
         }
         let Quorum { voters, healthy, .. } = self.quorum;
         let (size, tolerance) = (self.quorum.size(), self.quorum.fault_tolerance());
-        write!(f, "cluster {}: {healthy} of {voters} voters healthy, quorum {size}", self.cluster)?;
+        let are = if self.is_unverified() { "serve" } else { "healthy" };
+        write!(f, "cluster {}: {healthy} of {voters} voters {are}, quorum {size}", self.cluster)?;
         let unchecked = self.members.iter().filter(|member| !member.is_checked()).count();
         match tolerance {
             _ if unchecked > 0 && self.is_quorum_proved() => {
                 writeln!(f, " is there, {unchecked} not checked")?;
             }
+            _ if self.is_unverified() => writeln!(f, ", but a check has failed")?,
             0.. => writeln!(f, ", {tolerance} more may fail")?,
             _ => writeln!(f, ", {} too few", -tolerance)?,
         }
@@ -530,7 +557,9 @@ impl fmt::Display for Diagnosis {
             }
         }
         for member in &self.members {
-            if member.is_checked() {
+            if member.state == MemberState::Healthy && member.has_failed_check() {
+                write!(f, "  {}: serves", member.name)?;
+            } else if member.is_checked() {
                 write!(f, "  {}: {}", member.name, member.state)?;
             } else {
                 write!(f, "  {}: not checked", member.name)?;

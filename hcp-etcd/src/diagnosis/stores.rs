@@ -93,9 +93,7 @@ fn is_ahead(a: &Status, b: &Status) -> bool {
 
 fn hashes_differ(a: Option<HashKv>, b: Option<HashKv>) -> bool {
     match (a, b) {
-        (Some(a), Some(b)) => {
-            a.revision == b.revision && a.compact_revision == b.compact_revision && a.hash != b.hash
-        }
+        (Some(a), Some(b)) => a.is_comparable_with(&b) && a.hash != b.hash,
         _ => false,
     }
 }
@@ -105,7 +103,7 @@ fn comparable_hashes(stores: &[Store<'_>]) -> bool {
     let Some(first) = hashes.next() else {
         return false;
     };
-    hashes.all(|h| h.revision == first.revision && h.compact_revision == first.compact_revision)
+    hashes.all(|hash| hash.is_comparable_with(&first))
 }
 
 fn conflict(a: &Store<'_>, b: &Store<'_>) -> bool {

@@ -33,22 +33,62 @@ const KEY: &str = "compact_rev_key";
 const SMALL_STORE: u64 = 64 << 20;
 /// The revision that stands for the latest one of each member.
 const LATEST: u64 = 0;
+/// The greatest number of comparisons in one probe.
+const COMPARISONS: usize = 3;
 
 pub(super) async fn observe(inner: &Inner, depth: Depth) -> Observation {
     inner.renew_tls().await;
-    let mut hashes = Vec::new();
-    if depth != Depth::Status {
-        hashes = hash_comparably(inner, &everyone(inner).await, depth).await;
-    }
-    // Hashing takes time, so ask for fresh answers afterwards.
-    let at = inner.clock.now();
+    let mut at = inner.clock.now();
     let mut members = everyone(inner).await;
-    for (member, hash) in members.iter_mut().zip(hashes) {
-        member.hash = hash;
+    let comparisons = if depth == Depth::Status { 0 } else { COMPARISONS };
+    for _ in 0..comparisons {
+        let hashes = hash_comparably(inner, &members, depth).await;
+        // Hashing takes time, so ask for fresh answers afterwards.
+        at = inner.clock.now();
+        let fresh = everyone(inner).await;
+        let before = std::mem::replace(&mut members, fresh);
+        for ((member, hash), before) in members.iter_mut().zip(hashes).zip(&before) {
+            // A voter that has just returned has missed the comparison.
+            let votes = member.status.as_ref().is_ok_and(|status| !status.is_learner);
+            let missed = before.status.as_ref().err().filter(|_| votes);
+            member.hash = hash.or_else(|| missed.cloned().map(Err));
+        }
+        if !is_worth_repeating(&before, &members) {
+            break;
+        }
     }
     add_peers(inner, &mut members, depth).await;
     reach::settle(&inner.links, &mut members);
     Observation::new(at, inner.topology.clone(), members)
+}
+
+/// Returns `true` if a compaction or a restart may have kept a serving member out of a comparison.
+/// A comparison that has found a difference is kept, and a hash that took too long is not repeated.
+fn is_worth_repeating(before: &[MemberObservation], after: &[MemberObservation]) -> bool {
+    let hashed = || {
+        after.iter().filter_map(|member| {
+            Some((
+                member.status.as_ref().ok()?.cluster_id,
+                member.hash.as_ref()?.as_ref().ok()?,
+                member.read.is_ok(),
+            ))
+        })
+    };
+    let mut is_spoilt = false;
+    for (cluster, hash, serves) in hashed() {
+        for (_, other, other_serves) in hashed().filter(|(of, ..)| *of == cluster) {
+            if hash.is_comparable_with(other) && hash != other {
+                return false;
+            }
+            is_spoilt |= serves && other_serves && hash != other;
+        }
+    }
+    let may_pass = |(before, after): (&MemberObservation, &MemberObservation)| {
+        let Some(Err(error)) = &after.hash else { return false };
+        let is_slow = error.kind == Kind::Timeout && before.status.is_ok();
+        after.read.is_ok() && !is_slow && !error.kind.denies_access()
+    };
+    is_spoilt || before.iter().zip(after).any(may_pass)
 }
 
 async fn everyone(inner: &Inner) -> Vec<MemberObservation> {
@@ -164,6 +204,7 @@ async fn add_peers(inner: &Inner, members: &mut [MemberObservation], depth: Dept
         .is_apart
         .store(connected.any(|others| others.len() + 1 < members.len()), Ordering::Relaxed);
     for (member, told) in members.iter_mut().zip(told) {
+        member.peers_failed = told.is_none() && member.read.is_ok();
         let Some((peers, quota)) = told else { continue };
         member.peers = Some(peers);
         if let Ok(status) = &mut member.status {
@@ -468,4 +509,36 @@ async fn ask_hash(session: &Session, revision: u64, deadline: Deadline) -> Reply
     let latest = answer.header().filter(|_| revision == LATEST);
     let revision = latest.map_or(revision, |header| header.revision().unsigned_abs());
     Ok(HashKv::new(answer.hash(), revision, answer.compact_version()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::recovery::look;
+
+    #[test]
+    fn only_a_comparison_that_a_race_may_have_spoilt_is_repeated() {
+        let hash = |hash, compacted| Ok(HashKv::new(hash, 80, compacted));
+        let failed = |kind| Err(ProbeError::new(kind, ""));
+        for (second, third, third_serves, expected) in [
+            (7, hash(7, -1), true, false),
+            (7, hash(9, 50), true, true),
+            (7, hash(9, 50), false, false),
+            (8, hash(9, 50), true, false),
+            (7, failed(Kind::Refused), true, true),
+            (7, failed(Kind::Refused), false, false),
+            (7, failed(Kind::ConnectionLost), true, true),
+            (7, failed(Kind::Timeout), true, false),
+            (7, failed(Kind::Unauthorized), true, false),
+        ] {
+            let mut members = look(&[(9, 9); 3], None).members;
+            for (member, hash) in members.iter_mut().zip([hash(7, -1), hash(second, -1), third]) {
+                member.hash = Some(hash);
+            }
+            if !third_serves {
+                members[2].read = Err(ProbeError::new(Kind::NoLeader, ""));
+            }
+            assert_eq!(is_worth_repeating(&members, &members), expected, "{:?}", members[2]);
+        }
+    }
 }

@@ -104,7 +104,7 @@ impl ProbeError {
             }
             ProbeErrorKind::Unauthorized if says("permission denied") => (
                 "the etcd user lacks a role",
-                "snapshots and maintenance need `etcdctl user grant-role USER root`",
+                "comparisons, snapshots and maintenance need `etcdctl user grant-role USER root`",
             ),
             ProbeErrorKind::ClientCertificateRefused if says("CertificateExpired") => {
                 ("client certificate refused as expired", "renew it, and check the clock")

@@ -59,6 +59,9 @@ pub struct MemberObservation {
     /// answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peers: Option<Peers>,
+    /// `true` if `peers` were requested, but not answered.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub peers_failed: bool,
     /// The member's process and data. `None` if the supervisor was not asked, or gave no answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<ProcessObservation>,
@@ -275,6 +278,7 @@ impl MemberObservation {
             alarms: Err(error.clone()),
             hash: None,
             peers: None,
+            peers_failed: false,
             process: None,
         }
     }
@@ -373,6 +377,11 @@ impl HashKv {
     #[must_use]
     pub const fn new(hash: u32, revision: u64, compact_revision: i64) -> Self {
         Self { hash, revision, compact_revision }
+    }
+
+    /// Returns `true` if both hashes cover the same revisions.
+    pub(crate) const fn is_comparable_with(&self, other: &Self) -> bool {
+        self.revision == other.revision && self.compact_revision == other.compact_revision
     }
 }
 

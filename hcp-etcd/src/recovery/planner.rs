@@ -9,7 +9,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use crate::diagnosis::{
-    ClusterState, Diagnosis, Evidence, MemberDiagnosis, MemberHistory, MemberState, Stores,
+    ClusterState, Diagnosis, Evidence, FailedCheck, MemberDiagnosis, MemberHistory, MemberState,
+    Stores,
 };
 use crate::health::{AlarmKind, DataState, ProcessObservation, ProcessState};
 use crate::quorum::{Role, quorum_size};
@@ -66,6 +67,9 @@ pub fn plan(
         let tolerance = diagnosis.quorum.fault_tolerance();
         return Plan::new(Action::Nothing, vec![Reason::AllHealthy { tolerance }]);
     }
+    if diagnosis.is_unverified() && mistaken.is_none() {
+        return maintenance().unwrap_or_else(|| unverified(diagnosis, FailedCheck::is_denied));
+    }
     let mut calls = misplaced(diagnosis);
     calls.extend(mistaken);
     let mut planner = Planner { diagnosis, snapshot, policy, now, waits: Vec::new(), calls };
@@ -104,6 +108,9 @@ pub(super) fn plan_only_maintenance(
         let tolerance = diagnosis.quorum.fault_tolerance();
         return Plan::new(Action::Nothing, vec![Reason::AllHealthy { tolerance }]);
     }
+    if diagnosis.is_unverified() {
+        return unverified(diagnosis, |failure| matches!(failure, FailedCheck::Alarms(_)));
+    }
     for member in diagnosis.members.iter().filter(|member| !member.is_healthy_voter()) {
         let name = member.name.clone();
         reasons.push(match member.hidden_by() {
@@ -118,6 +125,24 @@ pub(super) fn plan_only_maintenance(
         reasons.push(Reason::ClusterNotHealthy { state: diagnosis.cluster });
     }
     Plan::new(Action::NeedsHuman, reasons)
+}
+
+/// Returns the plan for a cluster that has no known fault, but a failed check.
+fn unverified(diagnosis: &Diagnosis, needs_human: fn(&FailedCheck) -> bool) -> Plan {
+    let mut action = Action::Nothing;
+    let mut reasons = Vec::new();
+    for member in &diagnosis.members {
+        for failure in member.failed_checks() {
+            if needs_human(failure) {
+                action = Action::NeedsHuman;
+            }
+            reasons.push(Reason::CheckFailed {
+                member: member.name.clone(),
+                failure: failure.clone(),
+            });
+        }
+    }
+    Plan::new(action, reasons)
 }
 
 /// Returns the problems that forbid any action until a person has looked at them.

@@ -5,7 +5,9 @@ use std::fmt;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::diagnosis::{ClusterState, Diagnosis, Evidence, LostHistory, MemberState, Stores};
+use crate::diagnosis::{
+    ClusterState, Diagnosis, Evidence, FailedCheck, LostHistory, MemberState, Stores,
+};
 use crate::health::{ExitCause, ProbeErrorKind, Space, bytes};
 use crate::time::whole_seconds;
 use crate::topology::{MemberId, MemberName};
@@ -245,6 +247,14 @@ pub enum Reason {
     },
     /// Maintenance has not freed enough space to end the NOSPACE alarm.
     QuotaTooSmall,
+    /// A member serves, but one of its checks has no result, such as the comparison of its data.
+    #[non_exhaustive]
+    CheckFailed {
+        /// The member.
+        member: MemberName,
+        /// The check, and the cause.
+        failure: FailedCheck,
+    },
 }
 
 impl Reason {
@@ -308,6 +318,7 @@ impl Reason {
             Self::NoSuchMember { .. } => "no-such-member",
             Self::IsLeader { .. } => "is-leader",
             Self::QuotaTooSmall => "quota-too-small",
+            Self::CheckFailed { .. } => "check-failed",
         }
     }
 }
@@ -495,6 +506,7 @@ impl fmt::Display for Reason {
             Self::ClusterNotHealthy { state } => {
                 write!(f, "the cluster is {state}: repair it first")
             }
+            Self::CheckFailed { member, failure } => write!(f, "{member} serves, but {failure}"),
             Self::NoSuchMember { member } => write!(f, "there is no member {member}"),
             Self::IsLeader { member } => write!(f, "{member} leads: move leadership away first"),
             Self::QuotaTooSmall => f.write_str(

@@ -85,7 +85,7 @@ fn play(case: &Case, tells: bool) -> Result<End, String> {
         });
         let hands = Hands::new(world);
         // If the host waits for ever, the case fails after a week of virtual time.
-        let end = timeout(Duration::from_secs(7 * 86_400), guard(&hands, case)).await;
+        let end = timeout(Duration::from_secs(7 * 86_400), Box::pin(guard(&hands, case))).await;
         let mut world = hands.world.lock().expect("not poisoned");
         if end.is_err() {
             world.wrong("waits for ever".to_owned());

@@ -37,6 +37,10 @@ impl Accept {
             output.either(text, &json!({ "diagnosis": diagnosis, "accepted": null }))?;
             return Ok(Exit::Done);
         }
+        if diagnosis.is_unverified() {
+            let problem = "it is unknown whether there is anything to accept";
+            return Err(Exit::Failed.because(format!("{problem}\n{diagnosis}")));
+        }
         let Some(id) = diagnosis.cluster_id.filter(|_| diagnosis.is_quorum_proved()) else {
             let problem = "only a cluster with a quorum can be accepted; start its members first";
             return Err(Exit::Refused.because(format!("{problem}\n{diagnosis}")));

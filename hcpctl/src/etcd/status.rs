@@ -63,6 +63,7 @@ async fn unsupervised(client: &Client, subject: &Subject) -> Result<Answer> {
             reason,
             Reason::AllHealthy { .. }
                 | Reason::MemberFailed { .. }
+                | Reason::CheckFailed { .. }
                 | Reason::Grace { .. }
                 | Reason::NoSupervisor { .. }
                 | Reason::QuorumWithout { .. }

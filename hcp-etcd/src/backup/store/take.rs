@@ -62,6 +62,11 @@ impl BackupStore {
         let (observation, diagnosis) = compared(client).await;
         let (mut from, cluster_id) = source(&observation, &diagnosis, None)
             .map_err(|reason| BackupError::Untrusted { cluster: cluster.to_owned(), reason })?;
+        for member in &diagnosis.members {
+            for failure in member.failed_checks() {
+                warn!(cluster, member = %member.name, "{failure}");
+            }
+        }
 
         let openshift_id = openshift_id(client).await?;
         let file = new_file(slot);

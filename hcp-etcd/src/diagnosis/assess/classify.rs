@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use super::facts::Facts;
 use super::liveness::Liveness;
 use super::membership::has_undeclared_name;
+use super::unverified::unverified;
 use crate::diagnosis::history::MemberHistory;
 use crate::diagnosis::stores::Difference;
 use crate::diagnosis::{Evidence, MemberState};
@@ -42,6 +43,7 @@ pub(super) fn classify(
     if liveness.serves_unseen {
         classifier.evidence.push(Evidence::ConnectedToPeers);
     }
+    classifier.evidence.extend(unverified(facts, index, listed));
     (state, classifier.evidence)
 }
 

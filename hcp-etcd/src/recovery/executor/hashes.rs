@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use crate::health::{AlarmKind, HashKv, MemberObservation, Observation};
+use crate::health::{AlarmKind, HashKv, MemberObservation, Observation, ProbeError};
 use crate::recovery::difference::differ;
 use crate::time::after;
 use crate::topology::{MemberId, MemberName};
@@ -21,6 +21,8 @@ pub(super) struct Hashes {
     /// `true` if the CORRUPT alarm was raised at that time, and at each observation since.
     is_alarmed: bool,
     by_member: BTreeMap<MemberName, (Incarnation, HashKv)>,
+    /// The members that served, but gave no hash. A light probe must not call them healthy again.
+    failed: BTreeMap<MemberName, (Incarnation, ProbeError)>,
 }
 
 /// The id and the process with which a member answers.
@@ -29,6 +31,10 @@ type Incarnation = (MemberId, Option<String>);
 impl Hashes {
     pub(super) fn differ(&self) -> bool {
         differ(self.by_member.values().map(|(_, hash)| hash))
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        !self.failed.is_empty()
     }
 
     pub(super) fn expires_soon(&self, now: Timestamp) -> bool {
@@ -71,13 +77,32 @@ impl Hashes {
                 let hash = member.hash.as_ref()?.as_ref().ok()?;
                 Some((member.name.clone(), (incarnation(member)?, *hash)))
             });
-            *self = Self { at: Some(now), is_alarmed, by_member: hashed.collect() };
-        } else if self.at.is_some_and(|at| at <= now && now < after(at, COMPARISON_MAX_AGE)) {
+            let serving = observation.members.iter().filter(|member| member.read.is_ok());
+            let failed = serving.filter_map(|member| {
+                let error = member.hash.clone()?.err()?;
+                Some((member.name.clone(), (incarnation(member)?, error)))
+            });
+            *self = Self {
+                at: Some(now),
+                is_alarmed,
+                by_member: hashed.collect(),
+                failed: failed.collect(),
+            };
+            return;
+        }
+        if self.at.is_some_and(|at| at <= now && now < after(at, COMPARISON_MAX_AGE)) {
             for member in &mut observation.members {
                 let id = member.status.as_ref().ok().map(|status| status.member_id);
                 let hashed = self.by_member.get(&member.name);
                 let hashed = hashed.filter(|((was, _), _)| Some(*was) == id);
                 member.hash = hashed.map(|(_, hash)| Ok(*hash));
+            }
+        }
+        for member in &mut observation.members {
+            if let Some((ran, error)) = self.failed.get(&member.name)
+                && incarnation(member).as_ref() == Some(ran)
+            {
+                member.hash = Some(Err(error.clone()));
             }
         }
     }

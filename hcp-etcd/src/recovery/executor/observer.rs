@@ -156,7 +156,7 @@ impl<A: ClusterApi, C: MemberControl> Observer<'_, A, C> {
                 && member.silent_since.is_none()
         });
         match depth {
-            Depth::Followers if is_suspect => Depth::Everyone,
+            Depth::Followers if is_suspect || self.memory.hashes.has_failed() => Depth::Everyone,
             _ if self.memory.hashes.differ()
                 && self.memory.hashes.expires_soon(self.clock.now()) =>
             {

@@ -39,7 +39,10 @@ impl Turn {
         let is_unchecked = |member: &MemberDiagnosis| {
             (member.history.outvoted || member.history.disputed)
                 && member.is_healthy_voter()
-                && self.observation.member(&member.name).is_some_and(|seen| seen.hash.is_none())
+                && self
+                    .observation
+                    .member(&member.name)
+                    .is_some_and(|seen| !matches!(seen.hash, Some(Ok(_))))
         };
         (!waits && !is_known) || self.diagnosis.members.iter().any(is_unchecked)
     }
@@ -96,6 +99,7 @@ impl Turn {
         let mut reports = self.diagnosis.members.iter().flat_map(|member| &member.process);
         let is_healthy = reports.all(|process| process.data != DataState::Absent)
             && self.plan.action == Action::Nothing
+            && !self.diagnosis.is_unverified()
             && self.diagnosis.all_stores_agree();
         // Only the logbook shows that a cluster has lost its history.
         is_healthy && !matches!(self.problem, Some(RecoveryError::Logbook(_)))
@@ -103,6 +107,7 @@ impl Turn {
 
     /// Returns `true` if all members are healthy, but their contents are not proved to agree.
     pub(super) fn is_unproved_health(&self) -> bool {
-        self.plan.action == Action::Nothing && !self.diagnosis.all_stores_agree()
+        (self.plan.action == Action::Nothing || self.diagnosis.is_unverified())
+            && !self.diagnosis.all_stores_agree()
     }
 }

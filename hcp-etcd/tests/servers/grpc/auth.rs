@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use hcp_etcd::health::ProbeErrorKind;
-use hcp_etcd::recovery::{Depth, Executor, RecoveryPolicy};
-use hcp_etcd::{Client, ClientOptions, Observation};
-use hcp_testkit::EtcdCluster;
+use hcp_etcd::recovery::{Depth, Executor, Outcome, RecoveryPolicy};
+use hcp_etcd::{Client, ClientOptions, ClusterState, MemberState, Observation};
+use hcp_testkit::{EtcdCluster, FlipTarget};
 use tokio_util::sync::CancellationToken;
 
 use crate::grpc::support::{TIMEOUT, failures};
@@ -80,4 +80,45 @@ async fn a_refused_permission_proves_the_quorum_and_a_refused_login_does_not() {
             "{refused:?}"
         );
     }
+}
+
+const PATIENCE: Duration = Duration::from_secs(120);
+
+async fn three_members() -> EtcdCluster {
+    EtcdCluster::builder().members(3).plaintext().arg("--bcrypt-cost=4").start().await.unwrap()
+}
+
+fn client_of(cluster: &EtcdCluster, user: &str) -> Client {
+    let options = ClientOptions::default().with_timeout(TIMEOUT).with_user(user, "hunter2");
+    Client::new(cluster.topology().clone(), options).unwrap()
+}
+
+#[tokio::test]
+async fn a_corrupt_cluster_is_not_healthy_for_a_user_who_may_not_compare() {
+    let cluster = three_members().await;
+    let marker = b"a value that is written once".to_vec();
+    cluster.client(0).await.unwrap().put("marker", marker.clone(), None).await.unwrap();
+    let corrupt = cluster.follower().await.unwrap();
+    cluster.flip_bytes(corrupt, FlipTarget::Value(marker)).await.unwrap();
+    cluster.restart(corrupt).await.unwrap();
+    cluster.wait_healthy(PATIENCE).await.unwrap();
+    enable_users(&cluster).await;
+
+    let (client, directory) = (client_of(&cluster, "nobody"), cluster.dir().join("guard"));
+    let mut executor =
+        Executor::new(client, cluster.control().clone(), directory).with_deadline(PATIENCE);
+    // The light probe remembers that the comparison has failed.
+    for depth in [Depth::Everyone, Depth::Status] {
+        let found = executor.look(depth).await.diagnosis;
+        assert_eq!(found.cluster, ClusterState::Unknown, "{found}");
+        assert!(found.members.iter().all(|member| member.failed_checks().count() == 1), "{found}");
+    }
+    let outcome = executor.run(&CancellationToken::new(), |_| {}).await.unwrap();
+    assert!(
+        matches!(&outcome, Outcome::Refused(plan) if plan.reasons[0].rule() == "check-failed"),
+        "{outcome}"
+    );
+
+    let found = client_of(&cluster, "root").diagnose().await;
+    assert_eq!(found.members[corrupt].state, MemberState::Corrupt, "{found}");
 }
