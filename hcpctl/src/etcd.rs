@@ -12,7 +12,7 @@ use std::time::Duration;
 use anyhow::Result;
 use hcp::core::jiff::SignedDuration;
 use hcp::etcd::ClusterState;
-use hcp::etcd::recovery::{Depth, Outcome, Progress, RecoveryError, RecoveryPolicy, Turn};
+use hcp::etcd::recovery::{self, Depth, Outcome, Progress, RecoveryError, RecoveryPolicy, Turn};
 use hcp::events::Reason;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
@@ -191,7 +191,13 @@ fn describe(Turn { diagnosis, plan, problem, .. }: &Turn, subject: &Subject) -> 
 
 fn line(progress: &Progress<'_>) -> Option<String> {
     Some(match progress {
-        Progress::Decided { plan, .. } => format!("plan: {}", plan.action),
+        Progress::Decided { plan, .. } => {
+            let is_stalled = |reason: &&_| matches!(reason, recovery::Reason::JoinStalled { .. });
+            match plan.reasons.iter().find(is_stalled) {
+                Some(reason) => format!("warning: {reason}"),
+                None => format!("plan: {}", plan.action),
+            }
+        }
         Progress::Begins { member, step, number, total, .. } => {
             format!("[{number}/{total}] {member}: {step}")
         }

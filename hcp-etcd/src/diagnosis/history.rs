@@ -182,6 +182,9 @@ pub struct Joining {
     pub received: u64,
     /// The time of the last progress.
     pub advanced_at: Timestamp,
+    /// The time since which the member receives data without reporting a higher applied index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stalled_since: Option<Timestamp>,
 }
 
 impl From<StoredHistory> for History {
@@ -235,6 +238,7 @@ impl History {
             (member.heard, member.excused_since) = (None, None);
             if let Some(joining) = &mut member.joining {
                 joining.advanced_at = at;
+                joining.stalled_since = None;
             }
             // The clock may have been set back.
             let past = member.restarted_at.iter_mut().chain(&mut member.replaced);
@@ -262,6 +266,7 @@ impl History {
                     applied: 0,
                     received: 0,
                     advanced_at: Timestamp::UNIX_EPOCH,
+                    stalled_since: None,
                     ..*joining
                 };
             }
@@ -346,7 +351,10 @@ impl History {
         self.quorum_lost_since.iter_mut().for_each(later);
         for member in self.members.values_mut() {
             member.failing_since.iter_mut().chain(&mut member.excused_since).for_each(later);
-            member.joining.iter_mut().for_each(|joining| later(&mut joining.advanced_at));
+            if let Some(joining) = &mut member.joining {
+                later(&mut joining.advanced_at);
+                joining.stalled_since.iter_mut().for_each(later);
+            }
         }
     }
 

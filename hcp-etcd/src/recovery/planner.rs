@@ -21,7 +21,7 @@ use crate::topology::MemberName;
 use super::plan::{Action, Plan, Replacement, SnapshotRecord, Step};
 use super::policy::RecoveryPolicy;
 use super::reason::Reason;
-use super::steps::{Stage, needs_snapshot, next_leader, reading_store_takes, steps};
+use super::steps::{Stage, is_caught_up, needs_snapshot, next_leader, reading_store_takes, steps};
 use super::{maintenance, proof};
 
 /// The number of attempts to start a member after which more of them are of no use. An added member can then be removed
@@ -600,6 +600,10 @@ impl<'a> Planner<'a> {
                 objections.extend(proof::contains(self.diagnosis, member, self.snapshot).err());
             }
         }
+        // A learner that may not tell its progress must still get the attempts to promote it.
+        if is_caught_up(self.diagnosis, member) == Some(false) {
+            objections.extend(self.stalled(member, stage, self.policy.advance_within));
+        }
         if !objections.is_empty() {
             objections.insert(0, failed);
             return Err(objections);
@@ -610,7 +614,18 @@ impl<'a> Planner<'a> {
             Reason::QuorumWithout { member: member.name.clone(), healthy, voters, quorum };
         let steps = steps(self.diagnosis, member, stage, self.snapshot, self.now);
         let replacement = Replacement::new(member.name.clone(), steps);
-        Ok(Plan::new(Action::Replace(replacement), vec![failed, without]))
+        let mut reasons = vec![failed, without];
+        reasons.extend(self.stalled(member, stage, self.starting_takes()));
+        Ok(Plan::new(Action::Replace(replacement), reasons))
+    }
+
+    /// Returns a reason if a joining member has received data for this time without advancing.
+    /// Replacing it again would only send the same data over the same link.
+    fn stalled(&self, member: &MemberDiagnosis, stage: Stage, time: Duration) -> Option<Reason> {
+        let since = member.history.joining?.stalled_since?;
+        let is_behind = stage == Stage::Joins && is_caught_up(self.diagnosis, member) != Some(true);
+        (is_behind && self.now >= after(since, time))
+            .then(|| Reason::JoinStalled { member: member.name.clone(), since })
     }
 
     fn objections(&self, member: &MemberDiagnosis, stage: Stage) -> Vec<Reason> {
@@ -766,7 +781,9 @@ mod tests {
 
     use super::*;
     use crate::diagnosis::Joining;
-    use crate::health::{ExitCause, LastExit, MemberObservation, ProbeError, ProbeErrorKind};
+    use crate::health::{
+        ExitCause, LastExit, MemberObservation, Peers, ProbeError, ProbeErrorKind,
+    };
     use crate::recovery::maintenance::tests::look;
     use crate::{DiagnosisPolicy, History, Observation, diagnose};
 
@@ -794,6 +811,48 @@ mod tests {
             SnapshotRecord { contents, ..SnapshotRecord::new(id, seen.at, seen.at) }
         });
         plan(&diagnosis, snapshot.as_ref(), &RecoveryPolicy::default(), seen.at)
+    }
+
+    /// Returns the plan for a learner that has received data for some minutes. `applied` gives its
+    /// index in each minute, or `None` if it refuses to tell. The voters have 90.
+    fn receiving(minutes: u64, applied: fn(u64) -> Option<u64>) -> String {
+        let mut seen = look(&[(9, 9); 3], None);
+        let refused = ProbeError::new(ProbeErrorKind::IsLearner, "");
+        for member in &mut seen.members {
+            member.member_list.as_mut().unwrap()[2].is_learner = true;
+            let runs = ProcessState::Running { since: seen.at };
+            member.process = Some(ProcessObservation::new(runs, DataState::Present, "1", "1"));
+        }
+        seen.members[2].read = Err(refused.clone());
+        let mut status = seen.members[2].status.clone().unwrap();
+        let (policy, mut history) = (DiagnosisPolicy::default(), History::default());
+        for minute in 0..minutes {
+            seen.at = after(seen.at, Duration::from_secs(60));
+            let sent = [(status.member_id, minute << 24)].into();
+            seen.members[0].peers = Some(Peers { sent, ..Peers::default() });
+            status.applied_index = applied(minute).unwrap_or(0);
+            seen.members[2].status =
+                applied(minute).map(|_| status.clone()).ok_or_else(|| refused.clone());
+            history = diagnose(&seen, &history, &policy, seen.at).history();
+        }
+        let diagnosis = diagnose(&seen, &history, &policy, seen.at);
+        let plan = plan(&diagnosis, None, &RecoveryPolicy::default(), seen.at);
+        let next = match &plan.action {
+            Action::Replace(replacement) => replacement.steps[0].name(),
+            other => other.name(),
+        };
+        format!("{next} {}", plan.reasons.last().unwrap().rule())
+    }
+
+    #[test]
+    fn a_learner_that_receives_data_without_advancing_is_reported() {
+        assert_eq!(receiving(2, |_| Some(5)), "catch-up quorum-without");
+        assert_eq!(receiving(30, |_| Some(5)), "catch-up join-stalled");
+        assert_eq!(receiving(70, |_| Some(5)), "needs-human join-stalled");
+        assert_eq!(receiving(70, Some), "catch-up quorum-without");
+        assert_eq!(receiving(70, |_| None), "promote join-stalled");
+        let late = |minute| Some(if minute < 65 { 5 } else { 90 });
+        assert_eq!(receiving(70, late), "promote quorum-without");
     }
 
     #[test]
@@ -944,7 +1003,8 @@ mod tests {
                 let added = list.iter_mut().find(|m| m.name == name.as_str()).unwrap();
                 (added.is_learner, added.name, added.client_urls) = (true, String::new(), vec![]);
                 let (id, advanced_at) = (added.id, ago(silent));
-                past.joining = Some(Joining { id, applied: 0, received: 0, advanced_at });
+                past.joining =
+                    Some(Joining { id, applied: 0, received: 0, advanced_at, stalled_since: None });
             }
             let diagnosis = diagnose(&seen, &history, &DiagnosisPolicy::default(), at);
             let replace_after = Duration::from_secs(replace_after);

@@ -30,6 +30,11 @@ pub struct RecoveryPolicy {
     /// new pod may wait for its volume and its image.
     #[serde(with = "seconds")]
     pub first_start_within: Duration,
+    /// The time after which a person is called if a joining member receives data, but does not
+    /// advance. Plans name such a member after `hung_after` already. Default: 1 h, because a
+    /// member reports no progress while it receives a large store.
+    #[serde(with = "seconds")]
+    pub advance_within: Duration,
     /// The number of times that one member may be replaced within six hours. After that, a person must find the cause.
     /// Default: 2.
     pub max_replacements: u32,
@@ -45,6 +50,7 @@ impl Default for RecoveryPolicy {
             hung_after: Duration::from_secs(60),
             replace_after: Duration::from_secs(300),
             first_start_within: Duration::from_secs(900),
+            advance_within: Duration::from_secs(3600),
             max_replacements: 2,
             maintenance: None,
         }

@@ -255,6 +255,15 @@ pub enum Reason {
         /// The check, and the cause.
         failure: FailedCheck,
     },
+    /// A joining member receives data, but does not advance. Over a slow link, the leader may send
+    /// the same entries without end.
+    #[non_exhaustive]
+    JoinStalled {
+        /// The member.
+        member: MemberName,
+        /// The time since which it has reported no progress.
+        since: Timestamp,
+    },
 }
 
 impl Reason {
@@ -319,6 +328,7 @@ impl Reason {
             Self::IsLeader { .. } => "is-leader",
             Self::QuotaTooSmall => "quota-too-small",
             Self::CheckFailed { .. } => "check-failed",
+            Self::JoinStalled { .. } => "join-stalled",
         }
     }
 }
@@ -507,6 +517,12 @@ impl fmt::Display for Reason {
                 write!(f, "the cluster is {state}: repair it first")
             }
             Self::CheckFailed { member, failure } => write!(f, "{member} serves, but {failure}"),
+            Self::JoinStalled { member, since } => write!(
+                f,
+                "{member} receives data, but has not advanced since {}: check the speed of its link \
+                 to the leader, and of its disk. A repair promotes it once it has caught up",
+                whole_seconds(*since)
+            ),
             Self::NoSuchMember { member } => write!(f, "there is no member {member}"),
             Self::IsLeader { member } => write!(f, "{member} leads: move leadership away first"),
             Self::QuotaTooSmall => f.write_str(

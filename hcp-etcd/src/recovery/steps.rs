@@ -178,7 +178,7 @@ pub(super) fn healthy_others<'a>(
 
 /// Returns `true` if a learner has nearly everything that the voters have applied, or `None` if it does not report its
 /// progress.
-fn is_caught_up(diagnosis: &Diagnosis, member: &MemberDiagnosis) -> Option<bool> {
+pub(super) fn is_caught_up(diagnosis: &Diagnosis, member: &MemberDiagnosis) -> Option<bool> {
     // A voter that is cut off would raise the size of the quorum, but not vote.
     if member.state != MemberState::Learner {
         return Some(false);

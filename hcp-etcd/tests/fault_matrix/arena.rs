@@ -114,35 +114,27 @@ impl Arena {
         fault: impl AsyncFnOnce(&EtcdCluster) -> Result<(), Failure>,
         when: fn(&Step) -> bool,
     ) -> Result<Outcome, Failure> {
-        let interrupts = |_: &EtcdCluster, progress: &Progress<'_>| matches!(progress, Progress::Begins { step, .. } if when(step));
-        let outcome = self.recover_watched(interrupts).await?;
-        if outcome == Outcome::Cancelled {
-            fault(&self.cluster).await?;
-            self.shown.actions.push(SECOND_FAULT.to_owned());
-            return Box::pin(self.recover()).await;
-        }
-        Ok(outcome)
-    }
-
-    /// Runs the executor, and shows each event to `watch`. The run is cancelled when `watch` returns `true`.
-    pub(crate) async fn recover_watched(
-        &mut self,
-        mut watch: impl FnMut(&EtcdCluster, &Progress<'_>) -> bool + Send,
-    ) -> Result<Outcome, Failure> {
         let interrupt = CancellationToken::new();
-        let Self { cluster, shown, executor, .. } = self;
+        let (shown, executor) = (&mut self.shown, &mut self.executor);
         let mut violation = None;
         let mut last = None;
         let outcome = executor
             .run(&interrupt, |progress| {
                 note(shown, progress, &mut last, &mut violation);
-                if watch(cluster, progress) {
+                if let Progress::Begins { step, .. } = progress
+                    && when(step)
+                {
                     interrupt.cancel();
                 }
             })
             .await?;
         if let Some(violation) = violation {
             return Err(violation.into());
+        }
+        if outcome == Outcome::Cancelled {
+            fault(&self.cluster).await?;
+            self.shown.actions.push(SECOND_FAULT.to_owned());
+            return Box::pin(self.recover()).await;
         }
         self.shown.end = describe(&outcome);
         Ok(outcome)

@@ -1,12 +1,13 @@
-//! Makes every fault that the crate can handle, on real etcd members while a writer runs.
+//! Makes every fault that the crate can handle, on real etcd members.
 //!
 //! ```text
 //! cargo test -p hcp-etcd --all-features --test fault_matrix            # all rows
 //! cargo test -p hcp-etcd --all-features --test fault_matrix -- wiped   # rows whose name contains "wiped"
 //! ```
 //!
-//! In every row, no acknowledged write is lost, and no member is removed if that would cost the quorum. At the end, the
-//! cluster is healthy, or the executor refuses to act. A full run compares its table with `docs/FAULT-MATRIX.md`.
+//! No row may remove a member if that would cost the quorum, and most check that no acknowledged
+//! write is lost. At the end, the cluster is healthy, or the executor refuses to act.
+//! A full run compares its table with `docs/FAULT-MATRIX.md`.
 //! `UPDATE_DOCS=1` rewrites that file instead.
 #![expect(
     clippy::print_stdout,

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use hcp_etcd::health::ProcessObservation;
 use hcp_etcd::recovery::{
@@ -19,7 +19,7 @@ use jiff::{SignedDuration, Timestamp};
 use tokio_util::sync::CancellationToken;
 
 use crate::arena::{Arena, Failure, PATIENCE, Shown, connect, policy, push, summary};
-use crate::rows::{End, Who, ends, remove};
+use crate::rows::{End, Who, ends, remove, until};
 
 /// Half of a certificate rotation is written. etcd exits at each start, until the other half is there.
 pub(crate) async fn half_rotated() -> Result<Shown, Failure> {
@@ -271,7 +271,8 @@ async fn run_until(
     if outcome == Outcome::Cancelled { Ok(()) } else { Err(outcome.to_string().into()) }
 }
 
-/// A member joins over a slow link. Copying the data takes longer than the time that a stuck member gets.
+/// A member joins over a link that stays slow until the executor has given up. That takes longer
+/// than the time after which a member without traffic is replaced again.
 pub(crate) async fn slow_join() -> Result<Shown, Failure> {
     let mut arena = Arena::of(EtcdCluster::builder().members(3).with_peer_proxies()).await?;
     let mut client = arena.cluster.client(0).await?;
@@ -282,25 +283,22 @@ pub(crate) async fn slow_join() -> Result<Shown, Failure> {
     let member = arena.cluster.follower().await?;
     remove(&arena.cluster, member).await?;
     arena.cluster.wait_ended(member, PATIENCE).await?;
-    arena.cluster.proxies()?.delay(member, Duration::from_millis(10));
-    // Over this link, etcd sends the same entries again and again. A member may then never catch up, or get no answer
-    // to its reads. So the link heals with the promotion, or when the member has had three times the time of a stuck one.
-    let mut slow_until = None;
-    let heals = |cluster: &EtcdCluster, progress: &Progress<'_>| {
-        match progress {
-            Progress::Done { step: Step::StartFresh, .. } => {
-                slow_until = Some(Instant::now() + 3 * policy().replace_after);
-            }
-            Progress::Done { step: Step::Promote, .. } => slow_until = Some(Instant::now()),
-            _ => {}
-        }
-        if slow_until.is_some_and(|until| Instant::now() >= until) {
-            cluster.proxies().expect("the cluster has proxies").heal(member);
-        }
-        false
-    };
-    let outcome = arena.recover_watched(heals).await?;
-    End::Replaced(1).check(&outcome)?;
+    // A connection then carries at most 1.6 MB a second.
+    arena.cluster.proxies()?.delay(member, Duration::from_millis(40));
+    let mut impatient = policy();
+    impatient.advance_within = Duration::from_secs(15);
+    arena.executor = arena.executor.with_policy(impatient);
+    End::Refused("join-stalled").check(&arena.recover().await?)?;
+    if arena.shown.actions != ["snapshot", "add-learner", "start-fresh"] {
+        return Err(format!("did not wait: {:?}", arena.shown.actions).into());
+    }
+    let refused = arena.shown.end.clone();
+
+    arena.cluster.proxies()?.heal(member);
+    let client = connect(arena.cluster.topology().clone(), arena.cluster.client_tls())?;
+    until(async || Ok(client.observe(Depth::Status).await.members[member].status.is_ok())).await?;
+    End::Kept.check(&arena.recover().await?)?;
+    arena.shown.end = format!("{refused}; once healed: {}", arena.shown.end);
     arena.account().await
 }
 

@@ -16,17 +16,18 @@ pub(crate) struct Finished {
 const INTRODUCTION: &str = "\
 # Fault matrix
 
-Each row makes one fault in a real etcd cluster, while a client writes and the recovery executor may repair. The clusters have TLS and
-three members, or five if the row says so.
+Each row makes one fault in a real etcd cluster, and lets the recovery executor repair. The clusters have TLS and three members, unless
+the row says otherwise.
 
-In every row, no acknowledged write was lost: the test reads each acknowledged key with a linearizable read. If the cluster has no
-quorum at the end, nothing was touched. No member was removed if that could have cost the quorum.
+Of the 60 rows, 36 end healthy without a person. In the other 24, the executor stops and reports the cause. Eight of these go on to
+a healthy cluster once the test has applied the remedy. In no row is a member removed if that could cost the quorum.
 
-In the row `joins over a slow link`, the link gets fast again after 24 seconds, or when the member is promoted. If a link stays slow,
-the leader may resend the same entries without end. The executor counts this traffic as progress, and waits until its deadline.
+In 44 rows, including all 36, a client writes during the fault, and the test then finds every acknowledged key with a linearizable
+read. The other 16 rows check no writes: they have no such client, or end without a cluster that could be asked. Some of these faults
+destroy data, such as `all three wiped`. Only a [backup](RESTORE.md) helps then.
 
 The table leaves out waiting, and the stopping of processes. On a slow machine, the diagnosis and the steps can differ. The test
-`fault_matrix` of `hcp-etcd` prints the table, and fails if a fault ends in another way than here.
+`fault_matrix` of `hcp-etcd` prints the table, and fails if the last two columns differ from those here.
 
 ";
 
@@ -51,8 +52,9 @@ pub(crate) fn line(row: &Finished) -> String {
 
 /// Returns the table, without anything that varies between runs.
 pub(crate) fn table(rows: &[Finished]) -> String {
-    let mut table =
-        String::from("| fault | diagnosis | what was done | end |\n| --- | --- | --- | --- |\n");
+    let mut table = String::from(
+        "| fault | diagnosis | what was done | end | acknowledged writes |\n| --- | --- | --- | --- | --- |\n",
+    );
     for row in rows {
         let shown = match &row.verdict {
             Ok(shown) => shown.clone(),
@@ -65,9 +67,10 @@ pub(crate) fn table(rows: &[Finished]) -> String {
         };
         let diagnosis = shown.diagnosis.iter().map(|(_, seen)| seen.as_str());
         let diagnosis: Vec<_> = diagnosis.filter(|seen| !seen.is_empty()).collect();
+        let writes = if matches!(shown.writes, Some((_, 0))) { "none lost" } else { "not checked" };
         let _ = writeln!(
             table,
-            "| {} | {} | {actions} | {} |",
+            "| {} | {} | {actions} | {} | {writes} |",
             row.name,
             diagnosis.join(", then "),
             shown.end
@@ -100,10 +103,10 @@ pub(crate) fn check_docs(rows: &[Finished]) -> Result<(), String> {
     Err(text)
 }
 
-/// Returns the first and the last column of a table. The columns in between depend on the speed of the machine.
+/// Returns the first and the last two columns of a table. The others depend on the speed of the machine.
 fn ends(table: &str) -> BTreeSet<(&str, &str)> {
     let rows = table.lines().filter_map(|line| line.strip_prefix("| ")?.strip_suffix(" |"));
-    rows.filter_map(|row| Some((row.split_once(" | ")?.0, row.rsplit_once(" | ")?.1))).collect()
+    rows.filter_map(|row| Some((row.split_once(" | ")?.0, row.splitn(4, " | ").nth(3)?))).collect()
 }
 
 /// Returns the last line, which continuous integration reads.

@@ -96,7 +96,7 @@ pub(crate) fn rows() -> Vec<Row> {
         "one lost probe, and a history saved an hour ago during a failure" => patience::old_history(),
         "the supervisor hangs and our directory cannot be written" => patience::cannot_act(),
         "a machine is dead for good, and another of five members is wiped" => patience::dead_machine(),
-        "joins over a slow link" => patience::slow_join(),
+        "joins over a link that stays slow" => patience::slow_join(),
         "a large store, wiped data directory" => patience::large_store(),
         "we are killed between every two steps" => crash::row(),
     }

@@ -96,14 +96,15 @@ pub(super) fn joining(
     let gets_snapshot = peers().any(|peers| peers.receiving_snapshot.contains(&listed.id));
     let received = peers().filter_map(|peers| peers.sent.get(&listed.id)).copied().max();
     let received = received.unwrap_or(0);
-    let is_stuck = |past: &Joining| {
-        past.id == listed.id
-            && past.applied >= applied
-            && received < past.received.saturating_add(MORE_THAN_HEARTBEATS)
-            && !gets_snapshot
+    let at = facts.observation.at;
+    let now = Joining { id: listed.id, applied, received, advanced_at: at, stalled_since: None };
+    let Some(past) = past.filter(|past| past.id == listed.id && past.applied >= applied) else {
+        return Some(now);
     };
-    let now = Joining { id: listed.id, applied, received, advanced_at: facts.observation.at };
-    Some(past.filter(is_stuck).unwrap_or(now))
+    if received < past.received.saturating_add(MORE_THAN_HEARTBEATS) && !gets_snapshot {
+        return Some(past);
+    }
+    Some(Joining { applied: past.applied, stalled_since: past.stalled_since.or(Some(at)), ..now })
 }
 
 fn is_fault_ours(seen: &MemberObservation) -> bool {
