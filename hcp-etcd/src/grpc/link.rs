@@ -10,7 +10,7 @@ use tokio::sync::{Mutex, OnceCell};
 use tokio::time::{Instant, timeout_at};
 use tonic::transport::Endpoint;
 
-use crate::health::{ProbeError, ProbeErrorKind as Kind};
+use crate::health::{ProbeError, ProbeErrorKind as Kind, Reply};
 use crate::topology::{EtcdUrl, TopologyMember};
 
 use super::classify;
@@ -26,6 +26,8 @@ use super::{ClientError, ClientOptions, Secret};
 /// The time between two pings, and the time limit for their answers. So a long call, such as a hash, fails within twice
 /// this time if the member or the network is dead. etcd refuses more than one ping in five seconds.
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
+/// The time in which a connected member must say whether it has a leader.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A declared member, and the connection to it.
 pub(super) struct Link {
@@ -199,10 +201,35 @@ impl Session {
         match deadline.bound(call, ask(&self.local)).await {
             Err(error) if error.kind == Kind::Unauthorized && self.user.is_some() => {
                 let authorized = async { ask(self.authorized().await?).await };
-                deadline.bound(call, authorized).await
+                self.after_login(deadline.bound(call, authorized).await).await
             }
             answer => answer,
         }
+    }
+
+    /// Corrects the error of a call with a login, if the member has no leader to confirm the login.
+    pub(super) async fn after_login<T>(&self, answer: Reply<T>) -> Reply<T> {
+        match answer {
+            Err(error)
+                if self.user.is_some()
+                    && matches!(error.kind, Kind::Timeout | Kind::NoLeader)
+                    && Box::pin(self.lacks_leader()).await =>
+            {
+                Err(ProbeError::new(Kind::LoginNeedsQuorum, ""))
+            }
+            answer => answer,
+        }
+    }
+
+    /// etcd checks that a call has the leader that it requires before it checks the user.
+    async fn lacks_leader(&self) -> bool {
+        let asking = async {
+            let options = ConnectOptions::new().with_require_leader(true);
+            let client = etcd_client::Client::from_channel(self.channel.clone(), Some(options));
+            client.await?.maintenance_client().status().await
+        };
+        let answer = Deadline::after(LEADER_TIMEOUT).bound("Status", Box::pin(asking)).await;
+        answer.is_err_and(|error| error.kind == Kind::NoLeader)
     }
 
     async fn log_in(

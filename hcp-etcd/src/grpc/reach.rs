@@ -22,8 +22,8 @@ pub(super) fn settle(links: &[Link], members: &mut [MemberObservation]) {
         let Err(error) = &members[index].status else { continue };
         let is_down = is_connected(&link.member.peer_url, members) == Some(false);
         let settled = match (is_down, &link.reach) {
-            // A learner that refuses the call has answered.
-            _ if error.kind == Kind::IsLearner => continue,
+            // A member that refuses the call has answered.
+            _ if matches!(error.kind, Kind::IsLearner | Kind::LoginNeedsQuorum) => continue,
             (true, _) if !error.kind.is_ours() => continue,
             (true, _) => ProbeError::new(Kind::Unreachable, "no other member is connected to it"),
             (false, Reach::Missing(_)) => continue,

@@ -1,6 +1,12 @@
 //! [`Secret`]: a text that is never shown.
 
 use std::fmt;
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::path::Path;
+
+/// The greatest length of a file with a secret, in bytes.
+const FILE_LIMIT: usize = 4096;
 
 /// A password or another secret text. `Debug` does not show it.
 #[derive(Clone, PartialEq, Eq)]
@@ -13,10 +19,38 @@ impl Secret {
         Self(secret.into())
     }
 
+    /// Reads a file of one line. Line breaks around it and a byte order mark do not count, but
+    /// spaces do.
+    ///
+    /// # Errors
+    /// If the file cannot be read, or is not one line of UTF-8. No error repeats the content, or
+    /// the path, which may be the secret by mistake.
+    pub fn from_file(path: impl AsRef<Path>) -> io::Result<Self> {
+        let mut bytes = Vec::new();
+        File::open(path)?.take(FILE_LIMIT as u64 + 1).read_to_end(&mut bytes)?;
+        only_line(&bytes).map(Self::new).map_err(|problem| {
+            let message = format!("the file {problem}; write the secret as one line of UTF-8");
+            io::Error::new(io::ErrorKind::InvalidData, message)
+        })
+    }
+
     /// Returns the text. Keep it out of logs, errors and command lines.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
+    }
+}
+
+fn only_line(bytes: &[u8]) -> Result<&str, &'static str> {
+    if bytes.len() > FILE_LIMIT {
+        return Err("is too long");
+    }
+    let text = str::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
+    let text = text.ok_or("has another encoding")?;
+    match text.trim_start_matches('\u{feff}').trim_matches(['\r', '\n']) {
+        "" => Err("is empty"),
+        line if line.contains(['\r', '\n']) => Err("has several lines"),
+        line => Ok(line),
     }
 }
 
@@ -35,5 +69,23 @@ impl From<String> for Secret {
 impl From<&str> for Secret {
     fn from(secret: &str) -> Self {
         Self::new(secret)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_file_must_have_one_line() {
+        for (bytes, expected) in [
+            (&b"a:b"[..], Ok("a:b")),
+            (b"\xef\xbb\xbf a \r\n\r\n", Ok(" a ")),
+            (b"\n", Err("is empty")),
+            (b"a\nb", Err("has several lines")),
+            (b"a\0b\0", Err("has another encoding")),
+            (b"\xe4", Err("has another encoding")),
+            (&[b'a'; 5000], Err("is too long")),
+        ] {
+            assert_eq!(super::only_line(bytes), expected);
+        }
     }
 }

@@ -68,7 +68,10 @@ impl Client {
             }
             // A topology has at least one member.
             let asked = self.topology().members()[0].name.clone();
-            let states = diagnosis.members.iter().map(|m| format!("{} is {}", m.name, m.state));
+            let states = diagnosis.members.iter().map(|member| {
+                let why = member.evidence.first().map(|evidence| format!(" ({evidence})"));
+                format!("{} is {}{}", member.name, member.state, why.unwrap_or_default())
+            });
             let message =
                 format!("no member can be used: {}", states.collect::<Vec<_>>().join(", "));
             return Err(ApiError::new(CALL, asked, ApiErrorKind::Retry, message));
@@ -163,7 +166,7 @@ async fn write_file<T: Send + 'static>(
 async fn open(via: &Via<'_>, idle: Duration) -> Result<SnapshotStreaming, ApiError> {
     let opening = async { via.session.authorized().await?.maintenance_client().snapshot().await };
     let opened = Deadline::after(idle).bound(CALL, opening).await;
-    opened.map_err(|error| via.failed(&error))
+    via.session.after_login(opened).await.map_err(|error| via.failed(&error))
 }
 
 /// Returns the next message of the stream. Only the pause before it has a time limit.

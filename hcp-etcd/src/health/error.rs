@@ -63,6 +63,8 @@ pub enum ProbeErrorKind {
     Tunnel,
     /// A discovered member has no address that works from here, and is not known to be down.
     OutOfReach,
+    /// The member runs without a leader, and answers only after a login, which needs a quorum.
+    LoginNeedsQuorum,
 }
 
 /// Returns `true` if a message has the words with which etcd or Kubernetes names a missing permission.
@@ -148,6 +150,7 @@ impl ProbeErrorKind {
                 | Self::NotProbed
                 | Self::Tunnel
                 | Self::NoLeader
+                | Self::LoginNeedsQuorum
                 | Self::Overloaded
         )
     }
@@ -180,6 +183,7 @@ impl ProbeErrorKind {
             Self::Tls => "TLS failure",
             Self::Unauthorized => "not authorized",
             Self::NoLeader => "no leader",
+            Self::LoginNeedsQuorum => "it runs without a leader, and a login needs a quorum",
             Self::Overloaded => "overloaded",
             Self::IsLearner => "refused by a learner",
             Self::CorruptCluster => "cluster is marked corrupt",
@@ -223,6 +227,9 @@ impl ProbeErrorKind {
                 "give a user with the right password and role (maintenance calls need the root role)"
             }
             Self::NoLeader => "wait for an election; if none succeeds, the quorum is lost",
+            Self::LoginNeedsQuorum => {
+                "bring the other members back, or give no password and a client certificate whose common name is the user"
+            }
             Self::Overloaded => "wait; the member's disk or its followers are too slow",
             Self::IsLearner => "wait until the member is a voter",
             Self::CorruptCluster => {

@@ -47,6 +47,7 @@ pub struct HostedEtcd {
     /// `None` for the objects of `HyperShift`.
     certificates: Option<Certificates>,
     tls: Tls,
+    user: Option<(String, crate::Secret)>,
     /// The resource versions of the objects that `tls` was read from.
     version: String,
 }
@@ -187,6 +188,7 @@ impl HostedEtcd {
             names: Names::hosted(),
             quota: Layout::of(set, Some(ETCD)).ok().and_then(|layout| layout.quota()),
             certificates: None,
+            user: None,
             tls,
             version,
         })
@@ -234,7 +236,10 @@ impl HostedEtcd {
     pub fn client_of(&self, topology: Topology) -> Result<Client, ClientError> {
         let pods: Api<Pod> = Api::namespaced(self.kube.clone(), &self.namespace);
         let route = Arc::new(PodRoute::new(pods, self.names.container.clone(), self.access));
-        let options = ClientOptions::default().with_tls(self.tls.clone()).with_route(route);
+        let mut options = ClientOptions::default().with_tls(self.tls.clone()).with_route(route);
+        if let Some((name, password)) = &self.user {
+            options = options.with_user(name, password.clone());
+        }
         Client::new(topology, options.with_renewal(self.renewal()))
     }
 

@@ -81,8 +81,7 @@ impl Classifier<'_> {
         if let (Err(error), Err(_)) = (&self.seen.status, &self.seen.read)
             && !(listed.is_learner && error.kind == ProbeErrorKind::IsLearner)
         {
-            self.evidence.push(silence(error));
-            return MemberState::Unreachable { since: self.record.silent_since.unwrap_or(since) };
+            return self.without_status(error, since);
         }
         if listed.is_learner {
             self.evidence.push(Evidence::IsLearner { id: listed.id });
@@ -95,6 +94,14 @@ impl Classifier<'_> {
         self.serving_finding(listed.id, since)
     }
 
+    fn without_status(&mut self, error: &ProbeError, since: Timestamp) -> MemberState {
+        self.evidence.push(silence(error));
+        if error.kind == ProbeErrorKind::LoginNeedsQuorum {
+            return self.no_leader(since);
+        }
+        MemberState::Unreachable { since: self.record.silent_since.unwrap_or(since) }
+    }
+
     fn unlisted(&mut self, since: Timestamp) -> MemberState {
         if self.facts.proved {
             self.evidence.push(Evidence::NotListed);
@@ -104,8 +111,7 @@ impl Classifier<'_> {
             return state;
         }
         if let Err(error) = &self.seen.status {
-            self.evidence.push(silence(error));
-            return MemberState::Unreachable { since: self.record.silent_since.unwrap_or(since) };
+            return self.without_status(error, since);
         }
         self.evidence.push(match (&self.seen.status, &self.seen.read) {
             (Ok(status), Err(error)) if status.leader.is_some() && error.kind.denies_access() => {

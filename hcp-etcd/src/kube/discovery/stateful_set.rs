@@ -3,6 +3,7 @@
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::{Api, Client as KubeClient, ResourceExt};
 
+use crate::Secret;
 use crate::kube::layout::Layout;
 use crate::kube::pod::Names;
 use crate::kube::{Access, Certificates, RepairObstacle};
@@ -22,6 +23,8 @@ pub struct StatefulSetConfig {
     pub container: Option<String>,
     /// The certificates of a client.
     pub certificates: Certificates,
+    /// The name and the password of a user of etcd, if clients must log in.
+    pub user: Option<(String, Secret)>,
 }
 
 impl StatefulSetConfig {
@@ -32,7 +35,13 @@ impl StatefulSetConfig {
         name: impl Into<String>,
         certificates: Certificates,
     ) -> Self {
-        Self { namespace: namespace.into(), name: name.into(), container: None, certificates }
+        Self {
+            namespace: namespace.into(),
+            name: name.into(),
+            container: None,
+            certificates,
+            user: None,
+        }
     }
 }
 
@@ -62,7 +71,7 @@ impl HostedEtcd {
         client: &KubeClient,
         config: &StatefulSetConfig,
     ) -> Result<Self, KubeError> {
-        let StatefulSetConfig { namespace, name, container, certificates } = config;
+        let StatefulSetConfig { namespace, name, container, certificates, user } = config;
         let object = format!("StatefulSet {namespace}/{name}");
         let sets: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
         let set = answer(format!("get {object}"), sets.get(name)).await?;
@@ -85,6 +94,7 @@ impl HostedEtcd {
             quota: layout.quota(),
             certificates: Some(certificates.clone()),
             tls,
+            user: user.clone(),
             version,
         })
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use hcp_etcd::health::ProbeErrorKind;
 use hcp_etcd::recovery::{Depth, Executor, Outcome, RecoveryPolicy};
 use hcp_etcd::{Client, ClientOptions, ClusterState, MemberState, Observation};
-use hcp_testkit::{EtcdCluster, FlipTarget};
+use hcp_testkit::{EtcdCluster, FlipTarget, eventually};
 use tokio_util::sync::CancellationToken;
 
 use crate::grpc::support::{TIMEOUT, failures};
@@ -121,4 +121,25 @@ async fn a_corrupt_cluster_is_not_healthy_for_a_user_who_may_not_compare() {
 
     let found = client_of(&cluster, "root").diagnose().await;
     assert_eq!(found.members[corrupt].state, MemberState::Corrupt, "{found}");
+}
+
+#[tokio::test]
+async fn the_survivor_of_a_lost_quorum_says_that_a_login_needs_one() {
+    let cluster = three_members().await;
+    enable_users(&cluster).await;
+    for member in [1, 2] {
+        cluster.kill(member).await.unwrap();
+    }
+    let client = client_of(&cluster, "root");
+    let leaderless = eventually("the loss of the leader", PATIENCE, async || {
+        let found = client.diagnose().await;
+        matches!(found.members[0].state, MemberState::NoLeader { .. }).then_some(found)
+    });
+    let found = leaderless.await.unwrap();
+    assert_eq!(found.cluster, ClusterState::QuorumLost);
+    assert!(found.to_string().contains("a login needs a quorum"), "{found}");
+
+    cluster.restart(1).await.unwrap();
+    let serves = async || client.diagnose().await.members[0].is_healthy_voter().then_some(());
+    eventually("a login", PATIENCE, serves).await.unwrap();
 }

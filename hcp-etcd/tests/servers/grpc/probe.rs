@@ -204,3 +204,21 @@ async fn an_idle_member_does_not_repeat_the_hash_of_its_compaction() {
     let mut observed = client(&cluster).observe(Depth::Everyone).await;
     assert_eq!(observed.members.remove(0).hash.unwrap().unwrap().compact_revision, 2);
 }
+
+#[tokio::test]
+async fn a_compaction_during_a_comparison_is_no_failed_check() {
+    let cluster = EtcdCluster::builder().start().await.unwrap();
+    let (client, mut writer) = (client(&cluster), cluster.client(0).await.unwrap());
+    // The number of writes moves the compaction through the phases of the probe.
+    for writes in 1..=20 {
+        let compacting = async {
+            let mut revision = 0;
+            for _ in 0..writes {
+                revision = writer.put("key", "", None).await.unwrap().header().unwrap().revision();
+            }
+            writer.compact(revision, None).await.unwrap();
+        };
+        let (found, ()) = tokio::join!(client.diagnose(), compacting);
+        assert!(!found.is_unverified(), "{found}");
+    }
+}
