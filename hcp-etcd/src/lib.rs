@@ -113,7 +113,7 @@ pub use diagnosis::{
 #[cfg(feature = "grpc")]
 pub use grpc::{
     Client, ClientError, ClientOptions, DiscoveryError, FailedEndpoint, HealthCheck, SavedSnapshot,
-    Secret, Tls, TlsError, Write,
+    Secret, ServerVerifier, Tls, TlsError, Write,
 };
 pub use health::Observation;
 #[cfg(feature = "metrics")]

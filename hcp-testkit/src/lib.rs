@@ -68,6 +68,7 @@ mod real_nodes;
 mod registry;
 #[cfg(feature = "s3")]
 mod s3;
+mod self_signed;
 mod server_process;
 mod stores;
 mod writer;
@@ -101,6 +102,7 @@ pub use real_nodes::{RealNode, RealNodes, RealNodesBuilder};
 pub use registry::Registry;
 #[cfg(feature = "s3")]
 pub use s3::S3Server;
+pub use self_signed::SelfSigned;
 pub use writer::{Ledger, LostWrite, LostWrites, Writer};
 
 #[cfg(doctest)]

@@ -15,7 +15,7 @@ use kube::{Api, Client};
 use tokio::time::timeout;
 
 use crate::causes::{causes, is_refusal};
-use crate::kubeconfig::{Error, INTERNAL, config_of};
+use crate::kubeconfig::{Error, INTERNAL, client_of, config_of};
 
 /// The name of the Service, the label `app` of its pods, and a name in their certificate.
 const API_SERVER: &str = "kube-apiserver";
@@ -126,16 +126,14 @@ impl Way {
                 port_forward::client(Api::namespaced(management.clone(), &namespace), config)
                     .await?
             }
-            Self::PublishedAddress => {
-                Client::try_from(config_of(&secret, |published| published).await?)?
-            }
+            Self::PublishedAddress => client_of(config_of(&secret, |published| published).await?)?,
             Self::Service => {
                 // The short name in the kubeconfig resolves only in its own namespace.
                 let in_full = |short: http::Uri| {
                     let port = short.port_u16().unwrap_or(443);
                     format!("https://{API_SERVER}.{namespace}.svc:{port}").parse().unwrap_or(short)
                 };
-                Client::try_from(config_of(&secret, in_full).await?)?
+                client_of(config_of(&secret, in_full).await?)?
             }
         };
         hosted.apiserver_version().await?;

@@ -2,6 +2,7 @@
 
 use http::Uri;
 use k8s_openapi::api::core::v1::Secret;
+use kube::Client;
 use kube::config::{Config, Kubeconfig};
 
 use crate::proxy::config_with_proxy;
@@ -23,6 +24,15 @@ pub(crate) async fn config_of(
     // The controller looks at the pool again before it repeats a refused eviction.
     config.default_retry = false;
     Ok(config)
+}
+
+/// Creates the client for any kubeconfig.
+pub(crate) fn client_of(config: Config) -> kube::Result<Client> {
+    #[cfg(feature = "rustls-tls")]
+    if let Some(client) = crate::self_signed::client(&config) {
+        return client;
+    }
+    Client::try_from(config)
 }
 
 fn read_kubeconfig(text: &str) -> Result<Kubeconfig, Error> {

@@ -37,6 +37,7 @@
 //! | `objects` | `objects`: lists, prints and compares the Kubernetes objects in a backup |
 //! | `runbooks` | `restore`, `move_cluster`, `recover` and `runbooks`: restores the etcd of a hosted cluster in place; moves or recovers clusters on another management cluster. `permissions`: finds missing permissions. `back_up_etcd`, `Login` |
 //! | `runtime` | `runtime`: everything that looks after hosted clusters, in one process with a status page. With `runbooks`, also `doctor`: checks the connection, the permissions and the store |
+//! | `rustls-tls` | the feature of `kube` with this name, and `runbooks`. `Login` and `connect_hosted` then accept an API server whose own certificate is given as the CA |
 //! | `schemars` | `JsonSchema` for options and results, so that they fit into your custom resources |
 //! | `upgrade` | `upgrade`: upgrades clusters and their node pools, in waves |
 //! | `usage` | `usage`: gets queries from a running Prometheus, and payloads from a hosted control plane; `metrics::usage` derives a metric set from them |
@@ -134,6 +135,8 @@ mod run_id;
 mod scraping;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 mod selector;
+#[cfg(feature = "rustls-tls")]
+mod self_signed;
 
 #[cfg(all(doctest, feature = "fake"))]
 #[doc = include_str!("../README.md")]

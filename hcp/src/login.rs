@@ -11,6 +11,7 @@ use kube::{Client, Config};
 use tokio::sync::Mutex;
 use tower::service_fn;
 
+use crate::kubeconfig::client_of;
 use crate::proxy::config_with_proxy;
 
 /// A kubeconfig and a context in it. The default chooses them as `kubectl` does.
@@ -61,13 +62,14 @@ impl Login {
     /// If the server answers 401, the client reads the kubeconfig again, and repeats the request once. So a run
     /// goes on if somebody has logged in again. It never follows the kubeconfig to another context or server.
     /// The client also follows `NO_PROXY`, and does what [`with_readable_times`] does.
+    /// With the feature `rustls-tls`, the CA may be the server's own certificate, as for `kubectl`.
     ///
     /// # Errors
     /// [`LoginError`] if the kubeconfig cannot be used.
     pub async fn connect(&self) -> Result<(Client, Uri), LoginError> {
         let (config, context) = Box::pin(self.config()).await?;
         let (server, namespace) = (config.cluster_url.clone(), config.default_namespace.clone());
-        let client = Client::try_from(config).map_err(|error| LoginError::Client(error.into()))?;
+        let client = client_of(config).map_err(|error| LoginError::Client(error.into()))?;
         let login = Self { context, ..self.clone() };
         let session = Arc::new(Session { login, server: server.clone(), client: client.into() });
         let service = service_fn(move |request| Arc::clone(&session).send(request));
@@ -126,7 +128,7 @@ impl Session {
         if config.cluster_url != self.server {
             return None;
         }
-        *current = Client::try_from(config).ok()?;
+        *current = client_of(config).ok()?;
         Some(current.clone())
     }
 }

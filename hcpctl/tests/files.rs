@@ -14,6 +14,8 @@ mod logins;
 mod manual;
 mod reference;
 mod released;
+#[cfg(target_os = "linux")]
+mod self_signed;
 mod stores;
 
 use std::process::{Command, Output};

@@ -8,7 +8,7 @@ use std::{fmt, io, iter};
 use async_trait::async_trait;
 use http_body_util::BodyExt;
 use hyper::{Method, Uri};
-use hyper_rustls::{ConfigBuilderExt, HttpsConnector, HttpsConnectorBuilder};
+use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use object_store::client::{
@@ -25,6 +25,7 @@ use super::BackupError;
 use super::environment::Environment;
 use super::proxy::Route;
 use super::retries::Outage;
+use crate::grpc::ServerVerifier;
 
 /// The time limit for one request, until its answer begins. A request sends up to 8 MiB.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -80,7 +81,9 @@ impl Http {
         // Another attempt would get the same certificate.
         let (kind, remedy) = match causes(error).find_map(|cause| cause.downcast_ref()) {
             Some(rustls::Error::InvalidCertificate(
-                CertificateError::UnknownIssuer | CertificateError::BadSignature,
+                CertificateError::UnknownIssuer
+                | CertificateError::BadSignature
+                | CertificateError::Other(_),
             )) => (
                 HttpErrorKind::Unknown,
                 "; the server's CA is not trusted: name its file in AWS_CA_BUNDLE (S3) or SSL_CERT_FILE, or add it to `tls`",
@@ -114,28 +117,38 @@ fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn
 fn trusting(bundle: Option<&str>) -> Result<ClientConfig, String> {
     let provider =
         CryptoProvider::get_default().ok_or("no crypto provider is installed; install one")?;
-    let builder = ClientConfig::builder_with_provider(Arc::clone(provider))
-        .with_safe_default_protocol_versions()
-        .map_err(|error| format!("{error}; install another crypto provider"))?;
-    let builder = match bundle {
-        None => builder
-            .with_native_roots()
-            .map_err(|error| format!("{error}; install CA certificates"))?,
-        Some(path) => builder.with_root_certificates(authorities(path).map_err(|error| {
-            format!(
-                "the CA bundle {path} cannot be used ({error}); name a file of PEM certificates"
-            )
-        })?),
+    let trusted = match bundle {
+        None => {
+            let found = rustls_native_certs::load_native_certs();
+            usable(found.certs).map_err(|_| {
+                let cause = found.errors.first().map(|error| format!(" ({error})"));
+                format!(
+                    "the system trusts no CA{}; install CA certificates",
+                    cause.unwrap_or_default()
+                )
+            })?
+        }
+        Some(path) => CertificateDer::pem_file_iter(path)
+            .and_then(Iterator::collect)
+            .and_then(usable)
+            .map_err(|error| {
+                format!(
+                    "the CA bundle {path} cannot be used ({error}); name a file of PEM certificates"
+                )
+            })?,
     };
+    let builder = ServerVerifier::new(trusted, Arc::clone(provider))
+        .and_then(ServerVerifier::into_builder)
+        .map_err(|error| format!("{error}; install another crypto provider"))?;
     Ok(builder.with_no_client_auth())
 }
 
-fn authorities(path: &str) -> Result<RootCertStore, pem::Error> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(
-        CertificateDer::pem_file_iter(path)?.collect::<Result<Vec<_>, _>>()?,
-    );
-    if roots.is_empty() { Err(pem::Error::NoItemsFound) } else { Ok(roots) }
+/// Large bundles often have a few old certificates that cannot be parsed.
+fn usable(
+    mut bundle: Vec<CertificateDer<'static>>,
+) -> Result<Vec<CertificateDer<'static>>, pem::Error> {
+    bundle.retain(|certificate| RootCertStore::empty().add(certificate.clone()).is_ok());
+    if bundle.is_empty() { Err(pem::Error::NoItemsFound) } else { Ok(bundle) }
 }
 
 impl HttpConnector for Http {

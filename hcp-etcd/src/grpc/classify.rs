@@ -138,7 +138,7 @@ const fn from_certificate(problem: &CertificateError) -> Kind {
         CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
             Kind::ServerNameMismatch
         }
-        // An unknown CA with a known name causes `BadSignature`. A server certificate that is given as the CA causes
+        // An unknown CA with a known name causes `BadSignature`. An unknown self-signed certificate causes
         // `Other`.
         CertificateError::UnknownIssuer
         | CertificateError::BadSignature

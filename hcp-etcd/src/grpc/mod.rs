@@ -23,6 +23,7 @@ mod secret;
 mod snapshot;
 mod stall;
 mod tls;
+mod verifier;
 mod via;
 mod wire;
 mod writes;
@@ -51,6 +52,7 @@ pub(crate) use route::Route;
 pub use secret::Secret;
 pub use snapshot::SavedSnapshot;
 pub use tls::{Tls, TlsError};
+pub use verifier::ServerVerifier;
 pub use writes::Write;
 #[cfg(feature = "kube")]
 pub(crate) use {

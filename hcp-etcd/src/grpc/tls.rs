@@ -8,13 +8,17 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use rustls::ClientConfig;
 use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::{ClientConfig, RootCertStore};
+
+use super::ServerVerifier;
 
 /// The TLS configuration of connections: a trusted CA and, usually, a client certificate with its key.
+///
+/// The CA may also be the server's own certificate: see [`ServerVerifier`].
 ///
 /// Cryptography comes from the provider that your program has installed
 /// (`rustls::crypto::CryptoProvider::install_default`), or from a configuration that you built ([`Tls::from_config`]).
@@ -246,21 +250,16 @@ impl Pem {
 }
 
 fn build(ca: &Pem, identity: Option<&(Pem, Pem)>) -> Result<ClientConfig, TlsError> {
-    let mut roots = RootCertStore::empty();
-    for certificate in ca.certificates()? {
-        roots
-            .add(certificate)
-            .map_err(|_| ca.error("holds a broken certificate", "give the CA's own certificate"))?;
-    }
+    let trusted = ca.certificates()?;
     let unusable = |place: &str| {
         let place = place.to_owned();
         move |source| TlsError::Unusable { place, source }
     };
     let provider = CryptoProvider::get_default().ok_or(TlsError::NoCryptoProvider)?;
-    let builder = ClientConfig::builder_with_provider(Arc::clone(provider))
-        .with_safe_default_protocol_versions()
-        .map_err(unusable(&ca.place))?
-        .with_root_certificates(roots);
+    let builder = ServerVerifier::new(trusted, Arc::clone(provider))
+        .map_err(|_| ca.error("holds a broken certificate", "give the CA's own certificate"))?
+        .into_builder()
+        .map_err(unusable(&ca.place))?;
     // The cache of sessions would be one of the largest parts of an idle client.
     let without_cache = |mut config: ClientConfig| {
         config.resumption = Resumption::disabled();

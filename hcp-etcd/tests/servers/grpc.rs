@@ -9,5 +9,6 @@ mod auth;
 mod bad_input;
 mod probe;
 mod rotation;
+mod self_signed;
 mod support;
 mod writes;

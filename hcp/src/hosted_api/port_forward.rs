@@ -20,7 +20,7 @@ use tower::service_fn;
 
 use super::API_SERVER;
 use crate::causes::causes;
-use crate::kubeconfig::Error;
+use crate::kubeconfig::{Error, client_of};
 
 const USUAL_PORT: u16 = 6443;
 
@@ -41,7 +41,7 @@ pub(super) async fn client(pods: Api<Pod>, mut config: Config) -> Result<Client,
     config.tls_server_name = Some(API_SERVER.to_owned());
     config.proxy_url = None;
     let namespace = config.default_namespace.clone();
-    let hosted = Client::try_from(config)?;
+    let hosted = client_of(config)?;
     let mut forwarding = JoinSet::new();
     forwarding.spawn(endpoint.serve(listener));
     let service = service_fn(move |request: http::Request<Body>| {

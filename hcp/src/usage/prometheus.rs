@@ -6,10 +6,13 @@ use std::time::Duration;
 
 use hcp_core::Printable;
 use hcp_core::input::{Input, InputError};
+use hcp_etcd::ServerVerifier;
 use hcp_metrics::usage::Usage;
+use reqwest::Url;
 use reqwest::header::{AUTHORIZATION, HeaderValue};
 use reqwest::redirect::Policy;
-use reqwest::{Certificate, Url};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
 
 use crate::causes::causes;
 
@@ -22,7 +25,7 @@ pub struct PrometheusApi {
     /// The URL of the rules. It has no credentials.
     url: Url,
     authorization: Option<HeaderValue>,
-    authorities: Option<Vec<Certificate>>,
+    authorities: Option<Vec<CertificateDer<'static>>>,
 }
 
 /// The rules of Prometheus are not known. No message has the token.
@@ -85,12 +88,13 @@ impl PrometheusApi {
         Ok(self)
     }
 
-    /// Trusts only the authorities in this PEM.
+    /// Trusts only the authorities in this PEM, which may be the server's own certificate.
     ///
     /// # Errors
     /// [`PrometheusError::Setting`] if it has no certificate.
     pub fn with_ca(mut self, pem: &[u8]) -> Result<Self, PrometheusError> {
-        let all = Certificate::from_pem_bundle(pem).ok().filter(|all| !all.is_empty());
+        let all = CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>();
+        let all = all.ok().filter(|all| !all.is_empty());
         self.authorities = Some(all.ok_or(PrometheusError::Setting(
             "the CA of Prometheus has no certificate; give PEM with BEGIN CERTIFICATE lines",
         ))?);
@@ -119,13 +123,16 @@ impl PrometheusApi {
     async fn download(&self) -> Result<Vec<u8>, String> {
         let explain = |error: reqwest::Error| causes(&error.without_url());
         // `reqwest` panics without a provider.
-        if rustls::crypto::CryptoProvider::get_default().is_none() {
+        let Some(provider) = rustls::crypto::CryptoProvider::get_default() else {
             return Err("this program has not called CryptoProvider::install_default".to_owned());
-        }
+        };
         let mut client =
             reqwest::Client::builder().timeout(REQUEST_TIMEOUT).redirect(Policy::none());
         if let Some(authorities) = &self.authorities {
-            client = client.tls_certs_only(authorities.clone());
+            let tls = ServerVerifier::new(authorities.clone(), provider.clone())
+                .and_then(ServerVerifier::into_builder)
+                .map_err(|error| format!("{error}; check the CA"))?;
+            client = client.tls_backend_preconfigured(tls.with_no_client_auth());
         }
         if self.is_on_loopback() {
             client = client.no_proxy();

@@ -5,14 +5,13 @@ use std::time::Duration;
 
 use futures_util::future::select_ok;
 use hcp_core::api::HostedCluster;
+use hcp_etcd::ServerVerifier;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, Client};
+use rustls::CertificateError;
 use rustls::client::danger::ServerCertVerifier as _;
-use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, RootCertStore};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
@@ -37,8 +36,7 @@ pub(super) async fn read(
     let name = ServerName::try_from(host.to_owned())?;
     let crypto = provider()?;
     let roots = roots(kube, control_plane).await?;
-    let verifier =
-        WebPkiServerVerifier::builder_with_provider(roots.into(), crypto.clone()).build()?;
+    let verifier = ServerVerifier::new(roots, crypto.clone())?;
 
     let found = match step(limit, lookup_host((host, endpoint.port.try_into()?))).await {
         Ok(found) => found.collect::<Vec<_>>(),
@@ -48,35 +46,36 @@ pub(super) async fn read(
         Ok(stream) => stream,
         Err(error) => return Ok(Answer::NoConnection(format!("{error}; tried {found:?}"))),
     };
-    let (own, issuers) = match step(limit, presented(crypto, stream, name.clone())).await {
+    let (own, issuers) = match step(limit, presented(crypto.clone(), stream, name.clone())).await {
         Ok(chain) => chain,
         Err(error) => return Ok(Answer::NoHandshake(error)),
     };
+    let verify = |verifier: ServerVerifier| {
+        verifier.verify_server_cert(&own, &issuers, &name, &[], UnixTime::now()).map(drop)
+    };
     // The dates are checked before the issuer is.
-    let result = match verifier.verify_server_cert(&own, &issuers, &name, &[], UnixTime::now()) {
+    let result = match verify(verifier) {
         Err(rustls::Error::InvalidCertificate(
-            CertificateError::UnknownIssuer | CertificateError::BadSignature,
+            CertificateError::UnknownIssuer
+            | CertificateError::BadSignature
+            | CertificateError::Other(_),
         )) => {
             // The issuer of a certificate of the user is not known here.
             if certificates::named(cluster).is_empty() {
                 let text = "the CA of this cluster has not signed the certificate".to_owned();
                 return Ok(Answer::WrongCertificate(text));
             }
-            ParsedCertificate::try_from(&own).and_then(|own| verify_server_name(&own, &name))
+            ServerVerifier::new(vec![own.clone()], crypto).and_then(verify)
         }
-        other => other.map(drop),
+        other => other,
     };
     Ok(result.map_or_else(|error| Answer::WrongCertificate(error.to_string()), |()| Answer::Works))
 }
 
-async fn roots(kube: &Client, namespace: &str) -> Result<RootCertStore, Error> {
+async fn roots(kube: &Client, namespace: &str) -> Result<Vec<CertificateDer<'static>>, Error> {
     let ca = Api::<ConfigMap>::namespaced(kube.clone(), namespace).get("root-ca").await?;
     let pem = ca.data.unwrap_or_default().remove("ca.crt").unwrap_or_default();
-    let mut roots = RootCertStore::empty();
-    for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
-        roots.add(certificate?)?;
-    }
-    Ok(roots)
+    Ok(CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>()?)
 }
 
 /// Returns the first connection. A client of the API would also try the other addresses.
