@@ -18,8 +18,24 @@ const RENAMED: [(&str, &str); 10] = [
 ];
 
 /// Returns the resource, the namespace and the name, or `None` if the key is not that of an object.
-pub(crate) fn parts(key: &str) -> Option<(String, Option<&str>, &str)> {
-    let (resource, rest) = split_resource(ROOTS.iter().find_map(|root| key.strip_prefix(root))?)?;
+pub(crate) fn parts<'a>(
+    prefix: Option<&str>,
+    key: &'a str,
+) -> Option<(String, Option<&'a str>, &'a str)> {
+    split_path(below(prefix, key)?)
+}
+
+/// Returns the rest of a key after an API server's `--etcd-prefix`. `None` means the usual ones.
+pub(crate) fn below<'a>(prefix: Option<&str>, key: &'a str) -> Option<&'a str> {
+    match prefix.map(|prefix| prefix.trim_matches('/')) {
+        None => ROOTS.iter().find_map(|root| key.strip_prefix(root)),
+        Some("") => key.strip_prefix('/'),
+        Some(prefix) => key.strip_prefix('/')?.strip_prefix(prefix)?.strip_prefix('/'),
+    }
+}
+
+fn split_path(path: &str) -> Option<(String, Option<&str>, &str)> {
+    let (resource, rest) = split_resource(path)?;
     Some(match rest.split_once('/') {
         Some((namespace, name)) => (resource, Some(namespace), name),
         None => (resource, None, rest),

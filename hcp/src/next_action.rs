@@ -108,6 +108,8 @@ pub enum NextAction {
     MaintainEtcd,
     /// Ask for a larger volume in the claim of the problem.
     ExpandClaim,
+    /// Name the prefix below which the API server keeps its objects in etcd.
+    NamePrefix,
 }
 
 impl fmt::Display for NextAction {
@@ -135,6 +137,7 @@ impl fmt::Display for NextAction {
             Self::AcceptRisk => "`UpgradePolicy::accepted_risks`",
             Self::NameRelease => "`UpgradePolicy::via`",
             Self::ShowSecrets => "`Objects::show_secrets`",
+            Self::NamePrefix => "`Objects::with_prefix`",
             Self::GiveEncryptionKey => "`Objects::with_keys`",
             Self::GiveHostedCluster => "`Dump::hosted`",
             Self::InspectEtcd => "`Monitor::report`",

@@ -122,6 +122,7 @@ fn of_kube_error(error: Cause<'_>) -> Option<Vec<NextAction>> {
 #[cfg(feature = "objects")]
 fn of_objects_error(error: Cause<'_>) -> Option<Vec<NextAction>> {
     Some(vec![match error.downcast_ref::<ObjectsError>()? {
+        ObjectsError::NoObjects => NextAction::NamePrefix,
         ObjectsError::SecretsHidden(_) => NextAction::ShowSecrets,
         ObjectsError::Unreadable {
             reason: Unreadable::KeyMissing { .. } | Unreadable::WrongKey { .. },

@@ -48,7 +48,7 @@ pub enum ObjectsError {
     Yaml(#[from] hcp_core::yaml::YamlError),
     /// No key is that of an object, so a list or a comparison would say nothing.
     #[error(
-        "the backup has no object below /registry/, /kubernetes.io/ or /openshift.io/; check that it is the etcd of a Kubernetes API with such a prefix"
+        "the backup has no object below /registry/, /kubernetes.io/ or /openshift.io/; if it is the etcd of a Kubernetes API, name its --etcd-prefix"
     )]
     NoObjects,
     /// The deletion of this namespace had begun, so some of its objects may be gone.
@@ -56,9 +56,16 @@ pub enum ObjectsError {
         "the namespace {0:?} is already being deleted, and may lack objects; take an older backup or an earlier moment"
     )]
     Terminating(String),
+    /// No key below the given prefix is that of an object.
+    #[error("the backup has no object below {0:?}; name the --etcd-prefix of the API server")]
+    NoObjectsBelow(String),
 }
 
 impl ObjectsError {
+    pub(super) fn no_objects(prefix: Option<&str>) -> Self {
+        prefix.map_or(Self::NoObjects, |prefix| Self::NoObjectsBelow(prefix.to_owned()))
+    }
+
     /// Returns `true` if the same call can succeed later.
     #[must_use]
     pub fn is_retryable(&self) -> bool {

@@ -7,6 +7,7 @@ use hcp_etcd::backup::{BackupStore, Changes};
 use super::error::ObjectsError;
 use super::id::ObjectId;
 use super::selector::Selector;
+use crate::etcd_key;
 
 /// Returns the recorded writes of the matching objects. This reads no values, and needs no keys of Kubernetes.
 ///
@@ -17,13 +18,35 @@ pub async fn history(
     cluster: &str,
     selector: &Selector,
 ) -> Result<Changes<ObjectId>, ObjectsError> {
+    history_below(store, cluster, None, selector).await
+}
+
+/// Does the same for the objects below a [prefix](super::Objects::with_prefix). `None` means the
+/// usual prefixes.
+///
+/// # Errors
+/// As for [`history`]. Also [`ObjectsError::NoObjectsBelow`] or [`ObjectsError::NoObjects`] if all
+/// recorded writes have other prefixes.
+pub async fn history_below(
+    store: &BackupStore,
+    cluster: &str,
+    prefix: Option<&str>,
+    selector: &Selector,
+) -> Result<Changes<ObjectId>, ObjectsError> {
+    let (has_paths, has_prefix) = (AtomicBool::new(false), AtomicBool::new(false));
     let (matcher, is_seen) = (selector.matcher(), AtomicBool::new(false));
     let name = |key: &[u8]| {
-        let id = ObjectId::of_key(key)?;
+        has_paths.fetch_or(key.starts_with(b"/"), Ordering::Relaxed);
+        etcd_key::below(prefix, str::from_utf8(key).ok()?)?;
+        has_prefix.store(true, Ordering::Relaxed);
+        let id = ObjectId::below(prefix, key)?;
         is_seen.fetch_or(matcher.has_resource(&id), Ordering::Relaxed);
         matcher.matches(&id).then_some(id)
     };
     let changes = store.changes(cluster, name).await?;
+    if has_paths.into_inner() && !has_prefix.into_inner() && changes.is_complete() {
+        return Err(ObjectsError::no_objects(prefix));
+    }
     match matcher.unknown_resource(std::iter::empty()).filter(|_| !is_seen.into_inner()) {
         Some(resource) => Err(ObjectsError::UnknownResource(resource)),
         None => Ok(changes),

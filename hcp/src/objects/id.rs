@@ -24,8 +24,12 @@ impl ObjectId {
     /// Parses a key of etcd. Returns `None` if it is not the key of an object.
     #[must_use]
     pub fn of_key(key: &[u8]) -> Option<Self> {
+        Self::below(None, key)
+    }
+
+    pub(super) fn below(prefix: Option<&str>, key: &[u8]) -> Option<Self> {
         let key = str::from_utf8(key).ok()?;
-        let (resource, namespace, name) = etcd_key::parts(key)?;
+        let (resource, namespace, name) = etcd_key::parts(prefix, key)?;
         let namespace = namespace.map(str::to_owned);
         Some(Self { resource, namespace, name: name.to_owned(), key: key.to_owned() })
     }

@@ -18,6 +18,7 @@ use super::selector::Selector;
 #[derive(Debug)]
 pub struct Objects {
     index: Index,
+    prefix: Option<String>,
     keys: Keys,
     show_secrets: bool,
     show_managed_fields: bool,
@@ -57,7 +58,13 @@ impl Objects {
     }
 
     fn new(index: Index) -> Self {
-        Self { index, keys: Keys::default(), show_secrets: false, show_managed_fields: false }
+        Self {
+            index,
+            prefix: None,
+            keys: Keys::default(),
+            show_secrets: false,
+            show_managed_fields: false,
+        }
     }
 
     /// Downloads and verifies a backup. The copy has no name, and takes room in the store's [scratch directory](BackupStore::scratch) until the result is dropped.
@@ -79,6 +86,16 @@ impl Objects {
     ) -> Result<(Self, Backup), ObjectsError> {
         let (index, state) = store.index_at(cluster, moment, "/").await?;
         Ok((Self::new(index), state))
+    }
+
+    /// Reads only the objects below this `--etcd-prefix` of an API server, such as `/tenant1`.
+    /// The default is `/registry`, `/kubernetes.io` and `/openshift.io`.
+    ///
+    /// A [`diff`](Self::diff) compares equal keys of etcd, so give both backups the same prefix.
+    #[must_use]
+    pub fn with_prefix(mut self, prefix: impl Into<String>) -> Self {
+        self.prefix = Some(prefix.into());
+        self
     }
 
     /// Adds keys for encrypted objects. A backup from the time of a rotation needs both keys.
@@ -201,11 +218,15 @@ impl Objects {
 /// Returns the matching objects of all the backups.
 fn select(backups: &[&Objects], selector: &Selector) -> Result<BTreeSet<ObjectId>, ObjectsError> {
     let ids = || {
-        let entries = backups.iter().flat_map(|backup| backup.index.entries());
-        entries.filter_map(|(key, _)| ObjectId::of_key(key))
+        backups.iter().flat_map(|backup| {
+            let prefix = backup.prefix.as_deref();
+            backup.index.entries().filter_map(move |(key, _)| ObjectId::below(prefix, key))
+        })
     };
     if ids().next().is_none() {
-        return Err(ObjectsError::NoObjects);
+        return Err(ObjectsError::no_objects(
+            backups.iter().find_map(|backup| backup.prefix.as_deref()),
+        ));
     }
     let matcher = selector.matcher();
     match matcher.unknown_resource(ids()) {

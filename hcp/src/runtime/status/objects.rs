@@ -13,10 +13,10 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::kube::{Resource, ResourceExt as _};
 use hcp_core::pause::{MARKER_ANNOTATION, Marker};
 use hcp_core::platform::PlatformType;
-use hcp_core::upgrade::obstacle;
 use hcp_core::upgrade::rollout::{
     Phase, RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout, waits_for_nodes,
 };
+use hcp_core::upgrade::{UpgradeRecord, obstacle};
 use hcp_nodepool::kube::STALLED;
 use hcp_nodepool::rollout::{Strategy, Update};
 use serde_json::json;
@@ -93,6 +93,7 @@ impl<'a> ClusterView<'a> {
                 .map(|text| Problem::finding(Scope::Whole, text).because(Reason::SlowDeletion)),
         );
         problems.extend(self.pools.iter().flat_map(|(pool, state)| of_pool(pool, state, self.now)));
+        problems.extend(unreadable_records(self.cluster));
         if let Some(pause) = of_pause(self.cluster) {
             problems.retain(|problem| !problem.quotes(RECONCILIATION_ACTIVE));
             problems.push(pause);
@@ -221,6 +222,18 @@ fn of_pool(pool: &NodePool, state: &RolloutState, now: Timestamp) -> impl Iterat
     let others =
         missing_nodes(pool, now).filter(|_| !is_shown).into_iter().chain(slow_deletion(pool, now));
     bad.chain(others.map(|text| Problem::finding(scope_of(pool), text)))
+}
+
+/// Reports annotations of ours that cannot be read. They may hide an unfinished run or upgrade.
+fn unreadable_records(cluster: &HostedCluster) -> impl Iterator<Item = Problem> {
+    let marker = cluster.annotations().get(MARKER_ANNOTATION);
+    let pause = marker.and_then(|marker| Marker::parse(marker).err());
+    let pause = pause
+        .map(|error| Problem::finding(Scope::Whole, error.to_string()).because(Reason::Paused));
+    let upgrade = UpgradeRecord::of(cluster).err();
+    pause
+        .into_iter()
+        .chain(upgrade.map(|error| Problem::finding(Scope::Rollout, error.to_string())))
 }
 
 /// Reports a pause with a marker. A killed runbook leaves the API down, and has stopped the operator that would report it.

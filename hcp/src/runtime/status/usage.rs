@@ -38,7 +38,7 @@ pub(crate) struct Tally(BTreeMap<(String, Option<String>), Share>);
 
 impl Tally {
     pub(crate) fn add(&mut self, key: &[u8], value_bytes: usize) {
-        let place = match str::from_utf8(key).ok().and_then(etcd_key::parts) {
+        let place = match str::from_utf8(key).ok().and_then(|key| etcd_key::parts(None, key)) {
             Some((resource, namespace, _)) => (resource, namespace.map(str::to_owned)),
             None => ("(keys of no object)".to_owned(), None),
         };

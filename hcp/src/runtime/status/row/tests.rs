@@ -504,3 +504,12 @@ fn the_destination_of_a_move_is_critical_until_it_serves_and_its_trial_cluster_i
         assert_eq!(status.to_string().contains("do not unpause"), is_critical);
     }
 }
+
+#[test]
+fn a_record_that_cannot_be_read_is_named() {
+    for annotation in [MARKER_ANNOTATION, "hcp/upgrade"] {
+        let annotated = format!("  name: prod\n  annotations: {{{annotation}: damaged}}\n");
+        let attention = row(&SAMPLE.replacen("  name: prod\n", &annotated, 1)).attention();
+        assert!(attention.iter().any(|text| text.contains(annotation)), "{attention:?}");
+    }
+}
