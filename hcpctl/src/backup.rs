@@ -25,7 +25,7 @@ use self::files::{Export, Import};
 use self::upkeep::{Delete, Verify};
 use crate::cluster::{ClusterArg, Connection, Id, Kube, Route};
 use crate::consent::Consent;
-use crate::endpoints::{Endpoints, TlsFiles};
+use crate::endpoints::{Credentials, Endpoints};
 use crate::events::Events;
 use crate::exit::Exit;
 use crate::hints::with_hints;
@@ -54,7 +54,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         endpoints: Endpoints,
         #[command(flatten)]
-        files: TlsFiles,
+        credentials: Credentials,
         #[command(flatten)]
         store: Store,
     },
@@ -116,16 +116,16 @@ pub(crate) struct Save {
 impl Command {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         match self {
-            Self::Take { clusters, whole, route, endpoints, files, store } => {
+            Self::Take { clusters, whole, route, endpoints, credentials, store } => {
                 if whole {
                     store.require_recipients()?;
                 }
-                if let Some(client) = endpoints.connect(&files).await? {
+                if let Some(client) = endpoints.connect(&credentials).await? {
                     let name = clusters.name().map(|name| kube.stored_name(name)).transpose()?;
                     let name = name.as_deref().unwrap_or_else(|| client.topology().name());
                     return take_any(&client, name, &store.create()?).await?.show(output);
                 }
-                files.check_unused()?;
+                credentials.check_unused()?;
                 let (clusters, store) = (clusters.find(kube).await?, store.create()?);
                 let management = kube.connect().await?;
                 note(format!("management cluster: {management}"));

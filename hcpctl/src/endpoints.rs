@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use anyhow::Result;
-use hcp::etcd::{Client, ClientError, ClientOptions, DiscoveryError, Tls};
+use anyhow::{Context as _, Result};
+use hcp::etcd::{Client, ClientError, ClientOptions, DiscoveryError, Secret, Tls};
 
 use crate::exit::Exit;
 use crate::output::note;
@@ -19,8 +19,8 @@ pub(crate) struct Endpoints {
 }
 
 #[derive(clap::Args)]
-pub(crate) struct TlsFiles {
-    /// The CA that has signed the certificates of the members
+pub(crate) struct Credentials {
+    /// The CA that has signed the certificates of the members, or these certificates themselves
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     cacert: Option<PathBuf>,
     /// The client certificate
@@ -29,16 +29,25 @@ pub(crate) struct TlsFiles {
     /// The key of the client certificate
     #[arg(long, value_name = "FILE", requires = "cert", help_heading = HEADING)]
     key: Option<PathBuf>,
+    /// The user of etcd, if clients must log in
+    #[arg(long, value_name = "NAME", requires = "password_file", help_heading = HEADING)]
+    user: Option<String>,
+    /// A file whose only line is the password of that user
+    #[arg(long, value_name = "FILE", requires = "user", help_heading = HEADING)]
+    password_file: Option<PathBuf>,
 }
 
 impl Endpoints {
     /// Finds the members. Returns `None` without `--endpoints`.
-    pub(crate) async fn connect(&self, files: &TlsFiles) -> Result<Option<Client>> {
+    pub(crate) async fn connect(&self, credentials: &Credentials) -> Result<Option<Client>> {
         if self.endpoints.is_empty() {
             return Ok(None);
         }
-        let options =
-            files.read()?.into_iter().fold(ClientOptions::default(), ClientOptions::with_tls);
+        let mut options =
+            credentials.tls()?.into_iter().fold(ClientOptions::default(), ClientOptions::with_tls);
+        if let Some((name, password)) = credentials.user()? {
+            options = options.with_user(name, password);
+        }
         let client =
             Client::discover(&self.endpoints, options).await.map_err(|error| match error {
                 DiscoveryError::Endpoint(error) => {
@@ -57,13 +66,13 @@ impl Endpoints {
     }
 
     /// Returns the flags as they were given, for the next command.
-    pub(crate) fn words(&self, files: &TlsFiles) -> String {
-        format!("--endpoints {}{}", self.endpoints.join(","), files.words())
+    pub(crate) fn words(&self, credentials: &Credentials) -> String {
+        format!("--endpoints {}{}", self.endpoints.join(","), credentials.words())
     }
 }
 
-impl TlsFiles {
-    pub(crate) fn read(&self) -> Result<Option<Tls>> {
+impl Credentials {
+    pub(crate) fn tls(&self) -> Result<Option<Tls>> {
         let Some(ca) = &self.cacert else { return Ok(None) };
         Ok(Some(match self.cert.as_ref().zip(self.key.as_ref()) {
             Some((cert, key)) => Tls::from_files(ca, cert, key)?,
@@ -71,21 +80,42 @@ impl TlsFiles {
         }))
     }
 
+    pub(crate) fn user(&self) -> Result<Option<(String, Secret)>> {
+        let Some((name, file)) = self.user.as_ref().zip(self.password_file.as_ref()) else {
+            return Ok(None);
+        };
+        // etcdctl takes NAME:PASSWORD, which the next command would repeat.
+        if name.is_empty() || name.contains(':') {
+            return Err(Exit::Usage
+                .because("--user takes only a name; the password belongs in --password-file"));
+        }
+        Ok(Some((name.clone(), Secret::from_file(file).context("cannot use --password-file")?)))
+    }
+
     /// Refuses the flags for a hosted cluster, which would not use them.
     pub(crate) fn check_unused(&self) -> Result<()> {
         match self.cacert {
             Some(_) => Err(Exit::Usage
                 .because("a hosted cluster has its own certificates; leave out --cacert")),
+            None if self.user.is_some() => {
+                Err(Exit::Usage
+                    .because("the etcd of a hosted cluster has no users; leave out --user"))
+            }
             None => Ok(()),
         }
     }
 
     /// Returns the flags as they were given, each after a space.
     pub(crate) fn words(&self) -> String {
-        let flags = [("cacert", &self.cacert), ("cert", &self.cert), ("key", &self.key)];
+        let flags = [
+            ("cacert", &self.cacert),
+            ("cert", &self.cert),
+            ("key", &self.key),
+            ("password-file", &self.password_file),
+        ];
         let given = flags.into_iter().filter_map(|(flag, file)| {
             file.as_ref().map(|file| format!(" --{flag} {}", file.display()))
         });
-        given.collect()
+        given.chain(self.user.iter().map(|name| format!(" --user {name}"))).collect()
     }
 }

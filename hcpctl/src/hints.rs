@@ -52,6 +52,7 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::RaiseImportLimit => "to raise the limit, add --size-limit BYTES",
         NextAction::AcceptRisk => "to accept a risk, add --accept-risk NAME",
         NextAction::NameRelease => "to name a release on the way, add --via VERSION=IMAGE",
+        NextAction::NamePrefix => "to name the prefix, add --etcd-prefix /PREFIX",
         NextAction::ShowSecrets => "to show the values of Secrets, add --show-secrets",
         NextAction::GiveEncryptionKey => "to give the key, add --key-file FILE",
         NextAction::GiveHostedCluster => {

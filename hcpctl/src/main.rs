@@ -37,7 +37,9 @@ use std::process::ExitCode;
 use anyhow::{Result, anyhow};
 use clap::{CommandFactory as _, Parser, Subcommand};
 use clap_complete::Shell;
-use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::cluster::Kube;
 use crate::exit::Exit;
@@ -118,8 +120,11 @@ fn start(cli: Cli) -> Result<Exit> {
     let serves = matches!(cli.command, Command::Serve(_));
     let level = cli.log.unwrap_or(if serves { LevelFilter::INFO } else { LevelFilter::OFF });
     // At the level `trace`, dependencies print the bytes on the wire, which include Secrets.
-    let log = tracing_subscriber::fmt().with_max_level(level.min(LevelFilter::DEBUG));
-    log.with_writer(std::io::stderr).log_internal_errors(false).init();
+    let targets = Targets::new().with_default(level.min(LevelFilter::DEBUG));
+    // Many commands take a backup, and all must name a member that it could not compare.
+    let targets = targets.with_target("hcp_etcd::unchecked", cli.log.unwrap_or(LevelFilter::WARN));
+    let log = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
+    tracing_subscriber::registry().with(log.log_internal_errors(false)).with(targets).init();
 
     #[cfg(unix)]
     open_files::raise_limit();

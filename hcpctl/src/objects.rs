@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use hcp::etcd::backup::{Backup, Moment};
-use hcp::objects::{Keys, Namespace, Objects, Selector, history};
+use hcp::objects::{Keys, Namespace, Objects, Selector, history_below};
 use serde_json::json;
 
 use crate::cluster::Kube;
@@ -48,6 +48,8 @@ pub(crate) struct History {
     /// RESOURCE or RESOURCE/NAME, such as deployment/web [default: all objects]
     object: Option<String>,
     #[command(flatten)]
+    tenant: Tenant,
+    #[command(flatten)]
     store: Store,
 }
 
@@ -64,7 +66,16 @@ struct Source {
     #[arg(long)]
     show_secrets: bool,
     #[command(flatten)]
+    tenant: Tenant,
+    #[command(flatten)]
     store: Store,
+}
+
+#[derive(clap::Args)]
+struct Tenant {
+    /// The API server's prefix in etcd, such as /tenant1 [default: those of Kubernetes and OpenShift]
+    #[arg(long, value_name = "PREFIX", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    etcd_prefix: Option<String>,
 }
 
 impl Get {
@@ -113,8 +124,10 @@ fn print_namespace(namespace: &Namespace, output: Output) -> Result<()> {
 impl History {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let (store, selector) = (self.store.read()?, selector(self.object.as_deref(), kube));
+        let prefix = self.tenant.etcd_prefix.as_deref();
         let changes =
-            during("reading", Box::pin(history(&store, &self.cluster, &selector))).await?;
+            during("reading", Box::pin(history_below(&store, &self.cluster, prefix, &selector)))
+                .await?;
         output.either(lines(&changes.list), &changes)?;
         changes.spans.iter().for_each(note);
         changes.unread.iter().for_each(|damage| note(format!("warning: not read: {damage}")));
@@ -163,7 +176,7 @@ impl Source {
 
     async fn fetch(&self, backup: &Backup) -> Result<Objects> {
         note(backup);
-        self.with_keys(during("downloading", Objects::fetch(&self.store.read()?, backup)).await?)
+        self.configure(during("downloading", Objects::fetch(&self.store.read()?, backup)).await?)
     }
 
     async fn fetch_at(&self, moment: Moment) -> Result<Objects> {
@@ -171,10 +184,13 @@ impl Source {
         let folding = Box::pin(Objects::fetch_at(&store, &self.cluster, moment));
         let (objects, Backup { revision, time, folded, .. }) = during("folding", folding).await?;
         note(format!("revision {revision}, with all writes before {time:.0}\n{}", lines(folded)));
-        self.with_keys(objects)
+        self.configure(objects)
     }
 
-    fn with_keys(&self, mut objects: Objects) -> Result<Objects> {
+    fn configure(&self, mut objects: Objects) -> Result<Objects> {
+        if let Some(prefix) = &self.tenant.etcd_prefix {
+            objects = objects.with_prefix(prefix);
+        }
         for file in &self.key_file {
             objects = objects.with_keys(Keys::from_file(file)?);
         }

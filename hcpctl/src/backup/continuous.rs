@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::rows;
 use crate::cluster::{Kube, Route};
-use crate::endpoints::{Endpoints, TlsFiles};
+use crate::endpoints::{Credentials, Endpoints};
 use crate::etcd::duration;
 use crate::exit::{Exit, causes};
 use crate::output::{Output, note};
@@ -33,7 +33,7 @@ pub(crate) struct Record {
     #[command(flatten)]
     endpoints: Endpoints,
     #[command(flatten)]
-    files: TlsFiles,
+    credentials: Credentials,
     #[command(flatten)]
     store: Store,
 }
@@ -52,10 +52,11 @@ pub(crate) struct Fold {
 impl Record {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         output.only_text()?;
-        let (name, client) = if let Some(client) = self.endpoints.connect(&self.files).await? {
+        let (name, client) = if let Some(client) = self.endpoints.connect(&self.credentials).await?
+        {
             (kube.stored_name(&self.cluster)?, client)
         } else {
-            self.files.check_unused()?;
+            self.credentials.check_unused()?;
             let (cluster, management) = (kube.id(&self.cluster)?, kube.connect().await?);
             (cluster.to_string(), self.route.etcd(&management, &cluster).await?.client()?)
         };

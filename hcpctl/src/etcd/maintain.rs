@@ -34,8 +34,8 @@ impl Maintain {
     pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let place = &self.target.place;
         place.check_unused()?;
-        if let Some(client) = self.endpoints.connect(&place.files).await? {
-            let subject = Subject::Endpoints(self.endpoints.words(&place.files));
+        if let Some(client) = self.endpoints.connect(&place.credentials).await? {
+            let subject = Subject::Endpoints(self.endpoints.words(&place.credentials));
             let management = format!("none; the endpoints lead to {}", client.topology().name());
             let executor = Executor::unsupervised(client);
             return self.free_space(executor, management, &subject, &Events::none(), output).await;

@@ -33,11 +33,11 @@ impl Status {
         if let Some((_, etcd, subject)) = place.stateful_set(kube).await? {
             return supervised(&etcd, &subject).await?.show(output);
         }
-        if let Some(client) = endpoints.connect(&place.files).await? {
-            let subject = Subject::Endpoints(endpoints.words(&place.files));
+        if let Some(client) = endpoints.connect(&place.credentials).await? {
+            let subject = Subject::Endpoints(endpoints.words(&place.credentials));
             return unsupervised(&client, &subject).await?.show(output);
         }
-        place.files.check_unused()?;
+        place.credentials.check_unused()?;
         let clusters = clusters.find(kube).await?;
         let management = kube.connect().await?;
         let status = async |cluster: &Id| {

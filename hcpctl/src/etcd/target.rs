@@ -1,10 +1,10 @@
 //! The flags that choose an etcd on Kubernetes: that of a hosted cluster, or any `StatefulSet`.
 
 use anyhow::{Context as _, Result};
-use hcp::etcd::kube::{Certificates, HostedEtcd, StatefulSetConfig};
+use hcp::etcd::kube::{Certificates, HostedEtcd, SecretKeys, StatefulSetConfig};
 
 use crate::cluster::{Connection, Id, Kube, Route};
-use crate::endpoints::TlsFiles;
+use crate::endpoints::Credentials;
 use crate::exit::Exit;
 
 use super::next::Subject;
@@ -25,11 +25,20 @@ pub(super) struct Place {
     /// Its Secret with a client certificate and key, instead of --cert and --key
     #[arg(long, value_name = "NAME", conflicts_with = "cacert", help_heading = HEADING)]
     tls_secret: Option<String>,
-    /// Its Secret or ConfigMap with ca.crt [default: that of --tls-secret]
+    /// Its Secret or ConfigMap with the CA [default: that of --tls-secret]
     #[arg(long, value_name = "NAME", requires = "tls_secret", help_heading = HEADING)]
     tls_ca: Option<String>,
+    /// The name of the CA in that Secret or ConfigMap [default: ca.crt]
+    #[arg(long, value_name = "KEY", requires = "tls_secret", conflicts_with = "cacert", help_heading = HEADING)]
+    tls_ca_name: Option<String>,
+    /// The name of the client certificate in --tls-secret [default: tls.crt, or that of the only pair]
+    #[arg(long, value_name = "KEY", requires = "tls_secret", conflicts_with = "cacert", help_heading = HEADING)]
+    tls_cert_name: Option<String>,
+    /// The name of its private key in --tls-secret [default: NAME.key for NAME.crt]
+    #[arg(long, value_name = "KEY", requires = "tls_secret", conflicts_with = "cacert", help_heading = HEADING)]
+    tls_key_name: Option<String>,
     #[command(flatten)]
-    pub(super) files: TlsFiles,
+    pub(super) credentials: Credentials,
 }
 
 /// One etcd on Kubernetes.
@@ -47,7 +56,7 @@ impl Target {
         if let Some(found) = self.place.stateful_set(kube).await? {
             return Ok(found);
         }
-        self.place.files.check_unused()?;
+        self.place.credentials.check_unused()?;
         let cluster = kube.id(self.cluster.as_deref().unwrap_or_default())?;
         let management = kube.connect().await?;
         let (etcd, subject) = self.place.hosted(&management, &cluster).await?;
@@ -71,9 +80,17 @@ impl Place {
     ) -> Result<Option<(Connection, HostedEtcd, Subject)>> {
         let Some(name) = &self.statefulset else { return self.check_unused().map(|()| None) };
         let set = kube.id(name)?;
-        let certificates = match (&self.tls_secret, self.files.read()?) {
+        let certificates = match (&self.tls_secret, self.credentials.tls()?) {
             (Some(client), _) => {
-                Certificates::Secret { client: client.clone(), ca: self.tls_ca.clone() }
+                let mut keys = SecretKeys::default();
+                keys.ca.clone_from(&self.tls_ca_name);
+                keys.certificate.clone_from(&self.tls_cert_name);
+                keys.private_key.clone_from(&self.tls_key_name);
+                Certificates::SecretWithKeys {
+                    client: client.clone(),
+                    ca: self.tls_ca.clone(),
+                    keys,
+                }
             }
             (None, Some(tls)) => Certificates::Given(tls),
             (None, None) => {
@@ -83,6 +100,7 @@ impl Place {
         };
         let mut config = StatefulSetConfig::new(&set.namespace, &set.name, certificates);
         config.container.clone_from(&self.container);
+        config.user = self.credentials.user()?;
         let management = kube.connect().await?;
         let etcd = HostedEtcd::of_stateful_set(&management.client, &config).await;
         let etcd = etcd.with_context(|| format!("cannot use the etcd of {set} on {management}"))?;
@@ -104,10 +122,13 @@ impl Place {
             ("container", &self.container),
             ("tls-secret", &self.tls_secret),
             ("tls-ca", &self.tls_ca),
+            ("tls-ca-name", &self.tls_ca_name),
+            ("tls-cert-name", &self.tls_cert_name),
+            ("tls-key-name", &self.tls_key_name),
         ];
         let given = flags
             .into_iter()
             .filter_map(|(flag, name)| Some(format!(" --{flag} {}", name.as_ref()?)));
-        given.chain([self.files.words()]).collect()
+        given.chain([self.credentials.words()]).collect()
     }
 }

@@ -1,5 +1,6 @@
 //! Runs `hcpctl etcd` and `hcpctl backup` on real members that these tests start.
 
+mod shared;
 mod stateful_set;
 
 use hcp_testkit::{EtcdCluster, is_quick_run, leave_out};
@@ -16,6 +17,10 @@ fn flags_that_would_be_ignored_are_wrong_usage() {
         ("etcd status clusters/prod --cacert a", "its own certificates"),
         ("etcd status clusters/prod --tls-secret a", "need --statefulset"),
         ("etcd status --statefulset db/kv", "--tls-secret"),
+        ("etcd status --statefulset db/kv --tls-key-name a", "--tls-secret"),
+        ("etcd status --endpoints a --user a", "--password-file"),
+        ("etcd status --endpoints a --user a:b --password-file a", "only a name"),
+        ("backup record clusters/prod --user a --password-file a --store .", "has no users"),
         ("etcd repair", "CLUSTER"),
         ("etcd repair clusters/prod --statefulset db/kv", "cannot be used with"),
         ("etcd maintain", "CLUSTER"),

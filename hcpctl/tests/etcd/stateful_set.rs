@@ -6,7 +6,9 @@ use hcp::etcd::kube::{Certificates, HostedEtcd, StatefulSetConfig};
 use hcp::etcd::recovery::{Depth, MemberControl as _};
 use hcp_testkit::{KubeEnv, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod, Service};
+use k8s_openapi::api::core::v1::{
+    ConfigMap, PersistentVolume, PersistentVolumeClaim, Pod, Secret, Service,
+};
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{from_value, json};
 
@@ -177,4 +179,23 @@ async fn a_stateful_set_with_other_names_is_refused_repaired_and_accepted() {
         "{reasons:?}"
     );
     run(&format!("status {TARGET}"), 0);
+
+    copy_certificates(&env).await;
+    let status = "status --statefulset clusters-prod/kv --tls-secret renamed";
+    assert!(run(status, 3).contains(r#"has ["cert.pem", "key.pem", "root.pem"]"#));
+    let names = "--tls-ca-name root.pem --tls-cert-name cert.pem --tls-key-name key.pem";
+    run(&format!("{status} {names}"), 0);
+}
+
+/// Writes the Secret `renamed`, in which no key has a usual name.
+async fn copy_certificates(env: &KubeEnv) {
+    let secrets: Api<Secret> = Api::namespaced(env.client(), NAMESPACE);
+    let client = secrets.get("etcd-client-tls").await.unwrap().data.unwrap();
+    let ca = Api::<ConfigMap>::namespaced(env.client(), NAMESPACE).get("etcd-ca").await.unwrap();
+    let renamed = json!({
+        "metadata": { "name": "renamed" },
+        "data": { "cert.pem": client["etcd-client.crt"], "key.pem": client["etcd-client.key"] },
+        "stringData": { "root.pem": ca.data.unwrap()["ca.crt"] },
+    });
+    secrets.create(&PostParams::default(), &from_value(renamed).unwrap()).await.unwrap();
 }

@@ -104,3 +104,15 @@ fn segments_without_a_backup_are_named() {
         assert!(notes.contains("has segments without a usable backup"), "{command}: {notes}");
     }
 }
+
+#[test]
+fn a_prefix_applies_to_a_recording() {
+    let store = Store::empty();
+    copy(FROZEN.as_ref(), store.directory.path());
+    for command in ["history clusters/prod", "get clusters/prod --at 6"] {
+        let run =
+            |flag, code| ends(&mut store.backup(&format!("{command} {flag} {IDENTITY}")), code);
+        assert_eq!(run("--etcd-prefix /kubernetes.io", 0).0, run("", 0).0);
+        assert!(run("--etcd-prefix /tenant1", 3).1.contains("no object below"));
+    }
+}

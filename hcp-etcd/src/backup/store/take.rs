@@ -23,6 +23,9 @@ impl BackupStore {
     /// The snapshot goes through a file on this machine. Otherwise, the member would have to wait for a slow bucket, and
     /// its database would grow meanwhile. The upload begins at once, but ends only for a verified snapshot.
     ///
+    /// If most members agree, a failed check of another one is only a warning in the log, with the
+    /// target `hcp_etcd::unchecked`.
+    ///
     /// Dropping the future is safe at any point.
     ///
     /// # Errors
@@ -64,7 +67,7 @@ impl BackupStore {
             .map_err(|reason| BackupError::Untrusted { cluster: cluster.to_owned(), reason })?;
         for member in &diagnosis.members {
             for failure in member.failed_checks() {
-                warn!(cluster, member = %member.name, "{failure}");
+                warn!(target: "hcp_etcd::unchecked", cluster, member = %member.name, "{failure}");
             }
         }
 
