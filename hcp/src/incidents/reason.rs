@@ -61,7 +61,7 @@ pub enum Reason {
     TaskFailed,
     /// A watch fails, or has missed a change.
     WatchStale,
-    /// The members cannot be reached from here, or their last probe is old.
+    /// The members cannot be reached from here, a check of them has failed, or their last probe is old.
     EtcdUnknown,
     /// The changes of the last minutes are not recorded.
     RecordingBehind,

@@ -36,6 +36,9 @@ pub struct RepairRule {
     /// The time in which the new pod of a replaced member must start, if that is longer. Default: `15m`.
     #[serde(default, deserialize_with = "duration::read_some")]
     pub first_start_within: Option<Duration>,
+    /// The time for which a joining member may receive data without advancing. Default: `1h`.
+    #[serde(default, deserialize_with = "duration::read_some")]
+    pub advance_within: Option<Duration>,
     /// The number of replacements of one member within six hours. Default: 2.
     pub max_replacements: Option<u32>,
     /// The limits for freeing space. By default, that is left to HyperShift.
@@ -84,6 +87,7 @@ impl RepairRule {
         policy.hung_after = self.hung_after.unwrap_or(policy.hung_after);
         policy.replace_after = self.replace_after.unwrap_or(REPLACE_AFTER);
         policy.first_start_within = self.first_start_within.unwrap_or(policy.first_start_within);
+        policy.advance_within = self.advance_within.unwrap_or(policy.advance_within);
         policy.max_replacements = self.max_replacements.unwrap_or(policy.max_replacements);
         policy.maintenance.clone_from(&self.maintenance);
         policy
