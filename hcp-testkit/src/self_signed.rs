@@ -37,7 +37,7 @@ const REISSUED: &str = "reissued";
 #[non_exhaustive]
 #[derive(Debug, Clone)]
 pub struct SelfSigned {
-    /// The name of the case. A good certificate is for this host, and for `127.0.0.1`.
+    /// The name of the case. A good certificate is for this host, and for loopback.
     pub name: &'static str,
     /// `true` if a client must accept the server.
     pub is_good: bool,
@@ -55,7 +55,7 @@ impl SelfSigned {
     pub fn all(dir: &Path) -> Result<Vec<Self>, TestkitError> {
         let mut all = Vec::new();
         for (name, is_good, change) in CASES {
-            let hosts = ["other.example", "127.0.0.1", name].map(str::to_owned);
+            let hosts = ["other.example", "127.0.0.1", "localhost", name].map(str::to_owned);
             let mut params = CertificateParams::new(hosts)?;
             params.distinguished_name.push(DnType::CommonName, name);
             params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

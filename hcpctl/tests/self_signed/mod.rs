@@ -32,7 +32,8 @@ async fn a_self_signed_api_server_is_accepted_exactly_if_kubectl_accepts_it() {
     let cases = SelfSigned::all(dir.path()).unwrap();
     let builder = cases.iter().fold(KubeEnv::builder(), |builder, case| {
         let (cert, key) = (case.server.cert.display(), case.server.key.display());
-        builder.apiserver_arg(format!("--tls-sni-cert-key={cert},{key}:{}", case.name))
+        let alias = if case.name == cases[0].name { ",localhost" } else { "" };
+        builder.apiserver_arg(format!("--tls-sni-cert-key={cert},{key}:{}{alias}", case.name))
     });
     let Some(env) = builder.start_or_skip().await.unwrap() else { return };
     let file = dir.path().join("kubeconfig");
@@ -54,6 +55,21 @@ async fn a_self_signed_api_server_is_accepted_exactly_if_kubectl_accepts_it() {
         kubectl.env_clear().env("HOME", dir.path()).env("KUBECONFIG", &file);
         let theirs = ends(kubectl.args(["get", "--raw=/version"]), (!case.is_good).into()).1;
         assert_eq!(theirs.contains("x509:"), !case.is_good, "{}: {theirs}", case.name);
+    }
+
+    // The clients of Prometheus and of S3 get as far as this server's refusal.
+    let server = format!("https://localhost:{}", env.uri().port_u16().unwrap());
+    for (ca, expected) in [(&cases[0].ca, " 403"), (&cases[1].ca, "invalid peer certificate")] {
+        let store = format!("backup list a/b --store s3://bucket --region a --endpoint {server}");
+        let rules = format!(
+            "metrics derive --payload etcd=benches/data/etcd.prom.gz --prometheus {server} --prometheus-ca-file {}",
+            ca.display()
+        );
+        for line in [store, rules] {
+            let keys = [("AWS_ACCESS_KEY_ID", "a"), ("AWS_SECRET_ACCESS_KEY", "b")];
+            let error = ends(hcpctl(&line).envs(keys).env("AWS_CA_BUNDLE", ca), 3).1;
+            assert!(error.contains(expected), "{line}: {error}");
+        }
     }
 
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
