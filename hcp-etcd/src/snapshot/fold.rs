@@ -62,9 +62,14 @@ impl Fold {
         self.witnesses.push(witness);
     }
 
-    /// Writes the database into an empty file, and compares its hash with the newest witness. The file gets the
-    /// compaction of that witness.
-    pub(crate) fn write(mut self, output: &File, name: &Path) -> Result<Written, SnapshotError> {
+    /// Writes the database into an empty file, and compares its hash with the newest witness. The file is
+    /// compacted at the revision `at`, or else as that witness was.
+    pub(crate) fn write(
+        mut self,
+        output: &File,
+        name: &Path,
+        at: Option<u64>,
+    ) -> Result<Written, SnapshotError> {
         let mut write = || {
             self.tail.flush()?;
             let of_base = self.compaction()?;
@@ -74,8 +79,8 @@ impl Fold {
             let usable = self.witnesses.iter().filter(|witness| compaction(witness) >= of_base);
             let witness = usable.max_by_key(|witness| witness.revision).copied();
             let compacted = witness.as_ref().map_or(of_base, compaction);
-            let size = self.build(output, compacted)?;
-            let hash = |witness: &HashKv| rows::hash_kv(output, size, witness.revision, compacted);
+            let size = self.build(output, at.unwrap_or(compacted))?;
+            let hash = |witness: &HashKv| self.hash_kv(witness.revision, compacted);
             let found = witness.as_ref().map(hash).transpose()?;
             Ok(Written { size, witness: witness.map(|it| (it, Some(it.hash) == found)) })
         };
@@ -121,11 +126,7 @@ impl Fold {
     }
 
     fn add_keys(&self, builder: &mut Builder<'_>, compacted: u64) -> Result<(), Fault> {
-        let mut live = Live::default();
-        self.each_revision(compacted, |name, row| {
-            live.follow(name, row);
-            Ok(())
-        })?;
+        let live = self.live_at(compacted)?;
         self.each_revision(u64::MAX, |name, row| {
             // A deletion at the compacted revision stays, as in etcd. It may be the newest revision.
             if revision_of(name) >= compacted || live.has(name, row) {
@@ -133,6 +134,33 @@ impl Fold {
             }
             Ok(())
         })
+    }
+
+    /// Returns what `HashKV` answers for `revision` after a compaction at `compacted`.
+    fn hash_kv(&self, revision: u64, compacted: u64) -> Result<u32, Fault> {
+        // Only rows up to a compaction depend on later ones.
+        let mut live = if compacted > 0 { self.live_at(revision)? } else { Live::default() };
+        // If no key exists, etcd hashes all rows that the compaction has left.
+        if compacted > 0 && live.is_empty() {
+            live = self.live_at(compacted)?;
+        }
+        let mut hash = crc32c::crc32c(KEYS);
+        self.each_revision(revision, |name, row| {
+            if revision_of(name) > compacted || live.has(name, row) {
+                hash = crc32c::crc32c_append(crc32c::crc32c_append(hash, name), row);
+            }
+            Ok(())
+        })?;
+        Ok(hash)
+    }
+
+    fn live_at(&self, revision: u64) -> Result<Live, Fault> {
+        let mut live = Live::default();
+        self.each_revision(revision, |name, row| {
+            live.follow(name, row);
+            Ok(())
+        })?;
+        Ok(live)
     }
 
     /// Calls `visit` with each row up to the revision `last`.

@@ -6,7 +6,7 @@ use std::fs::File;
 use super::bolt::Database;
 use super::bucket::Leaves;
 use super::error::Fault;
-use super::key::{StoreKey, varint};
+use super::key::varint;
 use super::source::ReadAhead;
 use super::tree::Tree;
 
@@ -66,6 +66,10 @@ impl Live {
         }
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(super) fn has(&self, name: &[u8], row: &[u8]) -> bool {
         self.0.get(key_of(row)).is_some_and(|newest| newest == name)
     }
@@ -121,37 +125,6 @@ pub(super) fn each_row(
         }
     }
     Ok(())
-}
-
-/// Returns what `HashKV` answers for `revision` after a compaction at `compacted`.
-pub(super) fn hash_kv(
-    file: &File,
-    length: u64,
-    revision: u64,
-    compacted: u64,
-) -> Result<u32, Fault> {
-    let mut live = Live::default();
-    // Only rows up to a compaction depend on later ones.
-    if compacted > 0 {
-        each_row(file, length, KEYS, |name, row| {
-            if revision_of(name) <= revision {
-                live.follow(name, row);
-            }
-            Ok(())
-        })?;
-    }
-    let mut hash = crc32c::crc32c(KEYS);
-    each_row(file, length, KEYS, |name, row| {
-        let main = revision_of(name);
-        let is_deletion = || StoreKey::parse(name).is_ok_and(|key| key.tombstone);
-        // If no key exists, etcd hashes all rows that the compaction has left.
-        let is_kept = || live.has(name, row) || live.0.is_empty() && !is_deletion();
-        if main <= revision && (main > compacted || is_kept()) {
-            hash = crc32c::crc32c_append(crc32c::crc32c_append(hash, name), row);
-        }
-        Ok(())
-    })?;
-    Ok(hash)
 }
 
 /// The key is the first field. The row with which a restore raises the revision is empty, and so is its key.

@@ -91,6 +91,9 @@ pub struct Folded {
     /// The newest revision at which the fold has the hash that the members of etcd reported. Later revisions are
     /// only proved by their numbers and the digests of their segments. `None` if no such hash was recorded.
     pub proved_revision: Option<u64>,
+    /// The ids of newer backups that were not used, because they are damaged.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub damaged_bases: Vec<String>,
 }
 
 impl FromStr for Moment {
@@ -141,6 +144,8 @@ impl fmt::Display for Folded {
             }
             None => f.write_str("etcd has reported no hash since; the later revisions")?,
         }
-        f.write_str(" are complete, and have the digests of their segments")
+        f.write_str(" are complete, and have the digests of their segments")?;
+        let mut damaged = self.damaged_bases.iter().map(|id| id.escape_debug());
+        damaged.try_for_each(|id| write!(f, "; the backup {id} is DAMAGED, and was not used"))
     }
 }

@@ -6,6 +6,7 @@ use object_store::path::Path;
 
 use super::BackupStore;
 use crate::backup::continuous::batch::Arrived;
+use crate::backup::continuous::coverage::Coverage;
 use crate::backup::{BackupError, ChangeKind, Changes, Recorded, RecordedChange};
 
 impl BackupStore {
@@ -17,9 +18,24 @@ impl BackupStore {
     pub async fn changes<K>(
         &self,
         cluster: &str,
-        name: impl Fn(&[u8]) -> Option<K>,
+        mut name: impl Fn(&[u8]) -> Option<K>,
     ) -> Result<Changes<K>, BackupError> {
-        let mut coverage = self.coverage(cluster).await?;
+        let mut lists = 0;
+        loop {
+            let mut listed = self.coverage(cluster).await?;
+            match self.changes_in(cluster, &mut listed, &mut name).await {
+                Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
+                changes => return changes,
+            }
+        }
+    }
+
+    async fn changes_in<K>(
+        &self,
+        cluster: &str,
+        coverage: &mut Coverage,
+        mut name: impl FnMut(&[u8]) -> Option<K>,
+    ) -> Result<Changes<K>, BackupError> {
         coverage.chains.retain(|chain| !chain.files.is_empty());
         if coverage.chains.is_empty() {
             let problem = "no change is recorded; start a recorder".to_owned();

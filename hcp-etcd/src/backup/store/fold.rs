@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use jiff::Timestamp;
 use object_store::path::Path;
 use tokio::task::spawn_blocking;
+use tracing::warn;
 
 use super::BackupStore;
 use super::upload::Verified;
@@ -29,6 +30,17 @@ struct Progress {
     target: u64,
     /// It has every write that was acknowledged before this time.
     time: Timestamp,
+    old_values: OldValues,
+    damaged_bases: Vec<String>,
+}
+
+/// The fate of the values that later revisions have replaced.
+#[derive(Clone, Copy, PartialEq)]
+enum OldValues {
+    /// A reader may ask for them.
+    Kept,
+    /// They would count against the quota of a restored etcd.
+    Dropped,
 }
 
 impl BackupStore {
@@ -36,7 +48,7 @@ impl BackupStore {
     /// attachment of the newest whole backup before that moment. [`Backup::folded`] has its proof.
     ///
     /// As an import does, it stays until you [`delete`](Self::delete) it. It never counts as the newest backup. If the same
-    /// revision was folded before, that backup is returned. Without recipients, a fold of encrypted data is encrypted to the
+    /// revision was folded before, that backup is checked and returned. Without recipients, a fold of encrypted data is encrypted to the
     /// store's identities. The scratch directory needs room for twice the snapshot, and twice the changes.
     ///
     /// # Errors
@@ -44,7 +56,17 @@ impl BackupStore {
     /// is not covered. [`BackupError::Damaged`] if the result has another hash than etcd had.
     pub async fn fold(&self, cluster: &str, moment: Moment) -> Result<Backup, BackupError> {
         self.signatures.check_writable()?;
-        let coverage = self.coverage(cluster).await?;
+        let mut lists = 0;
+        loop {
+            let listed = self.coverage(cluster).await?;
+            match Box::pin(self.store_fold(&listed, moment)).await {
+                Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
+                folded => return folded,
+            }
+        }
+    }
+
+    async fn store_fold(&self, coverage: &Coverage, moment: Moment) -> Result<Backup, BackupError> {
         let stretch = coverage.find(moment)?;
         let target = Box::pin(self.revision_at(&stretch, moment)).await?;
         let mut bases = coverage.bases(stretch.chain);
@@ -64,11 +86,16 @@ impl BackupStore {
                 && it.has_attachment() == whole.is_some()
                 && it.folded.as_deref().is_some_and(is_of_chain)
         };
-        if let Some(earlier) = coverage.backups.iter().find(is_same) {
-            return Ok(earlier.clone());
+        let same: Vec<_> = coverage.backups.iter().filter(is_same).collect();
+        for earlier in same {
+            match Box::pin(self.check(earlier)).await {
+                Err(error @ BackupError::Damaged { .. }) => warn!(%error, "this fold is not used"),
+                checked => return checked.map(|_| earlier.clone()),
+            }
         }
         let _turn = self.turns.acquire().await;
-        let (mut backup, snapshot) = Box::pin(self.build(&coverage, &stretch, target)).await?;
+        let (mut backup, snapshot) =
+            Box::pin(self.build(coverage, &stretch, target, OldValues::Dropped)).await?;
         let mut store = self.clone();
         if bases.iter().any(|base| base.is_encrypted()) {
             store.codec.keep_encrypting();
@@ -94,11 +121,19 @@ impl BackupStore {
         moment: Moment,
         prefix: &str,
     ) -> Result<(Index, Backup), BackupError> {
-        let coverage = self.coverage(cluster).await?;
-        let stretch = coverage.find(moment)?;
-        let target = Box::pin(self.revision_at(&stretch, moment)).await?;
-        let (backup, Verified { file, .. }) =
-            Box::pin(self.build(&coverage, &stretch, target)).await?;
+        let mut lists = 0;
+        let (backup, Verified { file, .. }) = loop {
+            let listed = self.coverage(cluster).await?;
+            let building = async {
+                let stretch = listed.find(moment)?;
+                let target = self.revision_at(&stretch, moment).await?;
+                self.build(&listed, &stretch, target, OldValues::Kept).await
+            };
+            match Box::pin(building).await {
+                Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
+                built => break built?,
+            }
+        };
         let (size, prefix) = (backup.size, prefix.to_owned());
         let index = self.blocking(move || {
             Ok(Index::of_file(file, size, "the fold".as_ref(), prefix.as_bytes())
@@ -149,19 +184,20 @@ impl BackupStore {
         coverage: &Coverage,
         stretch: &Stretch<'_>,
         target: u64,
+        old_values: OldValues,
     ) -> Result<(Backup, Verified), BackupError> {
-        let bases = coverage.bases(stretch.chain).into_iter();
-        let base =
-            bases.rev().find(|base| (stretch.base.revision..=target).contains(&base.revision));
-        let base = base.unwrap_or(stretch.base);
-        let [copy, tail, output] = [(); 3].map(|()| unnamed_file(&self.scratch));
-        let (copy, failed) = (copy?, unusable_file(&self.scratch));
-        let content = tokio::fs::File::from_std(copy.try_clone().map_err(&failed)?);
-        self.copy_to_file(base, content, &self.scratch).await?;
-
+        let (base, copy, damaged_bases) = self.copy_base(coverage, stretch, target).await?;
+        let [tail, output] = [(); 2].map(|()| unnamed_file(&self.scratch));
         let (fold, revision) = (Fold::new(copy, base.size, tail?), base.revision);
-        let mut progress =
-            Progress { fold, base: revision, reached: revision, target, time: base.time };
+        let mut progress = Progress {
+            fold,
+            base: revision,
+            reached: revision,
+            target,
+            time: base.time,
+            old_values,
+            damaged_bases,
+        };
         let (folder, mut problem) = (stretch.chain.id.directory(&base.cluster), None);
         // If a file is damaged, that of another recorder may have the same revisions.
         for file in &stretch.chain.files {
@@ -194,6 +230,30 @@ impl BackupStore {
         }
         let (base, output, scratch) = (base.clone(), output?, self.scratch.clone());
         self.blocking(move || progress.finish(&base, output, &scratch)).await
+    }
+
+    /// Downloads the newest intact backup up to `target`. Also returns the ids of damaged ones.
+    async fn copy_base<'a>(
+        &self,
+        coverage: &'a Coverage,
+        stretch: &Stretch<'a>,
+        target: u64,
+    ) -> Result<(&'a Backup, File, Vec<String>), BackupError> {
+        let mut bases = coverage.bases(stretch.chain);
+        bases.retain(|base| (stretch.base.revision..=target).contains(&base.revision));
+        let mut damaged = Vec::new();
+        loop {
+            let base = bases.pop().unwrap_or(stretch.base);
+            let copy = unnamed_file(&self.scratch)?;
+            let content = copy.try_clone().map_err(unusable_file(&self.scratch))?;
+            match self.copy_to_file(base, content.into(), &self.scratch).await {
+                Err(error @ BackupError::Damaged { .. }) if !bases.is_empty() => {
+                    warn!(%error, "the fold builds on an older backup");
+                    damaged.push(base.id().to_owned());
+                }
+                copied => return copied.map(|()| (base, copy, damaged)),
+            }
+        }
     }
 
     pub(super) async fn blocking<T: Send + 'static>(
@@ -249,7 +309,8 @@ impl Progress {
         scratch: &std::path::Path,
     ) -> Result<(Backup, Verified), BackupError> {
         let name = PathBuf::from(format!("the fold of {}", base.path()));
-        let written = self.fold.write(&file, &name).map_err(RestoreError::from)?;
+        let compaction = (self.old_values == OldValues::Dropped).then_some(self.target);
+        let written = self.fold.write(&file, &name, compaction).map_err(RestoreError::from)?;
         let wrong =
             |problem| Err(BackupError::Damaged { object: name.display().to_string(), problem });
         if let Some((witness, false)) = written.witness {
@@ -278,6 +339,7 @@ impl Progress {
                 base: base.id().to_owned(),
                 base_revision: self.base,
                 proved_revision,
+                damaged_bases: self.damaged_bases,
             })),
             encoded: None,
             attachment: None,

@@ -14,6 +14,9 @@ use crate::backup::continuous::segment::{Header, LARGEST, Segment};
 use crate::backup::{Backup, BackupError, Recorded};
 use crate::health::HashKv;
 
+/// The number of lists after which a reader gives up, because merges overtake it each time.
+const MOST_LISTS: u8 = 10;
+
 impl BackupStore {
     /// Returns the times that a [`Recorder`](crate::backup::Recorder) has covered, and the files that cannot be used.
     /// `backups` are those of the cluster's [`listing`](Self::listing). Reads only names.
@@ -33,8 +36,43 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::Store`] if the store cannot be read.
     pub async fn check_segments(&self, cluster: &str) -> Result<Vec<BackupError>, BackupError> {
+        let mut lists = 0;
+        loop {
+            let listed = self.chains(cluster).await?;
+            match self.damage_in(cluster, &listed).await {
+                Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
+                checked => return checked,
+            }
+        }
+    }
+
+    /// Returns `true` if a read may have failed because a recorder has merged or deleted a listed
+    /// file. The reader then begins again; `lists` counts its attempts.
+    pub(super) async fn is_overtaken(
+        &self,
+        cluster: &str,
+        listed: &Coverage,
+        error: &BackupError,
+        lists: &mut u8,
+    ) -> bool {
+        *lists += 1;
+        if *lists >= MOST_LISTS || !matches!(error, BackupError::Store { action: "read", .. }) {
+            return false;
+        }
+        let Ok(present) = self.chains(cluster).await else { return false };
+        listed.chains.iter().any(|old| {
+            let new = present.chains.iter().find(|new| new.id == old.id);
+            old.files.iter().any(|file| new.is_none_or(|new| !new.files.contains(file)))
+        })
+    }
+
+    async fn damage_in(
+        &self,
+        cluster: &str,
+        listed: &Coverage,
+    ) -> Result<Vec<BackupError>, BackupError> {
         let mut damage = Vec::new();
-        for chain in self.chains(cluster).await?.chains {
+        for chain in &listed.chains {
             for file in &chain.files {
                 match self.checked_segments(&chain.id.directory(cluster), file).await {
                     Err(error @ BackupError::Store { .. }) => return Err(error),
@@ -180,6 +218,8 @@ impl BackupStore {
         oldest: Timestamp,
         now: Timestamp,
     ) -> Result<(), BackupError> {
+        // All deletions come first, because a merge fails in a full store.
+        let mut kept = Vec::new();
         for chain in &coverage.chains {
             let (folder, expired) = (chain.id.directory(cluster), coverage.expired(chain, oldest));
             for file in &expired {
@@ -187,6 +227,9 @@ impl BackupStore {
             }
             let mut chain = chain.clone();
             chain.files.retain(|file| !expired.contains(file));
+            kept.push((folder, chain));
+        }
+        for (folder, chain) in kept {
             for group in to_merge(&chain, now) {
                 match self.merge(&folder, &chain, &group).await {
                     Err(error @ BackupError::Store { .. }) => return Err(error),
