@@ -5,11 +5,13 @@
 //! A change is 1 for a deletion or else 0, the length of its row, and the row.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::snapshot::rows::Change;
+use crate::time::after;
 
 /// Whole revisions that follow each other.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -44,6 +46,13 @@ impl Batch {
         let backlog = self.backlog.filter(|backlog| backlog.since < time)?;
         let later = self.revisions.iter().find(|revision| revision.at > time);
         later.map(|revision| revision.number).filter(|number| *number <= backlog.last)
+    }
+
+    /// Returns the revisions that may have arrived more than `tolerance` after their write. All
+    /// revisions of the batch were written after `since`.
+    pub(super) fn late(&self, since: Timestamp, tolerance: Duration) -> Option<Backlog> {
+        let last = self.revisions.iter().rfind(|revision| revision.at > after(since, tolerance))?;
+        Some(Backlog { since, last: last.number })
     }
 
     pub(super) fn to_bytes(&self) -> Vec<u8> {
@@ -85,11 +94,12 @@ impl Batch {
     }
 }
 
-/// Returns a checksum of the writes of a revision, or `None` if it only deletes. An old etcd forgets the deletions at
-/// the revision of a compaction.
-pub(super) fn anchor(changes: &[Change]) -> Option<u32> {
-    let writes = changes.iter().filter(|change| !change.is_deletion);
-    writes.fold(None, |sum, write| Some(crc32c::crc32c_append(sum.unwrap_or(0), &write.row)))
+/// Returns a checksum of the writes of a revision, or of its deletions if it has no write. An old
+/// etcd forgets the deletions at the revision of a compaction.
+pub(super) fn anchor(changes: &[Change]) -> u32 {
+    let only_deletes = changes.iter().all(|change| change.is_deletion);
+    let counted = changes.iter().filter(|change| only_deletes || !change.is_deletion);
+    counted.fold(0, |sum, change| crc32c::crc32c_append(sum, &change.row))
 }
 
 fn number(rest: &mut &[u8]) -> Option<u64> {

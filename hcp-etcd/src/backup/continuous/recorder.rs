@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use super::chain::{ChainId, owner};
-use super::coverage::EMPTY;
+use super::coverage::{Coverage, EMPTY};
 use super::session::{Cursor, End, Session};
 #[cfg(feature = "metrics")]
 use crate::backup::metrics::TimeMetric;
@@ -86,6 +86,10 @@ struct Memory {
     broken: Vec<(ChainId, u64)>,
     /// The earliest time for another backup.
     next_base: Option<Instant>,
+    /// The time of the next hash. Sessions may be shorter than its period.
+    next_hash: Option<Instant>,
+    /// The earliest time at which a failure is logged again, and the store is tidied for it.
+    next_notice: Option<Instant>,
 }
 
 impl Recorder {
@@ -144,17 +148,14 @@ impl Recorder {
     /// Records until `stop` is cancelled, and then takes up to three seconds to store the last writes.
     /// The next recorder continues, unless etcd has compacted its history meanwhile.
     pub async fn run(self, stop: CancellationToken) {
-        let (mut memory, hosted_cluster) = (Memory::default(), self.client.topology().name());
+        let mut memory = Memory::default();
         let working = async {
             while !stop.is_cancelled() {
                 let Err(end) = Box::pin(self.record(&mut memory, &stop)).await;
                 match end {
                     End::Stopped => return,
                     End::Broken(why) => self.report_gap(why),
-                    End::Failed(error) => {
-                        warn!(hosted_cluster, error = &error as &dyn Error, "the recording waits");
-                        self.state.send_modify(|state| state.problem = Some(Arc::new(error)));
-                    }
+                    End::Failed(error) => Box::pin(self.handle_failure(error, &mut memory)).await,
                 }
                 stop.run_until_cancelled(sleep(self.period / 5)).await;
             }
@@ -162,6 +163,32 @@ impl Recorder {
         tokio::select! {
             () = working => {}
             () = stop.cancelled().then(|()| sleep(STOP_TIMEOUT)) => {}
+        }
+    }
+
+    /// Reports a failure. A store that refuses a write may be full, so expired segments are deleted.
+    async fn handle_failure(&self, error: BackupError, memory: &mut Memory) {
+        let error = Arc::new(error);
+        self.state.send_modify(|state| state.problem = Some(Arc::clone(&error)));
+        if memory.next_notice > Some(Instant::now()) {
+            return;
+        }
+        memory.next_notice = Some(Instant::now() + self.period * PERIODS);
+        let hosted_cluster = self.client.topology().name();
+        warn!(hosted_cluster, error = &*error as &dyn Error, "the recording waits");
+        if matches!(*error, BackupError::Store { .. } | BackupError::File { .. })
+            && let Ok(coverage) = self.store.coverage(&self.cluster).await
+        {
+            self.tidy(&coverage).await;
+        }
+    }
+
+    async fn tidy(&self, coverage: &Coverage) {
+        let now = SystemClock.now();
+        let oldest = now.checked_sub(self.keep).unwrap_or(Timestamp::MIN);
+        let tidying = self.store.tidy_segments(&self.cluster, coverage, oldest, now);
+        if let Err(error) = Box::pin(tidying).await {
+            warn!(hosted_cluster = self.client.topology().name(), %error, "old segments stay");
         }
     }
 
@@ -188,7 +215,8 @@ impl Recorder {
         }
         let feed = self.client.feed(&live.member, live.cluster_id, cursor.start()).await?;
         let (witness, chain) = (Mutex::default(), cursor.chain.clone());
-        let mut session = Session::new(&self.store, &self.cluster, feed, &witness, cursor);
+        let mut session =
+            Session::new(&self.store, &self.cluster, feed, &witness, cursor, self.period);
         let recording = async {
             loop {
                 let (next, is_last) = (Instant::now() + self.period, stop.is_cancelled());
@@ -203,8 +231,12 @@ impl Recorder {
         let Err(end): Result<Infallible, End> = tokio::select! {
             ended = recording => ended,
             ended = self.look_after(&chain) => ended,
-            ended = self.take_hashes(&witness) => ended,
+            ended = self.take_hashes(&witness, &mut memory.next_hash) => ended,
         };
+        // The next session may find another history, so it asks for a hash of its own.
+        if witness.lock().unwrap_or_else(PoisonError::into_inner).is_some() {
+            memory.next_hash = Some(Instant::now());
+        }
         if matches!(end, End::Broken(_)) {
             memory.broken.truncate(8);
             memory.broken.insert(0, (chain, session.cursor.revision));
@@ -259,7 +291,8 @@ impl Recorder {
                 Ok(last) => {
                     let (revision, proved, born) = (last.last, last.until, stretch.base.born);
                     let cursor = Cursor { chain, revision, proved, anchor: last.anchor, born };
-                    if may_go_on(&cursor) {
+                    // Without an anchor, nothing shows that etcd still has this history.
+                    if cursor.anchor.is_some() && may_go_on(&cursor) {
                         return Ok(cursor);
                     }
                 }
@@ -314,25 +347,27 @@ impl Recorder {
             if !chain.owner.ends_with(id.as_deref().unwrap_or("none")) {
                 return Err(End::Broken("OpenShift has given the cluster another id"));
             }
-            let now = SystemClock.now();
-            let oldest = now.checked_sub(self.keep).unwrap_or(Timestamp::MIN);
-            if let Err(error) =
-                Box::pin(self.store.tidy_segments(&self.cluster, &coverage, oldest, now)).await
-            {
-                warn!(hosted_cluster = self.client.topology().name(), %error, "old segments stay");
-            }
+            self.tidy(&coverage).await;
         }
     }
 
     /// Asks the members for their hash, if there are new revisions. Never ends.
-    async fn take_hashes(&self, witness: &Mutex<Option<HashKv>>) -> Result<Infallible, End> {
+    async fn take_hashes(
+        &self,
+        witness: &Mutex<Option<HashKv>>,
+        due: &mut Option<Instant>,
+    ) -> Result<Infallible, End> {
         let mut hashed = 0;
         loop {
-            sleep(self.hash_period.max(self.period)).await;
+            // Unlike an addition, `sleep` accepts any duration.
+            let next = || sleep(self.hash_period.max(self.period)).deadline();
+            sleep_until(*due.get_or_insert_with(next)).await;
             if self.state.borrow().revision <= hashed {
+                *due = None;
                 continue;
             }
             let (seen, diagnosis) = Box::pin(compared(&self.client)).await;
+            *due = None;
             let member = source(&seen, &diagnosis, None).map(|(name, _)| seen.member(name));
             match member.map(|member| member?.hash.clone()?.ok()) {
                 Ok(Some(hash)) => {

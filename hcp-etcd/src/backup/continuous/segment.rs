@@ -27,6 +27,7 @@ pub(in crate::backup) struct Header {
     pub(in crate::backup) last: u64,
     pub(in crate::backup) until: Timestamp,
     /// The [`anchor`] of the last revision. With it, the next recorder recognizes the history.
+    /// Version 0.1.1 has stored none for a revision that only deletes.
     pub(in crate::backup) anchor: Option<u32>,
     /// A hash that a majority of the members has reported, for a revision up to `last`.
     pub(in crate::backup) witness: Option<HashKv>,
@@ -71,7 +72,7 @@ impl BackupStore {
             first: first.number,
             last: last.number,
             until,
-            anchor: anchor(&last.changes),
+            anchor: Some(anchor(&last.changes)),
             witness,
             backlog: batch.backlog,
             size: tally.size,

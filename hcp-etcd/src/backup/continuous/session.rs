@@ -21,6 +21,8 @@ const SEGMENT_BYTES: usize = 4 << 20;
 const SILENCE: Duration = Duration::from_secs(30);
 /// The longest time for a proof after which arrivals still count as the times of writes.
 const LONGEST_DELAY: Duration = Duration::from_secs(10);
+/// The time beyond one period by which an arrival may follow its write.
+const TOLERANCE: Duration = Duration::from_secs(5);
 /// The time to live for a lease that ended before we could ask for it. A fold before its end still has its keys.
 const ENDED_LEASE: i64 = 60;
 /// The number of leases whose times to live are remembered.
@@ -61,6 +63,7 @@ pub(super) struct Session<'a> {
     /// The time since which nobody has read the watch.
     deaf_since: Option<Timestamp>,
     backlog: Option<Backlog>,
+    period: Duration,
 }
 
 impl Cursor {
@@ -77,6 +80,7 @@ impl<'a> Session<'a> {
         feed: Feed,
         witness: &'a Mutex<Option<HashKv>>,
         cursor: Cursor,
+        period: Duration,
     ) -> Self {
         let (batch, bytes, leases) = Default::default();
         let deaf_since = Some(cursor.proved);
@@ -91,6 +95,7 @@ impl<'a> Session<'a> {
             leases,
             deaf_since,
             backlog: None,
+            period,
         }
     }
 
@@ -114,6 +119,9 @@ impl<'a> Session<'a> {
                 asked = open;
             }
             let answer = timeout(SILENCE, self.feed.next()).await;
+            if answer.is_err() && self.reached() == position.revision {
+                return Err(End::Broken("etcd does not show the last recorded revision"));
+            }
             let answer = answer.unwrap_or_else(|_| {
                 Err(self.feed.ended("it is silent, although etcd has newer revisions"))
             });
@@ -150,7 +158,7 @@ impl<'a> Session<'a> {
             answer.ok_or(End::Broken("etcd has compacted the next revision"))?
         {
             if let Some(expected) = self.cursor.anchor.take() {
-                if number != self.cursor.revision || anchor(&changes) != Some(expected) {
+                if number != self.cursor.revision || anchor(&changes) != expected {
                     return Err(End::Broken("etcd has another history"));
                 }
                 continue;
@@ -188,14 +196,16 @@ impl<'a> Session<'a> {
     async fn flush(&mut self, until: Timestamp) -> Result<(), End> {
         let reached = self.reached();
         if reached > self.cursor.revision {
-            let witness = self
-                .witness
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .take_if(|it| it.revision <= reached);
-            let backlog = self.backlog.filter(|backlog| backlog.last > self.cursor.revision);
+            let waiting = self.witness;
+            let waiting = || waiting.lock().unwrap_or_else(PoisonError::into_inner);
+            let witness = waiting().filter(|hash| hash.revision <= reached);
+            let known = self.backlog.filter(|backlog| backlog.last > self.cursor.revision);
+            // A slow store, a frozen process and a lagging member all show as late arrivals.
+            let late = self.batch.late(self.cursor.proved, self.period + TOLERANCE);
+            let backlog = known.into_iter().chain(late).max_by_key(|backlog| backlog.last);
             let batch = Batch { backlog, ..std::mem::take(&mut self.batch) };
             self.store.put_segment(self.cluster, &self.cursor.chain, batch, until, witness).await?;
+            waiting().take_if(|hash| Some(*hash) == witness);
         }
         (self.cursor.revision, self.cursor.proved, self.bytes) = (reached, until, 0);
         Ok(())

@@ -1,5 +1,7 @@
 //! Records real members, and compares folds with them.
 
+mod faults;
+
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -35,7 +37,10 @@ struct Running {
 impl Running {
     fn start(store: &BackupStore, client: &Client) -> Self {
         let recorder = Recorder::new(store.clone(), PROD, client.clone());
-        let recorder = recorder.with_period(PERIOD).with_hash_period(PERIOD);
+        Self::of(recorder.with_period(PERIOD).with_hash_period(PERIOD))
+    }
+
+    fn of(recorder: Recorder) -> Self {
         let state = recorder.subscribe();
         Self { state, _task: JoinSet::from_iter([recorder.run(CancellationToken::new())]) }
     }
