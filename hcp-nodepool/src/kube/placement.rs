@@ -1,4 +1,4 @@
-//! Where a pod can run: behind a cordon, or on another node. Pure.
+//! Decides whether a pod can pass a cordon, or run on another node. Pure.
 
 use ::kube::ResourceExt as _;
 use jiff::Timestamp;

@@ -153,7 +153,7 @@ pub enum RolloutRule {
         /// The end of the wait.
         until: Timestamp,
     },
-    /// The host is asked again for an update of which the node shows no sign.
+    /// A node is returned to the host again, because its update does not seem to have begun.
     UpdateRepeated {
         /// The name of the node.
         node: String,

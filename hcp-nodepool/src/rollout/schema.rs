@@ -74,7 +74,7 @@ fn update() -> Schema {
         },
         "anyOf": [
             { "enum": ["onDelete", "blueGreen"] },
-            // A value that is no object fits both, and so fails.
+            // A string or a number satisfies both branches, so `oneOf` refuses it.
             { "oneOf": [{ "required": ["inPlace"] }, { "required": ["rolling"] }] },
         ],
     })

@@ -141,7 +141,7 @@ impl Power<'_> {
         let killed = two(&[]).await?;
         Command::new("kill").arg("-KILL").args(&killed).status()?;
         println!("killed the operators {killed:?}; new: {:?}", two(&killed).await?);
-        // This is no synchronisation: a slow shutdown gives them some steps for a mistake.
+        // The node shuts down slowly, so the new processes take several steps while it is up.
         sleep(Duration::from_secs(10)).await;
         Ok(())
     }
