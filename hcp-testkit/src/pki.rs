@@ -99,7 +99,10 @@ impl Pki {
     }
 
     /// Issues a certificate for a server with these names and addresses.
-    pub(crate) fn cert_with_names(
+    ///
+    /// # Errors
+    /// [`TestkitError`] if files cannot be written.
+    pub fn cert_with_names(
         &self,
         common_name: &str,
         names: &[String],

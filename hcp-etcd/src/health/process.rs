@@ -109,6 +109,8 @@ pub enum ExitCause {
     BadConfiguration,
     /// The last log lines contain no known cause.
     Unknown,
+    /// A member without data got the member list from none of its peers.
+    PeersUnreachable,
 }
 
 impl ProcessObservation {
@@ -173,6 +175,7 @@ impl ExitCause {
             ("the member has been permanently removed", ExitCause::RemovedFromCluster),
             ("data-dir used by this member must be removed", ExitCause::RemovedFromCluster),
             ("has already been bootstrapped", ExitCause::AlreadyBootstrapped),
+            ("cannot fetch cluster info from peer urls", ExitCause::PeersUnreachable),
             ("error validating peerURLs", ExitCause::InitialClusterMismatch),
             ("member count is unequal", ExitCause::InitialClusterMismatch),
             ("walpb: crc mismatch", ExitCause::WalCorrupt),
@@ -247,6 +250,7 @@ impl ExitCause {
             Self::OutOfMemory => "it ran out of memory",
             Self::AddressInUse => "an address it listens on is taken",
             Self::BadConfiguration => "its flags are wrong, or it cannot read or write its files",
+            Self::PeersUnreachable => "it could not reach its peers to join them",
             Self::Unknown => "its last words tell no known cause",
         }
     }

@@ -19,9 +19,9 @@ const UNSUPPORTED_FLAGS: [&str; 5] =
 
 /// A `StatefulSet`, and its container with etcd.
 pub(super) struct Layout<'a> {
-    set: &'a StatefulSet,
-    spec: &'a StatefulSetSpec,
-    pod: &'a PodSpec,
+    pub(super) set: &'a StatefulSet,
+    pub(super) spec: &'a StatefulSetSpec,
+    pub(super) pod: &'a PodSpec,
     pub(super) container: &'a Container,
 }
 
@@ -112,15 +112,14 @@ impl<'a> Layout<'a> {
         if let Some(owner) = owners.iter().find(|owner| owner.controller == Some(true)) {
             found.push(RepairObstacle::Operator { kind: owner.kind.clone() });
         }
-        if self.spec.pod_management_policy.as_deref() != Some("Parallel") {
+        if self.is_ordered() && !self.needs_joining_pod() {
             found.push(RepairObstacle::OrderedPods);
         }
         let strategy = self.spec.update_strategy.as_ref();
         if strategy.and_then(|strategy| strategy.rolling_update.as_ref()?.partition) > Some(0) {
             found.push(RepairObstacle::Partition);
         }
-        let service = service.and_then(|service| service.spec.as_ref());
-        if service.is_none_or(|spec| spec.publish_not_ready_addresses != Some(true)) {
+        if service.is_none_or(|service| hides_unready_pods(service) && self.may_run_unready()) {
             found.push(RepairObstacle::HiddenUntilReady);
         }
         if !self.topology().is_ok_and(|topology| topology.members().len() == self.pods().len()) {
@@ -134,7 +133,7 @@ impl<'a> Layout<'a> {
         let mut found = Vec::new();
         if !settings.starts_only_etcd() {
             found.push(RepairObstacle::Script);
-        } else if settings.get("initial-cluster-state") != Some("existing") {
+        } else if self.starts_new_cluster() && !self.needs_joining_pod() {
             found.push(RepairObstacle::StartsNewCluster);
         }
         for flag in UNSUPPORTED_FLAGS {
@@ -165,6 +164,40 @@ impl<'a> Layout<'a> {
         found
     }
 
+    /// Returns `true` if the controller's pod would not do as a new member, and a
+    /// [joining pod](super::join) would.
+    pub(super) fn needs_joining_pod(&self) -> bool {
+        let program = self.container.command.iter().flatten().next();
+        let takes_flags = program.is_some_and(|path| Path::new(path).ends_with(ETCD));
+        // A pod that has a node from the start would keep the old claim.
+        (self.starts_new_cluster() || self.is_ordered())
+            && takes_flags
+            && self.pod.node_name.is_none()
+    }
+
+    /// Returns the pods that must be ready before the controller creates this one.
+    pub(super) fn awaited_by(&self, pod: &str) -> Vec<String> {
+        self.pods().into_iter().take_while(|other| self.is_ordered() && other != pod).collect()
+    }
+
+    fn starts_new_cluster(&self) -> bool {
+        self.any_settings().get("initial-cluster-state") != Some("existing")
+    }
+
+    fn is_ordered(&self) -> bool {
+        self.spec.pod_management_policy.as_deref() != Some("Parallel")
+    }
+
+    /// Returns `true` if a pod may stay unready while its etcd runs, as a learner does.
+    fn may_run_unready(&self) -> bool {
+        let has_probe = |container: &Container| {
+            container.readiness_probe.is_some() || container.startup_probe.is_some()
+        };
+        let sidecars = self.pod.init_containers.iter().flatten();
+        self.pod.containers.iter().chain(sidecars).any(has_probe)
+            || self.pod.readiness_gates.as_ref().is_some_and(|gates| !gates.is_empty())
+    }
+
     fn pods(&self) -> Vec<String> {
         let first = self.spec.ordinals.as_ref().and_then(|ordinals| ordinals.start).unwrap_or(0);
         let ordinals = first..first.saturating_add(self.spec.replicas.unwrap_or(1));
@@ -179,6 +212,10 @@ impl<'a> Layout<'a> {
     fn any_settings(&self) -> Settings {
         self.settings(self.pods().first().map_or("", String::as_str))
     }
+}
+
+pub(super) fn hides_unready_pods(service: &Service) -> bool {
+    service.spec.as_ref().is_none_or(|spec| spec.publish_not_ready_addresses != Some(true))
 }
 
 #[cfg(test)]

@@ -1,7 +1,10 @@
 //! [`PodMembers`]: members that are pods of a `StatefulSet`, each with its own volume claim.
 
+mod joining;
+
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::batch::v1::Job;
@@ -23,6 +26,7 @@ use crate::topology::MemberName;
 use crate::transient::is_transient_request;
 
 use super::discovery::{KubeError, answer};
+use super::join;
 use super::layout::Layout;
 use super::obstacle::RepairObstacle;
 use super::pod::{ETCD, Names, etcd_status, is_ready};
@@ -64,23 +68,34 @@ impl PodMembers {
         Self { client, namespace: namespace.to_owned(), names }
     }
 
-    /// Returns the reasons why a new pod might not join the cluster.
-    pub(super) async fn obstacles(&self) -> Result<Vec<RepairObstacle>, KubeError> {
+    /// Reads the `StatefulSet` and its Service. Returns `None` for a hosted cluster, whose layout
+    /// is known.
+    async fn set_and_service(&self) -> Result<Option<(StatefulSet, Option<Service>)>, KubeError> {
         if self.names.is_hosted {
-            return Ok(Vec::new());
+            return Ok(None);
         }
-        let object = format!("StatefulSet {}/{}", self.namespace, self.names.set);
-        let set =
-            answer(format!("get {object}"), self.api::<StatefulSet>().get(&self.names.set)).await?;
-        let layout = Layout::of(&set, Some(&self.names.container))
-            .map_err(|problem| KubeError::Unsuitable { object, problem })?;
-        let service = match layout.service() {
+        let what = format!("get StatefulSet {}/{}", self.namespace, self.names.set);
+        let set = answer(what, self.api::<StatefulSet>().get(&self.names.set)).await?;
+        let service = match self.layout(&set)?.service() {
             Some(name) => {
                 let what = format!("get Service {}/{name}", self.namespace);
                 answer(what, self.api::<Service>().get_opt(name)).await?
             }
             None => None,
         };
+        Ok(Some((set, service)))
+    }
+
+    fn layout<'a>(&self, set: &'a StatefulSet) -> Result<Layout<'a>, KubeError> {
+        let object = format!("StatefulSet {}/{}", self.namespace, self.names.set);
+        Layout::of(set, Some(&self.names.container))
+            .map_err(|problem| KubeError::Unsuitable { object, problem })
+    }
+
+    /// Returns the reasons why a new pod might not join the cluster.
+    pub(super) async fn obstacles(&self) -> Result<Vec<RepairObstacle>, KubeError> {
+        let Some((set, service)) = self.set_and_service().await? else { return Ok(Vec::new()) };
+        let layout = self.layout(&set)?;
         let mut obstacles = layout.obstacles(service.as_ref());
         // Somebody has moved the data to another claim since this supervisor was made.
         if layout.claim().is_some_and(|claim| claim.name_any() != self.names.claim) {
@@ -91,17 +106,32 @@ impl PodMembers {
 
     /// Fails if there is an obstacle. Without a report about a member, no plan touches it.
     async fn check_repairable(&self, member: &MemberName) -> Result<(), ControlError> {
-        let refused = |problem| ControlError::new(ControlAction::Inspect, member.clone(), problem);
-        match self.obstacles().await.as_deref() {
-            Ok([]) => Ok(()),
-            Ok([first, ..]) => {
-                Err(refused(format!("StatefulSet {} is not repaired: {first}", self.names.set)))
+        let action = ControlAction::Inspect;
+        let obstacles = self.obstacles().await.map_err(unreadable(action, member))?;
+        let Some(first) = obstacles.first() else { return Ok(()) };
+        let problem = format!("StatefulSet {} is not repaired: {first}", self.names.set);
+        Err(ControlError::new(action, member.clone(), problem))
+    }
+
+    /// Fails if the controller would not create the member's pod again.
+    async fn check_pod_returns(&self, member: &MemberName) -> Result<(), ControlError> {
+        let action = ControlAction::Restart;
+        let read = self.set_and_service().await.map_err(unreadable(action, member))?;
+        let Some((set, _)) = read else { return Ok(()) };
+        let layout = self.layout(&set).map_err(unreadable(action, member))?;
+        for other in layout.awaited_by(member.as_str()) {
+            let pod = self.api::<Pod>().get_opt(&other).await;
+            if !pod
+                .map_err(|error| failure(action, member, &error))?
+                .is_some_and(|pod| is_ready(&pod))
+            {
+                let problem = format!(
+                    "its pod would not return before {other} is ready; repair that one first"
+                );
+                return Err(ControlError::stale(action, member.clone(), problem));
             }
-            Err(KubeError::Api { source, .. }) => {
-                Err(failure(ControlAction::Inspect, member, source))
-            }
-            Err(error) => Err(refused(error.to_string())),
         }
+        Ok(())
     }
 
     fn claim_name(&self, member: &MemberName) -> String {
@@ -223,7 +253,9 @@ impl MemberControl for PodMembers {
             let problem = "its pod does not exist, and new data would not help; look at the events of the StatefulSet";
             return Err(ControlError::stale(ControlAction::Inspect, member.clone(), problem));
         }
-        let claim = claim.and_then(|claim| claim.uid());
+        // Until its new claim exists, an interrupted replacement must go on with the old one.
+        let replaced = || pod.as_ref().and_then(join::claim_to_replace).map(str::to_owned);
+        let claim = claim.and_then(|claim| claim.uid()).or_else(replaced);
         let status = pod.as_ref().and_then(|pod| etcd_status(pod, &self.names.container));
         let run = status.and_then(|status| status.state.as_ref()?.running.as_ref());
         // The StatefulSet creates a missing pod again, and the kubelet starts an ended container again.
@@ -260,6 +292,7 @@ impl MemberControl for PodMembers {
                            set the reclaim policy of the volume to Retain, then delete the pod";
             return Err(ControlError::new(ControlAction::Restart, member.clone(), problem));
         }
+        self.check_pod_returns(member).await?;
         let pod = seen.process_id.split('/').next().unwrap_or_default();
         self.delete::<Pod>(member.as_str(), pod, ControlAction::Restart, member).await
     }
@@ -273,13 +306,22 @@ impl MemberControl for PodMembers {
         let failed = |error| failure(action, member, &error);
         let (claims, name) = (self.api::<PersistentVolumeClaim>(), self.claim_name(member));
         let pod = self.api::<Pod>().get_opt(member.as_str()).await.map_err(failed)?;
-        if let Some(claim) = claims.get_opt(&name).await.map_err(failed)? {
-            let uid = claim.uid().unwrap_or_default();
-            if proof.data_id() != Some(&*uid) {
+        let claim = claims.get_opt(&name).await.map_err(failed)?;
+        if let Some(claim) = &claim {
+            if proof.data_id() != claim.metadata.uid.as_deref() {
                 let problem = "it has another volume claim by now; look again";
                 return Err(ControlError::stale(action, member.clone(), problem));
             }
-            self.retain(&claim, proof).await?;
+            self.retain(claim, proof).await?;
+        }
+        if let Some((set, _)) = self.set_and_service().await.map_err(unreadable(action, member))? {
+            let layout = self.layout(&set).map_err(unreadable(action, member))?;
+            // The template may have changed since an interrupted call has held the claim.
+            if layout.needs_joining_pod() || claim.as_ref().is_some_and(join::is_held) {
+                return self.start_joining_pod(&layout, proof).boxed().await;
+            }
+        }
+        if let Some(uid) = claim.and_then(|claim| claim.uid()) {
             self.delete::<PersistentVolumeClaim>(&name, &uid, action, member).await?;
         }
         // Kubernetes keeps the claim until its pod is gone.
@@ -287,6 +329,14 @@ impl MemberControl for PodMembers {
             Some(uid) => self.delete::<Pod>(member.as_str(), &uid, action, member).await,
             None => Ok(()),
         }
+    }
+
+    async fn support_join(&self, member: &MemberName) -> Result<(), ControlError> {
+        self.set_dns_record(member, true).boxed().await
+    }
+
+    async fn finish_join(&self, member: &MemberName) -> Result<(), ControlError> {
+        self.set_dns_record(member, false).boxed().await
     }
 
     async fn set_aside(&self, member: &MemberName) -> Result<Vec<SetAside>, ControlError> {
@@ -383,6 +433,13 @@ async fn last_exit(
     }
     let cause = if killed && cause == ExitCause::Unknown { ExitCause::Stopped } else { cause };
     Some(Ok(LastExit::new(cause, at)))
+}
+
+fn unreadable(action: ControlAction, member: &MemberName) -> impl Fn(KubeError) -> ControlError {
+    move |error| match error {
+        KubeError::Api { source, .. } => failure(action, member, &source),
+        error => ControlError::new(action, member.clone(), error.to_string()),
+    }
 }
 
 fn failure(action: ControlAction, member: &MemberName, error: &kube::Error) -> ControlError {

@@ -4,6 +4,10 @@ use std::fmt;
 
 use serde::Serialize;
 
+/// The way to change an immutable field.
+const RECREATE: &str = "delete the StatefulSet with `kubectl delete --cascade=orphan`, which keeps \
+                        its pods and claims, and create it again";
+
 /// A property of a `StatefulSet` with which a repair could fail halfway, or do harm.
 ///
 /// A repair removes a member, adds it again, and deletes its pod and its claim. The new pod must
@@ -12,7 +16,8 @@ use serde::Serialize;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case", tag = "rule")]
 pub enum RepairObstacle {
-    /// `--initial-cluster-state` is not `existing`.
+    /// `--initial-cluster-state` is not `existing`, and a repair cannot create a pod with another
+    /// state, because a shell starts etcd or the template has a `nodeName`.
     StartsNewCluster,
     /// The container runs a script, or the entry point of its image.
     Script,
@@ -35,14 +40,23 @@ pub enum RepairObstacle {
         /// The kind of the owner.
         kind: String,
     },
-    /// `podManagementPolicy` is not `Parallel`.
+    /// `podManagementPolicy` is not `Parallel`, and a repair cannot create the pod itself.
     OrderedPods,
     /// A rolling update has a partition.
     Partition,
-    /// The Service of the pods is missing, or lacks `publishNotReadyAddresses`.
+    /// The Service of the pods is missing, or lacks `publishNotReadyAddresses` although the pods
+    /// have a readiness or startup probe.
     HiddenUntilReady,
     /// `--initial-cluster` does not name exactly the pods.
     OtherMembers,
+    /// The client may not create the new member's pod, claim or DNS record.
+    #[non_exhaustive]
+    Permission {
+        /// The verb of RBAC.
+        verb: String,
+        /// The resource.
+        resource: String,
+    },
 }
 
 impl fmt::Display for RepairObstacle {
@@ -53,19 +67,27 @@ impl fmt::Display for RepairObstacle {
                  which members with data ignore",
             ),
             Self::Script => f.write_str(
-                "a script or the image decides what a pod without data does; let `command` start \
-                 only etcd, or follow the manual of the chart",
+                "a script or the image decides what a pod without data does; replace the member \
+                 as docs/REPAIR-A-STATEFULSET.md describes for other layouts",
+            ),
+            // Without the flag, the healthy members would not find their logs.
+            Self::Setting { name } if name == "--wal-dir" => f.write_str(
+                "with --wal-dir, a new pod may get an old log; replace the member by hand, and \
+                 empty both of its directories",
             ),
             Self::Setting { name } => write!(
                 f,
                 "with {name}, a new pod may get an old log, or other peers than the member list \
-                 has; remove it"
+                 has; remove it, and write the members and other settings into the template"
             ),
             Self::NoClaim => f.write_str(
-                "the data cannot be set aside; put --data-dir on a volume of volumeClaimTemplates",
+                "the data cannot be set aside; restore a backup into a new StatefulSet that has \
+                 --data-dir on a volume of volumeClaimTemplates",
             ),
-            Self::FilledClaim => f.write_str(
-                "a new claim would not be empty; remove dataSource and volumeName from its template",
+            Self::FilledClaim => write!(
+                f,
+                "a new claim would not be empty; {RECREATE} without dataSource, dataSourceRef and \
+                 volumeName"
             ),
             Self::InitContainer { name } => write!(
                 f,
@@ -73,11 +95,13 @@ impl fmt::Display for RepairObstacle {
             ),
             Self::Operator { kind } => write!(
                 f,
-                "the operator of {kind} owns it, and two repairs would undo each other; use that \
-                 operator, or name the hosted cluster"
+                "the operator of {kind} owns it, and two repairs would undo each other; name the hosted \
+                 cluster, or see the other layouts in docs/REPAIR-A-STATEFULSET.md"
             ),
-            Self::OrderedPods => f.write_str(
-                "a deleted pod would not return while another one is down; use podManagementPolicy Parallel",
+            Self::OrderedPods => write!(
+                f,
+                "a deleted pod would not return while another one is down; {RECREATE} with \
+                 podManagementPolicy Parallel"
             ),
             Self::Partition => f.write_str(
                 "a new pod may get an older template; finish the rolling update, with partition 0",
@@ -88,6 +112,11 @@ impl fmt::Display for RepairObstacle {
             ),
             Self::OtherMembers => f.write_str(
                 "--initial-cluster does not name exactly its pods; correct it, or the replicas",
+            ),
+            Self::Permission { verb, resource } => write!(
+                f,
+                "the repair could not start the new member; allow `{verb}` for {resource} in this \
+                 namespace"
             ),
         }
     }

@@ -54,6 +54,28 @@ pub trait MemberControl: Send + Sync {
         cluster: &[(MemberName, String)],
     ) -> impl Future<Output = Result<(), ControlError>> + Send;
 
+    /// Provides what a new member needs to reach the others, such as a DNS record.
+    ///
+    /// Every replica calls this in every turn after [`start_fresh`](Self::start_fresh), until the
+    /// member answers. The default does nothing. A wrapper of another supervisor must pass it on.
+    fn support_join(
+        &self,
+        member: &MemberName,
+    ) -> impl Future<Output = Result<(), ControlError>> + Send {
+        let _ = member;
+        std::future::ready(Ok(()))
+    }
+
+    /// Removes what [`support_join`](Self::support_join) has provided. This is called before each
+    /// attempt to promote the member. The default does nothing.
+    fn finish_join(
+        &self,
+        member: &MemberName,
+    ) -> impl Future<Output = Result<(), ControlError>> + Send {
+        let _ = member;
+        std::future::ready(Ok(()))
+    }
+
     /// Compares data of a member with a snapshot of the cluster. `data_id` is the id of the data of a stopped member,
     /// or of data that were set aside.
     ///

@@ -949,9 +949,15 @@ mod tests {
 
     #[test]
     fn a_new_pod_that_has_never_started_gets_its_own_wait() {
-        for (seconds, has_exited, expected) in
-            [(400, false, "wait-until"), (900, false, "replace"), (400, true, "replace")]
-        {
+        let no_peers =
+            Some(ExitCause::from_log("cannot fetch cluster info from peer urls: could not"));
+        for (seconds, exit, expected) in [
+            (400, None, "wait-until"),
+            (900, None, "replace"),
+            (400, Some(ExitCause::Unknown), "replace"),
+            (400, no_peers, "wait-until"),
+            (900, no_peers, "replace"),
+        ] {
             let mut seen = one_lost();
             let at = seen.at;
             let then = at.checked_sub(Duration::from_secs(seconds)).unwrap();
@@ -959,7 +965,7 @@ mod tests {
             *pod =
                 ProcessObservation::new(ProcessState::Restarting, DataState::Unknown, "2", "new");
             pod.joins_by_itself = true;
-            pod.last_exit = has_exited.then(|| LastExit::new(ExitCause::Unknown, then));
+            pod.last_exit = exit.map(|cause| LastExit::new(cause, then));
             let mut history = History { seen_at: Some(at), ..History::default() };
             let past = history.members.entry(seen.members[2].name.clone()).or_default();
             (past.data_id, past.condemned) = (Some("new".to_owned()), Some("old".to_owned()));

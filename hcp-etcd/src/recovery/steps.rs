@@ -85,11 +85,15 @@ impl MemberDiagnosis {
             && process.data != DataState::Absent
     }
 
-    /// Returns `true` if the supervisor has not yet started the member on its new data. A pod may wait for its volume or image.
+    /// Returns `true` if the supervisor has not yet started the member on its new data. A pod may
+    /// wait for its volume, its image, or the DNS record without which its peers refuse it.
     pub(super) fn awaits_first_start(&self) -> bool {
         self.process.as_ref().is_some_and(|process| {
             process.state == ProcessState::Restarting
-                && process.last_exit.is_none()
+                && process
+                    .last_exit
+                    .as_ref()
+                    .is_none_or(|exit| exit.cause == ExitCause::PeersUnreachable)
                 && self.has_new_data(process)
         })
     }

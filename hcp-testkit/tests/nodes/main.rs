@@ -1,6 +1,9 @@
 //! The test bed with real nodes. `cargo xtask test --only nodes` runs these tests.
 
-#![expect(clippy::unwrap_used, reason = "helpers of tests")]
+#![expect(clippy::unwrap_used, clippy::print_stdout, reason = "helpers of tests")]
+
+mod chart;
+mod repair;
 
 use std::io::{BufRead as _, BufReader};
 use std::net::TcpStream;

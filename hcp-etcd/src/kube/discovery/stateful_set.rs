@@ -52,6 +52,11 @@ impl HostedEtcd {
     /// [`repair_obstacles`](Self::repair_obstacles). The logbook is the Lease `hcp-etcd-NAME`, or
     /// `hcp-etcd` for a `StatefulSet` called `etcd`. Repairs also need `get` for `services`.
     ///
+    /// If the template has the state `new` or ordered pods, as with Kamaji and vcluster, a repair
+    /// creates the new member's first pod and its claim itself. It never edits the `StatefulSet`.
+    /// Call `repair_obstacles` first to learn of a missing [permission](RepairObstacle::Permission)
+    /// for that. The executor only notices it at the step that needs it, and can resume there.
+    ///
     /// ```no_run
     /// use hcp_etcd::kube::{Certificates, HostedEtcd, StatefulSetConfig};
     /// use hcp_etcd::tokio_util::sync::CancellationToken;
@@ -104,6 +109,8 @@ impl HostedEtcd {
     /// # Errors
     /// [`KubeError`] if the `StatefulSet` or its Service cannot be read.
     pub async fn repair_obstacles(&self) -> Result<Vec<RepairObstacle>, KubeError> {
-        self.members().obstacles().await
+        let members = self.members();
+        let obstacles = members.obstacles().await?;
+        if obstacles.is_empty() { members.missing_permissions().await } else { Ok(obstacles) }
     }
 }

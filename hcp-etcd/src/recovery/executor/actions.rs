@@ -36,7 +36,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         turn: &Turn,
         progress: &mut (impl FnMut(&Progress<'_>) + Send),
     ) -> Result<bool, RecoveryError> {
-        match &turn.plan.action {
+        let acted = match &turn.plan.action {
             Action::Restart(member) => {
                 if self.restart(member, turn).await? {
                     self.tracker.note_restart(member, progress);
@@ -46,7 +46,23 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             Action::Replace(replacement) => self.step(replacement, turn, progress).await,
             Action::Maintain(member, call) => self.maintain(member, call, turn).await,
             _ => Ok(false),
+        }?;
+        if !acted && self.hands_off().is_none() {
+            self.support_joins(turn).await?;
         }
+        Ok(acted)
+    }
+
+    /// Helps the members that a replacement has given new data, and that do not answer yet.
+    async fn support_joins(&self, turn: &Turn) -> Result<(), ControlError> {
+        for member in &turn.diagnosis.members {
+            let is_new =
+                member.process.as_ref().is_some_and(|process| member.has_new_data(process));
+            if is_new && member.is_joining() && member.answers_as.is_none() {
+                self.supervisor.support_join(&member.name).await?;
+            }
+        }
+        Ok(())
     }
 
     async fn maintain(
@@ -195,7 +211,12 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             }
             MembershipChange::Promote => {
                 self.session.claim(now, |_| ()).await?;
-                self.api.promote(&via, cluster, id_of(member)?).await.map_err(failed)
+                self.supervisor.finish_join(member).await?;
+                // A follower forwards this call without the common name of our certificate.
+                let mut others = healthy_others(diagnosis, member).map(|other| &other.name);
+                let leader = others.find(|name| diagnosis.leader.as_ref() == Some(name));
+                let via = leader.unwrap_or(&via);
+                self.api.promote(via, cluster, id_of(member)?).await.map_err(failed)
             }
         }
     }
