@@ -277,6 +277,14 @@ spec:
       nodeSelectorTerms:
       - matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [$1]}]
 END
+  # The scheduler can miss that a volume has become available, and then lets a pod wait for five
+  # minutes. A later change makes it look again.
+  retry is_offered "$2"
+  kubectl label "pv/$2" "kubernetes.io/hostname=$1"
+}
+
+is_offered() {
+  kubectl get "pv/$1" --output 'jsonpath={.status.phase}' | grep -E 'Available|Bound'
 }
 
 # --- Images
