@@ -136,6 +136,6 @@ pub use scheduler::Backups;
 pub use scratch::Scratch;
 #[cfg(feature = "signatures")]
 pub use signing_keys::{SigningKey, TrustedKeys};
-pub use store::BackupStore;
+pub use store::{BackupStore, FoldRecipe, LocalFold};
 pub use summary::BackupSummary;
 pub use tail::{Tail, send_tail};

@@ -8,6 +8,7 @@ mod fetch;
 mod fold;
 mod import;
 mod list;
+mod local_fold;
 mod objects;
 mod prune;
 mod segments;
@@ -31,6 +32,8 @@ use tokio::sync::Semaphore;
 use crate::snapshot::EncryptionKey;
 
 use self::directory::make_private;
+use self::local_fold::Unstored;
+pub use self::local_fold::{FoldRecipe, LocalFold};
 use super::codec::Codec;
 use super::environment::Environment;
 #[cfg(feature = "age")]
@@ -65,6 +68,7 @@ pub struct BackupStore {
     pub(super) codec: Codec,
     pub(super) signatures: Signatures,
     pub(super) turns: Arc<Semaphore>,
+    unstored: Option<Arc<Unstored>>,
 }
 
 impl BackupStore {
@@ -81,6 +85,7 @@ impl BackupStore {
             codec: Codec::default(),
             signatures: Signatures::default(),
             turns: Arc::new(Semaphore::new(TURNS)),
+            unstored: None,
         }
     }
 

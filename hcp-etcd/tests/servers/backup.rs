@@ -70,6 +70,7 @@ fn the_futures_can_be_sent_to_another_thread() {
     sent(|_, backups| backups.run(CancellationToken::new()));
     sent(|(store, ..), _| store.changes(PROD, |key| Some(key.len())));
     sent(|(store, ..), _| store.fold(PROD, hcp_etcd::backup::Moment::Latest));
+    sent(|(store, ..), _| store.fold_locally(PROD, hcp_etcd::backup::Moment::Latest));
     sent(|(store, client, _), _| store.take(PROD, client));
     sent(|(store, ..), _| store.list(PROD));
     sent(|(store, _, backup), _| store.fetch(backup, Path::new("")));

@@ -96,6 +96,15 @@ pub struct Folded {
     pub damaged_bases: Vec<String>,
 }
 
+impl Folded {
+    /// Returns the findings that a person must see before a restore.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let damaged = self.damaged_bases.iter().map(|id| id.escape_debug());
+        damaged.map(|id| format!("the backup {id} is DAMAGED, and was not used")).collect()
+    }
+}
+
 impl FromStr for Moment {
     type Err = BackupError;
 
@@ -145,7 +154,6 @@ impl fmt::Display for Folded {
             None => f.write_str("etcd has reported no hash since; the later revisions")?,
         }
         f.write_str(" are complete, and have the digests of their segments")?;
-        let mut damaged = self.damaged_bases.iter().map(|id| id.escape_debug());
-        damaged.try_for_each(|id| write!(f, "; the backup {id} is DAMAGED, and was not used"))
+        self.warnings().iter().try_for_each(|warning| write!(f, "; {warning}"))
     }
 }

@@ -26,6 +26,7 @@ struct Download<'a> {
     store: &'a BackupStore,
     file: &'a StoredFile,
     pieces: Option<BoxStream<'static, object_store::Result<Bytes>>>,
+    is_remote: bool,
     tally: Tally,
 }
 
@@ -80,7 +81,9 @@ impl BackupStore {
 
 impl<'a> Download<'a> {
     fn new(store: &'a BackupStore, file: &'a StoredFile) -> Self {
-        Self { store, file, pieces: None, tally: Tally::default() }
+        let pieces = store.unstored_pieces(&file.path);
+        let is_remote = store.local.is_none() && pieces.is_none();
+        Self { store, file, pieces, is_remote, tally: Tally::default() }
     }
 
     async fn next(&mut self) -> Result<Option<Bytes>, BackupError> {
@@ -89,7 +92,7 @@ impl<'a> Download<'a> {
         let piece = loop {
             match self.try_next().await {
                 // A directory has no connection that could come back.
-                Err(error) if error.is_retryable() && self.store.local.is_none() => {
+                Err(error) if error.is_retryable() && self.is_remote => {
                     if !outage.pause().await {
                         return Err(error);
                     }

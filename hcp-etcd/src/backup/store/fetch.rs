@@ -185,7 +185,9 @@ impl BackupStore {
     ) -> Result<Secret, BackupError> {
         let refused = |problem: &str| BackupError::Config(problem.to_owned());
         let signer = self.signer.as_ref().ok_or_else(|| refused("only S3 has URLs"))?;
-        if valid > URL_LIFE {
+        if self.unstored_backup(&backup.cluster).is_some_and(|fold| fold.file == backup.file) {
+            return Err(refused("a local fold has no URL"));
+        } else if valid > URL_LIFE {
             return Err(refused("a URL lasts 7 days at most"));
         }
         let path: StorePath = self.folder.parts().chain(backup.path().parts()).collect();

@@ -12,6 +12,7 @@ use tracing::warn;
 use super::BackupStore;
 use super::upload::Verified;
 use crate::backup::codec::Encoding;
+use crate::backup::continuous::chain::Chain;
 use crate::backup::continuous::coverage::{Coverage, EMPTY, Stretch};
 use crate::backup::error::unusable_file;
 use crate::backup::manifest::new_file;
@@ -21,6 +22,16 @@ use crate::clock::{Clock, SystemClock};
 use crate::snapshot::fold::Fold;
 use crate::snapshot::import::seal;
 use crate::snapshot::{Index, RestoreError};
+
+/// A revision of a chain, and the backups that a fold of it can use.
+pub(super) struct Target<'a> {
+    pub(super) chain: &'a Chain,
+    pub(super) revision: u64,
+    /// The backups to build on, the best first.
+    pub(super) bases: Vec<&'a Backup>,
+    /// The newest earlier backup with an attachment.
+    pub(super) whole: Option<&'a Backup>,
+}
 
 /// A fold that has reached some revision.
 struct Progress {
@@ -36,11 +47,27 @@ struct Progress {
 
 /// The fate of the values that later revisions have replaced.
 #[derive(Clone, Copy, PartialEq)]
-enum OldValues {
+pub(super) enum OldValues {
     /// A reader may ask for them.
     Kept,
     /// They would count against the quota of a restored etcd.
     Dropped,
+}
+
+impl<'a> Target<'a> {
+    pub(super) fn new(coverage: &'a Coverage, stretch: &Stretch<'a>, revision: u64) -> Self {
+        let mut bases = coverage.bases(stretch.chain);
+        bases.retain(|base| (stretch.base.revision..=revision).contains(&base.revision));
+        bases.reverse();
+        // After a gap, the chain begins with a backup of etcd alone.
+        let earlier = coverage.backups.iter().filter(|backup| {
+            backup.imported.is_none()
+                && backup.openshift_id == stretch.base.openshift_id
+                && backup.time <= stretch.base.time
+        });
+        let whole = bases.iter().copied().chain(earlier).find(|backup| backup.has_attachment());
+        Self { chain: stretch.chain, revision, bases, whole }
+    }
 }
 
 impl BackupStore {
@@ -67,22 +94,11 @@ impl BackupStore {
     }
 
     async fn store_fold(&self, coverage: &Coverage, moment: Moment) -> Result<Backup, BackupError> {
-        let stretch = coverage.find(moment)?;
-        let target = Box::pin(self.revision_at(&stretch, moment)).await?;
-        let mut bases = coverage.bases(stretch.chain);
-        bases.retain(|base| base.revision <= target);
-        // After a gap, the chain begins with a backup of etcd alone.
-        let is_earlier = |it: &&Backup| {
-            it.imported.is_none()
-                && it.openshift_id == stretch.base.openshift_id
-                && it.time <= stretch.base.time
-        };
-        let candidates =
-            bases.iter().rev().copied().chain(coverage.backups.iter().filter(is_earlier));
-        let whole = candidates.into_iter().find(|backup| backup.has_attachment());
+        let target = Box::pin(self.target(coverage, moment)).await?;
+        let Target { bases, whole, .. } = &target;
         let is_same = |it: &&Backup| {
             let is_of_chain = |folded: &Folded| bases.iter().any(|base| base.id() == folded.base);
-            it.revision == target
+            it.revision == target.revision
                 && it.has_attachment() == whole.is_some()
                 && it.folded.as_deref().is_some_and(is_of_chain)
         };
@@ -94,20 +110,28 @@ impl BackupStore {
             }
         }
         let _turn = self.turns.acquire().await;
-        let (mut backup, snapshot) =
-            Box::pin(self.build(coverage, &stretch, target, OldValues::Dropped)).await?;
+        let (mut backup, snapshot) = Box::pin(self.build(&target, OldValues::Dropped)).await?;
         let mut store = self.clone();
         if bases.iter().any(|base| base.is_encrypted()) {
             store.codec.keep_encrypting();
         }
-        if let Some((whole, file)) = whole.and_then(|whole| Some((whole, whole.attachment_file()?)))
-        {
-            let mut sealed = Vec::new();
-            self.download(&file, &mut sealed).await?;
+        if let Some(sealed) = self.inherit_attachment(&target, &mut backup).await? {
             self.put_file(sealed, Encoding::default(), &backup.attachment_path()).await?;
-            backup.attachment.clone_from(&whole.attachment);
         }
         Box::pin(store.put(backup, snapshot)).await
+    }
+
+    /// Names the target's attachment in the manifest of its fold, and returns the stored bytes.
+    pub(super) async fn inherit_attachment(
+        &self,
+        target: &Target<'_>,
+        fold: &mut Backup,
+    ) -> Result<Option<Vec<u8>>, BackupError> {
+        let Some(file) = target.whole.and_then(Backup::attachment_file) else { return Ok(None) };
+        let mut sealed = Vec::new();
+        self.download(&file, &mut sealed).await?;
+        fold.attachment = target.whole.and_then(|whole| whole.attachment.clone());
+        Ok(Some(sealed))
     }
 
     /// Does the same as [`index`](Self::index) for a recorded moment, and writes nothing to the store. The returned manifest
@@ -124,11 +148,8 @@ impl BackupStore {
         let mut lists = 0;
         let (backup, Verified { file, .. }) = loop {
             let listed = self.coverage(cluster).await?;
-            let building = async {
-                let stretch = listed.find(moment)?;
-                let target = self.revision_at(&stretch, moment).await?;
-                self.build(&listed, &stretch, target, OldValues::Kept).await
-            };
+            let building =
+                async { self.build(&self.target(&listed, moment).await?, OldValues::Kept).await };
             match Box::pin(building).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 built => break built?,
@@ -140,6 +161,15 @@ impl BackupStore {
                 .map_err(RestoreError::from)?)
         });
         Ok((index.await?, backup))
+    }
+
+    pub(super) async fn target<'a>(
+        &self,
+        coverage: &'a Coverage,
+        moment: Moment,
+    ) -> Result<Target<'a>, BackupError> {
+        let stretch = coverage.find(moment)?;
+        Ok(Target::new(coverage, &stretch, self.revision_at(&stretch, moment).await?))
     }
 
     /// A backup can have writes from after its time. So only the arrivals in the segments decide about a time.
@@ -179,14 +209,13 @@ impl BackupStore {
     }
 
     /// Returns a verified snapshot of the revision `target`, and its manifest as a plain file.
-    async fn build(
+    pub(super) async fn build(
         &self,
-        coverage: &Coverage,
-        stretch: &Stretch<'_>,
-        target: u64,
+        target: &Target<'_>,
         old_values: OldValues,
     ) -> Result<(Backup, Verified), BackupError> {
-        let (base, copy, damaged_bases) = self.copy_base(coverage, stretch, target).await?;
+        let (base, copy, damaged_bases) = self.copy_base(&target.bases).await?;
+        let (chain, target) = (target.chain, target.revision);
         let [tail, output] = [(); 2].map(|()| unnamed_file(&self.scratch));
         let (fold, revision) = (Fold::new(copy, base.size, tail?), base.revision);
         let mut progress = Progress {
@@ -198,9 +227,9 @@ impl BackupStore {
             old_values,
             damaged_bases,
         };
-        let (folder, mut problem) = (stretch.chain.id.directory(&base.cluster), None);
+        let (folder, mut problem) = (chain.id.directory(&base.cluster), None);
         // If a file is damaged, that of another recorder may have the same revisions.
-        for file in &stretch.chain.files {
+        for file in &chain.files {
             if progress.reached == target
                 || file.last <= progress.reached
                 || file.first > progress.reached + 1
@@ -232,18 +261,14 @@ impl BackupStore {
         self.blocking(move || progress.finish(&base, output, &scratch)).await
     }
 
-    /// Downloads the newest intact backup up to `target`. Also returns the ids of damaged ones.
+    /// Downloads the first intact backup. Also returns the ids of damaged ones.
     async fn copy_base<'a>(
         &self,
-        coverage: &'a Coverage,
-        stretch: &Stretch<'a>,
-        target: u64,
+        mut bases: &[&'a Backup],
     ) -> Result<(&'a Backup, File, Vec<String>), BackupError> {
-        let mut bases = coverage.bases(stretch.chain);
-        bases.retain(|base| (stretch.base.revision..=target).contains(&base.revision));
         let mut damaged = Vec::new();
         loop {
-            let base = bases.pop().unwrap_or(stretch.base);
+            let base = *bases.split_off_first().expect("a span has a base");
             let copy = unnamed_file(&self.scratch)?;
             let content = copy.try_clone().map_err(unusable_file(&self.scratch))?;
             match self.copy_to_file(base, content.into(), &self.scratch).await {

@@ -70,7 +70,8 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files, or if another attempt may read a manifest.
     pub async fn listing(&self, cluster: &str) -> Result<Listing, BackupError> {
-        let Found { backups, flawed, errors, .. } = self.find(cluster).await?;
+        let Found { mut backups, flawed, errors, .. } = self.find(cluster).await?;
+        backups.extend(self.unstored_backup(cluster).cloned());
         errors
             .into_iter()
             .find(BackupError::is_retryable)
@@ -84,7 +85,8 @@ impl BackupStore {
     /// [`BackupError::Manifest`] if a manifest is damaged, or belongs to another cluster. It may be that of the newest
     /// backup.
     pub async fn list(&self, cluster: &str) -> Result<Vec<Backup>, BackupError> {
-        let found = self.find(cluster).await?;
+        let mut found = self.find(cluster).await?;
+        found.backups.extend(self.unstored_backup(cluster).cloned());
         let is_fatal = |error: &BackupError| !matches!(error, BackupError::NewerFormat { .. });
         found.errors.into_iter().find(is_fatal).map_or(Ok(found.backups), Err)
     }
@@ -95,6 +97,9 @@ impl BackupStore {
     /// [`BackupError`] if the store fails, if this backup's manifest cannot be read, or if its snapshot is missing or cut.
     pub async fn get(&self, cluster: &str, id: &str) -> Result<Option<Backup>, BackupError> {
         let id = id_of(id);
+        if let Some(fold) = self.unstored_backup(cluster).filter(|fold| fold.id() == id) {
+            return Ok(Some(fold.clone()));
+        }
         let files = self.files(cluster).await?;
         let mut paths = manifests(&files);
         let Some(path) = paths.find(|path| stem_of(path) == id.split('-').next()) else {

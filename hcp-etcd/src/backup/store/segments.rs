@@ -86,7 +86,9 @@ impl BackupStore {
     pub(in crate::backup) async fn coverage(&self, cluster: &str) -> Result<Coverage, BackupError> {
         // A backup that is taken meanwhile must not be missing for its new chain.
         let chains = self.chains(cluster).await?;
-        Ok(chains.with_backups(self.listing(cluster).await?.backups))
+        let mut backups = self.listing(cluster).await?.backups;
+        backups.retain(|backup| Some(backup) != self.unstored_backup(cluster));
+        Ok(chains.with_backups(backups))
     }
 
     /// Returns a coverage without backups.

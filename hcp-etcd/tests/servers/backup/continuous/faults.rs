@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use super::*;
 
-async fn put(cluster: &EtcdCluster, key: &str) -> u64 {
+pub(super) async fn put(cluster: &EtcdCluster, key: &str) -> u64 {
     let written = cluster.client(0).await.unwrap().put(key, "a", None).await.unwrap();
     written.header().unwrap().revision().unsigned_abs()
 }
 
-fn directory(cluster: &EtcdCluster) -> BackupStore {
+pub(super) fn directory(cluster: &EtcdCluster) -> BackupStore {
     BackupStore::directory(cluster.dir().join("backups")).unwrap()
 }
 
@@ -196,4 +196,37 @@ async fn hashes_are_stored_although_each_session_is_shorter_than_their_period() 
         store.index_at(PROD, Moment::Latest, "").await.unwrap().1.folded?.proved_revision
     };
     eventually("a hash", PATIENCE, has_hash).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_only_store_gives_the_same_fold_again_after_more_writes() {
+    let (cluster, client) = single().await;
+    let server = S3Server::start().await.unwrap();
+    let store = protected(BackupStore::s3(server.config()).unwrap());
+    let store = store.with_programs(cluster.assets().etcd.parent().unwrap());
+    let attachment = hcp_etcd::backup::Attachment::new(b"objects".to_vec(), Vec::new());
+    store.take_with(PROD, &client, attachment).await.unwrap();
+    let record = async |key| {
+        let recorder = Running::start(&store, &client);
+        recorder.caught_up().await;
+        put(&cluster, key).await;
+        recorder.caught_up().await;
+        server.harm(|call| call.write.map(|_| Before(Harm::Status(403))));
+    };
+    record("a").await;
+    let first = store.fold_locally(PROD, Moment::Latest).await.unwrap();
+    let recipe = serde_json::to_string(&first.recipe).unwrap();
+    server.harm(|_| None);
+    store.take(PROD, &client).await.unwrap();
+    record("b").await;
+
+    let again = store.fold_again(PROD, &serde_json::from_str(&recipe).unwrap()).await.unwrap();
+    let (shown, backup) = (again.store, again.backup);
+    assert_eq!(backup, first.backup);
+    assert_eq!(shown.get(PROD, backup.id()).await.unwrap().as_ref(), Some(&backup));
+    assert_eq!(shown.list(PROD).await.unwrap().last(), Some(&backup));
+    assert_eq!(shown.attachment(&backup).await.unwrap().unwrap(), b"objects");
+    assert_eq!(shown.drill(&backup).await.unwrap().keys, 2);
+    assert!(matches!(shown.presigned_url(&backup, PERIOD).await, Err(BackupError::Config(_))));
+    assert_eq!(store.get(PROD, backup.id()).await.unwrap(), None);
 }

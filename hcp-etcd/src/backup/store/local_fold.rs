@@ -1,0 +1,199 @@
+//! [`LocalFold`]: a recorded moment as a backup that is only on this machine.
+
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt as _;
+use std::sync::Arc;
+
+use futures_util::stream::{self, BoxStream, StreamExt as _};
+use hyper::body::Bytes;
+use jiff::Timestamp;
+use object_store::path::Path;
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
+
+use super::BackupStore;
+use super::fold::{OldValues, Target};
+use crate::backup::continuous::coverage::Coverage;
+use crate::backup::pipe::PIECE;
+use crate::backup::{Backup, BackupError, Moment};
+
+/// A fold in a file without a name, which lasts as long as a clone of its `store`.
+#[non_exhaustive]
+#[derive(Debug, Clone)]
+pub struct LocalFold {
+    /// The original store, which also lists and reads this fold. It has no URL for it.
+    pub store: BackupStore,
+    /// The manifest. Its id depends only on the recorded history and the revision.
+    pub backup: Backup,
+    /// The input of [`BackupStore::fold_again`].
+    pub recipe: FoldRecipe,
+}
+
+/// The inputs of a [`LocalFold`]. They have no secrets, and stay valid while the recording goes on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FoldRecipe {
+    chain: String,
+    revision: u64,
+    time: Timestamp,
+    base: String,
+    /// The id of the backup that has the attachment.
+    whole: Option<String>,
+}
+
+/// The files of a [`LocalFold`].
+pub(super) struct Unstored {
+    backup: Backup,
+    recipe: FoldRecipe,
+    snapshot: File,
+    /// The attachment, still encrypted.
+    attachment: Bytes,
+}
+
+#[derive(Clone, Copy)]
+enum Wanted<'a> {
+    Moment(Moment),
+    Again(&'a FoldRecipe),
+}
+
+impl BackupStore {
+    /// Does the same as [`fold`](Self::fold), but keeps the result in the scratch directory. It
+    /// writes nothing to the store, which may be full or read-only, and needs no signing key.
+    ///
+    /// # Errors
+    /// The same as for `fold`.
+    pub async fn fold_locally(
+        &self,
+        cluster: &str,
+        moment: Moment,
+    ) -> Result<LocalFold, BackupError> {
+        Box::pin(self.fold_wanted(cluster, Wanted::Moment(moment))).await
+    }
+
+    /// Repeats a local fold, for example in another process. The result has the same id, keys,
+    /// values and revisions. Its digest can differ if the files that it was made of are gone.
+    ///
+    /// # Errors
+    /// [`BackupError::NotRecorded`] if its segments have expired, and the errors of
+    /// [`fold`](Self::fold).
+    pub async fn fold_again(
+        &self,
+        cluster: &str,
+        recipe: &FoldRecipe,
+    ) -> Result<LocalFold, BackupError> {
+        match &self.unstored {
+            Some(fold) if fold.recipe == *recipe && fold.backup.cluster == cluster => {
+                Ok(self.showing(Arc::clone(fold)))
+            }
+            _ => Box::pin(self.fold_wanted(cluster, Wanted::Again(recipe))).await,
+        }
+    }
+
+    async fn fold_wanted(
+        &self,
+        cluster: &str,
+        wanted: Wanted<'_>,
+    ) -> Result<LocalFold, BackupError> {
+        let mut lists = 0;
+        loop {
+            let listed = self.coverage(cluster).await?;
+            match Box::pin(self.build_unstored(&listed, wanted)).await {
+                Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
+                built => return Ok(self.showing(Arc::new(built?))),
+            }
+        }
+    }
+
+    async fn build_unstored(
+        &self,
+        coverage: &Coverage,
+        wanted: Wanted<'_>,
+    ) -> Result<Unstored, BackupError> {
+        let target = match wanted {
+            Wanted::Moment(moment) => self.target(coverage, moment).await?,
+            Wanted::Again(recipe) => recipe.target(coverage)?,
+        };
+        let (mut backup, snapshot) = self.build(&target, OldValues::Dropped).await?;
+        let recipe = match wanted {
+            Wanted::Again(recipe) => recipe.clone(),
+            Wanted::Moment(_) => FoldRecipe {
+                chain: target.chain.id.name(),
+                revision: target.revision,
+                time: backup.time,
+                base: backup.folded.as_ref().map(|fold| fold.base.clone()).unwrap_or_default(),
+                whole: target.whole.map(|whole| whole.id().to_owned()),
+            },
+        };
+        let attachment = self.inherit_attachment(&target, &mut backup).await?;
+        // No stored file has such a name.
+        let history = crc32c::crc32c(recipe.chain.as_bytes());
+        backup.file = format!("fold-{}-{history:08x}.db", recipe.revision);
+        backup.time = recipe.time;
+        if let Some(imported) = &mut backup.imported {
+            imported.at = recipe.time;
+        }
+        backup.format = backup.lowest_format();
+        backup.unsaved_keys = self.unsaved(&backup);
+        let attachment = attachment.unwrap_or_default().into();
+        Ok(Unstored { backup, recipe, snapshot: snapshot.file, attachment })
+    }
+
+    fn showing(&self, fold: Arc<Unstored>) -> LocalFold {
+        let (backup, recipe) = (fold.backup.clone(), fold.recipe.clone());
+        LocalFold { store: Self { unstored: Some(fold), ..self.clone() }, backup, recipe }
+    }
+
+    /// Returns the local fold of this cluster, if the store shows one.
+    pub(super) fn unstored_backup(&self, cluster: &str) -> Option<&Backup> {
+        Some(&self.unstored.as_ref()?.backup).filter(|backup| backup.cluster == cluster)
+    }
+
+    /// Returns the content of a file, if it belongs to the local fold.
+    pub(super) fn unstored_pieces(
+        &self,
+        path: &Path,
+    ) -> Option<BoxStream<'static, object_store::Result<Bytes>>> {
+        let fold = Arc::clone(self.unstored.as_ref()?);
+        if *path == fold.backup.attachment_path() {
+            return Some(stream::iter([Ok(fold.attachment.clone())]).boxed());
+        } else if *path != fold.backup.path() {
+            return None;
+        }
+        let offsets = stream::iter((0..fold.backup.size).step_by(PIECE));
+        Some(offsets.then(move |offset| Arc::clone(&fold).piece(offset)).boxed())
+    }
+}
+
+impl FoldRecipe {
+    fn target<'a>(&self, coverage: &'a Coverage) -> Result<Target<'a>, BackupError> {
+        let stretch = coverage.stretches().into_iter().find(|stretch| {
+            stretch.chain.id.name() == self.chain
+                && (stretch.span.first_revision..=stretch.span.last_revision)
+                    .contains(&self.revision)
+        });
+        let stretch = stretch.ok_or_else(|| {
+            let problem = format!("the store no longer has revision {}", self.revision);
+            BackupError::NotRecorded { problem, last_good: None }
+        })?;
+        let mut target = Target::new(coverage, &stretch, self.revision);
+        target.bases.sort_by_key(|base| base.id() != self.base);
+        target.whole = self.whole.as_ref().and_then(|id| {
+            coverage.backups.iter().find(|backup| backup.id() == id).or(target.whole)
+        });
+        Ok(target)
+    }
+}
+
+impl Unstored {
+    /// Several readers share the file, so none may move its position.
+    async fn piece(self: Arc<Self>, offset: u64) -> object_store::Result<Bytes> {
+        let reading = spawn_blocking(move || {
+            let left = usize::try_from(self.backup.size - offset).unwrap_or(PIECE);
+            let mut piece = vec![0; left.min(PIECE)];
+            self.snapshot.read_exact_at(&mut piece, offset).map(|()| piece.into())
+        });
+        reading.await.unwrap_or_else(|panic| Err(io::Error::from(panic))).map_err(|error| {
+            object_store::Error::Generic { store: "scratch directory", source: error.into() }
+        })
+    }
+}
