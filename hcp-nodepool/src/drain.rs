@@ -358,17 +358,8 @@ impl<'a> Budgets<'a> {
         if phase == Some("Pending") {
             return Step::Evict;
         }
-        let none = BTreeMap::new();
-        let labels = pod.metadata.labels.as_ref().unwrap_or(&none);
-        let mut matching: Vec<_> = self
-            .0
-            .iter_mut()
-            .filter(|(budget, _)| {
-                let selector = budget.spec.as_ref().and_then(|spec| spec.selector.as_ref());
-                budget.metadata.namespace == pod.metadata.namespace
-                    && selector.is_some_and(|selector| selects(selector, labels))
-            })
-            .collect();
+        let mut matching: Vec<_> =
+            self.0.iter_mut().filter(|(budget, _)| covers(budget, pod)).collect();
         let name = |budget: &PodDisruptionBudget| budget.metadata.name.clone().unwrap_or_default();
         match matching.as_mut_slice() {
             [] => Step::Evict,
@@ -380,6 +371,13 @@ impl<'a> Budgets<'a> {
             several => Step::Blocked(several.iter().map(|(budget, _)| name(budget)).collect()),
         }
     }
+}
+
+/// Returns `true` if the budget applies to the pod.
+pub(crate) fn covers(budget: &PodDisruptionBudget, pod: &Pod) -> bool {
+    let selector = budget.spec.as_ref().and_then(|spec| spec.selector.as_ref());
+    budget.metadata.namespace == pod.metadata.namespace
+        && selector.is_some_and(|selector| selects(selector, pod.labels()))
 }
 
 fn selects(selector: &LabelSelector, labels: &BTreeMap<String, String>) -> bool {

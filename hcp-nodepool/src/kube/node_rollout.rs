@@ -11,6 +11,7 @@ mod record;
 mod static_pods;
 mod step;
 mod updates;
+mod workloads;
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -33,7 +34,7 @@ use super::controller::{LONGEST, now};
 use super::evictions::Evictions;
 use super::lease::replica_name;
 use super::nodes::Nodes;
-use crate::rollout::{Action, Plan, Strategy, Update};
+use crate::rollout::{Action, Plan, RolloutRule, Strategy, Update};
 
 /// The longest time between two steps of [`NodeRollout::next`].
 const POLL_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
@@ -260,8 +261,12 @@ impl NodeRollout {
             let stop = plan.findings.iter().find(|finding| finding.severity == Severity::Refusal);
             // Other nodes go back into service first.
             if let Some(stop) = stop.filter(|_| !plan.actions.iter().any(is_uncordon)) {
+                let repair = match stop.rule {
+                    RolloutRule::WorkloadDegraded { .. } => "repair the workload",
+                    _ => "repair and update the node",
+                };
                 return Err(ControllerError::Refused(format!(
-                    "rollout {} has stopped: {}; repair and update the node, or use `call_off`; then start the rollout again",
+                    "rollout {} has stopped: {}; {repair}, or use `call_off`; then start the rollout again",
                     self.name, stop.rule
                 )));
             }

@@ -70,6 +70,20 @@ pub(super) async fn budgets(client: &Client) -> Result<Vec<PodDisruptionBudget>,
     found.map_err(ControllerError::api("list the PodDisruptionBudgets"))
 }
 
+/// Lists the pods to which a budget applies.
+pub(super) async fn pods_of(
+    client: &Client,
+    budget: &PodDisruptionBudget,
+) -> Result<Vec<Pod>, ControllerError> {
+    let namespace = budget.namespace().unwrap_or_default();
+    let selector = budget.spec.as_ref().and_then(|spec| spec.selector.clone()?.try_into().ok());
+    let selected = ListParams::default().labels_from(&selector.unwrap_or_default());
+    let covered = |pod: Pod| crate::drain::covers(budget, &pod).then_some(pod);
+    list_within(&Api::namespaced(client.clone(), &namespace), &selected, OTHERS, covered)
+        .await
+        .map_err(ControllerError::api(format!("list the pods in {namespace}")))
+}
+
 /// Yields a node when it appears, goes out of service, returns, or is deleted. The rest of its status does not concern a rollout.
 pub(super) fn node_changes(api: Api<Node>) -> impl Stream<Item = watcher::Result<Node>> {
     let (hasher, mut known) = (RandomState::new(), HashMap::new());

@@ -160,6 +160,13 @@ pub enum RolloutRule {
     },
     /// Another replica takes this step of the rollout.
     OtherReplica,
+    /// A workload has fewer ready pods than before its pods were evicted.
+    WorkloadDegraded {
+        /// The namespace and name of its `PodDisruptionBudget`.
+        budget: String,
+        /// The names of the pods that exist, but are not ready.
+        pods: Vec<String>,
+    },
 }
 
 impl Rule for RolloutRule {
@@ -186,6 +193,7 @@ impl Rule for RolloutRule {
             Self::VolumesAttached { .. } => "volumes-attached",
             Self::UpdateRepeated { .. } => "update-repeated",
             Self::OtherReplica => "other-replica",
+            Self::WorkloadDegraded { .. } => "workload-degraded",
         }
     }
 
@@ -201,12 +209,12 @@ impl Rule for RolloutRule {
             }
             Self::DrainBlocked { ends: Some(end), .. } => {
                 return format!(
-                    "run more replicas of these pods, correct their PodDisruptionBudgets, or follow a quoted denial; those that are left at {end:.0} end with the node, so save what they need"
+                    "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, or follow a quoted denial; those that are left at {end:.0} end with the node, so save what they need"
                 )
                 .into();
             }
             Self::DrainBlocked { ends: None, .. } => {
-                "run more replicas of these pods, correct their PodDisruptionBudgets, follow a quoted denial, or set a drain timeout (`nodeDrainTimeout`), for which 0 means no limit"
+                "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, follow a quoted denial, or set a drain timeout (`nodeDrainTimeout`, `with_drain_timeout`), for which 0 means no limit"
             }
             Self::DrainSlow { .. } => "look at the pods that do not end; if their node is dead, switch it off, and delete them with --force",
             Self::DrainTimedOut { .. } => "check that these pods run elsewhere",
@@ -228,6 +236,7 @@ impl Rule for RolloutRule {
             Self::VolumesAttached { .. } => "if their pods do not start elsewhere, check the storage driver",
             Self::UpdateRepeated { .. } => "if the first update is still running, raise `with_repeat_after`",
             Self::OtherReplica => "wait; the lock of a killed replica expires after 30 seconds",
+            Self::WorkloadDegraded { .. } => "if this lasts, repair these pods; do not loosen the budget, which protects the others",
         }
         .into()
     }
@@ -250,6 +259,10 @@ impl fmt::Display for RolloutRule {
                 write!(f, "{node} shows no sign of its update, and is returned again")
             }
             Self::OtherReplica => f.write_str("another replica takes this step"),
+            Self::WorkloadDegraded { budget, pods } => {
+                write!(f, "PodDisruptionBudget {budget} has fewer ready pods than before")?;
+                if pods.is_empty() { Ok(()) } else { write!(f, "; not ready: {}", few(pods)) }
+            }
             Self::NoProgress { since } => {
                 write!(f, "no further node has come into service or has left since {since:.0}")
             }

@@ -168,6 +168,7 @@ fn rollout_rules() -> Vec<String> {
         RolloutRule::VolumesAttached { node: text(), volumes: Vec::new(), until: since },
         RolloutRule::UpdateRepeated { node: text() },
         RolloutRule::OtherReplica,
+        RolloutRule::WorkloadDegraded { budget: text(), pods: Vec::new() },
     ];
     owned(rules.iter().map(RolloutRule::id))
 }

@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use super::record::Record;
 use super::static_pods::StaticPods;
 use super::updates::{Again, Updates};
+use super::workloads::{Degraded, Workloads};
 use super::{IsOutdated, NodeRollout, access};
 use crate::drain::{self, Budgets, Step};
 use crate::kube::drain_record::DrainRecord;
@@ -34,6 +35,8 @@ pub(super) struct Seen {
     pub(super) static_pods: BTreeMap<String, StaticPods>,
     /// The recorded updates for which this replica must ask.
     pub(super) again: BTreeMap<String, Again>,
+    /// The workloads whose evicted pods have not come back.
+    pub(super) degraded: Vec<Degraded>,
 }
 
 impl NodeRollout {
@@ -83,7 +86,37 @@ impl NodeRollout {
         }
         updates.apply(&mut observed, &nodes, &static_pods, soak, now);
         let again = updates.review(&nodes, &self.replica, deadline, now);
-        Ok(Seen { nodes, machines, observed, static_pods, again })
+        let workloads = &mut record.content.workloads;
+        let degraded = self.check_workloads(workloads, &mut observed, now).await?;
+        Ok(Seen { nodes, machines, observed, static_pods, again, degraded })
+    }
+
+    /// Finds the degraded workloads, and keeps the nodes of their remaining pods in service.
+    async fn check_workloads(
+        &self,
+        workloads: &mut Workloads,
+        observed: &mut Observed,
+        now: Timestamp,
+    ) -> Result<Vec<Degraded>, ControllerError> {
+        let mut degraded = Vec::new();
+        if workloads.is_empty() {
+            return Ok(degraded);
+        }
+        let is_idle = observed.nodes.iter().all(|node| node.drain.is_none());
+        for budget in tenant::budgets(&self.client).await? {
+            if workloads.review(&budget, is_idle, now) {
+                let pods = tenant::pods_of(&self.client, &budget).await?;
+                degraded.push(workloads.describe(&budget, &pods));
+            }
+        }
+        // A host that sets a timeout wants its drains to override budgets.
+        if self.drain_timeout.is_none_or(|timeout| !timeout.is_positive()) {
+            for node in observed.nodes.iter_mut().filter(|node| node.drain.is_none()) {
+                node.protected |=
+                    degraded.iter().any(|workload| workload.blocked_nodes.contains(&node.name));
+            }
+        }
+        Ok(degraded)
     }
 
     /// Describes the nodes to the planner.

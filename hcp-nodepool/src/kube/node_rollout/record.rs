@@ -13,10 +13,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::updates::Updates;
+use super::workloads::Workloads;
 use crate::kube::ControllerError;
 use crate::kube::error::unless_gone;
 
-/// The value of the key `format`. Format 1 has no lock, and fewer fields for each node.
+/// The value of the key `format`. Format 1 has no lock or budgets, and fewer fields for each node.
 const FORMAT: &str = "2";
 /// The time after which the lock of a killed process expires.
 const LOCK_DURATION: SignedDuration = SignedDuration::from_secs(30);
@@ -34,6 +35,7 @@ pub(super) struct Record {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Content {
     pub(super) updates: Updates,
+    pub(super) workloads: Workloads,
     pub(super) lock: Option<Lock>,
 }
 
@@ -151,7 +153,9 @@ impl Content {
         }
         let updates = serde_json::from_str(text("nodes").unwrap_or_default());
         let lock = text("lock").map(serde_json::from_str).transpose();
+        let workloads = serde_json::from_str(text("budgets").unwrap_or("{}"));
         Ok(Self {
+            workloads: workloads.map_err(|error| format!("key `budgets`: {error}"))?,
             updates: updates.map_err(|error| format!("key `nodes`: {error}"))?,
             lock: lock.map_err(|error| format!("key `lock`: {error}"))?,
         })
@@ -160,7 +164,13 @@ impl Content {
     fn data(&self) -> BTreeMap<String, String> {
         let lock = self.lock.as_ref().map(|lock| ("lock", json!(lock).to_string()));
         let data = [("format", FORMAT.to_owned()), ("nodes", json!(self.updates).to_string())];
-        data.into_iter().chain(lock).map(|(key, value)| (key.to_owned(), value)).collect()
+        let budgets =
+            (!self.workloads.is_empty()).then(|| ("budgets", json!(self.workloads).to_string()));
+        data.into_iter()
+            .chain(lock)
+            .chain(budgets)
+            .map(|(key, value)| (key.to_owned(), value))
+            .collect()
     }
 }
 
@@ -185,7 +195,8 @@ mod tests {
             assert!(!updates.is_running("a") && updates.has("a") && updates.is_running("b"));
             assert_eq!(content.data()["format"], "2");
             let [written, frozen] = [content.data(), frozen.data.unwrap()].map(|data| {
-                ["nodes", "lock"].map(|key| Some(data.get(key)?.parse::<Value>().unwrap()))
+                ["nodes", "lock", "budgets"]
+                    .map(|key| Some(data.get(key)?.parse::<Value>().unwrap()))
             });
             assert_eq!(written, frozen);
         }

@@ -11,7 +11,7 @@ use super::adjust::{self, drain_of};
 use super::observe::Seen;
 use super::record::{Lock, Record};
 use super::updates::Again;
-use super::{IsOutdated, NodeRollout, NodeStep, POLL_INTERVAL, access};
+use super::{IsOutdated, NodeRollout, NodeStep, POLL_INTERVAL, access, workloads};
 use crate::kube::controller::wait;
 use crate::kube::gate::{Constraints, gate};
 use crate::kube::nodes::PARALLEL;
@@ -89,6 +89,7 @@ impl NodeRollout {
         let stale_drains = stale.map(|machine| machine.state.name.clone()).collect();
         let mut plan = gate(plan, observed, Constraints { stale_drains, ..Constraints::default() });
         plan.finished &= plan.actions.is_empty();
+        workloads::wait_for(&mut plan, &seen.degraded, self.strategy.deadline, now);
         let next = now.saturating_add(wait(&plan, observed, now).min(POLL_INTERVAL)).unwrap_or(now);
         plan.look_again = Some(plan.look_again.map_or(next, |time| time.min(next)));
         plan
@@ -125,7 +126,8 @@ impl NodeRollout {
                 Err(error) => failure = failure.or(Some(error)),
             }
         }
-        if updates.is_empty() && observed.nodes.iter().all(|node| node.revision == plan.revision) {
+        let is_updated = observed.nodes.iter().all(|node| node.revision == plan.revision);
+        if is_updated && updates.is_empty() && seen.degraded.is_empty() {
             record.delete().await?;
         } else {
             // The record comes before the update, which may delete the node and its annotations.
@@ -144,8 +146,8 @@ impl NodeRollout {
         Ok(NodeStep { plan, drained, repeated })
     }
 
-    /// Takes the lock, unless the plan only continues drains. Before the first cordon, this also
-    /// proves that the record can be written.
+    /// Takes the lock, unless the plan only continues drains. Before a cordon, this also records the
+    /// node's workloads, and proves that the record can be written.
     async fn lock(
         &self,
         plan: &Plan,
@@ -161,8 +163,15 @@ impl NodeRollout {
         if !needs_lock {
             return Ok(());
         }
+        let nodes = new_drains(plan, observed);
+        if !nodes.is_empty() {
+            let budgets = tenant::budgets(&self.client).await?;
+            for node in nodes.iter().filter(|_| !budgets.is_empty()) {
+                let pods = tenant::pods_on(&self.client, node).await?;
+                record.content.workloads.disrupt(&budgets, &pods);
+            }
+        }
         if !record.exists() {
-            tenant::budgets(&self.client).await?;
             let name = Record::name_of(&self.name);
             access::check_record(&self.client, &self.namespace, &name).await?;
         }

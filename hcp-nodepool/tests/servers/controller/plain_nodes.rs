@@ -6,6 +6,7 @@ mod pods;
 mod refusals;
 mod replicas;
 mod webhook;
+mod workloads;
 
 use hcp_nodepool::kube::{NodeRollout, NodeStep};
 use hcp_nodepool::rollout::{Strategy, Update};
