@@ -152,6 +152,14 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         self
     }
 
+    /// With `true`, deletes the snapshots of repairs as soon as the cluster is healthy. They are not
+    /// encrypted. By default, the newest three stay.
+    #[must_use]
+    pub const fn with_temporary_snapshots(mut self, is_temporary: bool) -> Self {
+        self.shelf.is_temporary = is_temporary;
+        self
+    }
+
     /// Sets the source of the time.
     #[must_use]
     pub fn with_clock(mut self, clock: Arc<dyn Clock>) -> Self {

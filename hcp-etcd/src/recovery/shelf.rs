@@ -22,11 +22,13 @@ const KEPT: usize = 3;
 pub(super) struct Shelf {
     directory: PathBuf,
     latest: Option<(SnapshotRecord, PathBuf)>,
+    /// `true` if the snapshots are deleted when the cluster is healthy.
+    pub(super) is_temporary: bool,
 }
 
 impl Shelf {
     pub(super) const fn new(directory: PathBuf) -> Self {
-        Self { directory, latest: None }
+        Self { directory, latest: None, is_temporary: false }
     }
 
     pub(super) fn latest(&self) -> Option<&SnapshotRecord> {
@@ -64,6 +66,19 @@ impl Shelf {
             let _ = std::fs::remove_file(path);
         }
         self.latest = Some((record, file));
+    }
+
+    /// Deletes the temporary snapshots of a healthy cluster, also those of a killed process.
+    pub(super) fn tidy(&mut self, cluster: ClusterId) {
+        if !self.is_temporary {
+            return;
+        }
+        self.latest = None;
+        for (_, path) in self.files(cluster).unwrap_or_default() {
+            if let Err(error) = std::fs::remove_file(&path) {
+                tracing::warn!(path = %path.display(), %error, "an unencrypted snapshot stays");
+            }
+        }
     }
 
     /// Notes the result of comparing a member's data with the latest snapshot. The age of the snapshot then counts from

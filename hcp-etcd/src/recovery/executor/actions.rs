@@ -45,6 +45,12 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             }
             Action::Replace(replacement) => self.step(replacement, turn, progress).await,
             Action::Maintain(member, call) => self.maintain(member, call, turn).await,
+            Action::Nothing => {
+                if let Some(cluster) = turn.diagnosis.cluster_id {
+                    self.shelf.tidy(cluster);
+                }
+                Ok(false)
+            }
             _ => Ok(false),
         }?;
         if !acted && self.hands_off().is_none() {

@@ -123,6 +123,7 @@ impl EtcdTask {
         rule: &RepairRule,
     ) -> Result<Monitor<Client, PodMembers>, Error> {
         let directory = self.context.config.directory.as_ref().ok_or("repairs need a directory")?;
+        let is_encrypted = self.context.store.as_ref().is_some_and(BackupStore::has_recipients);
         let executor =
             Executor::new(client.clone(), etcd.members(), directory.join(etcd.namespace()))
                 .with_logbook(Arc::new(LeaseLogbook::new(
@@ -130,6 +131,7 @@ impl EtcdTask {
                     etcd.namespace(),
                 )))
                 .with_policy(rule.policy())
+                .with_temporary_snapshots(is_encrypted)
                 .with_permits(Arc::clone(&self.context.replacements));
         let (recorder, cluster) = (self.context.recorder.clone(), Arc::clone(&self.cluster));
         Ok(Monitor::recovering(executor).with_listener(move |plan| recorder.repair(&cluster, plan)))
