@@ -71,6 +71,7 @@ mod cel;
 mod client;
 mod cluster_name;
 pub mod conditions;
+mod duration;
 pub mod features;
 mod finding;
 mod go_duration;
@@ -98,6 +99,7 @@ pub use client::list::{ListError, list_in_pages, list_within};
 #[cfg(feature = "kube")]
 pub use client::{with_readable_times, with_time_limit};
 pub use cluster_name::ClusterName;
+pub use duration::parse_duration;
 pub use finding::{Finding, FindingRow, Report, Rule, Severity};
 pub use go_duration::{GoDuration, GoDurationError};
 pub use jiff;

@@ -73,6 +73,8 @@ pub use backup::back_up_etcd;
 pub use backup_gap::BackupGap;
 #[cfg(feature = "runbooks")]
 pub use error::Error;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+pub use gitops::GitOps;
 pub use hcp_core as core;
 #[cfg(feature = "etcd")]
 pub use hcp_etcd as etcd;
@@ -117,6 +119,8 @@ mod error;
 #[cfg(any(feature = "objects", feature = "runtime"))]
 mod etcd_key;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
+mod gitops;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod hosted_api;
 #[cfg(any(feature = "dump", feature = "runtime"))]
 mod html;
@@ -129,6 +133,8 @@ mod next_action;
 mod pool_diagnosis;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod proxy;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+mod quantity;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 mod run_id;
 #[cfg(feature = "runtime")]

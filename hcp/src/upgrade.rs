@@ -42,7 +42,7 @@ mod written;
 
 pub use self::backups::Backups;
 pub use self::error::UpgradeError;
-pub use self::gitops::{GitOps, GitPatch};
+pub use self::gitops::GitPatch;
 pub use self::graphs::{GraphFile, GraphSource};
 pub use self::plan::{Choice, ClusterPlan, Standing, UpgradePlan, Wait, WavePlan};
 pub use self::planner::{PlanError, Upgrade};
@@ -53,3 +53,4 @@ pub use self::transfers::Transfers;
 pub use self::turn::Turn;
 pub use self::upgrader::Upgrader;
 pub use self::waves::{Wave, Waves};
+pub use crate::GitOps;

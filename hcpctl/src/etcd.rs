@@ -94,7 +94,7 @@ impl Repair {
         let (text, json) = describe(&turn, &subject);
         let plan = format!(
             "Repair the etcd of {subject}.\n{text}\n\nThe plan follows the state of the members. One that has failed for {:#} \
-             (--replace-after) is replaced\nif the others have a quorum, after a snapshot into {}.",
+             (--replace-after) is replaced\nif the others have a quorum, after a snapshot into {}.\nThat snapshot is not encrypted; delete it when etcd is healthy.",
             SignedDuration::try_from(self.replace_after)?,
             self.directory.display()
         );
@@ -211,7 +211,8 @@ fn line(progress: &Progress<'_>) -> Option<String> {
 }
 
 pub(crate) fn duration(text: &str) -> Result<Duration, &'static str> {
-    let signed =
-        text.parse::<SignedDuration>().ok().filter(|it| *it <= SignedDuration::from_hours(24));
-    signed.and_then(|it| it.try_into().ok()).ok_or("write a time up to 24h, such as 90s or 5m")
+    // Each flag is added to a time, which must not overflow.
+    const CENTURY: Duration = Duration::from_secs(100 * 366 * 24 * 60 * 60);
+    let duration = hcp::core::parse_duration(text).filter(|duration| *duration <= CENTURY);
+    duration.ok_or("write a duration such as 90s, 30m, 48h or 7d")
 }

@@ -100,6 +100,9 @@ impl Unpause {
             let message = format!("the pause of the owner {} is removed", self.shared.owner);
             events_of(client, target).write(Reason::PauseRemoved, message).await;
         }
+        for object in &unpaused.lost {
+            note(format!("warning: somebody had removed the pause of {object} already"));
+        }
         if unpaused.left.is_empty() {
             during("unpausing", wait_unpaused(client, target, &WaitOptions::default(), now))
                 .await
@@ -112,7 +115,8 @@ impl Unpause {
         }
         let written = unpaused.written.iter().map(|object| format!("released {object}"));
         let left = unpaused.left.iter().map(|object| format!("left as it is: {object}"));
-        let json = json!({ "written": unpaused.written, "left": unpaused.left });
+        let json =
+            json!({ "written": unpaused.written, "left": unpaused.left, "lost": unpaused.lost });
         Answer::new(
             lines(written.chain(left)),
             &json,
@@ -141,6 +145,9 @@ impl Shared {
             {
                 has_other_owner |= marker.owner != self.owner;
                 self.warn_of_pause(id, &marker.owner);
+            }
+            if let Some(owner) = hcp::GitOps::of_spec(&found.metadata) {
+                note(format!("warning: {owner} owns {id}, and may set spec.pausedUntil back"));
             }
             let mut target = Target::new(&id.namespace, &id.name);
             target.uid = found.metadata.uid;

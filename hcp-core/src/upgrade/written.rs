@@ -68,9 +68,7 @@ pub(super) fn write_duration<S: Serializer>(duration: &Duration, to: S) -> Resul
 }
 
 pub(super) fn read_duration<'de, D: Deserializer<'de>>(from: D) -> Result<Duration, D::Error> {
-    let duration = String::deserialize(from)?.parse::<SignedDuration>().ok();
-    duration
-        .and_then(|duration| duration.try_into().ok())
+    crate::parse_duration(&String::deserialize(from)?)
         .ok_or_else(|| D::Error::custom("write a duration such as 30m or 48h"))
 }
 

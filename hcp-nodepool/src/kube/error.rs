@@ -36,7 +36,7 @@ impl ControllerError {
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         match self {
-            Self::Api { source, .. } => self.is_conflict() || kube_error::is_retryable(source),
+            Self::Api { source, .. } => kube_error::is_retryable(source),
             Self::Slow => true,
             Self::Refused(_) | Self::NotOurs => false,
         }

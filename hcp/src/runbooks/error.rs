@@ -69,10 +69,7 @@ impl RunbookError {
             Self::Refused(text) => text.ends_with(TRY_LATER),
             Self::Stuck { .. } => false,
             Self::Taken { .. } => true,
-            Self::Api { source, .. } => {
-                kube_error::is_retryable(source)
-                    || matches!(&**source, kube::Error::Api(status) if status.code == 409)
-            }
+            Self::Api { source, .. } => kube_error::is_retryable(source),
             Self::Backup(error) => error.is_retryable(),
             Self::Pause(error) => error.is_retryable(),
             Self::Etcd(error) => {

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use super::drain_timeout::{self, DrainTimeout};
 use super::error::ScaleError;
+use crate::GitOps;
 
 /// The size that pools should get.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -93,6 +94,8 @@ pub enum Caution {
     InstallsHosts,
     /// The pool should get its size back, but is empty, and has none recorded.
     NothingRecorded,
+    /// A [`GitOps`] controller owns the pool, and may set its size back.
+    OwnedByGitOps,
 }
 
 impl PoolChange {
@@ -192,7 +195,9 @@ fn cautions(before: &NodePool, after: &NodePool, goal: &Goal, now: Timestamp) ->
     let is_metal = before.spec.platform.kind == PlatformType::Agent;
     let has_limit = drain_timeout::is_limit(after.spec.node_drain_timeout.as_ref());
     let pause = before.spec.paused_until.as_deref();
+    let is_owned = GitOps::of_spec(&before.metadata).is_some();
     let all = [
+        (is_owned && Size::of(before) != Size::of(after), Caution::OwnedByGitOps),
         (empties && !has_limit, Caution::NoDrainTimeout),
         (pause.is_some_and(|text| upstream::parse(text).meaning.pauses_at(now)), Caution::Paused),
         (is_metal && empties, Caution::UnbindsHosts),
@@ -247,6 +252,9 @@ impl fmt::Display for Caution {
             Self::Paused => "the pool is paused, so its nodes change only after the pause",
             Self::UnbindsHosts => {
                 "this unbinds its hosts. They boot into discovery, and any pool can then take and overwrite them"
+            }
+            Self::OwnedByGitOps => {
+                "Argo CD, Flux or ACM owns this pool. If it sets the size back, the nodes are only replaced; change the size in its source instead"
             }
             Self::InstallsHosts => "this installs free hosts anew",
             Self::NothingRecorded => "no earlier size is recorded, so the pool stays empty",

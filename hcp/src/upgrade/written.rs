@@ -32,8 +32,8 @@ pub(super) fn write_selector<S: Serializer>(
 }
 
 pub(super) fn read_soak<'de, D: Deserializer<'de>>(from: D) -> Result<SignedDuration, D::Error> {
-    let soak = String::deserialize(from)?.parse().ok();
-    soak.filter(|soak: &SignedDuration| !soak.is_negative())
+    let soak = hcp_core::parse_duration(&String::deserialize(from)?);
+    soak.and_then(|soak| soak.try_into().ok())
         .ok_or_else(|| D::Error::custom("write a duration such as 30m or 48h"))
 }
 

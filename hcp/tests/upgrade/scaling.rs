@@ -104,6 +104,10 @@ fn a_plan_warns() {
     let mut pool = sample();
     pool.spec.replicas = Some(0);
     assert_eq!(scale(&mut pool, &Goal::Previous).cautions, [Caution::NothingRecorded]);
+    let mut pool = sample();
+    let labels = pool.metadata.labels.get_or_insert_default();
+    labels.insert("argocd.argoproj.io/instance".to_owned(), "prod".to_owned());
+    assert_eq!(scale(&mut pool, &zero(Some("1m"))).cautions, [Caution::OwnedByGitOps]);
 }
 
 fn object(pool: &str, fields: &Value) -> DynamicObject {

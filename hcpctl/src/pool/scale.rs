@@ -127,7 +127,12 @@ async fn wait(
         return Ok(Exit::Done);
     }
     events.stopped("the wait for the node pools").await;
-    note("error: not all pools are proved to have their size; to wait on, run the command again");
+    let remedy = if report.pools.iter().any(|pool| pool.standing == Standing::Overruled) {
+        "if a tool has set it back, change it in that tool's source, because another run would replace the nodes again"
+    } else {
+        "to wait on, run the command again"
+    };
+    note(format!("error: not all pools are proved to have their size; {remedy}"));
     let mut standings = report.pools.iter().map(|pool| &pool.standing);
     let is_unchecked =
         standings.any(|own| matches!(own, Standing::Unread { .. } | Standing::NoMachines));

@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use hcp::core::jiff::SignedDuration;
 use hcp::core::upgrade::{Cluster, Fleet, Release, Target};
 use hcp::upgrade::{GraphSource, Upgrade, Wave, Waves};
 
 use crate::cluster::{Connection, Kube};
+use crate::etcd::duration;
 use crate::exit::Exit;
 use crate::selection::{labelled, labels};
 
@@ -177,9 +177,4 @@ fn names(kube: &Kube, texts: &[String]) -> Result<Vec<String>> {
 fn release(text: &str) -> Result<Release, String> {
     let (version, image) = text.split_once('=').ok_or("write the version, =, and its image")?;
     Release::new(version, image).map_err(|error| error.to_string())
-}
-
-fn duration(text: &str) -> Result<Duration, &'static str> {
-    let duration = text.parse::<SignedDuration>().ok().and_then(|it| it.try_into().ok());
-    duration.ok_or("write a duration such as 30m or 48h")
 }

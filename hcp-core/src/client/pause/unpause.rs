@@ -16,6 +16,8 @@ pub struct Unpaused {
     pub written: Vec<String>,
     /// The pauses of others, which stay. One sentence for each object.
     pub left: Vec<String>,
+    /// The objects whose pause somebody else had removed already.
+    pub lost: Vec<String>,
 }
 
 /// Ends the pauses of an owner: first those of the node pools, then that of the hosted cluster.
@@ -39,8 +41,8 @@ pub async fn unpause(
     let resources = Resources::new(client, target)?;
     let cluster = resources.hosted_cluster_json().await?;
     let cluster = cluster.map(|object| resources.identified(&object)).transpose()?;
-    let mut left = Vec::new();
-    let mut writer = Writer::new(|object: &Pausable| decide(object, owner, &mut left));
+    let mut notes = Unpaused::default();
+    let mut writer = Writer::new(|object: &Pausable| decide(object, owner, &mut notes));
     let mut failed = None;
     let pools = resources.node_pools().await?;
     if cluster.is_none() && pools.is_empty() && target.uid.is_none() {
@@ -55,7 +57,7 @@ pub async fn unpause(
     let written = writer.written;
     match failed {
         Some(error) => Err(error.after(written)),
-        None => Ok(Unpaused { written, left }),
+        None => Ok(Unpaused { written, ..notes }),
     }
 }
 
@@ -63,7 +65,7 @@ pub async fn unpause(
 fn decide(
     object: &Pausable,
     owner: &PauseOwner,
-    left: &mut Vec<String>,
+    Unpaused { left, lost, .. }: &mut Unpaused,
 ) -> Result<Option<Change>, PauseError> {
     let mut note = |says: String| {
         let says = format!("{}: {says}", object.describe());
@@ -84,10 +86,11 @@ fn decide(
             Ok(Some(Change::new(patch).or(fallback)))
         }
         Ok(UnpausePlan::Release { patch, found }) => {
-            note(match found {
-                Some(found) => format!("somebody else has set pausedUntil to {found:?}"),
-                None => "somebody has ended the pause before".to_owned(),
-            });
+            match found.filter(|found| found != "false") {
+                Some(found) => note(format!("somebody else has set pausedUntil to {found:?}")),
+                None if lost.contains(&object.describe()) => {}
+                None => lost.push(object.describe()),
+            }
             Ok(Some(Change::new(patch)))
         }
         Ok(UnpausePlan::NotHeld { foreign }) => {

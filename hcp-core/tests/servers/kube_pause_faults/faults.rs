@@ -218,8 +218,6 @@ pub(super) async fn a_pause_that_somebody_ends_is_not_waited_for(env: &KubeEnv) 
     assert!(missing.to_string().contains("pause-not-set"), "{missing}");
     let unpaused = unpause(&client, &target(), &owner()).await.unwrap();
     let shared = "NodePool clusters/b: somebody else had set pausedUntil to \"2026-01-01T12:00:00Z\", and this value stays";
-    assert_eq!(
-        unpaused.left,
-        [shared, "HostedCluster clusters/one: somebody has ended the pause before"]
-    );
+    assert_eq!(unpaused.left, [shared]);
+    assert_eq!(unpaused.lost, ["HostedCluster clusters/one"]);
 }

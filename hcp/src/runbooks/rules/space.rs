@@ -2,6 +2,7 @@
 
 use hcp_etcd::backup::Backup;
 
+use crate::quantity::bytes;
 use crate::runbooks::decision::{Decision, Site, if_answered, refuse, refuse_each};
 use crate::runbooks::reason::{Refusal, Remedy};
 
@@ -55,42 +56,5 @@ pub(crate) fn fits_template(site: Site<'_>, backup: &Backup) -> Decision {
             refuse(Refusal::SmallTemplate { size: request.clone(), needed: needed / 1_000_000 })
         }
         _ => Ok(()),
-    }
-}
-
-/// Returns the number of bytes in a quantity such as `8Gi`, or `None` if it is written in an unusual way.
-fn bytes(quantity: &str) -> Option<u64> {
-    let number = quantity.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    let unit = match quantity.strip_prefix(number)? {
-        "" => 1,
-        "Ki" => 1 << 10,
-        "Mi" => 1 << 20,
-        "Gi" => 1 << 30,
-        "Ti" => 1 << 40,
-        "k" => 1_000,
-        "M" => 1_000_000,
-        "G" => 1_000_000_000,
-        "T" => 1_000_000_000_000,
-        _ => return None,
-    };
-    number.parse::<u64>().ok()?.checked_mul(unit)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn sizes_of_volumes_are_read_as_kubernetes_writes_them() {
-        for (quantity, expected) in [
-            ("8Gi", Some(8 << 30)),
-            ("8589934592", Some(8 << 30)),
-            ("10G", Some(10_000_000_000)),
-            ("1.5Gi", None),
-            ("8e9", None),
-            ("99999999999Gi", None),
-        ] {
-            assert_eq!(bytes(quantity), expected, "{quantity}");
-        }
     }
 }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use hcp_core::jiff::SignedDuration;
 use hcp_etcd::backup::Schedule;
 use serde::de::{Deserialize as _, Deserializer, Error as _};
 
@@ -40,6 +39,6 @@ pub(super) fn read_some_schedule<'de, D: Deserializer<'de>>(
 }
 
 fn parse(text: &str) -> Option<Duration> {
-    let duration = Duration::try_from(text.parse::<SignedDuration>().ok()?).ok()?;
+    let duration = hcp_core::parse_duration(text)?;
     (1..=YEAR).contains(&duration.as_secs()).then_some(duration)
 }

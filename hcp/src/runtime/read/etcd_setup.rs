@@ -9,6 +9,7 @@ use kube::{Api, Client};
 
 use crate::incidents::ObjectName;
 use crate::incidents::certificates::Certificate;
+use crate::quantity::bytes;
 use crate::runtime::Error;
 use crate::runtime::status::{EtcdSetup, Seen};
 
@@ -68,43 +69,4 @@ async fn served(etcd: &HostedEtcd, members: &hcp_etcd::Client) -> Seen<Certifica
         }
     }
     failure
-}
-
-/// Reads a quantity as the API server writes it: a whole number, and perhaps a suffix.
-fn bytes(quantity: &str) -> Option<u64> {
-    let (number, suffix) =
-        quantity.split_at(quantity.bytes().take_while(u8::is_ascii_digit).count());
-    let number: u64 = number.parse().ok()?;
-    let (base, prefix) =
-        suffix.strip_suffix('i').map_or((1000_u64, suffix), |prefix| (1024, prefix));
-    let unit = match prefix {
-        "" => 1,
-        "m" => return Some(number / 1000),
-        "k" | "K" => base,
-        "M" => base.pow(2),
-        "G" => base.pow(3),
-        "T" => base.pow(4),
-        "P" => base.pow(5),
-        _ => 10_u64.checked_pow(prefix.strip_prefix(['e', 'E'])?.parse().ok()?)?,
-    };
-    number.checked_mul(unit)
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn the_capacity_of_a_claim_is_read_in_all_its_forms() {
-        for (text, bytes) in [
-            ("8Gi", Some(8 << 30)),
-            ("7680Mi", Some(7680 << 20)),
-            ("10G", Some(10_000_000_000)),
-            ("8589934592", Some(8 << 30)),
-            ("1181116006400m", Some(1_181_116_006)),
-            ("8e9", Some(8_000_000_000)),
-            ("8GB", None),
-            ("", None),
-        ] {
-            assert_eq!(super::bytes(text), bytes, "{text}");
-        }
-    }
 }

@@ -239,6 +239,13 @@ fn unreadable_records(cluster: &HostedCluster) -> impl Iterator<Item = Problem> 
 /// Reports a pause with a marker. A killed runbook leaves the API down, and has stopped the operator that would report it.
 fn of_pause(cluster: &HostedCluster) -> Option<Problem> {
     let Marker { owner, since, .. } = pause_marker(cluster)?;
+    if cluster.spec.paused_until.as_deref().is_none_or(|until| until == "false") {
+        let text = format!(
+            "not paused: somebody has removed the pause that {owner} set at {since:.0}, so the operators are active. \
+             Stop the tool that resets spec.pausedUntil, and repeat the command that has paused; or unpause, to forget the pause"
+        );
+        return Some(Problem::finding(Scope::Whole, text).because(Reason::Paused));
+    }
     let mut text =
         format!("paused by {} since {since:.0}; its conditions may be out of date", owner.as_str());
     if is_in_runbook(cluster) {

@@ -257,6 +257,9 @@ fn a_cluster_that_a_runbook_has_paused_needs_attention() {
     let marker = json!({ "owner": "hcp-1", "since": "2026-03-01T11:00:00Z" });
     prod.annotations_mut().insert(MARKER_ANNOTATION.to_owned(), marker.to_string());
     let attention = Row::new(&prod, &[], Timestamp::MAX).attention().join("\n");
+    assert!(attention.contains("not paused: somebody has removed the pause"), "{attention}");
+    prod.spec.paused_until = Some("true".to_owned());
+    let attention = Row::new(&prod, &[], Timestamp::MAX).attention().join("\n");
     assert!(attention.contains("paused by hcp-1"), "{attention}");
 }
 
