@@ -16,6 +16,7 @@
 
 mod assets;
 mod cloud;
+mod encryption;
 mod hosts;
 mod images;
 mod install;

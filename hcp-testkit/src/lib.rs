@@ -97,7 +97,7 @@ pub use played_nodes::PlayedNodes;
 pub use prometheus::{Prometheus, PrometheusProgram, PrometheusSample, PrometheusSeries};
 pub use proxy::PeerProxies;
 #[cfg(feature = "kube")]
-pub use real_nodes::{RealNode, RealNodes, RealNodesBuilder};
+pub use real_nodes::{RealControlPlane, RealNode, RealNodes, RealNodesBuilder};
 #[cfg(feature = "kube")]
 pub use registry::Registry;
 #[cfg(feature = "s3")]

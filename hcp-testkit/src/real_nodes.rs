@@ -1,6 +1,8 @@
 //! [`RealNodes`]: a Kubernetes cluster with real kubelets and containers, on one machine.
 
 mod builder;
+mod control_plane;
+mod pause;
 mod script;
 
 use std::fs;
@@ -11,6 +13,7 @@ use std::process::{Command, Stdio};
 use kube::Client;
 
 pub use builder::RealNodesBuilder;
+pub use control_plane::RealControlPlane;
 
 use crate::TestkitError;
 use crate::kube_env::Access;
@@ -142,6 +145,20 @@ impl RealNodes {
     pub async fn add_volume(&self, node: &str, name: &str) -> Result<PathBuf, TestkitError> {
         self.script.run(&["volume", self.known(node)?, name]).await?;
         Ok(self.script.dir().join(node).join("lib/volumes").join(name))
+    }
+
+    /// Limits or enlarges a volume. The first call must come before a pod uses it. The data are in
+    /// memory then: the test cannot see them, and a power cut loses them.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the node is off, or the volume is unknown.
+    pub async fn limit_volume(
+        &self,
+        node: &str,
+        name: &str,
+        megabytes: u32,
+    ) -> Result<(), TestkitError> {
+        self.script.run(&["limit", self.known(node)?, name, &megabytes.to_string()]).await
     }
 
     /// Cuts the power of a node. Its processes end at once, and no peer sees a connection close.

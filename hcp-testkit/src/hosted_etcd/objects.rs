@@ -50,6 +50,17 @@ pub(super) async fn write(
     let client = env.client();
     install_control_planes(env).await?;
     write_node(&client).await?;
+    write_with(client, namespace, name, stateful_set(namespace, members), pki).await
+}
+
+/// Writes the namespace, the `HostedControlPlane`, and this StatefulSet with all that it needs.
+pub(crate) async fn write_with(
+    client: Client,
+    namespace: &str,
+    name: &str,
+    set: Value,
+    pki: &Pki,
+) -> Result<ClientTls, TestkitError> {
     let label = json!({ "hypershift.openshift.io/hosted-control-plane": "true" });
     let metadata = json!({ "name": namespace, "labels": label });
     create(&client, "v1", "Namespace", None, json!({ "metadata": metadata })).await?;
@@ -76,7 +87,7 @@ pub(super) async fn write(
         ("v1", "Service", "etcd-client", client_service()),
         ("v1", "Service", "etcd-discovery", discovery_service()),
         ("policy/v1", "PodDisruptionBudget", "etcd", budget()),
-        ("apps/v1", "StatefulSet", "etcd", stateful_set(namespace, members)),
+        ("apps/v1", "StatefulSet", "etcd", set),
     ] {
         object["metadata"] = json!({ "name": name, "ownerReferences": owner });
         create(&client, api, kind, Some(namespace), object).await?;
@@ -102,7 +113,9 @@ impl Certificates {
         let discovery = format!("*.etcd-discovery.{namespace}.svc");
         let service = format!("etcd-client.{namespace}.svc");
         let server = [&discovery, &service, "etcd-client", "localhost"].map(str::to_owned);
-        let peer = [&discovery, "127.0.0.1", "::1"].map(str::to_owned);
+        // A member checks the name that DNS gives for the address of its peer.
+        let in_full = format!("{discovery}.cluster.local");
+        let peer = [&discovery, &in_full, "127.0.0.1", "::1"].map(str::to_owned);
         Ok(Self {
             client: pki.client_cert_in_group("etcd-client", "kubernetes")?,
             server: pki.cert_with_names("etcd-server", &server)?,
@@ -119,7 +132,7 @@ fn secret(file: &str, certificate: &Certificate) -> Result<Value, TestkitError> 
     } }))
 }
 
-fn read(path: &Path) -> Result<String, TestkitError> {
+pub(crate) fn read(path: &Path) -> Result<String, TestkitError> {
     std::fs::read_to_string(path).map_err(TestkitError::io("read", path))
 }
 
@@ -150,7 +163,7 @@ fn budget() -> Value {
     } })
 }
 
-fn stateful_set(namespace: &str, members: usize) -> Value {
+pub(crate) fn stateful_set(namespace: &str, members: usize) -> Value {
     let pod_labels = json!({
         "app": "etcd",
         "hypershift.openshift.io/control-plane-component": "etcd",
@@ -265,7 +278,7 @@ fn mounts(volumes: &[&str]) -> Vec<Value> {
 }
 
 /// Returns the `HostedControlPlane`, with all fields that its real definition requires.
-fn control_plane(name: &str) -> Value {
+pub(crate) fn control_plane(name: &str) -> Value {
     let annotations = json!({ "hypershift.openshift.io/cluster": format!("clusters/{name}") });
     let services = ["APIServer", "OAuthServer", "Konnectivity", "Ignition"].map(
         |service| json!({ "service": service, "servicePublishingStrategy": { "type": "Route" } }),

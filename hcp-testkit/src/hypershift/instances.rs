@@ -1,6 +1,6 @@
 //! [`World`]: the instances, hosts and virtual machines of a bed, and the network between them and the APIs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::network::{Endpoint, Network};
@@ -12,6 +12,8 @@ pub(super) struct SharedWorld(Arc<Mutex<World>>);
 pub(super) struct World {
     /// The computers that run, by the names of their nodes.
     pub(super) running: BTreeMap<String, Instance>,
+    /// The computers whose kubelets have registered. A kubelet does that only when it starts.
+    pub(super) registered: BTreeSet<String>,
     /// All that was done to computers and disks.
     pub(super) log: Vec<String>,
     pub(super) network: Network,
@@ -37,6 +39,7 @@ impl World {
     /// Does nothing if a computer of this name runs.
     pub(super) fn start(&mut self, name: &str, instance: Instance) {
         if !self.running.contains_key(name) {
+            self.registered.remove(name);
             self.running.insert(name.to_owned(), instance);
             self.log.push(format!("started {name}"));
         }

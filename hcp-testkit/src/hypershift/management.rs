@@ -1,9 +1,11 @@
 //! [`ManagementCluster`]: a Kubernetes API with the real operators and their stand-ins.
 
 use std::net::Ipv4Addr;
+use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
+use k8s_openapi::api::core::v1::Secret;
 use kube::Client;
 use kube::api::{Api, DynamicObject, ListParams, Patch, PatchParams};
 use serde_json::json;
@@ -21,7 +23,8 @@ use super::releases::RELEASES;
 use super::stand_ins::{self, Surroundings, hosted_client};
 use crate::hosted_etcd::objects::write_node;
 use crate::hosted_etcd::temporary_directory;
-use crate::{ClientTls, HostedEtcd, KubeEnv, KubeletServer, TestkitError, eventually};
+use crate::server_process::ServerProcess;
+use crate::{ClientTls, HostedEtcd, KubeAssets, KubeEnv, KubeletServer, TestkitError, eventually};
 
 /// The time in which the operators must finish a change on a busy machine.
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(20 * 60);
@@ -164,6 +167,28 @@ impl ManagementCluster {
                 .then_some(cluster)
         })
         .await
+    }
+
+    /// Runs a real kube-controller-manager for the hosted cluster, until the result is dropped.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the cluster has no kubeconfig yet.
+    pub async fn start_hosted_controllers(&self) -> Result<impl Send + use<>, TestkitError> {
+        let secrets = Api::<Secret>::namespaced(self.env.client(), CONTROL_PLANE);
+        let secret = secrets.get("prod-x1-kubeconfig").await;
+        let data = secret.map_err(TestkitError::kube("read the hosted kubeconfig"))?.data;
+        let text = data.unwrap_or_default().remove("value").unwrap_or_default();
+        let text = String::from_utf8_lossy(&text.0)
+            .replace("    server: ", "    tls-server-name: kube-apiserver\n    server: ");
+        let kubeconfig = self.env.dir().join("hosted-kubeconfig");
+        crate::pki::write(&kubeconfig, text.as_bytes(), 0o600)?;
+        let mut command = Command::new(KubeAssets::find()?.kube_controller_manager);
+        command.env_clear().arg("--kubeconfig").arg(kubeconfig);
+        command.arg(format!("--master=https://{}:6443", self.api_address));
+        // The stand-in for the kubelets creates the pods of OVN.
+        command.args(["--leader-elect=false", "--secure-port=0", "--controllers=-daemonset,*"]);
+        command.arg("--flex-volume-plugin-dir=flex");
+        ServerProcess::start("hosted-controllers", command, self.env.dir())
     }
 
     /// Restarts the operator as after `hypershift install --enable-etcd-recovery=…`.

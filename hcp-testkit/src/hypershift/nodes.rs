@@ -4,15 +4,15 @@ use std::net::Ipv4Addr;
 
 use kube::api::{DeleteParams, DynamicObject, ListParams};
 use kube::{Client, ResourceExt as _};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::instances::{Instance, SharedWorld};
-use super::objects::{api, apply, conditions, set_status};
+use super::objects::{api, apply, condition, conditions, set_status};
 use crate::hosted_etcd::node::now;
 
 const OVN: &str = "openshift-ovn-kubernetes";
 
-/// Registers the node of each computer that reaches this side, and renews its Lease.
+/// Registers the node of each computer that reaches this side once, keeps it ready, and renews its Lease.
 pub(super) async fn heartbeat(
     hosted: &Client,
     side: Ipv4Addr,
@@ -24,12 +24,21 @@ pub(super) async fn heartbeat(
         running.retain(|_, instance| world.network.resolve(&instance.endpoint) == Some(side));
         running
     };
-    let nodes = api(hosted, "", "v1", "Node").list_metadata(&ListParams::default()).await?;
+    let nodes = api(hosted, "", "v1", "Node").list(&ListParams::default()).await?;
     let pods = api(hosted, OVN, "v1", "Pod").list(&ListParams::default()).await?;
     for (name, instance) in &running {
-        if nodes.iter().all(|node| node.name_any() != *name) {
-            register(hosted, name, instance).await?;
+        let has_registered = world.lock().registered.contains(name);
+        let node = nodes.iter().find(|node| node.name_any() == *name);
+        match node {
+            None if has_registered => {}
+            None => apply(hosted, &node_of(name, instance)).await?,
+            Some(node) if condition(node, "Ready")["status"] == "True" => {}
+            Some(_) => {
+                let status = node_of(name, instance)["status"].take();
+                set_status(&api(hosted, "", "v1", "Node"), name, status).await?;
+            }
         }
+        world.lock().registered.insert(name.clone());
         let lease = json!({
             "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
             "metadata": { "name": name, "namespace": "kube-node-lease" },
@@ -42,7 +51,7 @@ pub(super) async fn heartbeat(
     Ok(())
 }
 
-async fn register(hosted: &Client, name: &str, instance: &Instance) -> kube::Result<()> {
+fn node_of(name: &str, instance: &Instance) -> Value {
     let conditions = conditions([
         ("Ready", true),
         ("MemoryPressure", false),
@@ -56,7 +65,7 @@ async fn register(hosted: &Client, name: &str, instance: &Instance) -> kube::Res
     if let Some(id) = &instance.provider_id {
         node["spec"] = json!({ "providerID": id });
     }
-    apply(hosted, &node).await
+    node
 }
 
 /// Takes the next step for the pod of OVN on a node: creates it, starts it, or finishes its deletion.

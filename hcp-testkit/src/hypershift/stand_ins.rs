@@ -16,7 +16,7 @@ use tower::BoxError;
 use super::instances::SharedWorld;
 use super::objects::CONTROL_PLANE;
 use super::platform::Platform;
-use super::{hosts, kubevirt, machines, network, nodes, statuses};
+use super::{encryption, hosts, kubevirt, machines, network, nodes, statuses};
 use crate::ClientTls;
 
 const ROUND_TIMEOUT: Duration = Duration::from_secs(20);
@@ -41,6 +41,9 @@ const EVERYWHERE: &[StandIn] = &[
     ("network", 2, |at| network::publish(&at.client, at.side, &at.world).err_into().boxed()),
     ("ignition", 5, |at| statuses::ignition(&at.client).err_into().boxed()),
     ("installation", 3, |at| statuses::installation(&at.client).err_into().boxed()),
+    ("key rotation", 3, |at| async {
+        encryption::rotate(&at.client, &hosted_client(&at.client, at.side).await?).await
+    }.boxed()),
     ("nodes", 5, |at| async {
         let hosted = hosted_client(&at.client, at.side).await?;
         Ok(nodes::heartbeat(&hosted, at.side, &at.world).await?)

@@ -114,6 +114,7 @@ do_guard() {
   ln -s "$(realpath "$1")" "$dir/programs"
   ln -s "$(realpath "$2")" "$dir/bin/etcd"
   ln -s "$(realpath "$3")" "$dir/bin/etcdctl"
+  ln -s "$(dirname "$(realpath "$2")")/etcdutl" "$dir/bin/etcdutl"
   for name in iptables{,-save,-restore}; do
     ln -s ../programs/usr/sbin/xtables-nft-multi "$dir/bin/$name"
   done
@@ -193,6 +194,7 @@ kind: StorageClass
 metadata: {name: local, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}
 provisioner: kubernetes.io/no-provisioner
 volumeBindingMode: WaitForFirstConsumer
+allowVolumeExpansion: true
 END
   for n in $(seq "$2"); do
     retry kubectl label node "node-$n" node-role.kubernetes.io/control-plane=
@@ -283,6 +285,13 @@ END
   kubectl label "pv/$2" "kubernetes.io/hostname=$1"
 }
 
+# NODE NAME MEGABYTES: gives a volume a size. Its files are in memory, and only the node sees them.
+do_limit() {
+  local inside=(nsenter --target "$(<"$1/pid")" --mount --pid) path=/var/lib/volumes/$2 options=size=$3m
+  if "${inside[@]}" mountpoint -q "$path"; then options+=,remount; fi
+  "${inside[@]}" mount -t tmpfs -o "$options" volume "$path"
+}
+
 is_offered() {
   kubectl get "pv/$1" --output 'jsonpath={.status.phase}' | grep -E 'Available|Bound'
 }
@@ -295,7 +304,8 @@ do_image() {
   root=$(mktemp -d)
   while (($# > 1)); do
     install -D "$2" "$root/$3"
-    for library in $(ldd "$2" 2>/dev/null | grep -o '/[^ ]*'); do
+    # ldd does not name the loader of a program that needs no library.
+    for library in $({ ldd "$2" 2>/dev/null || true; ldd "$BASH" | grep /ld-; } | grep -o '/[^ ]*'); do
       install -D "$library" "$root/$library"
     done
     shift 2
