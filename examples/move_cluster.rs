@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! cargo run -p hcp-examples --example move_cluster # between two kube-apiservers of its own
-//! # between two contexts of your kubeconfig, with an S3 bucket for the data of etcd
-//! cargo run -p hcp-examples --example move_cluster -- old new clusters/prod my-bucket eu-central-1
+//! # between two contexts of your kubeconfig, with an S3 bucket for the data of etcd, and an age key
+//! cargo run -p hcp-examples --example move_cluster -- old new clusters/prod my-bucket eu-central-1 key.txt age1…
 //! ```
 #![expect(clippy::print_stdout, reason = "an example prints")]
 #![expect(clippy::unwrap_used, reason = "the played operators are those of the tests")]
@@ -11,6 +11,7 @@
 #[expect(dead_code, reason = "tests need more of it")]
 #[path = "../hcp-core/tests/played_operator/mod.rs"]
 mod played_operator;
+#[expect(deprecated, reason = "the tests also keep the released ways working")]
 #[path = "../hcp/tests/hosted_clusters/two_sides.rs"]
 mod two_sides;
 
@@ -19,7 +20,7 @@ mod usage;
 use std::error::Error;
 
 use hcp::etcd::backup::{BackupStore, S3Config};
-use hcp::runbooks::MoveCluster;
+use hcp::runbooks::{MoveChoices, Planned};
 use kube::config::KubeConfigOptions;
 use kube::{Client, Config};
 
@@ -30,17 +31,26 @@ type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 #[tokio::main]
 async fn main() -> Result {
     let arguments = usage::arguments(include_str!("move_cluster.rs"), |words| {
-        matches!(words, [] | [_, _, _, _, _])
+        matches!(words, [] | [_, _, _, _, _, _, _])
     });
-    let [source, destination, cluster, bucket, region] = arguments.as_slice() else {
+    let [source, destination, cluster, bucket, region, identity, recipient] = arguments.as_slice()
+    else {
         return alone().await;
     };
-    let store = BackupStore::s3(&S3Config::new(bucket, region))?;
+    // With recipients, the move takes whole backups, from which a lost side can be recovered.
+    let store = BackupStore::s3(&S3Config::new(bucket, region))?
+        .with_recipients(recipient.parse()?)
+        .with_identities(std::fs::read_to_string(identity)?.parse()?);
     let (source, destination) = (client(source).await?, client(destination).await?);
-    let plan = MoveCluster::plan(&source, &destination, cluster, &store).await?;
-    println!("{plan}");
-    // If this program is killed, run it again.
-    Ok(plan.run(|progress| println!("{progress}")).await?)
+    let mut choices = MoveChoices::default();
+    choices.max_outage_seconds = Some(600);
+    let request = hcp::move_cluster(&source, &destination, cluster, &store).choices(choices);
+    if let Planned::Ready(plan) = request.plan().await? {
+        println!("{plan}");
+        // If this program is killed, run it again.
+        plan.run(|progress| println!("{progress}")).await?;
+    }
+    Ok(())
 }
 
 async fn client(context: &str) -> Result<Client> {

@@ -59,7 +59,7 @@ mod tests {
         for code in [400, 401, 403, 404, 408, 409, 410, 422, 429, 500, 503, 504] {
             let status = || serde_json::from_value(serde_json::json!({ "code": code })).unwrap();
             let source = kube::Error::Api(status()).into();
-            let of_etcd = BackupError::Attachment { cluster: String::new(), source };
+            let of_etcd = KubeError::Api { what: String::new(), source };
             let found = [Error::from(kube::Error::Api(status())), of_etcd.into()];
             let expected = [408, 409, 429, 500, 503, 504].contains(&code);
             assert_eq!(found.map(|error| error.is_retryable()), [expected; 2], "{code}");

@@ -110,24 +110,27 @@ pub enum NextAction {
     ExpandClaim,
     /// Name the prefix below which the API server keeps its objects in etcd.
     NamePrefix,
+    /// Give the API servers their whole grace period.
+    StopGracefully,
 }
 
 impl fmt::Display for NextAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
+            Self::StopGracefully => "`RunOptions::graceful_stop`",
             Self::Wait => "a later attempt",
             Self::Undo => "`undo`",
-            Self::NameBackup => "the argument `backup`",
+            Self::NameBackup => "the choice `backup`",
             Self::Salvage => "`Salvage`",
-            Self::RestoreAnew => "`plan_anew`",
-            Self::SkipTrial => "`skipping_trial`",
-            Self::GiveStoreCa => "`with_ca`",
+            Self::RestoreAnew => "`RestoreChoices::anew`",
+            Self::SkipTrial => "`RunOptions::skip_trial`",
+            Self::GiveStoreCa => "`RunOptions::store_ca`",
             Self::DeliverThroughApiServer => "`Delivery::ApiServer`",
-            Self::GiveUpDestination => "`giving_up_destination`",
-            Self::GiveUpSource => "`giving_up_source`",
-            Self::AbandonUndo => "`abandoning_undo`",
-            Self::ExpectNodes => "`expecting_nodes`",
-            Self::LeaveSilentNodes => "`leaving_silent_nodes`",
+            Self::GiveUpDestination => "`MoveChoices::give_up_destination`",
+            Self::GiveUpSource => "`MoveChoices::give_up_source`",
+            Self::AbandonUndo => "`MoveChoices::abandon_undo`",
+            Self::ExpectNodes => "`MoveChoices::expected_nodes`",
+            Self::LeaveSilentNodes => "`RecoverChoices::leave_silent_nodes`",
             Self::GiveRecipients => "`BackupStore::with_recipients`",
             Self::GiveIdentity => "`BackupStore::with_identities`",
             Self::NameSavedKey => "`BackupStore::with_saved_keys`",
@@ -144,7 +147,7 @@ impl fmt::Display for NextAction {
             Self::RepairEtcd => "`Monitor::run`",
             Self::TakeBackup => "`back_up_etcd`",
             Self::ListBackups => "`BackupStore::list`",
-            Self::Restore => "`RestoreInPlace`",
+            Self::Restore => "`restore`",
             Self::Unpause => "`unpause`",
             Self::InspectPool => "`PoolStatus::diagnose`",
             Self::CollectDump => "`Dump`",

@@ -27,7 +27,7 @@
 //! ```
 //!
 //! [`move_cluster()`] and [`recover()`] work in the same way, and [`Salvage`] makes a backup of the last member of an
-//! etcd. [`RestoreInPlace`], [`MoveCluster`] and [`RecoverCluster`] are the same runbooks without keys and turns.
+//! etcd.
 //! After a recovery, [`CleanUp`] removes the old control plane from a management cluster that has come back.
 //!
 //! A runbook is a table of steps. Each step compares the cluster with its goal and changes it, until
@@ -35,7 +35,7 @@
 //! control-plane namespace keeps the position, and lets only one process work. **Do not delete it
 //! after a crash.** It does not keep the store or the [`RunOptions`]; give them to each process.
 //!
-//! Before it stops an API, a runbook checks its permissions, the size of the volumes, and its way to
+//! Before it stops an API, a runbook checks its permissions, the nodes, the volumes, and its way to
 //! the members. It also starts the pod `hcp-trial` with the image of etcd, where the data will
 //! arrive. This pod must get data on the [way of the backup](Delivery), and answer your program.
 //!
@@ -49,6 +49,7 @@ mod adapter;
 mod archive;
 mod bundle;
 mod clean_up;
+mod compat;
 mod decision;
 mod delivery;
 mod driver;
@@ -58,6 +59,7 @@ mod error;
 mod failures;
 #[cfg(feature = "fake")]
 mod fake;
+mod forecast;
 mod journal;
 mod key;
 mod location;
@@ -83,6 +85,7 @@ mod status;
 mod steps;
 mod timing;
 mod view;
+mod wanted;
 mod whole_backup;
 
 pub use crate::run_id::is_runbook;

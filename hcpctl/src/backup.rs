@@ -19,7 +19,6 @@ use hcp::runbooks::{Salvage, back_up_cluster, backup_gaps};
 use hcp::{BackupGap, NextAction, back_up_etcd};
 use kube::Api;
 
-pub(crate) use self::continuous::fold;
 use self::continuous::{Fold, Record};
 use self::files::{Export, Import};
 use self::upkeep::{Delete, Verify};

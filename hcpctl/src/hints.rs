@@ -22,6 +22,7 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::Salvage => "to save the newest member, run `hcpctl backup salvage`",
         NextAction::RestoreAnew => "for a new restore, add --anew --backup ID",
         NextAction::SkipTrial => "to leave out the trial, add --skip-trial",
+        NextAction::StopGracefully => "to keep the audit events, add --graceful-stop",
         NextAction::GiveStoreCa => "to give the CA of the store, add --ca-file FILE",
         NextAction::DeliverThroughApiServer => {
             "to send the backup through the API server, add --delivery api-server"

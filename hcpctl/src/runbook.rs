@@ -14,7 +14,6 @@ use hcp::runbooks::{
 };
 use serde_json::json;
 
-use crate::backup::fold;
 use crate::cluster::{ClusterArg, Kube, Route};
 use crate::consent::Consent;
 use crate::destination::Destination;
@@ -37,8 +36,8 @@ pub(crate) struct Restore {
     /// The backup [default: that of an unfinished run, or the newest]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// First fold a backup of this recorded moment: latest, a revision, or a time such as 2026-01-31T03:00:00Z
-    #[arg(long, value_name = "MOMENT", conflicts_with_all = ["backup", "undo"])]
+    /// Point-in-time recovery to this recorded moment: latest, a revision, or a time such as 2026-01-31T03:00:00Z
+    #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
     /// Replace a restore that can neither end nor be undone; this has no undo
     #[arg(long, conflicts_with = "undo")]
@@ -58,8 +57,8 @@ pub(crate) struct Recover {
     /// The backup [default: that of an unfinished run, or the newest whole one]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// First fold a backup of this recorded moment: latest, a revision, or a time such as 2026-01-31T03:00:00Z
-    #[arg(long, value_name = "MOMENT", conflicts_with_all = ["backup", "undo"])]
+    /// Point-in-time recovery to this recorded moment: latest, a revision, or a time such as 2026-01-31T03:00:00Z
+    #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
     #[command(flatten)]
     shared: Shared,
@@ -120,6 +119,9 @@ struct Shared {
     /// Leave out the trial pod, the pods that shorten the outage of a restore, and the trial cluster of a move
     #[arg(long)]
     skip_trial: bool,
+    /// Give the API servers about 70 seconds to stop, so that an audit webhook gets all events
+    #[arg(long)]
+    graceful_stop: bool,
     #[command(flatten)]
     route: Route,
     #[command(flatten)]
@@ -166,8 +168,8 @@ impl Restore {
             compare_settings(&store, &cluster).await;
         }
         let mut choices = RestoreChoices::default();
-        choices.backup =
-            self.shared.folded(&cluster, self.at).await?.or_else(|| self.backup.clone());
+        choices.backup.clone_from(&self.backup);
+        choices.at = self.at;
         choices.anew = self.anew;
         let request = hcp::restore(&management.client, &cluster, &store).choices(choices);
         let planned = self.shared.plan(request).await?;
@@ -184,11 +186,13 @@ impl Recover {
 
     async fn prepare(&self, kube: &Kube) -> Result<Prepared> {
         let cluster = self.shared.cluster.id(kube)?.to_string();
-        let store = self.shared.store.read()?;
+        // Without `pods/exec`, the run stores its fold.
+        let store =
+            if self.at.is_some() { self.shared.store.open() } else { self.shared.store.read() }?;
         let management = kube.connect().await?;
         let mut choices = RecoverChoices::default();
-        choices.backup =
-            self.shared.folded(&cluster, self.at).await?.or_else(|| self.backup.clone());
+        choices.backup.clone_from(&self.backup);
+        choices.at = self.at;
         choices.leave_silent_nodes = self.leave_silent_nodes;
         let request = hcp::recover(&management.client, &cluster, &store, SourceIsOff);
         let planned = self.shared.plan(request.choices(choices)).await?;
@@ -239,23 +243,13 @@ impl Move {
 }
 
 impl Shared {
-    /// Folds a moment into a backup, and returns its id.
-    async fn folded(&self, cluster: &str, moment: Option<Moment>) -> Result<Option<String>> {
-        let Some(moment) = moment else { return Ok(None) };
-        let backup = fold(&self.store.open()?, cluster, moment).await?;
-        note(format!(
-            "{moment} is now the backup {}; to continue this run later, leave out --at",
-            backup.id()
-        ));
-        Ok(Some(backup.id().to_owned()))
-    }
-
     async fn plan<C>(&self, request: Request<C>) -> Result<Planned> {
         let pem = self.ca_file.as_ref().map(std::fs::read_to_string).transpose();
         let mut options = RunOptions::default();
         options.store_ca = pem.context("cannot read --ca-file; check its path")?;
         options.access = self.route.access();
         options.skip_trial = self.skip_trial;
+        options.graceful_stop = self.graceful_stop;
         options.delivery = match self.delivery {
             Way::Auto => Delivery::Auto,
             Way::ApiServer => Delivery::ApiServer,

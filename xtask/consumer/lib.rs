@@ -24,7 +24,7 @@ use hcp::metrics::relabel::{Rule, Rules};
 use hcp::nodepool::kube::{ClusterApi, Controller};
 use hcp::nodepool::{Manifests, preview};
 use hcp::objects::{Keys, Objects, Selector};
-use hcp::runbooks::{RestoreInPlace, Salvage, back_up_cluster};
+use hcp::runbooks::{Planned, RestoreChoices, Salvage, back_up_cluster};
 use hcp::runtime::Runtime;
 use hcp::upgrade::{GraphSource, Upgrade, Upgrader, Waves};
 use tokio::net::TcpListener;
@@ -57,9 +57,14 @@ pub async fn scale_to_zero(client: Client) -> Result {
 pub async fn salvage(client: Client, store: BackupStore) -> Result {
     let salvage = Salvage::plan(&client, "clusters/prod", &store).await?;
     println!("{salvage}"); // the revision of each member and of the newest backup, and what each loses
-    let backup = salvage.save("etcd-0").await?;
-    let restore = RestoreInPlace::plan(&client, "clusters/prod", &store, Some(&backup)).await?;
-    restore.run(|progress| println!("{progress}")).await?;
+    let mut choices = RestoreChoices::default();
+    choices.backup = Some(salvage.save("etcd-0").await?.id().to_owned());
+    let request = hcp::restore(&client, "clusters/prod", &store).choices(choices);
+    if let Planned::Ready(plan) = request.plan().await? {
+        println!("{plan}"); // `plan.warnings()` has the warnings as values
+        let result = plan.run(|progress| println!("{progress}")).await?;
+        println!("left to do: {:?}", result.notes);
+    }
     Ok(())
 }
 

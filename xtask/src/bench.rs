@@ -34,6 +34,8 @@ enum Against {
     Kubernetes,
     /// The same, and the operators in `HYPERSHIFT_ASSETS`.
     HyperShift,
+    /// etcd, and the programs of real nodes.
+    Nodes,
     /// `hcp-peers`, with the code of Prometheus and `VictoriaMetrics`, and a real Prometheus 3.
     Peers,
 }
@@ -41,6 +43,7 @@ enum Against {
 /// All benchmarks.
 pub(crate) const BENCHES: &[Bench] = &[
     Bench { name: "continuous", against: Against::Etcd },
+    Bench { name: "disaster", against: Against::Nodes },
     Bench { name: "fleet", against: Against::Nothing },
     Bench { name: "outage", against: Against::HyperShift },
     Bench { name: "quorum", against: Against::Etcd },
@@ -70,6 +73,11 @@ pub(crate) fn run(name: &str) -> Result<()> {
             program
         }
         Against::Etcd => program.with_assets(&tools.with_etcd()?),
+        Against::Nodes => {
+            let provided = crate::nodes::obstacle().map_or_else(crate::nodes::provide, Err);
+            provided.map_err(|why| Error::new(name, why, "see hcp-testkit/NODES.md"))?;
+            program.with_assets(&tools.with_etcd()?)
+        }
         Against::Kubernetes => program.with_assets(&tools.everything()?),
         Against::HyperShift => program.args(["--features", name]).with_assets(&tools.everything()?),
         Against::Peers => program

@@ -19,9 +19,11 @@ use super::view::addresses::ExternalDns;
 use super::view::etcd::{Etcd, Repairs};
 use super::view::hosts::{ClusterDeployment, Hosts};
 use super::view::hub::Attachment;
+use super::view::inventory::{HostedNode, Inventory, LiveKeys};
 use super::view::machines::CapiObject;
 use super::view::network::Network;
 use super::view::object::{Collection, Meta, Namespace, ObjectId};
+use super::view::placement::{ManagementNode, MemberVolume, Overdraft, WaitingPod};
 use super::view::roots::{Cluster, Reconciliation, Root, Roots};
 use super::view::settings::Setting;
 use super::view::workloads::{Claim, Disk, RecoveryJob, Workloads};
@@ -81,6 +83,8 @@ pub(crate) enum Probe {
     UsesUrl(Arc<Backup>),
     /// Refuses if the client must not use `pods/exec`.
     MayExec,
+    /// Refuses if the client must not pause Machines.
+    MayHoldMachines,
     /// Refuses if the client must not write the record of a key.
     MayRecordKey,
     /// This process can read the whole backup, and has its private key if it needs one.
@@ -95,6 +99,7 @@ macro_rules! parts {
         pub(crate) enum Part {
             $($variant,)*
             Hosts(String),
+            Inventory(Arc<Backup>),
             Key(String),
             WriteAfter(u64),
             Probe(Probe),
@@ -105,6 +110,7 @@ macro_rules! parts {
         pub(crate) struct SiteView {
             $($(#[$meta])* pub(crate) $field: Seen<$type>,)*
             pub(crate) hosts: Seen<Hosts>,
+            pub(crate) inventory: Seen<Inventory>,
             pub(crate) keys: Vec<(String, Seen<Option<Sha256Digest>>)>,
             pub(crate) writes: Vec<(u64, Seen<Option<String>>)>,
         }
@@ -119,12 +125,14 @@ macro_rules! parts {
         impl SiteView {
             pub(crate) fn empty() -> Self {
                 let hosts = Seen::Known(Hosts::default());
-                Self { $($field: Seen::Known(<$type>::default()),)* hosts, ..Self::default() }
+                let inventory = Seen::Known(Inventory::default());
+                Self { $($field: Seen::Known(<$type>::default()),)* hosts, inventory, ..Self::default() }
             }
 
             pub(crate) fn unreachable() -> Self {
                 let hosts = Seen::Unreachable(Failure::default());
-                Self { $($field: Seen::Unreachable(Failure::default()),)* hosts, ..Self::default() }
+                let inventory = Seen::Unreachable(Failure::default());
+                Self { $($field: Seen::Unreachable(Failure::default()),)* hosts, inventory, ..Self::default() }
             }
         }
     };
@@ -177,6 +185,19 @@ parts! {
     Claims claims: Vec<Claim>,
     /// The volumes that could be measured.
     Disks disks: Vec<Disk>,
+    /// The members that are down, and whose last run has ended for lack of space.
+    FullDisks full_disks: Vec<String>,
+    ManagementNodes management_nodes: Vec<ManagementNode>,
+    MemberVolumes member_volumes: Vec<MemberVolume>,
+    Overdrafts overdrafts: Vec<Overdraft>,
+    WaitingPods waiting_pods: Vec<WaitingPod>,
+    /// The Secrets beside the roots that hold an encryption key, with its name in the API server.
+    KeySecrets key_secrets: BTreeMap<String, String>,
+    LiveKeys live_keys: LiveKeys,
+    /// The Nodes, as the API of the hosted cluster serves them.
+    HostedNodes hosted_nodes: BTreeMap<String, HostedNode>,
+    /// `true` if the caller gives API servers their whole grace period.
+    StopsGracefully stops_gracefully: bool,
     RecoveryJob recovery_job: RecoveryJob,
     Repairs repairs: Repairs,
     Etcd etcd: Etcd,
@@ -271,6 +292,11 @@ impl<'a> Site<'a> {
     /// Returns the objects in the namespace of the Agents. It is the same for the whole run.
     pub(crate) fn hosts(self, namespace: &str) -> Decision<&'a Hosts> {
         self.view.hosts.get(|| Next::Read(self.side, Part::Hosts(namespace.to_owned())))
+    }
+
+    /// Downloads and verifies a backup, and returns its objects. One attempt reads only one backup.
+    pub(crate) fn inventory(self, backup: &Arc<Backup>) -> Decision<&'a Inventory> {
+        self.view.inventory.get(|| Next::Read(self.side, Part::Inventory(backup.clone())))
     }
 
     /// Returns the metadata of the shared settings, and does not read their data for it.

@@ -20,7 +20,8 @@ use super::error::{Fault, Stopped};
 use super::journal::record::Stored;
 use super::journal::{Claim, Journal};
 use super::key::Key;
-use super::reason::{Refusal, Wait};
+use super::outage::Estimate;
+use super::reason::{Reason, Refusal, Wait};
 use super::result::RunResult;
 use super::steps::{Direction, Progress, RunState, Steps};
 use crate::NextAction;
@@ -34,8 +35,10 @@ pub(super) struct Shell<S> {
     pub(super) is_continued: bool,
     /// The key that the caller has given.
     pub(super) key: Option<String>,
-    /// The reason why a run that was killed in its first step can only be undone.
+    /// The reason why an unfinished run can only be undone.
     pub(super) obstacle: Option<Box<Stopped>>,
+    /// The risks that the forecast has found, the worst first.
+    pub(super) warnings: Vec<Reason>,
 }
 
 /// The result of the look at a run before its steps.
@@ -60,6 +63,11 @@ pub(super) trait Runbook: Display + Serialize + Send + Sync + 'static {
     /// Returns the choices that the text of the plan offers.
     fn advice(&self) -> Vec<NextAction> {
         Vec::new()
+    }
+
+    /// Returns the expected outage, unless it has begun.
+    fn estimate(&self) -> Option<Estimate> {
+        None
     }
 
     /// Returns the state in which an undo would begin. Changes nothing.
@@ -110,7 +118,14 @@ pub(super) trait Runbook: Display + Serialize + Send + Sync + 'static {
 
 impl<S: Stored> Shell<S> {
     pub(super) const fn new(connections: Connections, state: S, is_continued: bool) -> Self {
-        Self { connections, state, is_continued, key: None, obstacle: None }
+        Self { connections, state, is_continued, key: None, obstacle: None, warnings: Vec::new() }
+    }
+
+    /// Returns the choices that the warnings offer for this run.
+    pub(super) fn choices(&self) -> impl Iterator<Item = NextAction> {
+        let offered = self.warnings.iter().flat_map(|warning| &warning.next).copied();
+        // The repair comes after the run.
+        offered.filter(|action| *action != NextAction::RepairEtcd)
     }
 
     /// Makes one attempt at a decision about this state.

@@ -58,6 +58,10 @@ pub(crate) enum Effect {
     DeletePreparers(Vec<String>),
     /// Gives etcd the writes that the other side has got since this backup.
     SendTail(Arc<Backup>),
+    /// Keeps copies of these Nodes of the hosted cluster until the run is over.
+    SaveNodes(Vec<String>),
+    /// Creates these Nodes from their copies, as far as there are any.
+    RecreateNodes(Vec<String>),
 
     CreateNamespaces,
     /// Copies the Lease of the run, which keeps other runbooks away from the destination.
@@ -190,6 +194,7 @@ impl Effect {
             | Self::ForgetHosts(Removal { objects, .. })
             | Self::Delete(objects) => objects.is_empty(),
             Self::RestartNetwork(pods) | Self::DeletePreparers(pods) => pods.is_empty(),
+            Self::SaveNodes(nodes) | Self::RecreateNodes(nodes) => nodes.is_empty(),
             Self::Scale(workloads) => workloads.is_empty(),
             Self::KillServers(servers, pods) => servers.is_empty() && pods.is_empty(),
             _ => false,
@@ -215,6 +220,7 @@ impl Effect {
                 | Self::WriteUrl(_)
                 | Self::SendBackup(..)
                 | Self::SwapData(_)
+                | Self::SaveNodes(_)
                 | Self::DeletePreparers(_)
                 | Self::DeleteUrl
                 | Self::RemoveSide(_)
@@ -251,6 +257,8 @@ impl fmt::Display for Effect {
             Self::SwapData(pods) => write!(f, "put the data of {} in place", joined(pods)),
             Self::DeletePreparers(pods) => write!(f, "delete {}", joined(pods)),
             Self::SendTail(base) => write!(f, "send the writes since {}", base.file),
+            Self::SaveNodes(nodes) => write!(f, "save the Nodes {}", joined(nodes)),
+            Self::RecreateNodes(nodes) => write!(f, "create the Nodes {}", joined(nodes)),
             Self::SuspendRecoveryJob => f.write_str("suspend Job etcd-recovery"),
             Self::ResumeRecoveryJob => f.write_str("resume Job etcd-recovery"),
             Self::SetHandsOff(Some(_)) => f.write_str("forbid automatic repairs of etcd"),
@@ -308,4 +316,14 @@ impl fmt::Display for Effect {
 /// Returns the items with commas between them.
 pub(crate) fn joined(items: impl IntoIterator<Item = impl fmt::Display>) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
+}
+
+/// Lists the first items, and counts the others. The items may be text of a tenant.
+pub(crate) fn some_of(items: impl IntoIterator<Item = impl fmt::Display>) -> String {
+    let mut items = items.into_iter();
+    let first = hcp_core::Printable::new(&joined(items.by_ref().take(4))).to_string();
+    match items.count() {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
 }

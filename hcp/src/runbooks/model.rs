@@ -6,9 +6,13 @@
 
 pub(super) mod attempt;
 #[cfg(test)]
+mod bad_days;
+#[cfg(test)]
 mod bare_metal;
 mod controllers;
 mod effects;
+#[cfg(test)]
+mod forecasts;
 #[cfg(test)]
 mod move_refusals;
 #[cfg(test)]
@@ -20,6 +24,8 @@ mod restore_refusals;
 pub(super) mod samples;
 #[cfg(test)]
 mod scenarios;
+#[cfg(test)]
+mod scheduler;
 #[cfg(feature = "fake")]
 pub(super) mod shared;
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use hcp_etcd::backup::Moment;
 use hcp_etcd::kube::Access;
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +22,10 @@ pub struct RunOptions {
     pub access: Access,
     /// Leaves out the trial pod, the pods that unpack the backup of a restore early, and the trial cluster of a move. A fault may then show only when the API is down.
     pub skip_trial: bool,
+    /// Gives the API servers their whole grace period, about 70 seconds, so that an audit webhook
+    /// gets all events. By default, they are killed after a second.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub graceful_stop: bool,
 }
 
 /// The choices of a restore.
@@ -31,6 +36,11 @@ pub struct RunOptions {
 pub struct RestoreChoices {
     /// The id of the backup. The default is that of an unfinished restore, or else the newest one.
     pub backup: Option<String>,
+    /// A recorded moment instead of a backup: `latest`, a revision, or a time such as
+    /// `2026-01-31T03:00:00Z`. The same moment resumes an unfinished run.
+    #[serde(with = "super::wanted::as_text", skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
+    pub at: Option<Moment>,
     /// Replaces an unfinished restore that can neither end nor be undone. This has no undo. A
     /// restore with the same key is continued instead.
     pub anew: bool,
@@ -44,6 +54,11 @@ pub struct RestoreChoices {
 pub struct RecoverChoices {
     /// The id of the backup. The default is that of an unfinished recovery, or else the newest whole one.
     pub backup: Option<String>,
+    /// A recorded moment instead of a backup: `latest`, a revision, or a time such as
+    /// `2026-01-31T03:00:00Z`. The same moment resumes an unfinished run.
+    #[serde(with = "super::wanted::as_text", skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
+    pub at: Option<Moment>,
     /// Ends the recovery without the nodes that do not report. Their machines stay paused.
     pub leave_silent_nodes: bool,
 }

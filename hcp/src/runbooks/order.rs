@@ -2,13 +2,16 @@
 
 use std::fmt;
 
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
 use hcp_core::NameError;
-use hcp_etcd::backup::BackupStore;
+use hcp_etcd::backup::{BackupStore, Moment};
 use kube::Client;
 
 use super::adapter::connection::Connections;
 use super::bundle::Bundle;
 use super::decision::Probe;
+use super::delivery::Delivery;
 use super::driver::{Runbook, claim};
 use super::engine;
 use super::error::{Fault, Stopped};
@@ -28,7 +31,9 @@ use super::restore::plan::Unfinished;
 use super::restore::state::RestoreState;
 use super::result::RunResult;
 use super::steps::{Direction, RunState as _};
+use super::wanted::Wanted;
 
+#[derive(Clone)]
 pub(super) struct Order {
     /// The client of the management cluster, or those of the source and the destination.
     pub(super) clients: Vec<Client>,
@@ -112,7 +117,63 @@ impl Order {
     }
 
     pub(super) async fn plan(&self, process: &Process) -> Result<Planned, Stopped> {
-        let connections = self.connect(process).map_err(Stopped::bad_name)?;
+        let mut connections = self.connect(process).map_err(Stopped::bad_name)?;
+        let location = connections.location.clone();
+        let stores_fold = self.must_store_fold(&connections).await;
+        connections.stores_fold = stores_fold;
+        match self.find(connections).boxed().await? {
+            Planned::Ready(mut plan) if stores_fold => {
+                let revision = plan.backup().map_or(0, |backup| backup.revision);
+                plan.replan_with(self.clone().with_stored_fold(
+                    revision,
+                    location,
+                    process.clone(),
+                ));
+                Ok(Planned::Ready(plan))
+            }
+            planned => Ok(planned),
+        }
+    }
+
+    /// Returns `true` if the members cannot get a local fold, which goes through `pods/exec`.
+    async fn must_store_fold(&self, connections: &Connections) -> bool {
+        let has_moment = matches!(
+            &self.wish.task,
+            Task::Restore(RestoreChoices { at: Some(_), .. })
+                | Task::Recover(RecoverChoices { at: Some(_), .. })
+        );
+        if !has_moment || self.wish.direction == Direction::Undo {
+            return false;
+        }
+        let may_exec = engine::attempt(connections, "", |views, now| {
+            views.site(connections.home, now).probe(Probe::MayExec)
+        });
+        match self.wish.options.delivery {
+            Delivery::Auto => matches!(may_exec.await, Err(Fault::Refused(_))),
+            other => other == Delivery::PresignedUrl,
+        }
+    }
+
+    /// Stores the fold of this revision, and plans the same run with that backup.
+    fn with_stored_fold(
+        mut self,
+        revision: u64,
+        location: Location,
+        process: Process,
+    ) -> BoxFuture<'static, Result<Planned, Stopped>> {
+        Box::pin(async move {
+            let stored = self.store.fold(&self.cluster, Moment::Revision(revision)).boxed().await;
+            let stored = stored.map_err(|error| Fault::from(error).describe(&location))?;
+            if let Task::Restore(RestoreChoices { backup, at, .. })
+            | Task::Recover(RecoverChoices { backup, at, .. }) = &mut self.wish.task
+            {
+                (*backup, *at) = (Some(stored.id().to_owned()), None);
+            }
+            self.find(self.connect(&process).map_err(Stopped::bad_name)?).boxed().await
+        })
+    }
+
+    async fn find(&self, connections: Connections) -> Result<Planned, Stopped> {
         let location = connections.location.clone();
         let describe = |fault: Fault| fault.describe(&location);
         let is_anew = matches!(&self.wish.task, Task::Restore(choices) if choices.anew)
@@ -123,14 +184,19 @@ impl Order {
             Use::Unused { unfinished: Some(key) } => {
                 return Err(describe(Refusal::AnotherKey { key }.into()));
             }
+            _ if self.wish.direction == Direction::Undo => Unfinished::Undo,
             // A Job that starts again must not replace its own restore.
             Use::Running | Use::Unused { unfinished: None } => Unfinished::Continue,
         };
         match &self.wish.task {
             Task::Restore(choices) => {
-                let named = connections.named(choices.backup.as_deref()).await.map_err(describe)?;
-                self.ready(RestoreInPlace::find(connections, named.as_ref(), unfinished).await?)
-                    .await
+                let wanted = wanted(&connections, choices.backup.as_deref(), choices.at).await;
+                self.ready(
+                    RestoreInPlace::find(connections, wanted.map_err(describe)?, unfinished)
+                        .boxed()
+                        .await?,
+                )
+                .await
             }
             Task::Move(choices) => {
                 match MoveCluster::find(connections, Some(choices.clone()))
@@ -142,9 +208,10 @@ impl Order {
                 }
             }
             Task::Recover(choices) => {
-                let named = connections.named(choices.backup.as_deref()).await.map_err(describe)?;
+                let wanted = wanted(&connections, choices.backup.as_deref(), choices.at).await;
                 let plan =
-                    RecoverCluster::find(connections, named.as_ref()).await.map_err(describe)?;
+                    RecoverCluster::find(connections, wanted.map_err(describe)?).boxed().await;
+                let plan = plan.map_err(describe)?;
                 self.ready(if choices.leave_silent_nodes {
                     plan.leaving_silent_nodes()
                 } else {
@@ -167,6 +234,18 @@ impl Order {
             may_record.await.map_err(|fault| shell.describe(fault))?;
         }
         Ok(Planned::Ready(Box::new(Plan::new(runbook, self.wish.direction).await?)))
+    }
+}
+
+async fn wanted(
+    connections: &Connections,
+    backup: Option<&str>,
+    at: Option<Moment>,
+) -> Result<Wanted, Fault> {
+    match at {
+        Some(_) if backup.is_some() => Err(Refusal::BackupAndMoment.into()),
+        Some(moment) => Ok(Wanted::At(moment)),
+        None => Ok(Wanted::named(connections.named(backup).await?.as_ref())),
     }
 }
 

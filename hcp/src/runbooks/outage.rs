@@ -1,6 +1,7 @@
 //! The time for which the API of a hosted cluster is down: estimated for a plan, and measured in a run.
 
 use std::fmt;
+use std::time::Duration;
 
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
@@ -61,6 +62,17 @@ impl Starts {
 
     pub(crate) const fn moving(self, size: u64) -> Estimate {
         Estimate(MOVE_SECONDS + self.api + size / READ_RATE)
+    }
+}
+
+impl Estimate {
+    /// Adds the time in which an API server shuts down by itself.
+    pub(crate) const fn with_graceful_stop(self, is_graceful: bool) -> Self {
+        Self(self.0 + if is_graceful { 70 } else { 0 })
+    }
+
+    pub(crate) const fn duration(self) -> Duration {
+        Duration::from_secs(self.0)
     }
 }
 

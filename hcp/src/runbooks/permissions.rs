@@ -51,6 +51,13 @@ impl Permissions {
         needed
     }
 
+    /// Returns what it takes to keep health checks from replacing machines.
+    pub(crate) fn to_hold_machines(location: &Location) -> Self {
+        let mut needed = Self(BTreeSet::new());
+        needed.add("patch", "machines.cluster.x-k8s.io", &location.namespace);
+        needed
+    }
+
     /// Returns what it takes to note that a key was used.
     pub(crate) fn to_record_key(location: &Location) -> Self {
         let mut needed = Self(BTreeSet::new());

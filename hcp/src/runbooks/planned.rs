@@ -2,9 +2,12 @@
 
 use std::fmt;
 use std::pin::Pin;
+use std::sync::{Mutex, PoisonError};
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use hcp_etcd::backup::Backup;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
@@ -12,6 +15,8 @@ use super::driver::{self, Runbook, claim, drive};
 use super::error::Stopped;
 use super::journal::Claim;
 use super::location::Location;
+use super::outage::Estimate;
+use super::reason::Reason;
 use super::result::RunResult;
 use super::steps::{Direction, Progress, RunState as _, Steps};
 use crate::NextAction;
@@ -37,8 +42,10 @@ pub struct Plan {
     json: Value,
     next: Vec<NextAction>,
     is_continued: bool,
-    pub(super) steps: Steps,
-    pub(super) backup: Option<String>,
+    steps: Steps,
+    backup: Option<Backup>,
+    outage: Option<Duration>,
+    warnings: Vec<Reason>,
     lease: HeldLease,
     start: Box<dyn FnOnce(Listener) -> Work + Send + Sync>,
 }
@@ -74,7 +81,7 @@ impl Plan {
                     plain,
                     json!(runbook),
                     shell.state.listing(),
-                    runbook.advice(),
+                    runbook.advice().into_iter().chain(shell.choices()).collect(),
                 )
             }
             Direction::Undo => {
@@ -91,6 +98,7 @@ impl Plan {
                 (text.clone(), text, json, steps, Vec::new())
             }
         };
+        let is_forward = direction == Direction::Run;
         Ok(Self {
             text,
             plain_text,
@@ -98,10 +106,50 @@ impl Plan {
             next,
             is_continued: shell.is_continued,
             steps,
-            backup: shell.state.backup().map(|backup| backup.id().to_owned()),
+            backup: shell.state.backup().cloned(),
+            outage: runbook.estimate().filter(|_| is_forward).map(Estimate::duration),
+            warnings: if is_forward { shell.warnings.clone() } else { Vec::new() },
             lease: HeldLease { claim: claim(&shell.connections), location },
             start: Box::new(move |progress| drive(runbook, direction, progress)),
         })
+    }
+
+    /// Lets the run begin with work that ends in another plan.
+    pub(super) fn replan_with(&mut self, planning: BoxFuture<'static, Result<Planned, Stopped>>) {
+        // A plan is `Sync`, and a future is not.
+        let planning = Mutex::new(planning);
+        self.start = Box::new(|progress| {
+            Box::pin(async {
+                match planning.into_inner().unwrap_or_else(PoisonError::into_inner).await? {
+                    Planned::Ready(plan) => (plan.start)(progress).await,
+                    Planned::Ended(result) => Ok(*result),
+                }
+            })
+        });
+    }
+
+    /// Returns the steps, also those that are done.
+    #[must_use]
+    pub const fn steps(&self) -> &Steps {
+        &self.steps
+    }
+
+    /// Returns the backup that the members get. A new move has none yet.
+    #[must_use]
+    pub const fn backup(&self) -> Option<&Backup> {
+        self.backup.as_ref()
+    }
+
+    /// Returns the expected downtime of the API. `None` for a recovery or an undo, and after the stop.
+    #[must_use]
+    pub const fn outage(&self) -> Option<Duration> {
+        self.outage
+    }
+
+    /// Returns what the run may do to the cluster, and what could not be checked. The worst is first.
+    #[must_use]
+    pub fn warnings(&self) -> &[Reason] {
+        &self.warnings
     }
 
     /// Returns `true` if another process has begun the run.

@@ -29,7 +29,15 @@ pub struct Once(Order);
 
 /// Gives the etcd of `cluster`, such as `clusters/prod`, the data of a backup. All later writes are lost.
 ///
-/// [`RestoreInPlace`](super::RestoreInPlace) says what happens to the cluster and its nodes.
+/// The API is down meanwhile, and the nodes go on running. Each volume keeps its old data in the
+/// directory `data.before-…`. The revision of etcd jumps far ahead, so that all clients notice.
+///
+/// The plan refuses if a pod could not stop or start again, and [warns](super::Plan::warnings) of
+/// what has changed since the backup. The API starts on a restored majority, and machines that are
+/// newer than the backup are kept. **Read [`notes`](super::RunResult::notes) for the work that is left.**
+///
+/// The API servers start with their newest template, so first take back a change whose rollout
+/// fails. The backup of a full etcd gives a full one. `docs/RESTORE.md` has the limits of an undo.
 pub fn restore(
     client: &Client,
     cluster: impl Display,
@@ -40,7 +48,11 @@ pub fn restore(
 
 /// Moves the control plane of `cluster` to another management cluster. No acknowledged write is lost.
 ///
-/// [`MoveCluster`](super::MoveCluster) says what happens to the cluster and its nodes.
+/// The API is down from the stop of the old control plane until the new one serves. All members of
+/// the new etcd hold the last write of the old one before the API starts. The old control plane is
+/// removed only after the new one has taken over every machine.
+///
+/// `docs/MOVE.md` has the requirements, and what people must not do during a run.
 pub fn move_cluster(
     source: &Client,
     destination: &Client,
@@ -52,7 +64,10 @@ pub fn move_cluster(
 
 /// Rebuilds `cluster` from a whole backup, without its old management cluster.
 ///
-/// [`RecoverCluster`](super::RecoverCluster) says what happens to the cluster and its nodes.
+/// Use it if that cluster is gone, or if somebody has deleted the hosted cluster. It adopts the
+/// running machines. The store needs an `age` identity, and a [whole backup](super::back_up_cluster).
+///
+/// `docs/RECOVER.md` has the requirements, and the fate of the nodes on each platform.
 pub fn recover(
     destination: &Client,
     cluster: impl Display,

@@ -20,7 +20,7 @@ pub struct RunResult {
     /// recovery, and if the run has not stopped the API. After a move, DNS must still follow.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outage_seconds: Option<u64>,
-    /// Sentences that a person must read: the work that a move has left, the reason why it has gone back, or the cause of a longer outage.
+    /// Sentences that a person must read: the work that the run has left, the reason why a move has gone back, or the cause of a longer outage.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
 }

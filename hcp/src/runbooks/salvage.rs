@@ -20,12 +20,16 @@ use super::view::survivors::{MemberData, Survivors};
 ///
 /// ```no_run
 /// # async fn example(client: hcp::kube::Client, store: hcp::etcd::backup::BackupStore) -> Result<(), Box<dyn std::error::Error>> {
-/// use hcp::runbooks::{RestoreInPlace, Salvage};
+/// use hcp::runbooks::{Planned, RestoreChoices, Salvage};
 ///
 /// let salvage = Salvage::plan(&client, "clusters/prod", &store).await?;
 /// println!("{salvage}"); // the revision of each member and of the newest backup
-/// let backup = salvage.save("etcd-0").await?;
-/// RestoreInPlace::plan(&client, "clusters/prod", &store, Some(&backup)).await?.run(|_| ()).await?;
+/// let mut choices = RestoreChoices::default();
+/// choices.backup = Some(salvage.save("etcd-0").await?.id().to_owned());
+/// let request = hcp::restore(&client, "clusters/prod", &store).choices(choices);
+/// if let Planned::Ready(plan) = request.plan().await? {
+///     plan.run(|_| ()).await?;
+/// }
 /// # Ok(()) }
 /// ```
 pub struct Salvage {
@@ -60,7 +64,7 @@ impl Salvage {
     }
 
     /// Stores the data of a member, such as `etcd-0`, as a verified backup. Name this backup in
-    /// [`RestoreInPlace::plan`](super::RestoreInPlace::plan).
+    /// [`RestoreChoices::backup`](super::RestoreChoices::backup).
     ///
     /// # Errors
     /// [`Stopped`] if the member has no good data, or if the store fails.
@@ -73,7 +77,8 @@ impl Salvage {
 async fn survey(connections: &Connections) -> Result<Survivors, Fault> {
     let mut found = engine::attempt(connections, "", |views, now| {
         let site = views.site(Side::Only, now);
-        let found = survivors::find(site)?;
+        let mut found = survivors::find(site)?;
+        survivors::skip_lost_volumes(site, &mut found)?;
         if found.members.iter().any(|member| member.data == MemberData::Unread) {
             site.probe(Probe::MayExec)?;
         }

@@ -83,10 +83,10 @@ impl RunStatus {
     }
 
     pub(super) fn note_plan(&mut self, plan: &Plan) {
-        let steps = &plan.steps.steps;
+        let steps = &plan.steps().steps;
         self.steps = count(steps.len());
         self.steps_done = count(steps.iter().filter(|step| step.is_done).count());
-        self.backup.clone_from(&plan.backup);
+        self.backup = plan.backup().map(|backup| backup.id().to_owned());
         let message = if plan.is_continued() {
             "taking over the unfinished run; the Lease of a killed process lasts 30 seconds"
         } else {

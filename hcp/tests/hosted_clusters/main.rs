@@ -4,6 +4,10 @@
 //! Ignored tests run with `--all`. The tables in `src/runbooks/model/` have their decisions, and other
 //! journeys have their usual effects.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+#![expect(
+    deprecated,
+    reason = "these journeys also keep the released ways into the runbooks working"
+)]
 
 #[path = "../age_keys/mod.rs"]
 mod age_keys;

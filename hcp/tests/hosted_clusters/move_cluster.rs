@@ -1271,7 +1271,7 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("deleted HostedCluster prod"), "{refused}");
         let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
-        assert!(refused.contains("abandoning_undo"), "{refused}");
+        assert!(refused.contains("::abandon_undo"), "{refused}");
         // A part that worked on the source does not appear on the destination.
         World::add_broken_deployment(&world.source).await;
         change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;

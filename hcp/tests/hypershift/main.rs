@@ -2,6 +2,10 @@
 //!
 //! A client writes through the hosted API all the time, and no address of a pod can be reached.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+#![expect(
+    deprecated,
+    reason = "these journeys also keep the released ways into the runbooks working"
+)]
 
 #[path = "../age_keys/mod.rs"]
 mod age_keys;
@@ -17,6 +21,7 @@ mod hub;
 mod incidents;
 mod interference;
 mod kubevirt;
+mod lived_in;
 mod metrics;
 mod moments;
 mod moves;
@@ -262,4 +267,15 @@ async fn a_metric_set_is_derived_and_applied_with_4_15() {
     bed.management.create_cluster_with(&changes).boxed_local().await.unwrap();
     let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
     bed.run([("a set", metrics::derive_and_apply(&bed, &ctl, &prometheus).boxed_local())]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn an_old_backup_is_restored_after_a_rollout_and_a_key_rotation_with_4_22() {
+    let Some(bed) = Bed::without_cluster().boxed_local().await else { return };
+    // Each rotation replaces all API servers three times.
+    let changes = [("4.21.5", "4.22.1"), ("HighlyAvailable", "SingleReplica")];
+    bed.management.create_cluster_with(&changes).boxed_local().await.unwrap();
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    bed.run([("an old backup", lived_in::restore(&bed, &ctl).boxed_local())]).await;
 }

@@ -9,7 +9,7 @@ use std::error::Error;
 
 use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::HostedEtcd;
-use hcp::runbooks::{MoveCluster, Progress, RestoreInPlace};
+use hcp::runbooks::{Planned, Progress, RestoreChoices};
 use hcp_benches::{Report, Row, fill_etcd};
 use hcp_testkit::hypershift::{CONTROL_PLANE, Cloud, ManagementCluster, isolate};
 use tokio::time::Instant;
@@ -65,17 +65,15 @@ async fn measure(
     let servers = [source.hosted_client().await?, source.hosted_client_at(destination).await?];
 
     let writer = Writer::start(servers.clone()).await;
-    let plan = RestoreInPlace::plan(&from, CLUSTER, store, Some(&backup)).await?;
-    println!("{plan}");
-    plan.run(printer()).await?;
+    let mut choices = RestoreChoices::default();
+    choices.backup = Some(backup.id().to_owned());
+    run(hcp::restore(&from, CLUSTER, store).choices(choices).plan().await?).await?;
     let restore = writer.longest_gap().await.as_secs_f64();
     println!("The longest gap was {restore:.1} s.");
     source.wait_settled().await?;
 
     let writer = Writer::start(servers).await;
-    let plan = MoveCluster::plan(&from, &to, CLUSTER, store).await?;
-    println!("{plan}");
-    plan.run(printer()).await?;
+    run(hcp::move_cluster(&from, &to, CLUSTER, store).plan().await?).await?;
     let moving = writer.longest_gap().await.as_secs_f64();
     println!("The longest gap was {moving:.1} s.");
     destination.wait_settled().await?;
@@ -90,6 +88,13 @@ async fn fill(management: &ManagementCluster, size: i64) -> Result<(), Failure> 
         fill_etcd(etcd.clone(), megabyte..megabyte + 1).await?;
         megabyte += 1;
     }
+    Ok(())
+}
+
+async fn run(planned: Planned) -> Result<(), Failure> {
+    let Planned::Ready(plan) = planned else { return Err("the run has ended before".into()) };
+    println!("{plan}");
+    plan.run(printer()).await?;
     Ok(())
 }
 

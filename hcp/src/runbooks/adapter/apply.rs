@@ -1,24 +1,20 @@
 //! Applies one effect.
 
-use futures_util::future::{try_join, try_join_all};
-use hcp_etcd::{Clock as _, SystemClock};
 use kube::ResourceExt as _;
-use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
 use super::connection::{Connection, boxed};
+use super::stop::{delete_pods, kill_servers, scale_all};
 use super::{
-    capture, copy, etcd, hub, network, pausing, preparers, remove, saved_roots, script, send,
-    side_pod, trial, trial_cluster,
+    capture, copy, etcd, hosted_nodes, hub, network, pausing, preparers, remove, saved_roots,
+    script, send, trial, trial_cluster,
 };
-use crate::runbooks::effect::{Effect, Outcome, Scale};
+use crate::runbooks::effect::{Effect, Outcome};
 use crate::runbooks::error::Fault;
 use crate::runbooks::view::hosts::protection;
 use crate::runbooks::view::machines::PAUSED;
 use crate::runbooks::view::object::{CAPI_CLUSTER, HAS_BEEN_AVAILABLE, ObjectId, RUN};
-use crate::runbooks::view::workloads::{
-    DEPLOYMENT, RECOVERY_JOB, RESTORE, STOPPED_AT, STOPPED_REPLICAS,
-};
+use crate::runbooks::view::workloads::{RECOVERY_JOB, RESTORE};
 
 /// The annotation of a Job that a runbook has suspended. Its value is the number of this format.
 const SUSPENDED: &str = "hcp/suspended";
@@ -35,6 +31,8 @@ pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome
         Effect::StartPreparers(script, members) => {
             return boxed(|| preparers::start(at, script, members)).await;
         }
+        Effect::RecreateNodes(nodes) => return boxed(|| hosted_nodes::recreate(at, nodes)).await,
+        Effect::SaveNodes(nodes) => boxed(|| hosted_nodes::save(at, nodes)),
         Effect::SwapData(pods) => boxed(|| preparers::swap(at, pods)),
         Effect::DeletePreparers(pods) => boxed(|| delete_pods(at, pods, None)),
         Effect::KillServers(servers, pods) => boxed(|| kill_servers(at, servers, pods)),
@@ -125,42 +123,6 @@ async fn protect(at: Connection<'_>, objects: &[ObjectId]) -> Result<(), Fault> 
     Ok(())
 }
 
-async fn scale_all(at: Connection<'_>, workloads: &[Scale]) -> Result<(), Fault> {
-    let requests: Vec<_> = workloads.iter().map(|workload| scale(at, workload)).collect();
-    try_join_all(requests).await.map(drop)
-}
-
-async fn scale(at: Connection<'_>, Scale { kind, name, replicas }: &Scale) -> Result<(), Fault> {
-    let workloads = at.in_plane("apps/v1", kind);
-    let Some(workload) = workloads.get(name).await? else { return Ok(()) };
-    if workload.data["spec"]["replicas"] == *replicas {
-        return Ok(());
-    }
-    workloads.update(&workload, scaled(&workload, *replicas)).await
-}
-
-/// Sends all requests at once. If ours were the second deletion, a kubelet might ignore its shorter
-/// grace period. If it came before the scale-down, new pods would start.
-async fn kill_servers(at: Connection<'_>, servers: &[Scale], pods: &[String]) -> Result<(), Fault> {
-    let deployments = at.in_plane("apps/v1", DEPLOYMENT);
-    let reads: Vec<_> = servers.iter().map(|server| deployments.get(&server.name)).collect();
-    let found = try_join_all(reads).await?;
-    let running = found.iter().flatten().filter(|server| server.data["spec"]["replicas"] != 0);
-    let names: Vec<_> = running.map(|server| (server.name_any(), scaled(server, 0))).collect();
-    let stops: Vec<_> =
-        names.iter().map(|(name, change)| deployments.merge(name, change.clone())).collect();
-    // With 0, the API server would remove a pod before its process has ended.
-    try_join(try_join_all(stops), delete_pods(at, pods, Some(1))).await.map(drop)
-}
-
-/// Returns the patch that scales a workload. A stop notes the earlier replicas, and its time.
-fn scaled(workload: &DynamicObject, replicas: i32) -> Value {
-    let before = (replicas == 0).then(|| workload.data["spec"]["replicas"].to_string());
-    let time = before.as_ref().map(|_| SystemClock.now());
-    let metadata = json!({ "annotations": { STOPPED_REPLICAS: before, STOPPED_AT: time } });
-    json!({ "metadata": metadata, "spec": { "replicas": replicas } })
-}
-
 /// Lets the Job go on, if a runbook has suspended it.
 async fn resume_recovery_job(at: Connection<'_>) -> Result<Outcome, Fault> {
     let job = at.in_plane("batch/v1", "Job").get(RECOVERY_JOB).await?;
@@ -181,11 +143,6 @@ async fn delete(at: Connection<'_>, objects: &[ObjectId]) -> Result<(), Fault> {
         at.collection_of(object).delete(&object.name, Some(&object.uid)).await?;
     }
     Ok(())
-}
-
-async fn delete_pods(at: Connection<'_>, pods: &[String], grace: Option<u32>) -> Result<(), Fault> {
-    let requests: Vec<_> = pods.iter().map(|pod| side_pod::delete_within(at, pod, grace)).collect();
-    try_join_all(requests).await.map(drop)
 }
 
 async fn delete_in_plane(

@@ -41,6 +41,8 @@ pub(crate) struct Connections {
     pub(super) hub: Option<Client>,
     /// The side that has the journal.
     pub(crate) home: Side,
+    /// `true` if the run will store its fold first, because the members must download it.
+    pub(crate) stores_fold: bool,
     sides: Vec<(Client, Memory)>,
 }
 
@@ -79,6 +81,7 @@ impl Connections {
             home: if clients.len() == 1 { Side::Only } else { Side::Source },
             bundle: None,
             hub: None,
+            stores_fold: false,
             sides: sides.collect(),
         }
     }

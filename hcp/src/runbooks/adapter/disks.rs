@@ -1,6 +1,9 @@
-//! Measures the volumes of the members that run.
+//! Measures the volumes of the members that run, and finds those that a full disk has stopped.
 
 use futures_util::future::join_all;
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+use kube::api::{ListParams, LogParams};
 
 use super::connection::Connection;
 use super::exec::Container;
@@ -28,4 +31,33 @@ async fn of_member(at: Connection<'_>, member: String) -> Option<Disk> {
     let output = Container { at, pod: &member, name: ETCD }.ask(MEASURE).await.ok()?;
     let mut numbers = output.split_whitespace().map_while(|number| number.parse::<u64>().ok());
     Some(Disk { free: numbers.next()?, left_over: numbers.sum(), member })
+}
+
+pub(super) async fn full(at: Connection<'_>) -> Result<Vec<String>, Fault> {
+    let api = at.typed::<Pod>();
+    let pods = api.list(&ListParams::default().labels("app=etcd")).await;
+    let tail = LogParams {
+        container: Some(ETCD.to_owned()),
+        tail_lines: Some(60),
+        ..LogParams::default()
+    };
+    let says_so = |text: &String| text.contains("no space left on device");
+    let mut full = Vec::new();
+    for pod in pods.map_err(Fault::api(format!("list pods in {}", at.namespace)))? {
+        // The message has only the end of a stack trace. The log needs a further permission.
+        if let Some(message) = exit_message(&pod)
+            && (says_so(&message) || api.logs(&pod.name_any(), &tail).await.iter().any(says_so))
+        {
+            full.push(pod.name_any());
+        }
+    }
+    Ok(full)
+}
+
+/// Returns `None` if the member is ready, or has never exited.
+fn exit_message(pod: &Pod) -> Option<String> {
+    let mut containers = pod.status.iter().flat_map(|status| &status.container_statuses).flatten();
+    let etcd = containers.find(|found| found.name == ETCD && !found.ready)?;
+    let mut runs = etcd.state.iter().chain(&etcd.last_state);
+    Some(runs.find_map(|state| state.terminated.as_ref())?.message.clone().unwrap_or_default())
 }

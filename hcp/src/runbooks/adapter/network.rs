@@ -39,7 +39,7 @@ pub(super) async fn delete(at: Connection<'_>, names: &[String]) -> Result<(), F
     .await
 }
 
-async fn with_client<T, F: Future<Output = kube::Result<T>>>(
+pub(super) async fn with_client<T, F: Future<Output = kube::Result<T>>>(
     at: Connection<'_>,
     work: impl FnOnce(Client) -> F,
 ) -> Result<T, Fault> {

@@ -14,7 +14,8 @@ use kube::api::{Api, ApiResource, DynamicObject, ListParams};
 use super::connection::{Connection, boxed};
 use super::objects::Objects;
 use super::{
-    addresses, copy, disks, etcd, hosts, hub, network, pausing, permissions, saved_roots, script,
+    addresses, copy, disks, etcd, hosted_nodes, hosts, hub, inventory, network, pausing,
+    permissions, placement, saved_roots, script,
 };
 use crate::runbooks::decision::{Part, Probe, Seen, Views};
 use crate::runbooks::error::Fault;
@@ -101,6 +102,16 @@ pub(crate) async fn read(
         Part::Workloads => view.workloads = seen!(workloads(at)),
         Part::Claims => view.claims = seen!(claims(at)),
         Part::Disks => view.disks = seen!(disks::measure(at)),
+        Part::FullDisks => view.full_disks = seen!(disks::full(at)),
+        Part::ManagementNodes => view.management_nodes = seen!(placement::nodes(at)),
+        Part::MemberVolumes => view.member_volumes = seen!(placement::volumes(at)),
+        Part::Overdrafts => view.overdrafts = seen!(placement::overdrafts(at)),
+        Part::WaitingPods => view.waiting_pods = seen!(placement::waiting_pods(at)),
+        Part::KeySecrets => view.key_secrets = seen!(inventory::key_secrets(at)),
+        Part::Inventory(backup) => view.inventory = seen!(inventory::of_backup(at, &backup)),
+        Part::LiveKeys => view.live_keys = seen!(inventory::of_etcd(at)),
+        Part::HostedNodes => view.hosted_nodes = seen!(hosted_nodes::view(at)),
+        Part::StopsGracefully => view.stops_gracefully = Seen::Known(at.all.options.graceful_stop),
         Part::ListeningSince => {
             view.listening_since = Seen::Known(at.memory.heartbeats.lock().await.first_look);
         }
@@ -110,9 +121,7 @@ pub(crate) async fn read(
         Part::HashedEtcd => view.hashed_etcd = seen!(etcd::view(at, Depth::Everyone)),
         Part::LastWrite => view.last_write = seen!(etcd::last_write(at)),
         Part::LiveNodes => view.live_nodes = seen!(etcd::live_nodes(at)),
-        Part::UrlIsFresh => {
-            view.url_is_fresh = Seen::Known(script::url_is_fresh(at).await);
-        }
+        Part::UrlIsFresh => view.url_is_fresh = Seen::Known(script::url_is_fresh(at).await),
         Part::SkipsTrial => view.skips_trial = Seen::Known(at.all.options.skip_trial),
         Part::WantsBundle => view.wants_bundle = Seen::Known(at.all.bundle.is_some()),
         Part::KeepsSecrets => view.keeps_secrets = Seen::Known(at.all.store.has_recipients()),
@@ -155,11 +164,15 @@ async fn probe(at: Connection<'_>, probe: &Probe) -> Result<bool, Fault> {
         }
         Probe::AdmitsCopies(originals) => copy::try_copies(at, originals).await?,
         Probe::AdmitsScript(backup) => script::try_add(at, backup).await?,
+        Probe::UsesUrl(_) if at.all.stores_fold => {}
         Probe::UsesUrl(backup) => {
             return Ok(script::url(at, backup, script::URL_LIFETIME).await?.is_some());
         }
         Probe::MayExec => {
             permissions::require_all(at, Permissions::to_exec(&at.all.location)).await?;
+        }
+        Probe::MayHoldMachines => {
+            permissions::require_all(at, Permissions::to_hold_machines(&at.all.location)).await?;
         }
         Probe::MayRecordKey => {
             permissions::require_all(at, Permissions::to_record_key(&at.all.location)).await?;

@@ -9,6 +9,7 @@ use super::connection::Connection;
 use super::script::{list, script_container, script_volumes};
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::JOURNAL_LEASE;
+use crate::runbooks::view::object::items;
 use crate::runbooks::view::workloads::ETCD;
 
 /// Returns a pod with the image, the certificates and the nodes of etcd, but without its data and its place in the cluster.
@@ -55,9 +56,18 @@ pub(super) async fn mount_volume(
     member: &str,
 ) -> Result<(), Fault> {
     let spec = &mut pod["spec"];
-    if let Some(running) = at.in_plane("v1", "Pod").get(member).await? {
-        spec["nodeName"] = running.data["spec"]["nodeName"].clone();
+    let running = at.in_plane("v1", "Pod").get(member).await?;
+    if let Some(node) = running.as_ref().and_then(|pod| pod.data["spec"]["nodeName"].as_str()) {
+        // Unlike `nodeName`, this lets the scheduler make room on a full node.
+        let name = json!({ "key": "metadata.name", "operator": "In", "values": [node] });
+        let terms = json!({ "nodeSelectorTerms": [{ "matchFields": [name] }] });
+        spec["affinity"] =
+            json!({ "nodeAffinity": { "requiredDuringSchedulingIgnoredDuringExecution": terms } });
     }
+    // The node may be cordoned.
+    let any = json!({ "operator": "Exists", "effect": "NoSchedule" });
+    spec["tolerations"] = items(&spec["tolerations"]).iter().cloned().chain([any]).collect();
+    spec["topologySpreadConstraints"] = json!([]);
     for volume in named(&mut spec["volumes"], "data") {
         *volume = json!({ "name": "data", "persistentVolumeClaim": { "claimName": format!("data-{member}") } });
     }

@@ -75,10 +75,13 @@ async fn start(at: Connection<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<(
     write_url(at, metadata.clone(), backup, LIFETIME).await?;
     let pod = pod(&at.etcd_set().await?, metadata, backup)
         .ok_or(Refusal::NoEtcdContainer { side: at.side })?;
-    pods.patch(TRIAL, &PatchParams::apply(MANAGER), &Patch::Apply(pod))
-        .await
-        .map(drop)
-        .map_err(failed())
+    match pods.patch(TRIAL, &PatchParams::apply(MANAGER), &Patch::Apply(pod)).await {
+        // A quota, a policy or a webhook. The plan has checked the permission.
+        Err(kube::Error::Api(status)) if matches!(status.code, 400 | 403 | 422) => {
+            Err(self::failed(at, format!("is not admitted: {}", status.message)).into())
+        }
+        created => created.map(drop).map_err(failed()),
+    }
 }
 
 /// Waits until the pod answers. Refuses if it does not.

@@ -27,7 +27,7 @@ fn request(fake: &FakeCluster) -> Request<RestoreChoices> {
 }
 
 fn anew(fake: &FakeCluster, key: &str) -> Once {
-    request(fake).choices(RestoreChoices { anew: true, backup: fake.backup() }).once(key)
+    request(fake).choices(RestoreChoices { anew: true, backup: fake.backup(), at: None }).once(key)
 }
 
 /// Takes turns until the run no longer runs, or has done this many steps.
@@ -173,7 +173,7 @@ async fn a_stuck_run_is_replaced_once_and_its_key_stays_used() {
     let stuck = end(&fake, || anew(&fake, "a")).await;
     assert_eq!((stuck.phase, true_condition(&stuck)), (Stuck, vec![("Failed", "DataLost")]));
     assert_eq!(stuck.reasons[0].next, [NextAction::RestoreAnew]);
-    assert!(!stuck.message.contains("plan_anew"), "{}", stuck.message);
+    assert!(!stuck.message.contains("::anew"), "{}", stuck.message);
 
     until(6, &fake.runs(), || anew(&fake, "b")).await;
     for _ in 0..2 {

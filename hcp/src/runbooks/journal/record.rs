@@ -1,4 +1,4 @@
-//! Formats 10 and 11 of the record in the Lease. No module outside the journal knows the stored form.
+//! Formats 10 to 12 of the record in the Lease. No module outside the journal knows the stored form.
 //!
 //! A record has the name of the step that comes next. So a table can get new steps, but a step must
 //! keep its name.
@@ -23,14 +23,20 @@ use crate::runbooks::outage::Downtime;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::recover::state::RecoverState;
 use crate::runbooks::recover::table::Step as RecoverStep;
-use crate::runbooks::restore::state::{OldData, Phase as RestorePhase, Reached, RestoreState};
+use crate::runbooks::restore::state::{
+    OldData, Phase as RestorePhase, Reached, RestoreState, Workers,
+};
 use crate::runbooks::restore::table::{Step as RestoreStep, Way as RestoreWay};
 use crate::runbooks::steps::RunState;
 use crate::runbooks::view::etcd::Health;
+use crate::runbooks::wanted::Fold;
 
-const FORMAT: u32 = 10;
+const FORMAT_10: u32 = 10;
 /// The format of a run that sends its data before the stop. An older version would misjudge where they are.
-const EARLY_FORMAT: u32 = 11;
+const FORMAT_11: u32 = 11;
+/// The format of a run with a local fold, absent members or changed nodes. An older version would
+/// not find the backup, wait for ever, or leave machines paused.
+const FORMAT_12: u32 = 12;
 
 /// A state that the journal can keep.
 pub(crate) trait Stored: RunState<Step: Serialize + DeserializeOwned> {
@@ -39,7 +45,7 @@ pub(crate) trait Stored: RunState<Step: Serialize + DeserializeOwned> {
 
     /// Returns the lowest format that has this state.
     fn format(&self) -> u32 {
-        FORMAT
+        FORMAT_10
     }
 
     fn work(&self) -> Self::Work;
@@ -80,7 +86,7 @@ pub(crate) fn encode<S: Stored>(state: &S, key: Option<&str>) -> serde_json::Res
 /// Opens a record of this or an earlier format.
 pub(crate) fn decode<S: Stored>(text: &str) -> Result<Entry<S>, Refusal> {
     let found = serde_json::from_str(text).ok().and_then(migrate);
-    let is_known = |found: &Value| found["format"] == FORMAT || found["format"] == EARLY_FORMAT;
+    let is_known = |found: &Value| (FORMAT_10..=FORMAT_12).any(|format| found["format"] == format);
     let found = found.filter(is_known).ok_or(Refusal::OtherFormat)?;
     if found["runbook"] != S::RUNBOOK {
         return Err(Refusal::OtherRunbook);
@@ -179,6 +185,16 @@ pub(crate) struct Restore {
     down_since: Option<Timestamp>,
     #[serde(skip_serializing_if = "Option::is_none")]
     outage_seconds: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fold: Option<Fold>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    absent_members: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    newer_nodes: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    orphaned_nodes: BTreeSet<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    api_started: Option<Timestamp>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -194,13 +210,15 @@ pub(crate) struct Recovery {
     since: Timestamp,
     revision: u64,
     nodes: BTreeSet<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fold: Option<Fold>,
 }
 
 impl Stored for MoveState {
     type Work = Move;
 
     fn format(&self) -> u32 {
-        if self.transfer == Transfer::Whole { FORMAT } else { EARLY_FORMAT }
+        if self.transfer == Transfer::Whole { FORMAT_10 } else { FORMAT_11 }
     }
 
     fn work(&self) -> Move {
@@ -330,7 +348,14 @@ impl Stored for RestoreState {
     type Work = Restore;
 
     fn format(&self) -> u32 {
-        if self.way == RestoreWay::Script { FORMAT } else { EARLY_FORMAT }
+        let sets = [&self.absent, &self.workers.newer, &self.workers.orphaned];
+        if self.fold.is_some() || sets.iter().any(|set| !set.is_empty()) {
+            FORMAT_12
+        } else if self.way == RestoreWay::Script {
+            FORMAT_10
+        } else {
+            FORMAT_11
+        }
     }
 
     fn work(&self) -> Restore {
@@ -350,6 +375,9 @@ impl Stored for RestoreState {
             way,
             detour,
             downtime,
+            fold,
+            absent,
+            workers,
         } = self.clone();
         let (is_untouched, has_stopped) = match phase {
             RestorePhase::Forward(_) => (false, false),
@@ -382,6 +410,11 @@ impl Stored for RestoreState {
             detour,
             down_since: downtime.since,
             outage_seconds: downtime.longest,
+            fold,
+            absent_members: absent,
+            newer_nodes: workers.newer,
+            orphaned_nodes: workers.orphaned,
+            api_started: workers.api_started,
         }
     }
 
@@ -427,6 +460,13 @@ impl Stored for RestoreState {
             working,
             old: OldData { health, ready, highest, last_write, history },
             api_generation: work.generation,
+            fold: work.fold,
+            absent: work.absent_members,
+            workers: Workers {
+                newer: work.newer_nodes,
+                orphaned: work.orphaned_nodes,
+                api_started: work.api_started,
+            },
             attempts,
         }
     }
@@ -435,13 +475,18 @@ impl Stored for RestoreState {
 impl Stored for RecoverState {
     type Work = Recovery;
 
+    fn format(&self) -> u32 {
+        if self.fold.is_some() { FORMAT_12 } else { FORMAT_10 }
+    }
+
     fn work(&self) -> Recovery {
-        let Self { run: _, is_undo: _, step: _, backup, since, revision, nodes } = self.clone();
-        Recovery { backup: Arc::unwrap_or_clone(backup), since, revision, nodes }
+        let Self { run: _, is_undo: _, step: _, backup, since, revision, nodes, fold } =
+            self.clone();
+        Recovery { backup: Arc::unwrap_or_clone(backup), since, revision, nodes, fold }
     }
 
     fn from_record(run: String, is_undo: bool, step: RecoverStep, work: Recovery) -> Self {
-        let Recovery { backup, since, revision, nodes } = work;
-        Self { run, is_undo, step, backup: backup.into(), since, revision, nodes }
+        let Recovery { backup, since, revision, nodes, fold } = work;
+        Self { run, is_undo, step, backup: backup.into(), since, revision, nodes, fold }
     }
 }

@@ -235,8 +235,12 @@ fn every_record_of_a_restore_resumes_and_undoes() {
         let revision = last.old.highest.unwrap();
         run.world.now = last.since;
         run.world.store[0].0 = last.backup.clone();
-        run.world.hidden[SOURCE].data =
-            Data { revision, last_write: revision, writes: run.world.acknowledged };
+        run.world.hidden[SOURCE].data = Data {
+            revision,
+            last_write: revision,
+            writes: run.world.acknowledged,
+            ..Data::default()
+        };
         run.world.show_data(SOURCE);
         run.source().backups[0] = Backup::clone(&last.backup);
         run.source().reconciliation.uid.clone_from(&last.uid);

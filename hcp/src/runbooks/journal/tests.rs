@@ -23,7 +23,7 @@ fn a_record_of_another_version_is_refused_with_the_remedy() {
     let own: Value = serde_json::from_str(&encode(&state(), None).unwrap()).unwrap();
     let [mut older, mut newer, mut unknown, mut misplaced] = [(); 4].map(|()| own.clone());
     older.as_object_mut().unwrap().remove("format");
-    newer["format"] = 12.into();
+    newer["format"] = 13.into();
     unknown["step"] = "a-later-step".into();
     misplaced["step"] = "stop-destination".into();
     let released = std::fs::read_to_string("tests/data/released/journal/move.tsv").unwrap();

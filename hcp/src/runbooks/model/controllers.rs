@@ -42,6 +42,9 @@ impl World {
                     controller(self, side);
                 }
             }
+            if self.hidden[side].removes_pauses {
+                self.views.sites[side].cluster().root.paused_until = None;
+            }
             self.agent_provider(side);
             self.ovn(side);
         }
@@ -125,6 +128,10 @@ impl World {
                 preparer.is_done = !preparer.pod.has_ended;
             }
         }
+        #[cfg(test)]
+        if !self.views.sites[side].management_nodes.is_empty() {
+            return self.run_pods_on_nodes(side);
+        }
         let etcd = self.views.sites[side].workloads.etcd_workload();
         if let Some(etcd) = etcd.filter(|etcd| etcd.observed_generation < etcd.generation) {
             let starts =
@@ -149,7 +156,7 @@ impl World {
     }
 
     /// Plays `restore_member.sh`. Returns `false` if the download fails.
-    fn run_script(&mut self, side: usize) -> bool {
+    pub(super) fn run_script(&mut self, side: usize) -> bool {
         let hidden = &mut self.hidden[side];
         let Some(script) = hidden.script.clone() else { return true };
         if script.undo {
@@ -207,7 +214,10 @@ impl World {
         let objects = &self.views.sites[side].machines;
         let has_dead_node = |object: &CapiObject| {
             object.paused_by.is_none()
-                && object.node.as_deref().is_some_and(|node| !self.nodes.contains(&node))
+                && object.node.as_deref().is_some_and(|node| {
+                    !self.nodes.contains(&node)
+                        || !self.views.sites[side].live_keys.nodes.contains(node)
+                })
         };
         let nodes_look_dead =
             (self.dns != side || objects.iter().any(has_dead_node)) && self.serves(side);

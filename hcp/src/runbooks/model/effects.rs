@@ -27,7 +27,9 @@ impl World {
         let hidden = &mut self.hidden[index];
         match effect {
             _ if hidden.outage > 0 => return Seen::Unreachable(Failure::default()),
-            Effect::BackUp | Effect::BackUpWhole(_) if view.etcd.health.revision.is_none() => {
+            Effect::BackUp | Effect::BackUpWhole(_) | Effect::SaveNodes(_)
+                if view.etcd.health.revision.is_none() =>
+            {
                 return Seen::Unreachable(Failure::default());
             }
             Effect::BackUp | Effect::BackUpWhole(_) => {
@@ -37,12 +39,14 @@ impl World {
             Effect::StartPreparers(script, members) => {
                 start_preparers(view, hidden, script, members);
             }
+            Effect::SaveNodes(names) => hidden.saved_nodes.clone_from(names),
+            Effect::RecreateNodes(names) => self.recreate_nodes(index, names),
             Effect::SwapData(_) => self.swap(index),
             Effect::DeletePreparers(names) => {
                 view.workloads.preparers.retain(|found| !names.contains(&found.pod.name));
             }
-            Effect::Pause(_) => return pause(view, side, Some(run)),
-            Effect::Unpause => return pause(view, side, None),
+            Effect::Pause(_) => return pause(view, side, Some(run), self.now),
+            Effect::Unpause => return pause(view, side, None, self.now),
             Effect::SetPausedUntil(id, until) => {
                 roots(view).find(|root| root.id() == id).unwrap().paused_until.clone_from(until);
             }
@@ -76,9 +80,7 @@ impl World {
                     LazyLock::new(|| samples::read("Lease", "hcp-runbook", json!({})));
                 mark(view.lease.insert(LEASE.clone()), run);
             }
-            Effect::CopyEtcd => {
-                view.workloads.etcd.get_or_insert_with(|| samples::etcd_set(0));
-            }
+            Effect::CopyEtcd => _ = view.workloads.etcd.get_or_insert_with(|| samples::etcd_set(0)),
             Effect::CopySettings(ids) | Effect::CopyMissing(ids) => {
                 copy_settings(view, other, ids, run);
             }
@@ -133,6 +135,14 @@ impl World {
         self.hidden[DESTINATION].data = Data { revision, last_write: revision, ..source };
         self.show_data(DESTINATION);
         Seen::Known(Outcome::TailSent(Handover { source: source.revision, destination: revision }))
+    }
+
+    fn recreate_nodes(&mut self, side: usize, names: &[String]) {
+        let Hidden { data, saved_nodes, .. } = &mut self.hidden[side];
+        for (name, lacks) in samples::MACHINES.iter().zip(&mut data.lacks_node) {
+            *lacks &= !names.iter().any(|wanted| wanted == name && saved_nodes.contains(wanted));
+        }
+        self.show_data(side);
     }
 
     fn swap(&mut self, side: usize) {
@@ -239,10 +249,13 @@ fn roots(view: &mut SiteView) -> impl Iterator<Item = &mut Root> {
         .chain(roots.cluster.as_mut().map(|cluster| &mut cluster.root))
 }
 
-fn pause(view: &mut SiteView, side: Side, run: Option<&str>) -> Seen<Outcome> {
-    for root in roots(view).filter(|root| root.paused_until.is_some() != run.is_some()) {
+fn pause(view: &mut SiteView, side: Side, run: Option<&str>, since: Timestamp) -> Seen<Outcome> {
+    let differs = |root: &&mut Root| {
+        root.paused_until.is_some() != run.is_some() || (run.is_none() && root.run_pause.is_some())
+    };
+    for root in roots(view).filter(differs) {
         root.paused_until = run.map(|_| "true".to_owned());
-        root.run_pause = run.map(|run| RunPause { run: run.to_owned(), original: None });
+        root.run_pause = run.map(|run| RunPause { run: run.to_owned(), original: None, since });
     }
     if view.reconciliation.is_paused == run.is_some() {
         return Seen::Known(Outcome::Unchanged);

@@ -85,7 +85,7 @@ const OBSTACLES: &[(&str, Change)] = &[
     ("paused-by-lost-run: do not unpause", |run| {
         let root = &mut run.source().cluster().root;
         root.paused_until = Some("true".into());
-        root.run_pause = Some(RunPause { run: "ffffffff".into(), original: None });
+        root.run_pause = Some(RunPause { run: "ffffffff".into(), original: None, since: jiff::Timestamp::MIN });
     }),
     ("already-paused", |run| run.source().roots.pools[0].root.paused_until = Some("true".into())),
     ("release-pending", |run| run.source().cluster().wanted_version = Some("4.19.0".into())),
@@ -259,7 +259,7 @@ const AT_TURN: &[(Step, &str, Change)] = &[
 /// Rows for an undo that has begun in step 12.
 #[rustfmt::skip]
 const DURING_UNDO: &[(Step, Direction, &str, Change)] = &[
-    (BackUpDestination, Undo, "setting-changed: abandoning_undo",
+    (BackUpDestination, Undo, "setting-changed: abandon_undo",
         |run| run.destination().saved_roots.cluster.as_mut().unwrap().encryption = json!({})),
     (StopEtcd, Direction::Run, "move-being-undone", |_| {}),
     (StopEtcd, Undo, "", |run| run.options.choices.give_up_destination = true),
@@ -271,7 +271,7 @@ const DURING_UNDO: &[(Step, Direction, &str, Change)] = &[
     (StartEtcd, Undo, "too-late-to-give-up",
         |run| run.options.choices.give_up_destination = true),
     (StartEtcd, Undo, "", |run| run.source().workload(API_SERVER).scale(1)),
-    (StartEtcd, Undo, "object-differs: abandoning_undo",
+    (StartEtcd, Undo, "object-differs: abandon_undo",
         |run| run.source().cluster().root.meta.is_deleted = true),
     (StartSource, Undo, "data-lost", |run| run.world.wipe(SOURCE)),
     (Unpause, Direction::Run, "must-finish-undo", |run| run.options.choices.abandon_undo = true),

@@ -65,6 +65,10 @@ pub(crate) trait Modelled: Stored {
         now: Timestamp,
     ) -> Decision<Self>;
     fn decide(&self, options: &Options, views: &Views, now: Timestamp) -> Decision<Self::Event>;
+    /// Plans a run in the place of this one. Only a restore can do that.
+    fn anew(&self, _views: &Views, _now: Timestamp) -> Decision<Self> {
+        unreachable!("a {} cannot be replaced", Self::RUNBOOK)
+    }
     fn clean_up(&self, views: &Views, now: Timestamp) -> Decision;
     fn check_end(&self, world: &World) -> Result<(), Broken>;
 }
@@ -150,6 +154,11 @@ impl Modelled for RestoreState {
         restore::decide::decide(self, views.site(Side::Only, now))
     }
 
+    fn anew(&self, views: &Views, now: Timestamp) -> Decision<Self> {
+        let site = views.site(Side::Only, now);
+        restore::plan::plan(Some(self), Unfinished::Replace, Some(&self.backup), &self.run, site)
+    }
+
     fn clean_up(&self, _: &Views, _: Timestamp) -> Decision {
         Ok(())
     }
@@ -165,7 +174,8 @@ impl Modelled for RestoreState {
             let (_, saved) = world.store.iter().find(|(backup, _)| *backup == self.backup).unwrap();
             let old: u32 = hidden.replaced.values().map(|data| data.writes).sum();
             hidden.data.revision >= self.revision
-                && old + hidden.data.writes == world.acknowledged + saved.writes
+                && old + hidden.data.writes
+                    == world.acknowledged + saved.writes * (self.attempts + 1)
         };
         if is_right { world.check_end(SOURCE) } else { Err(Broken::WriteLost) }
     }

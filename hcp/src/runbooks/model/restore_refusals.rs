@@ -125,7 +125,7 @@ const DURING_RESTORE: &[(Step, Direction, &str, Change)] = &[
         run.source().cluster().root.paused_until = None;
         run.world.settle();
     }),
-    (StartEtcd, RUN, "download-untrusted: with_ca", |run| {
+    (StartEtcd, RUN, "download-untrusted: store_ca", |run| {
         run.source().workload(ETCD).pods.resize_with(1, Default::default);
         run.source().workload(ETCD).pods[0].script = Script::DistrustsStore;
         run.world.is_still = true;
@@ -144,7 +144,7 @@ const DURING_RESTORE: &[(Step, Direction, &str, Change)] = &[
     }),
     (AllowRepairs, RUN, "restored-data-not-served", use_and_break),
     (AllowRepairs, Undo, "writes-cannot-be-saved", use_and_break),
-    (AllowRepairs, RUN, "data-lost: plan_anew", |run| run.world.wipe(SOURCE)),
+    (AllowRepairs, RUN, "data-lost: ::anew", |run| run.world.wipe(SOURCE)),
     (Unpause, Undo, "restore-closed", age),
     (End, Undo, "restore-complete", |_| {}),
     (End, RUN, "etcd-alarm", |run| run.source().etcd.health.has_alarm = true),

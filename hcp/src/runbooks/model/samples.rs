@@ -7,6 +7,7 @@ use serde_json::{Value, from_value, json};
 
 use crate::runbooks::decision::{Seen, SiteView};
 use crate::runbooks::location::Location;
+use crate::runbooks::view::inventory::{HostedNode, Inventory};
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::{Collection, HYPERSHIFT, Namespace, Object};
 use crate::runbooks::view::roots::{Cluster, Pool, Roots};
@@ -72,6 +73,11 @@ pub(crate) fn machine(name: &str) -> CapiObject {
     )
 }
 
+pub(crate) fn node(name: &str) -> (String, HostedNode) {
+    let provider_id = Some(name.to_owned());
+    (name.to_owned(), HostedNode { provider_id, is_ready: true, created: None })
+}
+
 pub(crate) fn machine_set(name: &str) -> CapiObject {
     let metadata = json!({ "ownerReferences": [owner("MachineDeployment", "workers")] });
     read("MachineSet", name, json!({ "metadata": metadata, "spec": { "replicas": 2 } }))
@@ -133,6 +139,10 @@ pub(super) fn source() -> SiteView {
         roots: Seen::Known(Roots { cluster: Some(cluster()), pools: vec![pool()] }),
         namespace: Seen::Known(Some(Namespace { uid: "old".to_owned(), ..Namespace::default() })),
         machines: Seen::Known(MACHINES.map(machine).into_iter().chain(owners).collect()),
+        inventory: Seen::Known(Inventory {
+            nodes: MACHINES.map(node).into(),
+            ..Inventory::default()
+        }),
         shared_settings: Seen::Known(vec![secret("key", "a2V5"), secret("ssh-key", "c3No")]),
         plane_settings: Seen::Known(vec![secret("root-ca", "Y2E=")]),
         signers: Seen::Known([("root-ca".to_owned(), hash(&"ca".into()))].into()),

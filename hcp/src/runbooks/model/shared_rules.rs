@@ -11,7 +11,7 @@ use crate::NextAction;
 use crate::runbooks::decision::{Decision, Site, SiteView};
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::Side;
-use crate::runbooks::reason::{Refusal, Remedy, Wait};
+use crate::runbooks::reason::{Refusal, Remedy, Risk, Wait};
 use crate::runbooks::rules::fitness::Needs;
 use crate::runbooks::rules::workloads::etcd_can_restart;
 use crate::runbooks::view::etcd::Health;
@@ -87,8 +87,8 @@ fn an_etcd_that_was_scaled_is_refused() {
 
 #[test]
 fn every_id_is_unique_and_none_is_taken_away() {
-    let ids: BTreeSet<_> = Refusal::IDS.iter().chain(Wait::IDS).copied().collect();
-    assert_eq!(ids.len(), Refusal::IDS.len() + Wait::IDS.len());
+    let ids: BTreeSet<_> = Refusal::IDS.iter().chain(Wait::IDS).chain(Risk::IDS).copied().collect();
+    assert_eq!(ids.len(), Refusal::IDS.len() + Wait::IDS.len() + Risk::IDS.len());
     let listed = std::fs::read_to_string("tests/data/reason-ids.txt").unwrap();
     assert_eq!(ids, listed.lines().collect(), "add new ids to the file, and never remove one");
 }
@@ -135,8 +135,16 @@ fn only_the_text_for_rust_names_a_method() {
     let untrusted = Refusal::StoreUntrusted { side: Side::Only, output: String::new() };
     let slow = Fault::Stuck("start etcd", Wait::SlowAnswers).describe(&location());
     for (stopped, name, action) in [
-        (Fault::from(untrusted).describe(&location()), "`with_ca`", NextAction::GiveStoreCa),
-        (slow.or_if("it is lost", &Remedy::RestoreAnew), "`plan_anew`", NextAction::RestoreAnew),
+        (
+            Fault::from(untrusted).describe(&location()),
+            "`RunOptions::store_ca`",
+            NextAction::GiveStoreCa,
+        ),
+        (
+            slow.or_if("it is lost", &Remedy::RestoreAnew),
+            "`RestoreChoices::anew`",
+            NextAction::RestoreAnew,
+        ),
     ] {
         assert!(stopped.to_string().contains(name), "{stopped}");
         assert!(!format!("{stopped:#}").contains('`'), "{stopped:#}");

@@ -48,6 +48,8 @@ pub(crate) struct Data {
     pub(crate) writes: u32,
     pub(crate) revision: u64,
     pub(crate) last_write: u64,
+    /// `true` for each machine whose Node these data lack.
+    pub(crate) lacks_node: [bool; samples::MACHINES.len()],
 }
 
 /// The part of a side that no view shows.
@@ -65,6 +67,13 @@ pub(crate) struct Hidden {
     pub(crate) outage: u32,
     /// `true` if a `HostedCluster` has gone, and the addon of MCE has not noticed yet.
     pub(crate) has_lost_cluster: bool,
+    /// The Nodes of which a restore has copies.
+    pub(crate) saved_nodes: Vec<String>,
+    /// `true` while a policy removes each pause of the `HostedCluster`.
+    pub(crate) removes_pauses: bool,
+    /// The number of restores that each member's volume has got.
+    #[cfg(test)]
+    pub(crate) restores: [usize; 3],
 }
 
 #[derive(Clone)]
@@ -223,6 +232,7 @@ impl World {
                 writes: data.writes + 1,
                 revision: data.revision + 1,
                 last_write: data.revision + 1,
+                ..*data
             };
             self.acknowledged += 1;
             self.show_data(side);
@@ -244,7 +254,13 @@ impl World {
         view.etcd.health.healthy = healthy;
         view.etcd.health.revision = (healthy > 1).then_some(data.revision);
         view.hashed_etcd.health = view.etcd.health;
-        view.hashed_etcd.stores_agree = healthy == 3;
+        view.hashed_etcd.stores_agree = healthy > 1;
+        let present = samples::MACHINES.iter().zip(data.lacks_node).filter(|(_, lacks)| !lacks);
+        let present = present.map(|(name, _)| *name);
+        if !view.live_keys.nodes.iter().map(String::as_str).eq(present.clone()) {
+            view.live_keys.nodes = present.clone().map(str::to_owned).collect();
+            *view.hosted_nodes = present.map(samples::node).collect();
+        }
         *view.last_write = Some(data.last_write).filter(|revision| *revision > 0);
         self.show_history(side);
     }

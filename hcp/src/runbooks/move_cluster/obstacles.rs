@@ -3,6 +3,7 @@
 use super::guards::ownership;
 use super::look::Look;
 use crate::runbooks::decision::{Decision, Site, all_of, refuse, refuse_each, wait};
+use crate::runbooks::forecast::{Stops, allows_stop};
 use crate::runbooks::reason::{Refusal, Wait};
 use crate::runbooks::rules::machines::rolling_pools;
 use crate::runbooks::rules::{
@@ -41,6 +42,7 @@ pub(super) fn can_start_again(look: Look<'_>) -> Decision {
         addresses::is_published(source).map(drop),
         addresses::is_published(destination).map(drop),
         destination::operator_is_up(destination),
+        allows_stop(source, Stops::ControlPlane),
         workloads::etcd_can_restart(source),
         source.workloads().and_then(|found| workloads::none_rolls_out(source, found.deployments())),
         ownership::hosts_only(source, Some(&cluster.id().uid)),

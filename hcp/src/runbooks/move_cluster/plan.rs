@@ -8,11 +8,12 @@ use super::obstacles;
 use super::state::{Baseline, MoveState};
 use super::table::Step;
 use crate::runbooks::decision::{Decision, Next, Site, Views, if_answered, refuse};
+use crate::runbooks::forecast::{Stops, forecast};
 use crate::runbooks::location::Side;
 use crate::runbooks::notice::{self, Notice};
 use crate::runbooks::options::MoveChoices;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::rules::{addresses, configuration};
+use crate::runbooks::reason::{Refusal, Risk};
+use crate::runbooks::rules::{addresses, configuration, pause};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::object::Object as _;
 
@@ -100,6 +101,14 @@ pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {
     Ok(notices)
 }
 
+/// Returns the risks of the stop, unless it has begun.
+pub(crate) fn risks(look: Look<'_>) -> Decision<Vec<Risk>> {
+    if look.state.is_undo() || look.state.phase.has_reached(Step::StopSource) {
+        return Ok(Vec::new());
+    }
+    Ok(forecast(look.source, Stops::ControlPlane, None)?.risks)
+}
+
 /// Returns the cluster as it is now.
 pub(super) fn baseline(look: Look<'_>) -> Decision<Baseline> {
     let source = look.source;
@@ -159,5 +168,6 @@ pub(super) fn is_still_movable(look: Look<'_>) -> Decision {
     })?;
     // Step 9 would find these only when the API is down.
     signers::can_be_copied(look)?;
-    configuration::none_is_overwritten(look.sides())
+    configuration::none_is_overwritten(look.sides())?;
+    pause::has_held(look.source, look.run())
 }

@@ -203,7 +203,7 @@ impl MoveState {
         let script =
             ScriptArguments { directory, revision: start_of(&backup), backup, undo: false };
         let replicas = self.replicas_of(ETCD);
-        Some(Refill { script, replicas, ready: replicas })
+        Some(Refill { script, replicas, ready: replicas, absent: [].into() })
     }
 }
 

@@ -55,7 +55,7 @@ pub(crate) enum Transfer {
 impl Transfer {
     pub(crate) const fn rows(self) -> &'static [Row] {
         match self {
-            Self::BaseAndTail => FORWARD,
+            Self::BaseAndTail => &FORWARD,
             Self::Whole => &FORWARD_WHOLE,
         }
     }
@@ -122,21 +122,25 @@ const LEAVING: &[Guard] = &[
     SourceStopped,
 ];
 
+const SENDING: &[Guard] = &[SameDestination, NoTakeover, AsExpected, SourcePaused];
+
 #[rustfmt::skip]
-const FORWARD_WHOLE: [Row; 13] = [
+const FORWARD: [Row; 13] = [
     row(Step::Pause, "pause the cluster", &[PlanHolds, SameDestination, SourcePaused, AsExpected])
         .until("the operators confirm the pause"),
     row(Step::TryStore, "back up etcd, to try the store", PREPARING).until(BACKUP_VERIFIED).slow(),
     row(Step::CopyConfiguration,
         "copy Secrets, ConfigMaps and the definition of etcd to the destination", PREPARING)
         .until("the operator there accepts a paused trial cluster, and a trial pod gets data").slow(),
-    row(Step::StopSource, "stop the control plane on the source, except for etcd", STOPPING)
-        .until(PODS_ENDED),
-    row(Step::BackUp, "back up etcd", STOPPING).until(BACKUP_VERIFIED).slow(),
-    row(Step::AddScript, "give the backup to etcd on the destination", FILLING),
-    row(Step::StartEtcd, "start etcd on the destination", FILLING).until(DATA_IN_PLACE).slow(),
-    row(Step::RemoveScript, "start etcd again, without the backup", FILLING)
+    row(Step::AddBase, "give the backup to etcd on the destination", SENDING),
+    row(Step::StartBase, "start etcd on the destination", SENDING).until(DATA_IN_PLACE).slow(),
+    row(Step::RestartBase, "start etcd again, without the backup", SENDING)
         .until(HASHES_EQUAL).slow(),
+    row(Step::StopSource, "stop the control plane on the source, except for etcd",
+        &[SameDestination, NoTakeover, AsExpected, SourcePaused, Movable, BaseServes, SourceStopped])
+        .until(PODS_ENDED),
+    row(Step::SendTail, "send the last writes to the destination", STOPPING)
+        .until("both sides have the same keys").slow(),
     row(Step::CopyMachines, "copy the machines, paused", FILLING).slow(),
     row(Step::StartCluster, "start the control plane on the destination",
         &[SameDestination, NoTakeover, NoLateWrites, SourcePaused, SourceStopped, AsExpected, Fit])
@@ -147,37 +151,34 @@ const FORWARD_WHOLE: [Row; 13] = [
     row(Step::StartPools, "let the destination look after the machines",
         &[SameDestination, NoTakeover, NoLateWrites, SourcePaused, SourceStopped, AsExpected,
           SignersKept, SourceUnpublished, Fit])
-        .until("all Deployments run, the machines are the same, and their nodes have found the \
-                destination"),
+        .until("all Deployments run, the machines are the same, their nodes have found the \
+                destination, and it has a backup").slow(),
     row(Step::RemoveSource, "remove the cluster from the source",
         &[SameDestination, NoOtherCluster, NoLateWrites, SourcePaused, SourceStopped, AsExpected,
           SignersKept, SourceUnpublished, Fit]).slow(),
 ];
 
+/// The steps of a move that an older version has begun.
 #[rustfmt::skip]
-const FORWARD: &[Row] = &{
-    const SENDING: &[Guard] = &[SameDestination, NoTakeover, AsExpected, SourcePaused];
-    let [pause, try_store, copy_configuration, mut stop_source, .., copy_machines, start_cluster,
-         unpublish, start_pools, remove_source] = FORWARD_WHOLE;
-    stop_source.guards =
-        &[SameDestination, NoTakeover, AsExpected, SourcePaused, Movable, BaseServes, SourceStopped];
+const FORWARD_WHOLE: [Row; 13] = {
+    let [pause, try_store, copy_configuration, .., mut stop_source, _, copy_machines, start_cluster,
+         unpublish, start_pools, remove_source] = FORWARD;
+    stop_source.guards = STOPPING;
     [
         pause,
         try_store,
         copy_configuration,
-        row(Step::AddBase, "give the backup to etcd on the destination", SENDING),
-        row(Step::StartBase, "start etcd on the destination", SENDING).until(DATA_IN_PLACE).slow(),
-        row(Step::RestartBase, "start etcd again, without the backup", SENDING)
-            .until(HASHES_EQUAL).slow(),
         stop_source,
-        row(Step::SendTail, "send the last writes to the destination", STOPPING)
-            .until("both sides have the same keys").slow(),
+        row(Step::BackUp, "back up etcd", STOPPING).until(BACKUP_VERIFIED).slow(),
+        row(Step::AddScript, "give the backup to etcd on the destination", FILLING),
+        row(Step::StartEtcd, "start etcd on the destination", FILLING).until(DATA_IN_PLACE).slow(),
+        row(Step::RemoveScript, "start etcd again, without the backup", FILLING)
+            .until(HASHES_EQUAL).slow(),
         copy_machines,
         start_cluster,
         unpublish,
-        start_pools
-            .until("all Deployments run, the machines are the same, their nodes have found the \
-                    destination, and it has a backup").slow(),
+        start_pools.until("all Deployments run, the machines are the same, and their nodes have \
+                           found the destination"),
         remove_source,
     ]
 };

@@ -13,7 +13,7 @@ use crate::runbooks::reason::{Refusal, Remedy};
 use crate::runbooks::rules::destination::operator_is_up;
 use crate::runbooks::rules::fitness::{Needs, health};
 use crate::runbooks::rules::refill::can_deliver;
-use crate::runbooks::rules::{addresses, configuration, space, workloads};
+use crate::runbooks::rules::{addresses, configuration, pause, space, workloads};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::object::Object as _;
 use crate::runbooks::view::roots::Availability;
@@ -22,6 +22,9 @@ use crate::runbooks::view::workloads::ETCD;
 /// Returns the state in which `run` begins. Leaves an undo only if the caller wants that.
 pub(crate) fn forward(look: Look<'_>) -> Decision<MoveState> {
     let mut state = look.state.clone();
+    if matches!(state.phase, Phase::Forward(step) if step <= Step::StopSource) {
+        pause::forget_lost(look.source, look.run())?;
+    }
     let Phase::Undo { route, turned_at, .. } = state.phase else { return Ok(state) };
     if state.went_back_for.is_some() && !look.choices.abandon_undo {
         // The process that has turned may have died, and nobody else knows of the undo.

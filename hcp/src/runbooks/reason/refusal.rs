@@ -2,6 +2,7 @@
 
 use hcp_core::jiff::Timestamp;
 
+use super::placement::{Unplaced, fence};
 use super::remedy::{ANEW, BY_HAND, Change, GIVE_UP, Remedy, TOUCH_NOTHING};
 use super::text::reasons;
 use crate::NextAction::{
@@ -204,6 +205,48 @@ reasons! {
         remedy: "etcd does not trust the store, so give its certificate authority, or send the \
             backup through the API server",
         next: [GiveStoreCa, DeliverThroughApiServer],
+    }
+
+    // The surroundings
+    NodeSilent { side: Side, node: String, pods: String } = "node-silent" {
+        place: "Node {node} on the {side}",
+        problem: "node {node} does not answer, so its pods cannot be stopped: {pods}",
+        remedy: "bring it back; or make sure that it is switched off, and confirm that",
+        commands: fence(node),
+    }
+    CannotStartAgain { name: String, cause: Unplaced, remedy: &'static str } = "cannot-start-again" {
+        place: "{namespace}/{name}",
+        problem: "{name} could not start after a stop, because {cause}",
+        remedy: "{remedy}",
+        commands: cause.commands(namespace),
+    }
+    QuotaExceeded { quota: String, resource: String, used: String, hard: String } = "quota-exceeded" {
+        place: "ResourceQuota {namespace}/{quota}",
+        problem: "ResourceQuota {quota} allows {hard} for {resource}, and {used} are in use, so \
+            stopped pods could not return",
+        remedy: "raise the quota",
+        commands: [format!(
+            r#"kubectl -n {namespace} patch resourcequota {quota} -p '{{"spec":{{"hard":{{"{resource}":"{used}"}}}}}}'"#
+        )],
+    }
+    DiskFull { side: Side, member: String, size: u64 } = "disk-full" {
+        place: "PersistentVolumeClaim {namespace}/data-{member} on the {side}",
+        problem: "{member} is down because its disk is full, so the backup does not fit there",
+        remedy: "enlarge the volume, and restart the member; etcd may then recover without a restore",
+        commands: [
+            format!(
+                r#"kubectl -n {namespace} patch pvc data-{member} -p '{{"spec":{{"resources":{{"requests":{{"storage":"{size}Gi"}}}}}}}}'"#
+            ),
+            format!("kubectl -n {namespace} delete pod {member}"),
+        ],
+    }
+    PauseRemoved { side: Side, object: String, managers: String } = "pause-removed" {
+        place: "{object} on the {side}",
+        problem: "somebody has removed the pause of {object}, so the API was not stopped; the \
+            field managers of its spec are: {managers}",
+        remedy: "keep that tool or policy from resetting spec.pausedUntil, and run again; or undo \
+            the run",
+        next: [Undo],
     }
 
     // Obstacles to a move
@@ -671,11 +714,27 @@ reasons! {
         remedy: "name the right one",
         next: [NameBackup],
     }
-    BackupKeyMissing { key: String } = "backup-key-missing" {
+    BackupKeyMissing { key: String, remedy: &'static str, patch: Option<String> } = "backup-key-missing" {
         place: "Deployment {namespace}/kube-apiserver",
         problem: "Secrets in the backup cannot be read without the encryption key {key}, which the \
             API server does not have",
-        remedy: "make it the backup key in spec.secretEncryption first",
+        remedy: "{remedy}",
+        commands: patch.as_ref().map(|patch| format!(
+            "kubectl -n {} patch hostedcluster {} --type merge -p '{patch}'",
+            cluster.namespace, cluster.name
+        )),
+    }
+    BackupAndMoment = "backup-and-moment" {
+        place: "the choices of the run",
+        problem: "the request names both a backup and a moment",
+        remedy: "leave one of them out",
+    }
+    FoldDiffers { backup: String } = "fold-differs" {
+        place: "the store",
+        problem: "the recording no longer gives the same file for {backup}, because the backup \
+            that it was built on is gone",
+        remedy: "undo the run, and begin again",
+        next: [Undo],
     }
     NoReplicas { name: &'static str } = "no-replicas" {
         place: "{namespace}/{name}",

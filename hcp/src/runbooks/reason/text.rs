@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::NextAction;
 
-/// The reason why a runbook refuses or waits.
+/// The reason why a runbook refuses, waits or warns.
 ///
 /// `{}` ends with the items of this crate that the remedy needs. `{:#}` leaves them out, for a front
 /// end that words [`next`](Self::next) itself.
@@ -21,7 +21,7 @@ pub struct Reason {
     pub problem: String,
     /// The way out. Each refusal has one. A wait has none if it usually ends by itself.
     pub remedy: Option<String>,
-    /// More lines, such as the table of etcd's members.
+    /// More lines, such as the table of etcd's members, or the commands of the remedy.
     pub details: Option<String>,
     /// The choices that the remedy offers. [`NextAction::Wait`] means that a retry can succeed.
     pub next: Vec<NextAction>,
@@ -52,6 +52,11 @@ impl fmt::Display for Reason {
 macro_rules! reasons {
     (@text) => { None };
     (@text $text:literal) => { Some(format!($text)) };
+    (@details $($text:literal)?;) => { reasons!(@text $($text)?) };
+    (@details ; $commands:expr) => {{
+        let lines: Vec<_> = $commands.iter().map(|command| format!("    {command}")).collect();
+        (!lines.is_empty()).then(|| lines.join("\n"))
+    }};
     (@next) => { Vec::new() };
     (@next $next:expr) => { Vec::from($next) };
     (
@@ -62,6 +67,7 @@ macro_rules! reasons {
             problem: $problem:literal,
             $(remedy: $remedy:literal,)?
             $(details: $details:literal,)?
+            $(commands: $commands:expr,)?
             $(next: $next:expr,)?
         })*
     ) => {
@@ -72,7 +78,7 @@ macro_rules! reasons {
         }
 
         impl $name {
-            #[cfg(test)]
+            #[allow(dead_code, clippy::allow_attributes, reason = "only tests read some lists")]
             pub(crate) const IDS: &[&str] = &[$($id),*];
 
             pub(crate) fn describe(
@@ -87,7 +93,7 @@ macro_rules! reasons {
                         place: format!($place),
                         problem: format!($problem),
                         remedy: reasons!(@text $($remedy)?),
-                        details: reasons!(@text $($details)?),
+                        details: reasons!(@details $($details)?; $($commands)?),
                         next: reasons!(@next $($next)?),
                     },)*
                 }

@@ -1,5 +1,6 @@
 //! Everything that a step can wait for. Programs rely on the ids.
 
+use super::placement::{Unplaced, fence};
 use super::remedy::{ANEW, GIVE_UP, Remedy};
 use super::text::reasons;
 use crate::NextAction::{
@@ -38,6 +39,10 @@ reasons! {
     UnpauseUnconfirmed { side: Side, problem: String } = "unpause-unconfirmed" {
         place: "HostedCluster {cluster} on the {side}",
         problem: "{problem}",
+    }
+    PauseIsNew = "pause-is-new" {
+        place: "HostedCluster {cluster}",
+        problem: "watching for some seconds whether the pause holds; the API is not stopped yet",
     }
     RecoveryJobRuns { side: Side } = "recovery-job-runs" {
         place: "Job {namespace}/etcd-recovery on the {side}",
@@ -99,6 +104,28 @@ reasons! {
         place: "Namespace {namespace} on the {side}",
         problem: "{pods} must end",
         remedy: "if a node is dead, switch it off, and delete its pod with --force",
+    }
+    NodeMustBeOff { side: Side, node: String, pods: String } = "node-must-be-off" {
+        place: "Node {node} on the {side}",
+        problem: "node {node} does not answer, so its pods do not end: {pods}",
+        remedy: "bring it back; or make sure that it is switched off, and confirm that",
+        commands: fence(node),
+    }
+    PodUnplaced { name: String, cause: Unplaced, remedy: &'static str } = "pod-unplaced" {
+        place: "{namespace}/{name}",
+        problem: "{name} cannot start, because {cause}",
+        remedy: "{remedy}",
+        commands: cause.commands(namespace),
+    }
+    MajorityGone { members: String } = "majority-gone" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "etcd cannot get a quorum, because {members} have lost their nodes, or lack the data",
+        remedy: "bring the node back that has failed last; or {ANEW}",
+        next: [RestoreAnew],
+    }
+    NodesReturn { nodes: String } = "nodes-return" {
+        place: "the hosted cluster {cluster}",
+        problem: "the API serves; waiting for the kubelets of {nodes}",
     }
     PodsOutdated { side: Side } = "pods-outdated" {
         place: "StatefulSet {namespace}/etcd on the {side}",

@@ -8,7 +8,8 @@ use super::{adoption, undo};
 use crate::runbooks::decision::{Decision, Probe, if_answered, refuse, refuse_each, wait};
 use crate::runbooks::effect::{Effect, Origin, ScriptArguments};
 use crate::runbooks::reason::{Refusal, Remedy, Wait};
-use crate::runbooks::rules::fitness::{Needs, is_available, keys_are_known};
+use crate::runbooks::rules::fitness::{Needs, is_available};
+use crate::runbooks::rules::keys;
 use crate::runbooks::rules::refill::{Refill, etcd_set};
 use crate::runbooks::rules::{configuration, hosts, repairs, start, workloads};
 use crate::runbooks::steps::RunState as _;
@@ -95,7 +96,7 @@ fn refill(look: Look<'_>) -> Decision<Refill> {
         revision: state.revision,
         undo: false,
     };
-    Ok(Refill { script, replicas, ready: replicas })
+    Ok(Refill { script, replicas, ready: replicas, absent: [].into() })
 }
 
 /// Creates the cluster with paused pools, and waits until the API serves.
@@ -141,7 +142,7 @@ fn works(look: Look<'_>) -> Decision {
         ..Needs::data(state.revision, Remedy::RecoverAgain)
     };
     needs.are_met(destination)?;
-    keys_are_known(destination, &state.backup)?;
+    keys::are_known(destination, &state.backup)?;
     is_available(destination)
 }
 

@@ -7,10 +7,11 @@ use hcp_etcd::backup::Backup;
 use super::look::Look;
 use super::report::Nodes;
 use super::state::RecoverState;
-use crate::runbooks::decision::{Decision, Probe, Site, all_of, if_answered, refuse, refuse_each};
+use crate::runbooks::decision::{Decision, Site, all_of, if_answered, refuse, refuse_each};
 use crate::runbooks::effect::joined;
+use crate::runbooks::forecast::{Stops, forecast};
 use crate::runbooks::notice::{self, Notice};
-use crate::runbooks::reason::Refusal;
+use crate::runbooks::reason::{Refusal, Risk};
 use crate::runbooks::rules::{
     addresses, backups, configuration, contents, destination, hosts, machines, refill, space,
 };
@@ -66,8 +67,8 @@ fn newest(destination: Site<'_>) -> Decision<Backup> {
     newest.map_or_else(|| refuse(Refusal::NoWholeBackup), Ok)
 }
 
-/// Refuses with every obstacle to the begin of a recovery.
-pub(crate) fn has_no_obstacle(look: Look<'_>) -> Decision {
+/// Refuses with every obstacle to the start of a recovery. Otherwise, returns its risks.
+pub(crate) fn has_no_obstacle(look: Look<'_>) -> Decision<Vec<Risk>> {
     let Look { state, archive, destination, .. } = look;
     let lost_keys = state.backup.unsaved_keys.iter().filter(|key| key.provider == "aescbc");
     all_of([
@@ -84,7 +85,7 @@ pub(crate) fn has_no_obstacle(look: Look<'_>) -> Decision {
         space::fits_template(archive, &state.backup),
     ])?;
     // This downloads the whole backup, so the quick answers do not wait for it.
-    destination.probe(Probe::BackupIsIntact(state.backup.clone())).map(drop)
+    Ok(forecast(archive, Stops::Nothing, Some(&state.backup))?.risks)
 }
 
 pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {

@@ -9,6 +9,7 @@ use hcp_etcd::snapshot::raised_revision;
 
 use super::table::{Guard, RECOVER, Row, Step, UNDO};
 use crate::runbooks::steps::RunState;
+use crate::runbooks::wanted::Fold;
 
 #[derive(Clone, Debug)]
 pub(crate) struct RecoverState {
@@ -22,6 +23,8 @@ pub(crate) struct RecoverState {
     pub(crate) revision: u64,
     /// The nodes that have reported to the new control plane.
     pub(crate) nodes: BTreeSet<String>,
+    /// The way to the backup, if it is a recorded moment that the store has no file of.
+    pub(crate) fold: Option<Fold>,
 }
 
 /// The end of a step.
@@ -42,6 +45,7 @@ impl RecoverState {
             since: now,
             revision,
             nodes: BTreeSet::new(),
+            fold: None,
         }
     }
 }

@@ -5,25 +5,26 @@ use std::sync::Arc;
 use hcp_etcd::backup::Backup;
 
 use crate::runbooks::decision::{Decision, Probe, Site, all_of, refuse};
+use crate::runbooks::forecast::{Stops, allows_stop};
 use crate::runbooks::reason::Refusal;
-use crate::runbooks::rules::fitness::{keys_are_known, members_are_reachable};
-use crate::runbooks::rules::{backups, refill, space, workloads};
+use crate::runbooks::rules::fitness::members_are_reachable;
+use crate::runbooks::rules::{backups, keys, refill, space, workloads};
 
 /// Returns the named backup, or else the newest one. Refuses with all obstacles to its restore.
 pub(super) fn choose(site: Site<'_>, named: Option<&Backup>) -> Decision<Arc<Backup>> {
+    // This comes alone, because each request to a pod on a dead node would wait for its timeout.
+    allows_stop(site, Stops::EtcdAndServers)?;
     let chosen = select(site, named).map(Arc::new);
     all_of([
         workloads::etcd_can_restart(site),
         site.probe(Probe::Permissions(Vec::new())).map(drop),
         members_are_reachable(site),
         chosen.clone().and_then(|backup| {
-            all_of([space::fits_volumes(site, &backup), keys_are_known(site, &backup)])
+            all_of([space::fits_volumes(site, &backup), keys::are_known(site, &backup)])
         }),
         chosen.clone().and_then(|backup| refill::can_deliver(site, &backup)),
         chosen.clone().and_then(|backup| site.probe(Probe::AdmitsScript(backup)).map(drop)),
     ])?;
-    // This downloads the whole backup, so the quick answers do not wait for it.
-    site.probe(Probe::BackupIsIntact(chosen.clone()?))?;
     chosen
 }
 

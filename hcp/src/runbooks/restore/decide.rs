@@ -2,67 +2,124 @@
 
 use super::state::{Event, OldData, Phase, Reached, RestoreState};
 use super::table::{Guard, Step, Way};
-use crate::runbooks::decision::{Decision, Next, Site, if_answered, refuse, wait};
+use super::{members, workers};
+use crate::runbooks::decision::{Decision, Next, Site, all_of, if_answered, refuse, wait};
 use crate::runbooks::effect::{Effect, PauseProof};
-use crate::runbooks::reason::{Refusal, Wait};
-use crate::runbooks::rules::fitness::{health, keys_are_known};
+use crate::runbooks::forecast::{Stops, allows_stop};
+use crate::runbooks::reason::{Refusal, Risk, Wait};
+use crate::runbooks::rules::fitness::health;
 use crate::runbooks::rules::preparation::{self, Preparation};
-use crate::runbooks::rules::{repairs, workloads};
+use crate::runbooks::rules::refill::Refill;
+use crate::runbooks::rules::{keys, pause, placement, repairs, workloads};
 use crate::runbooks::steps::RunState as _;
 
 /// Decides what the run does next. This is pure: `site` has the views and the time.
 pub(crate) fn decide(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
+    members::explain(state, site, step(state, site))
+}
+
+fn step(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
     for guard in state.row().into_iter().flat_map(|row| row.guards) {
         check(*guard, state, site)?;
     }
     match state.step() {
         Step::Pause => {
             // A rotation may have ended since the plan. From now on, no operator changes the keys.
-            keys_are_known(site, &state.backup)?;
+            keys::are_known(site, &state.backup)?;
             let history = site.repairs()?.history.clone();
-            return Ok(Event::OldDataSeen(OldData { history, ..state.old.clone() }));
+            Ok(Event::OldDataSeen(OldData { history, ..state.old.clone() }))
         }
-        Step::ForbidRepairs => return forbid_repairs(state, site),
-        Step::Prepare => return state.refill().prepare(site).map(event_of),
-        Step::StopServers => return note_stop(state, site),
-        Step::StopEtcd if state.is_undo() => workloads::stop_etcd(site)?,
-        Step::StopEtcd => return workloads::stop_etcd(site).map(|()| Event::EtcdStopped(site.now)),
-        Step::Swap => return state.refill().swap(site).map(event_of),
+        Step::ForbidRepairs => forbid_repairs(state, site),
+        Step::Prepare => refill(state, site)?.prepare(site).map(event_of),
+        Step::StopServers => note_stop(state, site),
+        Step::StopEtcd => stop_etcd(state, site),
+        Step::Swap => refill(state, site)?.swap(site).map(event_of),
         Step::AddScript => {
             preparation::end(site)?;
-            state.refill().add_script(site)?;
+            refill(state, site)?.add_script(site).map(|()| Event::Done)
         }
-        Step::StartEtcd if state.way == Way::Prepared && !state.is_undo() => {
-            return state.refill().start_prepared(site).map(event_of);
-        }
-        Step::StartEtcd if state.reached() == Reached::Data => {
-            state.refill().start_with_script(site)?;
-        }
-        Step::StartEtcd => state.refill().start(site)?,
-        Step::RemoveScript => state.refill().remove_script(site)?,
-        Step::AllowRepairs => allow_repairs(state, site)?,
-        Step::StartServers => {
-            return start_servers(state, site).map(|()| Event::ServersStarted(site.now));
-        }
-        Step::Unpause => {
-            site.apply(Effect::Unpause)?;
-            // The operators may have to repair the rest, so this comes after the pause.
-            state.goal().are_met(site)?;
-        }
-        Step::End => {}
+        Step::StartEtcd | Step::RemoveScript => start_etcd(state, site),
+        Step::AllowRepairs => allow_repairs(state, site),
+        Step::StartServers => start_servers(state, site).map(|()| Event::ServersStarted(site.now)),
+        Step::Unpause => unpause(state, site).map(|()| Event::Done),
+        Step::End => Ok(Event::Done),
     }
-    Ok(Event::Done)
+}
+
+/// Returns the work that a finished run leaves to a person.
+pub(crate) fn left(state: &RestoreState, site: Site<'_>) -> Decision<Vec<Risk>> {
+    Ok([workers::left(state, site)?, members::left(site)?].concat())
 }
 
 fn check(guard: Guard, state: &RestoreState, site: Site<'_>) -> Decision {
+    let is_before_stop = || -> Decision<bool> {
+        let is_early = !state.is_undo() && !state.has_passed(Step::StopServers);
+        Ok(is_early && site.workloads()?.wants_api())
+    };
     match guard {
-        Guard::Paused if state.has_begun() => site.apply(Effect::Pause(PauseProof::ControlPlane)),
-        Guard::Paused => site.apply(Effect::Pause(PauseProof::UnblockedPools)),
+        Guard::Paused => {
+            if is_before_stop()? {
+                pause::was_not_removed(site, &state.run)?;
+            }
+            let proof = if state.has_begun() {
+                PauseProof::ControlPlane
+            } else {
+                PauseProof::UnblockedPools
+            };
+            site.apply(Effect::Pause(proof))
+        }
         Guard::RecoveryJobSuspended => repairs::suspend_recovery_job(site),
+        Guard::MayStop if is_before_stop()? => {
+            if state.had_quorum() && site.workloads()?.serves_api() {
+                pause::has_held(site, &state.run)?;
+            }
+            all_of([allows_stop(site, Stops::EtcdAndServers), keys::are_known(site, &state.backup)])
+        }
+        Guard::MayStop => Ok(()),
         Guard::ServersStopped => workloads::stop(site, site.workloads()?.servers().into_iter()),
         Guard::HasData if state.is_undo() => has_old_data(state, site),
         Guard::HasData => state.needs().are_met(site),
     }
+}
+
+fn refill(state: &RestoreState, site: Site<'_>) -> Decision<Refill> {
+    Ok(state.refill(members::absent(state, site)?))
+}
+
+fn stop_etcd(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
+    workloads::stop_etcd(site)?;
+    if state.is_undo() {
+        return Ok(Event::Done);
+    }
+    let absent = placement::unplaced_members(site)?.into_iter().map(|(member, _)| member);
+    Ok(Event::EtcdStopped(site.now, absent.collect()))
+}
+
+fn start_etcd(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
+    let refill = refill(state, site)?;
+    if state.step() == Step::RemoveScript {
+        refill.remove_script(site)?;
+    } else if state.way == Way::Prepared && !state.is_undo() {
+        if let Preparation::GivenUp(cause) = refill.start_prepared(site)? {
+            return Ok(Event::PreparationGivenUp(cause));
+        }
+    } else if state.reached() == Reached::Data {
+        refill.start_with_script(site)?;
+    } else {
+        refill.start(site)?;
+    }
+    Ok(Event::EtcdStarted(refill.absent))
+}
+
+fn unpause(state: &RestoreState, site: Site<'_>) -> Decision {
+    site.apply(Effect::Unpause)?;
+    if state.is_undo() {
+        workers::release_all(state, site)?;
+    } else {
+        workers::bring_back(state, site)?;
+    }
+    // The operators may have to repair the rest, so this comes after the pause.
+    state.goal(&members::absent(state, site)?).are_met(site)
 }
 
 fn event_of(preparation: Preparation) -> Event {
@@ -97,6 +154,7 @@ fn forbid_repairs(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
     } else {
         // HyperShift may have deleted a claim since the plan.
         workloads::no_claim_is_deleted(site)?;
+        workers::prepare(state, site)?;
         // An undo during the next step must know the data, too.
         Event::RepairsForbidden(state.old.with_health(health(site)?), site.now)
     };
@@ -120,7 +178,7 @@ fn note_stop(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
     Ok(Event::ServersStopped { at, generation, old })
 }
 
-fn allow_repairs(state: &RestoreState, site: Site<'_>) -> Decision {
+fn allow_repairs(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
     match state.phase {
         Phase::Forward(_) => site.apply(Effect::AcceptCluster)?,
         // If the old data had lost their history, the automatic repairs must say so again.
@@ -132,7 +190,11 @@ fn allow_repairs(state: &RestoreState, site: Site<'_>) -> Decision {
             site.apply(Effect::DeleteUrl)?;
         }
     }
-    repairs::allow(site, None)
+    repairs::allow(site, None)?;
+    if state.is_undo() {
+        return Ok(Event::Done);
+    }
+    workers::hold_missing(state, site).map(Event::NodesMissing)
 }
 
 fn start_servers(state: &RestoreState, site: Site<'_>) -> Decision {

@@ -3,13 +3,15 @@
 use hcp_etcd::backup::Backup;
 
 use super::choice::choose;
-use super::state::{OldData, Phase, RestoreState};
+use super::state::{OldData, Phase, RestoreState, Workers};
 use super::table::{Step, Way};
+use crate::BackupGap;
 use crate::runbooks::decision::{Decision, Site, all_of, if_answered, refuse, refuse_each};
-use crate::runbooks::outage::Downtime;
-use crate::runbooks::reason::Refusal;
+use crate::runbooks::forecast::{Stops, forecast};
+use crate::runbooks::outage::{Downtime, Starts};
+use crate::runbooks::reason::{Refusal, Risk};
 use crate::runbooks::rules::fitness::{ESSENTIAL, health};
-use crate::runbooks::rules::{preparation, survivors};
+use crate::runbooks::rules::{contents, preparation, survivors};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::survivors::Survivors;
 use crate::runbooks::view::workloads::{API_SERVER, ETCD, SERVERS};
@@ -19,6 +21,31 @@ use crate::runbooks::view::workloads::{API_SERVER, ETCD, SERVERS};
 pub(crate) enum Unfinished {
     Continue,
     Replace,
+    Undo,
+}
+
+/// The facts that only the text of a plan needs.
+#[derive(Default)]
+pub(super) struct Details {
+    /// The data of the members, if they are not all healthy.
+    pub(super) survivors: Option<Box<Survivors>>,
+    /// The data that do not go back with etcd.
+    pub(super) unsaved: Option<BackupGap>,
+    pub(super) starts: Option<Starts>,
+    /// The reason why the backup cannot be unpacked before the stop.
+    pub(super) why_unprepared: Option<&'static str>,
+}
+
+impl Details {
+    pub(super) fn of(state: &RestoreState, site: Site<'_>) -> Decision<Self> {
+        let is_new = !state.has_begun();
+        Ok(Self {
+            survivors: if is_new { survivors(site)?.map(Box::new) } else { None },
+            unsaved: contents::user_volumes(site)?,
+            starts: Some(Starts::of(site.workloads()?)),
+            why_unprepared: if is_new { preparation::obstacle(site)? } else { None },
+        })
+    }
 }
 
 /// Returns the state in which the restore begins or continues.
@@ -45,7 +72,7 @@ pub(crate) fn plan(
                     ..begun.clone()
                 };
                 state.stamp(site.now);
-                Ok(state)
+                with_workers(state, site)
             } else if named.is_some_and(|named| *named != *begun.backup) {
                 refuse(Refusal::RestoreUnfinished { backup: begun.backup.to_string() })
             } else {
@@ -90,9 +117,28 @@ fn survey(named: Option<&Backup>, run: &str, site: Site<'_>) -> Decision<Restore
         old: OldData { ready: workloads.ready_members(), ..OldData::default() },
         api_generation: None,
         attempts: 0,
+        fold: None,
+        absent: [].into(),
+        workers: Workers::default(),
     };
     state.stamp(site.now);
+    with_workers(state, site)
+}
+
+/// This downloads and verifies the whole backup, so it comes after all quick checks.
+fn with_workers(mut state: RestoreState, site: Site<'_>) -> Decision<RestoreState> {
+    let found = forecast(site, Stops::EtcdAndServers, Some(&state.backup))?;
+    state.workers.newer.extend(found.newer_nodes);
+    state.workers.orphaned = found.orphaned_nodes;
     Ok(state)
+}
+
+/// Returns the risks of a new plan. A resumed run must not wait for them.
+pub(crate) fn risks(state: &RestoreState, wish: Unfinished, site: Site<'_>) -> Decision<Vec<Risk>> {
+    if state.has_begun() && wish != Unfinished::Replace {
+        return Ok(Vec::new());
+    }
+    Ok(forecast(site, Stops::EtcdAndServers, Some(&state.backup))?.risks)
 }
 
 fn replicas_are_known(site: Site<'_>) -> Decision {
@@ -106,18 +152,13 @@ fn replicas_are_known(site: Site<'_>) -> Decision {
     refuse_each(unknown.map(|(name, _)| Refusal::NoReplicas { name }))
 }
 
-/// Returns the reason why a new restore cannot unpack the backup before the stop.
-pub(super) fn why_unprepared(site: Site<'_>) -> Decision<Option<&'static str>> {
-    if site.workloads()?.etcd.is_none() { Ok(None) } else { preparation::obstacle(site) }
-}
-
 /// Returns the generation of etcd's StatefulSet. Every restore changes it.
 pub(super) fn etcd_generation(site: Site<'_>) -> Decision<Option<i64>> {
     Ok(site.workloads()?.etcd_workload().map(|etcd| etcd.generation))
 }
 
 /// Returns the data that are left, unless all members are healthy. A restore does not depend on this answer.
-pub(super) fn survivors(site: Site<'_>) -> Decision<Option<Survivors>> {
+fn survivors(site: Site<'_>) -> Decision<Option<Survivors>> {
     let members = site.workloads()?.etcd_workload().map_or(0, |etcd| etcd.replicas);
     if health(site)?.healthy >= members { Ok(None) } else { if_answered(survivors::find(site)) }
 }

@@ -5,12 +5,13 @@ use std::cmp::Ordering;
 
 use super::state::{Phase, Reached, RestoreState, STALE_AFTER};
 use super::table::Step;
+use super::workers;
 use crate::runbooks::decision::{Decision, Site, if_answered, refuse, without_waiting};
 use crate::runbooks::effect::Effect;
 use crate::runbooks::reason::{Refusal, Remedy};
 use crate::runbooks::rules::fitness::health;
 use crate::runbooks::rules::refill::{can_deliver, etcd_set};
-use crate::runbooks::rules::{preparation, repairs, workloads};
+use crate::runbooks::rules::{pause, preparation, repairs, workloads};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::workloads::API_SERVER;
 
@@ -65,6 +66,9 @@ pub(crate) fn release(state: &RestoreState, site: Site<'_>) -> Decision<Refusal>
     }
     repairs::allow(site, None)?;
     preparation::end(site)?;
+    if health(site)?.revision.is_some_and(|revision| revision < state.revision) {
+        workers::release_all(state, site)?;
+    }
     without_waiting(site.apply_all([Effect::DeleteUrl, Effect::Unpause]))?;
     outdate_undone_backup(state, site)?;
     let run = if state.is_undo() { "the undo of the restore" } else { "the restore" };
@@ -99,6 +103,9 @@ pub(crate) fn forward(state: &RestoreState, site: Site<'_>) -> Decision<RestoreS
         if !has_script && !state.has_passed(Step::StartEtcd) {
             old_data_are_unused(state, site)?;
         }
+    }
+    if !state.has_passed(Step::StopServers) {
+        pause::forget_lost(site, &state.run)?;
     }
     Ok(state.clone())
 }

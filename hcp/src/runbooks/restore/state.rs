@@ -1,6 +1,6 @@
 //! [`RestoreState`]: all that a later process needs, and cannot read from the cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hcp_core::jiff::{SignedDuration, Timestamp};
@@ -17,6 +17,7 @@ use crate::runbooks::rules::refill::Refill;
 use crate::runbooks::steps::{RunState, number, position};
 use crate::runbooks::view::etcd::Health;
 use crate::runbooks::view::workloads::ETCD;
+use crate::runbooks::wanted::Fold;
 
 /// The age from which a cluster may have gone on without its unfinished restore.
 pub(super) const STALE_AFTER: SignedDuration = SignedDuration::from_hours(1);
@@ -64,6 +65,22 @@ pub(crate) struct RestoreState {
     pub(crate) api_generation: Option<i64>,
     /// The number of earlier restores that this one has replaced.
     pub(crate) attempts: u32,
+    /// The way to the backup, if it is a recorded moment that the store has no file of.
+    pub(crate) fold: Option<Fold>,
+    /// The members that could not start when the run last looked.
+    pub(crate) absent: BTreeSet<String>,
+    pub(crate) workers: Workers,
+}
+
+/// The nodes of the hosted cluster in which the backup and the Machines differ.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Workers {
+    /// The nodes that the backup lacks, or shows as unhealthy.
+    pub(crate) newer: BTreeSet<String>,
+    /// The Nodes in the backup whose Machines are gone.
+    pub(crate) orphaned: BTreeSet<String>,
+    /// The time from which the kubelets of newer nodes can report.
+    pub(crate) api_started: Option<Timestamp>,
 }
 
 /// etcd before its stop.
@@ -92,7 +109,12 @@ pub(crate) enum Event {
         generation: Option<i64>,
         old: OldData,
     },
-    EtcdStopped(Timestamp),
+    /// etcd has stopped, and these members will not start again.
+    EtcdStopped(Timestamp, BTreeSet<String>),
+    /// etcd runs without these members.
+    EtcdStarted(BTreeSet<String>),
+    /// The restored data lack these Nodes.
+    NodesMissing(BTreeSet<String>),
     /// The script must do the work after all.
     PreparationGivenUp(String),
     ServersStarted(Timestamp),
@@ -161,10 +183,10 @@ impl RestoreState {
     }
 
     /// Returns the state in which the run may end. An undo cannot cure what was broken before.
-    pub(super) fn goal(&self) -> Needs<'_> {
+    pub(super) fn goal(&self, absent: &BTreeSet<String>) -> Needs<'_> {
         let mut goal = self.needs();
         if !self.is_undo() {
-            goal.members = self.replicas_of(ETCD);
+            goal.members = self.members_without(absent);
             goal.deployments
                 .extend(ESSENTIAL.into_iter().filter(|name| self.replicas_of(name) > 0));
         }
@@ -175,11 +197,18 @@ impl RestoreState {
         goal
     }
 
-    pub(super) fn refill(&self) -> Refill {
+    /// Returns the number of members that must serve. It is never less than a majority.
+    fn members_without(&self, absent: &BTreeSet<String>) -> i32 {
+        let all = self.replicas_of(ETCD);
+        (all - i32::try_from(absent.len()).unwrap_or(all)).max(all / 2 + 1)
+    }
+
+    pub(super) fn refill(&self, absent: BTreeSet<String>) -> Refill {
         let undo = self.is_undo();
         let replicas = self.replicas_of(ETCD);
         // With its old data, a majority can serve, though another member may have lost its volume.
-        let ready = if undo { self.old.ready.min(replicas / 2 + 1) } else { replicas };
+        let ready =
+            if undo { self.old.ready.min(replicas / 2 + 1) } else { self.members_without(&absent) };
         let directory = format!("{}-{}", self.run, self.attempts);
         let script = ScriptArguments {
             directory,
@@ -187,7 +216,7 @@ impl RestoreState {
             revision: self.revision,
             undo,
         };
-        Refill { script, replicas, ready }
+        Refill { script, replicas, ready, absent }
     }
 
     fn note_stop_of_etcd(&mut self, now: Timestamp) {
@@ -260,13 +289,21 @@ impl RunState for RestoreState {
                 self.api_generation = generation;
                 self.old = old;
             }
-            Event::EtcdStopped(now) => self.note_stop_of_etcd(now),
+            Event::EtcdStopped(now, absent) => {
+                self.absent = absent;
+                self.note_stop_of_etcd(now);
+            }
+            Event::EtcdStarted(absent) => self.absent = absent,
+            Event::NodesMissing(nodes) => self.workers.newer.extend(nodes),
             Event::PreparationGivenUp(cause) => {
                 let is_early = self.step() == Step::Prepare;
                 self.take_detour(cause);
                 return self.go_to(if is_early { Step::StopServers } else { Step::AddScript });
             }
-            Event::ServersStarted(now) => self.downtime.end(now),
+            Event::ServersStarted(now) => {
+                self.downtime.end(now);
+                self.workers.api_started = (!self.workers.newer.is_empty()).then_some(now);
+            }
         }
         self.go_to(self.rows().get(self.done() + 1).map_or(Step::End, |row| row.step));
     }

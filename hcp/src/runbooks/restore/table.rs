@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use self::Guard::{HasData, Paused, RecoveryJobSuspended, ServersStopped};
+use self::Guard::{HasData, MayStop, Paused, RecoveryJobSuspended, ServersStopped};
 use crate::runbooks::steps::{self, row};
 
 pub(crate) type Row = steps::Row<Step, Guard>;
@@ -41,6 +41,8 @@ pub(crate) enum Way {
 pub(crate) enum Guard {
     Paused,
     RecoveryJobSuspended,
+    /// While the API runs, the pause holds, and the forecast still allows the stop.
+    MayStop,
     ServersStopped,
     /// etcd serves the data that the API must get.
     HasData,
@@ -86,7 +88,12 @@ const fn rows(add_script: &'static str, starting: &'static [Guard]) -> [Row; 10]
             &[Paused, RecoveryJobSuspended],
         )
         .until("no pod of HyperShift's Job etcd-recovery runs"),
-        row(Step::StopServers, "stop the API servers", API_DOWN).until("all pods have ended"),
+        row(
+            Step::StopServers,
+            "stop the API servers",
+            &[Paused, RecoveryJobSuspended, MayStop, ServersStopped],
+        )
+        .until("all pods have ended"),
         row(Step::StopEtcd, "stop etcd", API_DOWN).until("all pods have ended"),
         row(Step::AddScript, add_script, API_DOWN),
         row(Step::StartEtcd, "start etcd", API_DOWN)

@@ -3,9 +3,7 @@
 
 use hcp_etcd::backup::Backup;
 
-use crate::runbooks::decision::{
-    Decision, Next, Probe, Site, all_of, if_answered, refuse, refuse_each, wait,
-};
+use crate::runbooks::decision::{Decision, Next, Site, if_answered, refuse, wait};
 use crate::runbooks::reason::{Refusal, Remedy, Wait};
 use crate::runbooks::view::etcd::Health;
 use crate::runbooks::view::roots::Availability;
@@ -92,12 +90,15 @@ pub(crate) fn health(site: Site<'_>) -> Decision<Health> {
     Ok(if_answered(site.etcd())?.map(|etcd| etcd.health).unwrap_or_default())
 }
 
-/// Refuses if pods are ready, but none answers: this process could not check the data either.
+/// Refuses if most pods are ready, but none answers: this process could not check the data either.
+///
+/// A member without a quorum stays ready for a minute, also while its liveness probe restarts it.
 pub(crate) fn members_are_reachable(site: Site<'_>) -> Decision {
     let errors: Option<Vec<_>> =
         site.etcd()?.members.iter().map(|member| member.status.as_ref().err()).collect();
+    let members = site.workloads()?.etcd_workload().map_or(0, |etcd| etcd.replicas);
     match errors.as_deref() {
-        Some([error, ..]) if site.workloads()?.ready_members() > 0 => {
+        Some([error, ..]) if site.workloads()?.ready_members() > members / 2 => {
             refuse(Refusal::EtcdUnreachable { side: site.side, error: String::clone(error) })
         }
         _ => Ok(()),
@@ -107,14 +108,6 @@ pub(crate) fn members_are_reachable(site: Site<'_>) -> Decision {
 /// Returns `true` if etcd has lost data between two backups, or has gone back to older ones.
 pub(crate) fn has_lost(older: &Backup, newer: &Backup) -> bool {
     older.revision > newer.revision || (older.born.is_some() && older.born != newer.born)
-}
-
-/// Refuses if the API server could not read the Secrets in the backup.
-pub(crate) fn keys_are_known(site: Site<'_>, backup: &Backup) -> Decision {
-    all_of(backup.encryption_keys.iter().map(|key| {
-        let is_known = site.probe(Probe::HasEncryptionKey(key.name.clone()))?;
-        refuse_each((!is_known).then(|| Refusal::BackupKeyMissing { key: key.name.clone() }))
-    }))
 }
 
 /// Waits until the operator reports that the API of the hosted cluster serves.

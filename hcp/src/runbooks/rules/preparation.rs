@@ -111,11 +111,14 @@ impl Refill {
         let etcd = &etcd_set(site)?.workload;
         end(site)?;
         scale(site, [(etcd, self.replicas)])?;
-        let failing = etcd.pods.iter().filter(|pod| pod.failure.is_some() && is_late(site, pod));
+        // Only the script can fill the new volumes that a lost majority needs.
+        let needs_all = 2 * self.absent.len() >= etcd.pods.len();
+        let awaited = etcd.pods.iter().filter(|pod| needs_all || !self.absent.contains(&pod.name));
+        let failing = awaited.filter(|pod| pod.failure.is_some() && is_late(site, pod));
         if failing.clone().next().is_some() {
             return Ok(Preparation::GivenUp(format!("etcd does not start{}", states_of(failing))));
         }
-        has_ready_pods(site, etcd, self.replicas)?;
+        has_ready_pods(site, etcd, self.ready)?;
         let found = site.hashed_etcd()?;
         let revisions = found.members.iter().filter_map(|member| member.status.as_ref().ok());
         let mut revisions = revisions.map(|status| status.revision).chain(found.health.revision);

@@ -1,5 +1,6 @@
 //! Gives all members of an etcd the data of one backup, or their old data back.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hcp_etcd::backup::Backup;
@@ -12,7 +13,7 @@ use crate::runbooks::reason::{Refusal, Wait};
 use crate::runbooks::view::workloads::{EtcdSet, PodView, Script};
 
 /// The minutes that a pod gets for the script when enough others have run it.
-const STRAGGLER_MINUTES: i64 = 5;
+pub(crate) const STRAGGLER_MINUTES: i64 = 5;
 
 /// The data that the members get.
 pub(crate) struct Refill {
@@ -20,6 +21,8 @@ pub(crate) struct Refill {
     pub(crate) replicas: i32,
     /// The number of members that must become ready.
     pub(crate) ready: i32,
+    /// The members that nobody waits for.
+    pub(crate) absent: BTreeSet<String>,
 }
 
 impl Refill {
@@ -64,7 +67,8 @@ impl Refill {
         }
         let etcd = site.hashed_etcd()?;
         let table = etcd.table.clone();
-        if let Some(silent) = etcd.members.iter().find(|member| member.status.is_err()) {
+        let mut awaited = etcd.members.iter().filter(|member| !self.absent.contains(&member.name));
+        if let Some(silent) = awaited.find(|member| member.status.is_err()) {
             return wait(Wait::MemberSilent {
                 side: site.side,
                 member: silent.name.clone(),
@@ -142,9 +146,10 @@ impl Refill {
         let enough = self.ready.max(self.replicas / 2 + 1);
         let are_enough = i32::try_from(ended.len()).is_ok_and(|ended| ended >= enough);
         let is_overdue = |pod: &&PodView| {
-            pod.created.is_some_and(|created| {
-                site.now.duration_since(created).as_mins() >= STRAGGLER_MINUTES
-            })
+            self.absent.contains(&pod.name)
+                || pod.created.is_some_and(|created| {
+                    site.now.duration_since(created).as_mins() >= STRAGGLER_MINUTES
+                })
         };
         if pending.is_empty() || (are_enough && pending.iter().all(is_overdue)) {
             return Ok(());

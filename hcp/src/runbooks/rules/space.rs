@@ -20,12 +20,21 @@ pub(crate) fn fits_volumes(site: Site<'_>, backup: &Backup) -> Decision {
     let Some(etcd) = if_answered(site.etcd())? else { return Ok(()) };
     let Some(claims) = if_answered(site.claims())? else { return Ok(()) };
     let disks = if_answered(site.disks())?;
+    let full = if_answered(site.full_disks())?;
     let needed = needed_space(backup);
     refuse_each(etcd.members.iter().filter_map(|member| {
         let claim =
             claims.iter().find(|claim| claim.name.strip_prefix("data-") == Some(&member.name))?;
         let capacity = bytes(claim.capacity.as_ref()?)?;
         let disk = disks.into_iter().flatten().find(|disk| disk.member == member.name);
+        if disk.is_none() && full.is_some_and(|full| full.contains(&member.name)) {
+            let gibibytes = (capacity + 2 * needed).div_ceil(1 << 30);
+            return Some(Refusal::DiskFull {
+                side: site.side,
+                member: member.name.clone(),
+                size: gibibytes,
+            });
+        }
         // A member that is down probably has as much data as the backup. The file system takes 3 %.
         let database = member.status.as_ref().map_or(backup.size, |status| status.db_size);
         let estimate = capacity.saturating_sub(database + 6 * LOG + capacity / 33);

@@ -1,8 +1,9 @@
 //! Compares the members of etcd with the newest backup.
 
-use super::backups;
+use super::{backups, placement};
 use crate::runbooks::decision::{Decision, Site};
-use crate::runbooks::view::survivors::Survivors;
+use crate::runbooks::reason::Unplaced;
+use crate::runbooks::view::survivors::{MemberData, Survivors};
 
 /// Returns the data that can be seen without a pod on the volumes.
 pub(crate) fn find(site: Site<'_>) -> Decision<Survivors> {
@@ -12,4 +13,22 @@ pub(crate) fn find(site: Site<'_>) -> Decision<Survivors> {
         site.backups()?.iter().find(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
     let flawed = backups::in_doubt(site, backup)?.into_iter().cloned().collect();
     Ok(Survivors::read(site.etcd()?, backup, flawed))
+}
+
+/// Marks the members whose volumes no pod could mount, so that nobody waits for their readers.
+pub(crate) fn skip_lost_volumes(site: Site<'_>, found: &mut Survivors) -> Decision {
+    let unplaced = placement::unplaced_members(site)?;
+    let etcd = site.workloads()?.etcd_workload();
+    for member in found.members.iter_mut().filter(|member| member.data == MemberData::Unread) {
+        let pod = etcd.and_then(|etcd| etcd.pod(&member.name));
+        let silent = placement::silent_nodes(site, pod.as_slice())?.pop();
+        let lost = unplaced.iter().find(|(name, cause)| {
+            *name == member.name && matches!(cause, Unplaced::VolumeLost { .. })
+        });
+        let silent = silent.map(|(node, _)| format!("its node {node} does not answer"));
+        if let Some(cause) = silent.or_else(|| lost.map(|(_, cause)| cause.to_string())) {
+            member.data = MemberData::Unreadable { cause };
+        }
+    }
+    Ok(())
 }

@@ -1,5 +1,6 @@
 //! Stops and starts Deployments and stateful sets.
 
+use super::placement;
 use crate::runbooks::decision::{Decision, Site, all_of, refuse_each, wait};
 use crate::runbooks::effect::{Effect, Scale, joined};
 use crate::runbooks::reason::{Refusal, Wait};
@@ -12,7 +13,9 @@ pub(crate) fn stop<'a>(
 ) -> Decision {
     keeps_volumes(site, workloads.clone())?;
     let servers = workloads.clone().filter(|workload| SERVERS.contains(&workload.name.as_str()));
-    kill(site, &servers)?;
+    if !*site.stops_gracefully()? {
+        kill(site, &servers)?;
+    }
     scale(site, workloads.clone().map(|workload| (workload, 0)))?;
     let running: Vec<_> =
         workloads.flat_map(|workload| &workload.pods).filter(|pod| !pod.has_ended).collect();
@@ -21,6 +24,11 @@ pub(crate) fn stop<'a>(
     }
     let pods = joined(running.iter().map(|pod| &pod.name));
     let mut deletions = running.iter().filter_map(|pod| pod.deleted);
+    if deletions.clone().any(|deleted| site.now.duration_since(deleted).as_secs() > 10)
+        && let Some((node, pods)) = placement::silent_nodes(site, &running)?.pop()
+    {
+        return wait(Wait::NodeMustBeOff { side: site.side, node, pods });
+    }
     if deletions.any(|deleted| site.now.duration_since(deleted).as_mins() > 0) {
         return wait(Wait::PodsDoNotEnd { side: site.side, pods });
     }
@@ -68,8 +76,9 @@ fn kill<'a>(site: Site<'_>, servers: &(impl Iterator<Item = &'a Workload> + Clon
     let pods = servers.clone().flat_map(|server| {
         // A new pod that the controller has deleted has all its time again.
         let has_time = move |pod: &&PodView| {
-            pod.deleted
-                .map_or(server.replicas > 0, |end| end.duration_since(site.now).as_secs() > 5)
+            pod.deleted.map_or(server.replicas > 0 || pod.is_orphan, |end| {
+                end.duration_since(site.now).as_secs() > 5
+            })
         };
         server.pods.iter().filter(has_time).map(|pod| pod.name.clone())
     });

@@ -21,6 +21,7 @@ use super::object::{
     Collection, HAS_BEEN_AVAILABLE, Meta, Object, condition, is_true, items, text,
 };
 use super::platform::NodeHome;
+use crate::GitOps;
 use crate::run_id::run_of;
 
 /// The pause of the copies on the destination. No person sets such a time, so a run can tell the
@@ -57,6 +58,9 @@ pub(crate) struct Root {
     /// The same for the status. The operator writes these objects.
     pub(crate) named_in_status: Vec<(&'static str, String)>,
     pub(crate) remarks: Vec<Remark>,
+    pub(crate) owner: Option<GitOps>,
+    /// The field managers of the spec, the latest first; or only those of `pausedUntil`.
+    pub(crate) managers: Vec<String>,
 }
 
 /// The marker of a runbook's pause.
@@ -65,10 +69,12 @@ pub(crate) struct RunPause {
     pub(crate) run: String,
     /// `pausedUntil` before the run.
     pub(crate) original: Option<String>,
+    pub(crate) since: Timestamp,
 }
 
 /// A `HostedCluster`.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about one object")]
 pub(crate) struct Cluster {
     pub(crate) root: Root,
     /// `spec.infraID`, which only this cluster and its copy have.
@@ -93,6 +99,10 @@ pub(crate) struct Cluster {
     pub(crate) key_names: BTreeSet<String>,
     /// `true` if etcd may hold data under a key that the spec does not name.
     pub(crate) is_rotating: bool,
+    /// The Secrets of the keys that the operator keeps, if the status decides that. It does from
+    /// 4.22 on, and `backupKey` is ignored then.
+    pub(crate) managed_keys: Option<BTreeSet<String>>,
+    pub(crate) has_audit_webhook: bool,
     pub(crate) availability: Availability,
     /// `true` if the cluster has the annotation [`HAS_BEEN_AVAILABLE`].
     pub(crate) has_been_available: bool,
@@ -185,6 +195,7 @@ impl Object for Root {
             Some(RunPause {
                 run: run_of(marker.owner.as_str())?.to_owned(),
                 original: marker.original,
+                since: marker.since,
             })
         });
         Self {
@@ -194,6 +205,8 @@ impl Object for Root {
             named_in_spec: named_in("spec"),
             named_in_status: named_in("status"),
             remarks: remarks(&collection.resource.kind, object),
+            owner: GitOps::of_spec(&object.metadata),
+            managers: managers(object),
         }
     }
 
@@ -234,6 +247,8 @@ impl Object for Cluster {
             key_names: references(&encryption["aescbc"], "Secret"),
             is_rotating: status["secretEncryption"]["targetKey"].is_object()
                 || !active_key.is_subset(&references(encryption, "Secret")),
+            managed_keys: managed_keys(encryption, &status["secretEncryption"]),
+            has_audit_webhook: spec["auditWebhook"]["name"].is_string(),
             has_been_available: object.annotations().contains_key(HAS_BEEN_AVAILABLE),
             availability: match condition(object, AVAILABLE) {
                 None => Availability::Unreported,
@@ -268,6 +283,31 @@ impl Object for Pool {
     fn meta(&self) -> &Meta {
         &self.root.meta
     }
+}
+
+/// Source: HyperShift, `deriveAESCBCEncryptionConfig`.
+fn managed_keys(spec: &Value, status: &Value) -> Option<BTreeSet<String>> {
+    status["activeKey"]["provider"].as_str()?;
+    let keys = if status["targetKey"].is_object() {
+        vec![&status["activeKey"], &status["targetKey"]]
+    } else {
+        vec![&spec["aescbc"]["activeKey"]]
+    };
+    Some(keys.into_iter().flat_map(|key| references(key, "Secret")).collect())
+}
+
+/// Kubernetes records who has set a field, but not who has removed it.
+fn managers(object: &DynamicObject) -> Vec<String> {
+    let mut entries: Vec<_> = object.managed_fields().iter().collect();
+    entries.sort_by_key(|entry| std::cmp::Reverse(entry.time.as_ref().map(|time| time.0)));
+    let of_field = |field| -> Vec<_> {
+        let owning = entries.iter().filter(|entry| {
+            entry.fields_v1.as_ref().is_some_and(|fields| fields.0.pointer(field).is_some())
+        });
+        owning.filter_map(|entry| entry.manager.clone()).collect()
+    };
+    let of_pause = of_field("/f:spec/f:pausedUntil");
+    if of_pause.is_empty() { of_field("/f:spec") } else { of_pause }
 }
 
 /// Returns the condition at which the operator of a `HostedCluster` stops or fails.

@@ -10,6 +10,7 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::object::{items, text};
+use super::placement::{Demands, priority, unschedulable};
 use super::preparers::Preparer;
 
 pub(crate) const DEPLOYMENT: &str = "Deployment";
@@ -57,6 +58,8 @@ pub(crate) struct Workload {
     pub(crate) stopped_at: Option<Timestamp>,
     /// `true` if Kubernetes deletes the volumes when the pods are stopped.
     pub(crate) deletes_volumes: bool,
+    /// Read only for etcd and the API servers.
+    pub(crate) demands: Demands,
     pub(crate) pods: Vec<PodView>,
 }
 
@@ -74,9 +77,16 @@ pub(crate) struct EtcdSet {
 
 /// A pod of a workload.
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about one object")]
 pub(crate) struct PodView {
     pub(crate) name: String,
     pub(crate) uid: String,
+    pub(crate) node: Option<String>,
+    pub(crate) priority: i32,
+    /// `true` if the pod has outlived its `ReplicaSet`, so that no scale-down deletes it.
+    pub(crate) is_orphan: bool,
+    /// The scheduler's reason, if it finds no node.
+    pub(crate) unschedulable: Option<String>,
     pub(crate) created: Option<Timestamp>,
     pub(crate) deleted: Option<Timestamp>,
     /// `true` for an evicted pod, which nobody deletes.
@@ -195,6 +205,10 @@ impl Workloads {
 }
 
 impl Workload {
+    pub(crate) fn pod(&self, name: &str) -> Option<&PodView> {
+        self.pods.iter().find(|pod| pod.name == name)
+    }
+
     /// Reads a workload, and finds its own among all `pods` of the namespace.
     pub(crate) fn read(kind: &'static str, object: &DynamicObject, pods: &[Pod]) -> Self {
         let spec = &object.data["spec"];
@@ -208,9 +222,11 @@ impl Workload {
         let pods = pods.iter().filter(|pod| selector.matches(pod.labels()));
         let partition = count(&spec["updateStrategy"]["rollingUpdate"]["partition"]).unwrap_or(0);
         let newest = status["updateRevision"].as_str().filter(|_| partition == 0);
+        let name = object.name_any();
+        let is_restarted = name == ETCD || SERVERS.contains(&name.as_str());
         Self {
             kind,
-            name: object.name_any(),
+            name,
             is_deleted: object.metadata.deletion_timestamp.is_some(),
             generation: object.metadata.generation.unwrap_or(0),
             observed_generation: status["observedGeneration"].as_i64().unwrap_or(0),
@@ -221,6 +237,11 @@ impl Workload {
             stopped_replicas: stopped.and_then(|before| before.parse().ok()),
             stopped_at: stopped.and_then(|_| object.annotations().get(STOPPED_AT)?.parse().ok()),
             deletes_volumes: spec["persistentVolumeClaimRetentionPolicy"]["whenScaled"] == "Delete",
+            demands: if is_restarted {
+                Demands::read(&spec["template"])
+            } else {
+                Demands::default()
+            },
             pods: pods.map(|pod| PodView::read(pod, newest)).collect(),
         }
     }
@@ -261,6 +282,11 @@ impl PodView {
         Self {
             name: pod.name_any(),
             uid: pod.uid().unwrap_or_default(),
+            node: pod.spec.as_ref().and_then(|spec| spec.node_name.clone()),
+            priority: priority(pod),
+            is_orphan: pod.owner_references().is_empty()
+                && pod.labels().contains_key("pod-template-hash"),
+            unschedulable: unschedulable(pod).map(str::to_owned),
             created: pod.creation_timestamp().map(|time| time.0),
             deleted: pod.metadata.deletion_timestamp.as_ref().map(|time| time.0),
             has_ended: !runs(pod),

@@ -78,7 +78,7 @@ impl World {
         let without_ca = RestoreInPlace::plan(&client, PROD, &self.store, None).await.unwrap();
         let refused =
             without_ca.run(|progress| unreachable!("{progress}")).await.unwrap_err().to_string();
-        assert!(refused.contains("`with_ca`") && !refused.contains("Signature"), "{refused}");
+        assert!(refused.contains("::store_ca`") && !refused.contains("Signature"), "{refused}");
         let with_path = self.plan(&client).await.unwrap().with_ca("/etc/ca.crt");
         let refused = with_path.run(|progress| unreachable!("{progress}")).await.unwrap_err();
         assert!(refused.to_string().contains("not the name of its file"), "{refused}");

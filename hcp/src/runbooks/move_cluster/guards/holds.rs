@@ -10,11 +10,16 @@ use crate::runbooks::move_cluster::table::Step;
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::rules::repairs::suspend_recovery_job;
 use crate::runbooks::rules::workloads::{keeps_volumes, scale, stop_control_plane};
-use crate::runbooks::rules::{addresses, configuration};
+use crate::runbooks::rules::{addresses, configuration, pause};
 use crate::runbooks::view::object::{Object as _, ids};
 use crate::runbooks::view::workloads::ETCD;
 
 pub(crate) fn source_paused(look: Look<'_>) -> Decision {
+    if matches!(look.state.phase, Phase::Forward(step) if step <= Step::StopSource)
+        && look.source.workloads()?.wants_api()
+    {
+        pause::was_not_removed(look.source, look.run())?;
+    }
     let proof = match look.state.phase {
         Phase::Forward(Step::Pause) => PauseProof::AllPools,
         Phase::Forward(

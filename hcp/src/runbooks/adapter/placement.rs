@@ -1,0 +1,52 @@
+//! Reads the nodes, volumes and quotas on which a control plane depends.
+
+use hcp_core::list_in_pages;
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+use kube::api::{Api, ListParams};
+
+use super::connection::Connection;
+use super::objects::Objects;
+use crate::runbooks::error::Fault;
+use crate::runbooks::view::placement::{ManagementNode, MemberVolume, Overdraft, WaitingPod};
+
+pub(super) async fn nodes(at: Connection<'_>) -> Result<Vec<ManagementNode>, Fault> {
+    let nodes = Objects::new(at.client, "", "v1", "Node");
+    nodes.list_with(|node| Some(ManagementNode::read(&node))).await
+}
+
+pub(super) async fn volumes(at: Connection<'_>) -> Result<Vec<MemberVolume>, Fault> {
+    let volumes = Objects::new(at.client, "", "v1", "PersistentVolume");
+    let mut found = Vec::new();
+    for claim in at.in_plane("v1", "PersistentVolumeClaim").list().await? {
+        if let Some(ordinal) = claim.name_any().strip_prefix("data-etcd-")
+            && let Some(name) = claim.data["spec"]["volumeName"].as_str()
+            && let Some(volume) = volumes.get(name).await?
+        {
+            let affinity = volume.data["spec"]["nodeAffinity"]["required"].clone();
+            found.push(MemberVolume {
+                member: format!("etcd-{ordinal}"),
+                name: name.to_owned(),
+                affinity: serde_json::from_value(affinity).map_err(Fault::etcd)?,
+            });
+        }
+    }
+    Ok(found)
+}
+
+pub(super) async fn overdrafts(at: Connection<'_>) -> Result<Vec<Overdraft>, Fault> {
+    Ok(at
+        .in_plane("v1", "ResourceQuota")
+        .list()
+        .await?
+        .iter()
+        .flat_map(Overdraft::all_of)
+        .collect())
+}
+
+pub(super) async fn waiting_pods(at: Connection<'_>) -> Result<Vec<WaitingPod>, Fault> {
+    let unscheduled = ListParams::default().fields("spec.nodeName=,status.phase=Pending");
+    let pods = Api::<Pod>::all(at.client.clone());
+    let found = list_in_pages(&pods, &unscheduled, |pod| WaitingPod::read(&pod)).await;
+    found.map_err(Fault::api("list the pending pods of all namespaces"))
+}

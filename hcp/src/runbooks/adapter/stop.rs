@@ -1,0 +1,93 @@
+//! Scales workloads, and kills API servers.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::{join_all, try_join, try_join_all};
+use hcp_etcd::{Clock as _, SystemClock};
+use kube::ResourceExt as _;
+use kube::api::{DeleteParams, DynamicObject, Patch, PatchParams};
+use serde_json::{Value, json};
+
+use super::connection::Connection;
+use super::side_pod;
+use crate::runbooks::effect::Scale;
+use crate::runbooks::error::Fault;
+use crate::runbooks::view::workloads::{DEPLOYMENT, STOPPED_AT, STOPPED_REPLICAS};
+
+pub(super) async fn scale_all(at: Connection<'_>, workloads: &[Scale]) -> Result<(), Fault> {
+    let requests: Vec<_> = workloads.iter().map(|workload| scale(at, workload)).collect();
+    try_join_all(requests).await.map(drop)
+}
+
+async fn scale(at: Connection<'_>, Scale { kind, name, replicas }: &Scale) -> Result<(), Fault> {
+    let workloads = at.in_plane("apps/v1", kind);
+    let Some(workload) = workloads.get(name).await? else { return Ok(()) };
+    if workload.data["spec"]["replicas"] == *replicas {
+        return Ok(());
+    }
+    workloads.update(&workload, scaled(&workload, *replicas)).await
+}
+
+/// Sends all requests at once. If ours were the second deletion, a kubelet might ignore its shorter
+/// grace period.
+pub(super) async fn kill_servers(
+    at: Connection<'_>,
+    servers: &[Scale],
+    pods: &[String],
+) -> Result<(), Fault> {
+    let deployments = at.in_plane("apps/v1", DEPLOYMENT);
+    let reads: Vec<_> = servers.iter().map(|server| deployments.get(&server.name)).collect();
+    let found = try_join_all(reads).await?;
+    let running = found.iter().flatten().filter(|server| server.data["spec"]["replicas"] != 0);
+    let names: Vec<_> = running.map(|server| (server.name_any(), scaled(server, 0))).collect();
+    let stops: Vec<_> =
+        names.iter().map(|(name, change)| deployments.merge(name, change.clone())).collect();
+    let retired = retire_replica_sets(at, pods).await?;
+    // With 0, the API server would remove a pod before its process has ended.
+    let killed = try_join(try_join_all(stops), delete_pods(at, pods, Some(1))).await;
+    for name in retired {
+        // A stalled garbage collector must not keep the Deployment from making a new ReplicaSet.
+        // Usually, it has been faster, so this fails.
+        let release = json!({ "metadata": { "$deleteFromPrimitiveList/finalizers": ["orphan"] } });
+        let sets = at.in_plane("apps/v1", "ReplicaSet").api;
+        let _ = sets.patch(&name, &PatchParams::default(), &Patch::Strategic(release)).await;
+    }
+    killed.map(drop)
+}
+
+/// Deletes the `ReplicaSet`s of these pods, but not the pods, and returns their names.
+///
+/// Such a set learns of a scale-down later than of a deleted pod, and would replace that pod. Its
+/// Deployment creates it again, with the replicas that it has then.
+async fn retire_replica_sets(at: Connection<'_>, pods: &[String]) -> Result<Vec<String>, Fault> {
+    let all = at.in_plane("v1", "Pod").metas().await?;
+    let running = all.into_iter().filter(|pod| !pod.is_deleted && pods.contains(&pod.id.name));
+    let owners = running.flat_map(|pod| pod.owners).filter(|owner| owner.kind == "ReplicaSet");
+    let names: BTreeSet<_> = owners.map(|owner| owner.name).collect();
+    let sets = &at.in_plane("apps/v1", "ReplicaSet").api;
+    let retire = |name: String| async move {
+        let deleted = sets.delete(&name, &DeleteParams::orphan()).await;
+        // The stop works without this permission. It then also has to kill the replacements.
+        let warn = |error: &kube::Error| tracing::warn!(name, %error, "a ReplicaSet stays");
+        deleted.inspect_err(warn).ok().map(|_| name)
+    };
+    let requests: Vec<_> = names.into_iter().map(retire).collect();
+    Ok(join_all(requests).await.into_iter().flatten().collect())
+}
+
+/// Returns the patch that scales a workload. A stop notes the earlier replicas, and its time.
+fn scaled(workload: &DynamicObject, replicas: i32) -> Value {
+    let before = (replicas == 0).then(|| workload.data["spec"]["replicas"].to_string());
+    let time = before.as_ref().map(|_| SystemClock.now());
+    let metadata = json!({ "annotations": { STOPPED_REPLICAS: before, STOPPED_AT: time } });
+    json!({ "metadata": metadata, "spec": { "replicas": replicas } })
+}
+
+pub(super) async fn delete_pods(
+    at: Connection<'_>,
+    pods: &[String],
+    grace: Option<u32>,
+) -> Result<(), Fault> {
+    let requests: Vec<_> = pods.iter().map(|pod| side_pod::delete_within(at, pod, grace)).collect();
+    try_join_all(requests).await.map(drop)
+}

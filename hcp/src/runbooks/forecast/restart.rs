@@ -1,0 +1,83 @@
+//! Can all that a run stops start again?
+
+use super::{Forecast, Stops};
+use crate::runbooks::decision::{Decision, Site};
+use crate::runbooks::effect::{joined, some_of};
+use crate::runbooks::reason::{Refusal, Risk, Unplaced};
+use crate::runbooks::rules::placement;
+use crate::runbooks::view::placement::Overdraft;
+use crate::runbooks::view::workloads::Workload;
+
+pub(super) fn check(site: Site<'_>, stops: Stops, found: &mut Forecast) -> Decision {
+    let workloads = site.workloads()?;
+    let is_restore = stops == Stops::EtcdAndServers;
+    let stopped: Vec<_> = if is_restore {
+        workloads.servers().into_iter().chain(workloads.etcd_workload()).collect()
+    } else {
+        workloads.others.iter().collect()
+    };
+    let pods: Vec<_> = stopped.iter().flat_map(|workload| &workload.pods).collect();
+    let sees_nodes = found.checked("the management nodes", site.management_nodes())?.is_some();
+    for (node, pods) in placement::silent_nodes(site, &pods)? {
+        found.refusals.push(Refusal::NodeSilent { side: site.side, node, pods });
+    }
+    for server in workloads.servers() {
+        match placement::of_server(site, server)? {
+            Some(cause) if is_restore => found.refusals.push(cannot_start(&server.name, cause)),
+            Some(cause) => found.risks.push(Risk::NoWayBack { name: server.name.clone(), cause }),
+            None => {}
+        }
+    }
+    quotas(site, is_restore, found)?;
+    let Some(etcd) = workloads.etcd_workload().filter(|_| is_restore) else { return Ok(()) };
+    if sees_nodes {
+        found.checked("the nodes of etcd's volumes", site.member_volumes())?;
+        let lowest = pods.iter().map(|pod| pod.priority).min().unwrap_or(0);
+        let waiting = found.checked("the room on the nodes", site.waiting_pods())?;
+        let rivals = waiting.into_iter().flatten().filter(|pod| pod.priority >= lowest);
+        let pods = some_of(rivals.map(|pod| &pod.name));
+        found.risks.extend((!pods.is_empty()).then_some(Risk::RoomContested { pods }));
+    }
+    members(site, etcd, found)
+}
+
+fn members(site: Site<'_>, etcd: &Workload, found: &mut Forecast) -> Decision {
+    let unplaced = placement::unplaced_members(site)?;
+    let count = site.workloads()?.etcd.as_ref().and_then(|set| set.members);
+    let count = count.unwrap_or(etcd.replicas);
+    let has_majority = i32::try_from(2 * unplaced.len()).is_ok_and(|absent| absent < count);
+    let has_quorum = etcd.ready > count / 2;
+    let mut lost = Vec::new();
+    for (member, cause) in unplaced {
+        let serves = has_quorum && etcd.pod(&member).is_some_and(|pod| pod.is_ready);
+        match cause {
+            // It is the labels of the running member's node that have changed.
+            Unplaced::VolumeLost { .. } if serves => {
+                found.refusals.push(cannot_start(&member, Unplaced::NoNode));
+            }
+            Unplaced::VolumeLost { .. } if !has_majority => lost.push(member),
+            _ if serves || !has_majority => found.refusals.push(cannot_start(&member, cause)),
+            _ => found.risks.push(Risk::MemberLeft { member, cause: cause.to_string() }),
+        }
+    }
+    if !lost.is_empty() {
+        found.risks.push(Risk::MajorityLost { members: joined(lost) });
+    }
+    Ok(())
+}
+
+fn quotas(site: Site<'_>, is_restore: bool, found: &mut Forecast) -> Decision {
+    for overdraft in found.checked("the quotas", site.overdrafts())?.into_iter().flatten() {
+        let Overdraft { quota, resource, used, hard, is_scoped } = overdraft.clone();
+        if is_restore && !is_scoped {
+            found.refusals.push(Refusal::QuotaExceeded { quota, resource, used, hard });
+        } else {
+            found.risks.push(Risk::QuotaOverdrawn { quota, resource });
+        }
+    }
+    Ok(())
+}
+
+fn cannot_start(name: &str, cause: Unplaced) -> Refusal {
+    Refusal::CannotStartAgain { name: name.to_owned(), remedy: cause.remedy(), cause }
+}

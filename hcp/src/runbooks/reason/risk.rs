@@ -1,0 +1,108 @@
+//! Everything that a plan or a result warns of. The worst comes first. Programs rely on the ids.
+
+use super::placement::Unplaced;
+use super::text::reasons;
+use crate::GitOps;
+use crate::NextAction::{RepairEtcd, StopGracefully};
+
+reasons! {
+    /// A consequence that a person must know of. It does not stop the run.
+    Risk(cluster, namespace):
+
+    MajorityLost { members: String } = "majority-lost" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "no running node reaches the volumes of {members}, so the start of etcd will wait",
+        remedy: "bring a node back, or follow the commands that this step prints; delete no claim \
+            before",
+    }
+    OwnerRecreates { owner: GitOps, objects: String } = "owner-recreates" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{owner} owns {objects}, and may create a second cluster with the same machines \
+            on the source",
+        remedy: "switch off its sync before the move, without deleting the objects",
+    }
+    ReleaseDiffers { saved: String, running: String } = "release-differs" {
+        place: "HostedCluster {cluster}",
+        problem: "the data are from OpenShift {saved}, but the control plane has {running}",
+        remedy: "prefer a backup of that release; otherwise, check the ClusterOperators afterwards",
+    }
+    VolumesGone { claims: String } = "volumes-gone" {
+        place: "the hosted cluster {cluster}",
+        problem: "claims come back whose volumes were deleted since the backup: {claims}",
+        remedy: "afterwards, delete these claims, or restore their disks",
+    }
+    VolumesForgotten { volumes: String } = "volumes-forgotten" {
+        place: "the hosted cluster {cluster}",
+        problem: "disks that are newer than the backup lose their PersistentVolumes: {volumes}",
+        remedy: "take a backup first, from which you can read these objects",
+    }
+    MachinesHeld { nodes: String, machines: Vec<String> } = "machines-held" {
+        place: "the Machines in {namespace}",
+        problem: "the Nodes {nodes} are not known to be ready, so their Machines stay paused",
+        remedy: "restart their kubelets; when these Nodes are ready, release the Machines",
+        commands: [format!(
+            "kubectl -n {namespace} annotate machines.cluster.x-k8s.io {} cluster.x-k8s.io/paused-",
+            machines.join(" ")
+        )],
+    }
+    NodesAbsent { nodes: String } = "nodes-absent" {
+        place: "the hosted cluster {cluster}",
+        problem: "the Nodes {nodes} are not known to be ready",
+        remedy: "restart their kubelets, so that they register again",
+    }
+    NodesNewer { nodes: String, remedy: &'static str } = "nodes-newer" {
+        place: "the hosted cluster {cluster}",
+        problem: "the backup has no ready Node for the machines of {nodes}",
+        remedy: "{remedy}",
+    }
+    MemberLeft { member: String, cause: String } = "member-left" {
+        place: "Pod {namespace}/{member}",
+        problem: "etcd has to serve without {member}, because {cause}",
+        remedy: "after the restore, bring it back or replace it with `hcpctl etcd repair`; until then, \
+            one more failure can stop the API",
+        next: [RepairEtcd],
+    }
+    NoWayBack { name: String, cause: Unplaced } = "undo-cannot-start" {
+        place: "{namespace}/{name} on the source",
+        problem: "an undo could not start {name} on the source, because {cause}",
+    }
+    RoomContested { pods: String } = "room-contested" {
+        place: "the nodes of the management cluster",
+        problem: "nodes are full, and these pods may take the place of the stopped ones: {pods}",
+        remedy: "add a node first",
+    }
+    QuotaOverdrawn { quota: String, resource: String } = "quota-overdrawn" {
+        place: "ResourceQuota {namespace}/{quota}",
+        problem: "ResourceQuota {quota} is exceeded for {resource}, so stopped pods may not return",
+        remedy: "raise it first",
+    }
+    OwnerMayUnpause { owner: GitOps, objects: String } = "owner-may-unpause" {
+        place: "HostedCluster {cluster}",
+        problem: "{owner} owns {objects}, and may remove the pause",
+        remedy: "let it ignore spec.pausedUntil, or switch off its sync for this run",
+    }
+    KeyRotates = "key-rotates" {
+        place: "HostedCluster {cluster}",
+        problem: "the encryption key is being rotated, and the operator drops the old one at the end",
+        remedy: "if the API serves, wait for that end",
+    }
+    JobsRepeat { jobs: String } = "jobs-repeat" {
+        place: "the hosted cluster {cluster}",
+        problem: "work that was done since the backup may run again: {jobs}",
+    }
+    NodesOrphaned { nodes: String } = "nodes-orphaned" {
+        place: "the hosted cluster {cluster}",
+        problem: "the restored data have Nodes without a Machine: {nodes}",
+        remedy: "delete those whose instances are gone, unless a cloud controller does",
+    }
+    AuditEventsLost = "audit-events-lost" {
+        place: "HostedCluster {cluster}",
+        problem: "the fast stop loses the audit events that the webhook has not received yet",
+        remedy: "to keep them, stop the API servers gracefully, which takes 70 seconds",
+        next: [StopGracefully],
+    }
+    NotChecked { what: &'static str, cause: String } = "not-checked" {
+        place: "HostedCluster {cluster}",
+        problem: "{what} could not be checked: {cause}",
+    }
+}

@@ -1,0 +1,98 @@
+//! Predicts whether the scheduler finds a node for a pod that starts again.
+//!
+//! A stopped pod frees its own processors and memory, so requests are not added up. For a pod that
+//! has no node, the scheduler's verdict counts.
+
+use crate::runbooks::decision::{Decision, Site, if_answered};
+use crate::runbooks::effect::some_of;
+use crate::runbooks::reason::Unplaced;
+use crate::runbooks::view::placement::{CORDON, Demands, ManagementNode, NodeState};
+use crate::runbooks::view::workloads::{ETCD, PodView, Workload};
+
+/// Returns the nodes, or none if they cannot be read. The forecast names that gap.
+fn nodes(site: Site<'_>) -> Decision<&[ManagementNode]> {
+    Ok(if_answered(site.management_nodes())?.map_or(&[], Vec::as_slice))
+}
+
+/// Returns each silent node that has some of these pods, with their names.
+pub(crate) fn silent_nodes(site: Site<'_>, pods: &[&PodView]) -> Decision<Vec<(String, String)>> {
+    let silent = nodes(site)?.iter().filter(|node| node.state == NodeState::Silent);
+    let with_pods = silent.filter_map(|node| {
+        let own = pods.iter().filter(|pod| !pod.has_ended && pod.node.as_ref() == Some(&node.name));
+        let names = some_of(own.map(|pod| &pod.name));
+        (!names.is_empty()).then(|| (node.name.clone(), names))
+    });
+    Ok(with_pods.collect())
+}
+
+/// Returns the members of etcd whose new pods would get no node.
+pub(crate) fn unplaced_members(site: Site<'_>) -> Decision<Vec<(String, Unplaced)>> {
+    let Some(set) = &site.workloads()?.etcd else { return Ok(Vec::new()) };
+    let mut found = Vec::new();
+    for ordinal in 0..set.members.unwrap_or(set.workload.replicas) {
+        let member = format!("{ETCD}-{ordinal}");
+        let verdict = set.workload.pod(&member).and_then(|pod| pod.unschedulable.clone());
+        let cause = of_member(site, &set.workload, &member)?;
+        found
+            .extend(cause.or_else(|| verdict.map(Unplaced::Rejected)).map(|cause| (member, cause)));
+    }
+    Ok(found)
+}
+
+fn of_member(site: Site<'_>, etcd: &Workload, member: &str) -> Decision<Option<Unplaced>> {
+    let nodes = nodes(site)?;
+    if nodes.is_empty() {
+        return Ok(None);
+    }
+    let mut volumes = if_answered(site.member_volumes())?.into_iter().flatten();
+    let volume = volumes.find(|volume| volume.member == member);
+    let affinity = volume.and_then(|volume| volume.affinity.as_ref());
+    let reaching = nodes.iter().filter(|node| node.matches(affinity));
+    let is_dead = |node: &ManagementNode| matches!(node.state, NodeState::Silent | NodeState::Off);
+    if let Some(volume) = volume.filter(|_| reaching.clone().all(is_dead)) {
+        let volume = volume.name.clone();
+        return Ok(Some(Unplaced::VolumeLost { member: member.to_owned(), volume }));
+    }
+    let others = etcd.pods.iter().filter(|pod| pod.name != member);
+    let taken: Vec<_> = others
+        .filter_map(|pod| nodes.iter().find(|node| pod.node.as_ref() == Some(&node.name)))
+        .collect();
+    let own = etcd.pod(member).and_then(|pod| pod.node.as_ref());
+    let is_free = |node: &&ManagementNode| {
+        let mut domains =
+            etcd.demands.spread.iter().filter_map(|key| node.labels.get_key_value(key));
+        own == Some(&node.name)
+            || domains
+                .all(|(key, value)| taken.iter().all(|other| other.labels.get(key) != Some(value)))
+    };
+    Ok(obstacle(&etcd.demands, reaching.filter(is_free)))
+}
+
+/// Returns the reason why not even one pod of a Deployment would get a node.
+pub(crate) fn of_server(site: Site<'_>, server: &Workload) -> Decision<Option<Unplaced>> {
+    let nodes = nodes(site)?;
+    Ok(obstacle(&server.demands, nodes.iter()).filter(|_| !nodes.is_empty()))
+}
+
+/// Returns `None` if one of the nodes takes the pod, or else the obstacle that is easiest to remove.
+fn obstacle<'a>(
+    demands: &Demands,
+    nodes: impl Iterator<Item = &'a ManagementNode>,
+) -> Option<Unplaced> {
+    let mut easiest = Unplaced::NoNode;
+    for candidate in nodes.filter(|node| demands.selects(node)) {
+        let node = candidate.name.clone();
+        let found = if candidate.state == NodeState::Ready {
+            match demands.repelling(candidate)? {
+                taint if taint.key == CORDON => Unplaced::Cordoned { node },
+                taint => Unplaced::Tainted { node, taint: taint.key.clone() },
+            }
+        } else {
+            Unplaced::NotReady { node }
+        };
+        if !matches!(easiest, Unplaced::Cordoned { .. }) {
+            easiest = found;
+        }
+    }
+    Some(easiest)
+}

@@ -1,0 +1,105 @@
+//! [`Wanted`]: the data that a restore or a recovery asks for.
+//!
+//! A recorded moment is folded into a local file, so a plan writes nothing, and a read-only store is
+//! enough. The journal keeps the recipe, from which a later process gets the same file.
+
+use hcp_etcd::backup::{Backup, FoldRecipe, Moment};
+use serde::{Deserialize, Serialize};
+
+use super::adapter::connection::Connections;
+use super::error::Fault;
+use super::reason::Refusal;
+
+pub(super) enum Wanted {
+    /// The backup of the unfinished run, or else the newest one.
+    Default,
+    Backup(Box<Backup>),
+    At(Moment),
+}
+
+/// The origin of a backup that exists only as a local file. The journal stores this.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Fold {
+    /// The moment that the caller has named. `latest` means other data by now.
+    at: String,
+    recipe: FoldRecipe,
+}
+
+impl Wanted {
+    pub(super) fn named(backup: Option<&Backup>) -> Self {
+        backup.map_or(Self::Default, |backup| Self::Backup(Box::new(backup.clone())))
+    }
+
+    /// Returns the backup that the caller names. A repeated moment names that of the `unfinished` run.
+    pub(super) async fn resolve(
+        self,
+        connections: &mut Connections,
+        unfinished: Option<(&Backup, Option<&Fold>)>,
+    ) -> Result<(Option<Backup>, Option<Fold>), Fault> {
+        let kept = unfinished.and_then(|(_, fold)| fold.cloned());
+        let moment = match self {
+            Self::Default => return Ok((None, kept)),
+            Self::Backup(backup) => return Ok((Some(*backup), None)),
+            Self::At(moment) => moment,
+        };
+        let at = text_of(moment);
+        let earlier = unfinished.map(|(backup, _)| backup).filter(|backup| backup.folded.is_some());
+        // Without a recipe, the run has stored its fold.
+        let is_repeated = kept.as_ref().map_or(moment == Moment::Latest, |fold| fold.at == at);
+        if earlier.is_some() && is_repeated {
+            return Ok((None, kept));
+        }
+        let cluster = connections.location.target.to_string();
+        let local = connections.store.fold_locally(&cluster, moment).await?;
+        if earlier.is_some_and(|backup| backup.revision == local.backup.revision) {
+            return Ok((None, kept));
+        }
+        connections.store = local.store;
+        Ok((Some(local.backup), Some(Fold { at, recipe: local.recipe })))
+    }
+}
+
+impl Fold {
+    /// Makes the file of an earlier process again.
+    pub(super) async fn repeat(
+        &self,
+        connections: &mut Connections,
+        backup: &Backup,
+    ) -> Result<(), Fault> {
+        let local = connections.store.fold_again(&backup.cluster, &self.recipe).await?;
+        connections.store = local.store;
+        if local.backup.sha256 == backup.sha256 {
+            Ok(())
+        } else {
+            Err(Refusal::FoldDiffers { backup: backup.id().to_owned() }.into())
+        }
+    }
+}
+
+fn text_of(moment: Moment) -> String {
+    match moment {
+        Moment::Time(time) => time.to_string(),
+        Moment::Revision(revision) => revision.to_string(),
+        _ => "latest".to_owned(),
+    }
+}
+
+/// Reads and writes a moment as the text that `--at` takes.
+pub(super) mod as_text {
+    use serde::de::Error as _;
+    use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer};
+
+    use super::{Moment, text_of};
+
+    #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
+    pub(crate) fn serialize<S: Serializer>(at: &Option<Moment>, to: S) -> Result<S::Ok, S::Error> {
+        at.map(text_of).serialize(to)
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
+        from: D,
+    ) -> Result<Option<Moment>, D::Error> {
+        let text = Option::<String>::deserialize(from)?;
+        text.map(|text| text.parse().map_err(D::Error::custom)).transpose()
+    }
+}
