@@ -164,7 +164,7 @@ async fn a_moment_is_restored_without_a_write_to_the_store(bed: &Bed) {
     }
     bed.plane.write("unrecorded").await.unwrap();
     let files = || bed.ctl.command("/usr/bin/find").args(["store", "-ls"]).output().unwrap().stdout;
-    let objects = "get hostedclusters,statefulsets,secrets -A -o jsonpath={..resourceVersion}";
+    let objects = "get hostedclusters,statefulsets,secrets -A -o jsonpath={.items[*].metadata.resourceVersion}";
     let before = (files(), bed.kubectl(objects).await);
     bed.ctl.ends("restore clusters/prod --at latest --dry-run", 0).await;
     assert_eq!((files(), bed.kubectl(objects).await), before);
