@@ -48,6 +48,10 @@ const ROWS: &[Row] = &[
     ("cannot-start-again", &[], |view| demand(view, API_SERVER, json!({ "nodeSelector": { "a": "b" } }))),
     ("node-silent", &[Dead(2)], |_| {}),
     ("member-left", &[Gone(2)], |_| {}),
+    ("member-left", &[Gone(2)], |view| {
+        let etcd = view.workload(ETCD);
+        (etcd.pods[2].deleted, etcd.updated) = (etcd.pods[2].created, 2);
+    }),
     ("majority-lost not-checked", &[Gone(1), Gone(2)], |_| {}),
     ("disk-full", &[Trouble::DiskFull(1)], |_| {}),
     ("quota-exceeded", &[Trouble::QuotaLowered], |_| {}),

@@ -172,9 +172,13 @@ pub(crate) fn none_rolls_out<'a>(
     site: Site<'_>,
     workloads: impl IntoIterator<Item = &'a Workload>,
 ) -> Decision {
-    let rolling = workloads
-        .into_iter()
-        .filter(|workload| workload.ready > 0 && workload.updated < workload.existing);
+    let rolling = workloads.into_iter().filter(|workload| {
+        // A StatefulSet counts a terminating pod as existing, but never as updated.
+        let terminating = workload.pods.iter().filter(|pod| pod.deleted.is_some()).count();
+        let uncounted = if workload.kind == STATEFUL_SET { terminating } else { 0 };
+        let not_updated = usize::try_from(workload.existing - workload.updated).unwrap_or(0);
+        workload.ready > 0 && not_updated > uncounted
+    });
     refuse_each(rolling.map(|workload| Refusal::WorkloadRollsOut {
         side: site.side,
         kind: workload.kind,
