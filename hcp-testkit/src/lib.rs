@@ -70,6 +70,8 @@ mod registry;
 mod s3;
 mod self_signed;
 mod server_process;
+mod shifted_clock;
+mod slow_link;
 mod stores;
 mod writer;
 
@@ -103,6 +105,8 @@ pub use registry::Registry;
 #[cfg(feature = "s3")]
 pub use s3::S3Server;
 pub use self_signed::SelfSigned;
+pub use shifted_clock::ShiftedClock;
+pub use slow_link::SlowLink;
 pub use writer::{Ledger, LostWrite, LostWrites, Writer};
 
 #[cfg(doctest)]

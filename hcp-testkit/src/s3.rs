@@ -23,7 +23,7 @@ use tower::BoxError;
 
 use crate::kube_faults::{Script, strike};
 use crate::registry::trusting;
-use crate::{Harm, KubeCall, KubeFault, Pki, TestkitError};
+use crate::{Harm, KubeCall, KubeFault, Pki, SlowLink, TestkitError};
 
 const BUCKET: &str = "backups";
 
@@ -31,6 +31,7 @@ const BUCKET: &str = "backups";
 #[derive(Debug)]
 pub struct S3Server {
     config: S3Config,
+    port: u16,
     ca: PathBuf,
     faults: Arc<Faults>,
     dir: TempDir,
@@ -87,7 +88,7 @@ impl S3Server {
         config.path_style = true;
         config.access_key = Some((Self::KEY_ID.to_owned(), Self::SECRET.into()));
         config.tls = Some(trusting(pki.ca())?);
-        Ok(Self { config, ca: pki.ca().to_owned(), faults, dir, _task: task })
+        Ok(Self { config, port, ca: pki.ca().to_owned(), faults, dir, _task: task })
     }
 
     /// Returns the path of the certificate of the server's authority, in PEM format.
@@ -100,6 +101,20 @@ impl S3Server {
     #[must_use]
     pub const fn config(&self) -> &S3Config {
         &self.config
+    }
+
+    /// Starts a link to the server. Also returns the configuration of a client that uses it.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if no port is free.
+    pub async fn behind_link(
+        &self,
+        bits_per_second: u32,
+    ) -> Result<(SlowLink, S3Config), TestkitError> {
+        let (link, mut config) =
+            (SlowLink::start(self.port, bits_per_second).await?, self.config.clone());
+        config.endpoint = Some(format!("https://localhost:{}", link.port()));
+        Ok((link, config))
     }
 
     /// Returns the directory with the objects of the bucket.

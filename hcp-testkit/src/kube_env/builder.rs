@@ -26,6 +26,7 @@ use crate::{Certificate, EtcdCluster, KubeAssets, Pki, TestkitError};
 #[derive(Debug, Clone, Default)]
 pub struct KubeEnvBuilder {
     controller_manager: bool,
+    etcd_members: Option<usize>,
     apiserver_args: Vec<String>,
     controller_manager_args: Vec<String>,
 }
@@ -47,6 +48,13 @@ impl KubeEnvBuilder {
     #[must_use]
     pub const fn with_controller_manager(mut self) -> Self {
         self.controller_manager = true;
+        self
+    }
+
+    /// Sets the number of etcd's members. The default is one.
+    #[must_use]
+    pub const fn etcd_members(mut self, members: usize) -> Self {
+        self.etcd_members = Some(members);
         self
     }
 
@@ -80,7 +88,11 @@ impl KubeEnvBuilder {
         let began = Instant::now();
         let deadline = began + PATIENCE;
         let assets = KubeAssets::find()?;
-        let etcd = EtcdCluster::builder().members(1).arg("--unsafe-no-fsync").start().await?;
+        let etcd = EtcdCluster::builder()
+            .members(self.etcd_members.unwrap_or(1))
+            .arg("--unsafe-no-fsync")
+            .start()
+            .await?;
         let files = Files::new()?;
         let layout = files.layout(&assets);
         let mut ports = Ports::default();
@@ -145,7 +157,8 @@ impl KubeEnvBuilder {
     ) -> Result<ServerProcess, TestkitError> {
         let no_tls = || TestkitError::Unexpected("etcd has no TLS".into());
         let tls = etcd.client_tls().ok_or_else(no_tls)?;
-        let url = etcd.declared(0).client_url.to_string();
+        let urls = etcd.topology().members().iter().map(|member| member.client_url.to_string());
+        let url = urls.collect::<Vec<_>>().join(",");
         let mut command = layout.apiserver(port, &url, tls);
         command.args(&self.apiserver_args);
         ServerProcess::start("kube-apiserver", command, layout.dir)
