@@ -12,6 +12,12 @@ pub(crate) fn after(start: Timestamp, duration: Duration) -> Timestamp {
         .unwrap_or(Timestamp::MAX)
 }
 
+/// Returns `end` minus `duration`, or the earliest possible time.
+#[cfg(feature = "backup")]
+pub(crate) fn before(end: Timestamp, duration: Duration) -> Timestamp {
+    end.checked_sub(duration).unwrap_or(Timestamp::MIN)
+}
+
 /// The lowest speed at which a member reads its database from a slow disk, in bytes per second.
 const READ_PER_SECOND: u64 = 10 << 20;
 

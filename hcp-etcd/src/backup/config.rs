@@ -48,6 +48,9 @@ pub struct StoreConfig {
     /// A file with public `minisign` keys. A backup that none of them has signed is refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trusted_keys_file: Option<PathBuf>,
+    /// Forbids plain writes. The store keeps this rule, so it also binds commands without this setting.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub require_encryption: bool,
 }
 
 impl StoreConfig {
@@ -69,6 +72,9 @@ impl StoreConfig {
         }
         if self.plain_snapshots {
             store = store.with_plain_snapshots();
+        }
+        if self.require_encryption {
+            store = store.with_required_encryption();
         }
         if !self.compression {
             return Ok(store);

@@ -6,12 +6,20 @@
 pub(super) mod batch;
 pub(super) mod chain;
 mod changes;
+mod clock_watch;
 pub(super) mod coverage;
+mod etcd;
+#[cfg(test)]
+mod model;
 mod moment;
 mod recorder;
+mod resume;
 pub(super) mod segment;
 mod session;
+pub(super) mod step;
+pub(super) mod timeline;
+pub(super) mod trail;
 
 pub use self::changes::{ChangeKind, Changes, RecordedChange};
-pub use self::moment::{Folded, Moment, Recorded, Span, Unusable};
+pub use self::moment::{Folded, Moment, Recorded, SegmentCheck, Span, UnprovedSeam, Unusable};
 pub use self::recorder::{Recorder, Recording};

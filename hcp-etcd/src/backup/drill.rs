@@ -30,7 +30,7 @@ const SOCKET: &str = "client:0";
 const PATIENCE: Duration = Duration::from_secs(10 * 60);
 /// The database, below the directory of the drill.
 const DATABASE: &str = "data/member/snap/db";
-/// The room for etcd beyond the size of the backup, in bytes. Its default quota would refuse writes to a large one.
+/// The room for etcd beyond the size of the backup, in bytes, if the cluster's quota is unknown.
 const HEADROOM: u64 = 1 << 30;
 const POLL: Duration = Duration::from_millis(100);
 
@@ -65,7 +65,8 @@ struct Server(Child);
 
 impl BackupStore {
     /// Restores a backup into a temporary etcd, compares the two, tries a write, and deletes the etcd. Also reads its
-    /// attachment, and decrypts it if the store has an identity.
+    /// attachment, and decrypts it if the store has an identity. etcd has the quota of the cluster, if
+    /// the backup names it.
     ///
     /// This etcd listens on a socket in a private directory, so nobody else can connect to it. It ends together with
     /// the returned future, or with your program: see [`Scratch`].
@@ -91,8 +92,9 @@ impl BackupStore {
         let alarms = spawn_blocking(move || alarms(&database)).await;
         let alarms =
             alarms.map_err(|panic| failed(panic.to_string()))?.map_err(RestoreError::from)?;
+        let quota = backup.source().quota.unwrap_or(backup.size + HEADROOM);
         let program = self.programs.join("etcd");
-        let mut server = Server::start(&program, &scratch, backup.size).map_err(|error| {
+        let mut server = Server::start(&program, &scratch, quota).map_err(|error| {
             let program = program.display();
             failed(format!("{program}: {error}; {NO_ETCD}"))
         })?;
@@ -117,7 +119,7 @@ impl BackupStore {
 }
 
 impl Server {
-    fn start(program: &Path, scratch: &Scratch, size: u64) -> io::Result<Self> {
+    fn start(program: &Path, scratch: &Scratch, quota: u64) -> io::Result<Self> {
         let directory = scratch.path();
         let log = File::create(directory.join("log"))?;
         let mut command = Command::new(program);
@@ -137,7 +139,7 @@ impl Server {
             .arg("--advertise-client-urls=http://localhost:2379")
             .arg(format!("--initial-advertise-peer-urls={PEER}"))
             .arg(format!("--initial-cluster=drill={PEER}"))
-            .arg(format!("--quota-backend-bytes={}", size + HEADROOM))
+            .arg(format!("--quota-backend-bytes={quota}"))
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(log)
@@ -216,7 +218,7 @@ async fn write(client: &mut Client) -> Result<(), String> {
         Err(late) => late.to_string(),
     };
     Err(format!(
-        "etcd refuses a write: {problem}; check the scratch directory's disk, or try another backup"
+        "etcd refuses a write: {problem}; compare the backup's size with the cluster's quota, check the scratch directory's disk, or try another backup"
     ))
 }
 

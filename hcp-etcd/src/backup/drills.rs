@@ -5,19 +5,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use object_store::path::Path;
+use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
+use super::manifest::directory;
 #[cfg(feature = "metrics")]
 use super::metrics::TimeMetric;
-use super::{Backup, BackupError, BackupStore, Schedule};
+use super::{Backup, BackupError, BackupStore, Folded, LocalFold, Schedule};
 use crate::clock::{Clock as _, SystemClock};
 
 /// The longest pause after a failure, and while the store has no backup.
 const RETRY_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
-/// Runs a [`drill`](BackupStore::drill) with the newest backup of one cluster: at once, and then on a schedule.
+/// Runs a [`drill`](BackupStore::drill) with the newest backup of one cluster, and one with a
+/// fold of its recording. The store keeps the result, so a new process drills at once only if a
+/// drill is due, or the last one has failed.
 ///
 /// It needs `etcd` and `etcdutl`, and the private key if the snapshots are encrypted.
 #[derive(Debug)]
@@ -39,6 +44,13 @@ pub struct DrillState {
     pub proved: Option<Timestamp>,
     /// The error of the last drill, if it has failed.
     pub problem: Option<Arc<BackupError>>,
+}
+
+/// The record in the store.
+#[derive(Serialize, Deserialize)]
+struct LastDrill {
+    proved: Option<Timestamp>,
+    has_failed: bool,
 }
 
 impl Drills {
@@ -80,14 +92,31 @@ impl Drills {
     /// Runs drills until `stop` is cancelled. After a failure, it tries again within an hour.
     pub async fn run(self, stop: CancellationToken) {
         let working = async {
+            let mut has_passed = Box::pin(self.recall()).await || self.turn().await;
             loop {
-                let longest = if self.turn().await { Duration::MAX } else { RETRY_INTERVAL };
+                let longest = if has_passed { Duration::MAX } else { RETRY_INTERVAL };
                 let now = SystemClock.now();
                 let pause = self.schedule.next(now).duration_since(now).unsigned_abs();
                 tokio::time::sleep(pause.min(longest)).await;
+                has_passed = self.turn().await;
             }
         };
         stop.run_until_cancelled(working).await;
+    }
+
+    /// Shows the result of an earlier process. Returns `true` if no drill is due.
+    async fn recall(&self) -> bool {
+        let stored = self.store.record(&self.path(), &[]).await.unwrap_or_else(|error| {
+            warn!(cluster = self.cluster, %error, "the result of the last drill is unknown");
+            None
+        });
+        let now = SystemClock.now();
+        let Some(LastDrill { proved: Some(proved), has_failed }) = stored else { return false };
+        if proved > now {
+            return false;
+        }
+        self.show_proof(proved);
+        !has_failed && proved >= self.schedule.last(now)
     }
 
     /// Returns `true` if a backup is proved.
@@ -99,13 +128,14 @@ impl Drills {
             Ok(Some(backup)) => {
                 info!(cluster, backup = backup.id(), "a drill has proved the backup");
                 let now = SystemClock.now();
-                #[cfg(feature = "metrics")]
-                self.metric.iter().for_each(|metric| metric.set(now));
-                let _ = self.state.send_replace(DrillState { proved: Some(now), problem: None });
+                self.remember(LastDrill { proved: Some(now), has_failed: false }).await;
+                self.show_proof(now);
                 true
             }
             Err(error) => {
                 warn!(cluster, error = &error as &dyn Error, "a drill has failed");
+                let proved = self.state.borrow().proved;
+                self.remember(LastDrill { proved, has_failed: true }).await;
                 self.state.send_modify(|state| state.problem = Some(Arc::new(error)));
                 false
             }
@@ -115,6 +145,32 @@ impl Drills {
     async fn drill_newest(&self) -> Result<Option<Backup>, BackupError> {
         let listing = self.store.listing(&self.cluster).await?;
         let Some(newest) = listing.newest()? else { return Ok(None) };
-        Ok(Some(self.store.drill(newest).await?.backup))
+        let drill = self.store.drill(newest).await?;
+        if !self.store.recorded(&self.cluster, &listing.backups).await?.spans.is_empty() {
+            let LocalFold { store, backup, .. } =
+                self.store.fold_recorded_end(&self.cluster).await?;
+            for warning in backup.folded.as_deref().map(Folded::warnings).unwrap_or_default() {
+                warn!(cluster = self.cluster, "{warning}");
+            }
+            store.drill(&backup).await?;
+        }
+        Ok(Some(drill.backup))
+    }
+
+    fn show_proof(&self, time: Timestamp) {
+        #[cfg(feature = "metrics")]
+        self.metric.iter().for_each(|metric| metric.set(time));
+        let _ = self.state.send_replace(DrillState { proved: Some(time), problem: None });
+    }
+
+    /// A drill needs no permission to write.
+    async fn remember(&self, result: LastDrill) {
+        if let Err(error) = Box::pin(self.store.put_record(&self.path(), &result)).await {
+            warn!(cluster = self.cluster, %error, "the drill will be repeated after a restart");
+        }
+    }
+
+    fn path(&self) -> Path {
+        directory(&self.cluster).join("last.drill")
     }
 }

@@ -3,6 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use jiff::Timestamp;
+
 use crate::health::names_missing_permission;
 use crate::recovery::{ApiError, ApiErrorKind};
 use crate::snapshot::RestoreError;
@@ -160,13 +162,17 @@ pub enum BackupError {
         is_missing: bool,
     },
     /// A moment cannot be folded.
-    #[error("{problem}{}", last_good.map(|it| format!("; the last good revision is {it}")).unwrap_or_default())]
+    #[error("{problem}{}{}", nearest(*proved_before, *proved_after), last_good.map(|it| format!("; the last good revision is {it}")).unwrap_or_default())]
     #[non_exhaustive]
     NotRecorded {
         /// The gap or the damage.
         problem: String,
         /// The newest revision before it that can be folded.
         last_good: Option<u64>,
+        /// For a time: the nearest earlier one whose revision is proved.
+        proved_before: Option<Timestamp>,
+        /// For a time: the nearest later one whose revision is proved.
+        proved_after: Option<Timestamp>,
     },
     /// An etcd does not have the history of a backup, so no tail is sent.
     #[error("the {role} etcd {problem}; nothing was written")]
@@ -177,6 +183,37 @@ pub enum BackupError {
         /// The difference.
         problem: &'static str,
     },
+    /// A time stands for two states, because the clock of the recorder has stepped back.
+    #[error("{time} occurred twice, because the recorder's clock stepped back; name a revision{}", nearest(*proved_before, *proved_after))]
+    #[non_exhaustive]
+    RepeatedTime {
+        /// The time.
+        time: Timestamp,
+        /// The nearest earlier time whose revision is proved.
+        proved_before: Option<Timestamp>,
+        /// The nearest later time whose revision is proved.
+        proved_after: Option<Timestamp>,
+    },
+    /// Two recordings under one name have different data for the same time.
+    #[error("{} and {} have different data for the same time, so two clusters have one name, or a clock was wrong; move the wrong folder away", folders[0].escape_debug(), folders[1].escape_debug())]
+    #[non_exhaustive]
+    TwoClusters {
+        /// The folders of their segments.
+        folders: [String; 2],
+    },
+    /// A recorder does not begin, because another cluster is being recorded under its name.
+    #[error("another cluster is being recorded into {}; give each cluster its own name in the store", folder.escape_debug())]
+    #[non_exhaustive]
+    NameInUse {
+        /// The folder of that recording.
+        folder: String,
+    },
+    /// The store requires encryption, and the data would be plain.
+    #[error(
+        "the store requires encryption, so nothing was written; give it recipients, and do not ask for plain snapshots"
+    )]
+    #[non_exhaustive]
+    EncryptionRequired,
 }
 
 impl BackupError {
@@ -204,16 +241,21 @@ impl BackupError {
             | Self::Signature { .. }
             | Self::NotRecorded { .. }
             | Self::OtherHistory { .. }
+            | Self::RepeatedTime { .. }
+            | Self::TwoClusters { .. }
+            | Self::NameInUse { .. }
+            | Self::EncryptionRequired
             | Self::Key { .. }
             | Self::Import { .. } => false,
         }
     }
 
-    /// Returns `true` if an attachment cannot be stored, because the store has no public keys. Give
+    /// Returns `true` if data cannot be stored, because the store has no public keys. Give
     /// it some with `BackupStore::with_recipients`.
     #[must_use]
     pub fn needs_recipients(&self) -> bool {
         matches!(self, Self::Config(problem) if problem.starts_with(NO_RECIPIENTS))
+            || matches!(self, Self::EncryptionRequired)
     }
 
     /// Returns `true` if nothing was written, because the store has trusted keys but none of their signing keys.
@@ -271,7 +313,26 @@ fn keys(keys: &[String]) -> String {
         .join(", ")
 }
 
+fn nearest(before: Option<Timestamp>, after: Option<Timestamp>) -> String {
+    match (before, after) {
+        (Some(before), Some(after)) => {
+            format!("; the nearest proved times are {before} and {after}")
+        }
+        (Some(time), None) | (None, Some(time)) => format!("; the nearest proved time is {time}"),
+        (None, None) => String::new(),
+    }
+}
+
+pub(super) fn not_recorded(problem: impl Into<String>, last_good: Option<u64>) -> BackupError {
+    let problem = problem.into();
+    BackupError::NotRecorded { problem, last_good, proved_before: None, proved_after: None }
+}
+
 pub(super) fn unusable_file(path: &Path) -> impl Fn(io::Error) -> BackupError + use<> {
     let path = path.to_owned();
     move |source| BackupError::File { path: path.clone(), source }
+}
+
+pub(super) fn damaged(path: &object_store::path::Path, problem: &str) -> BackupError {
+    BackupError::Damaged { object: path.to_string(), problem: problem.to_owned() }
 }

@@ -1,41 +1,46 @@
 //! The HTTP client of all stores. It uses the TLS configuration or the crypto provider of the host.
 
 use std::error::Error;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use std::{fmt, io, iter};
 
 use async_trait::async_trait;
-use http_body_util::BodyExt;
 use hyper::{Method, Uri};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use object_store::client::{
-    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody,
-    HttpResponse, HttpResponseBody, HttpService,
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse,
+    HttpResponseBody, HttpService,
 };
 use object_store::signer::Url;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::{CertificateError, ClientConfig, RootCertStore};
+use tokio::sync::watch;
+use tracing::warn;
 
 use super::BackupError;
 use super::environment::Environment;
+use super::progress::{Receiving, Sending, silence, silent};
 use super::proxy::Route;
 use super::retries::Outage;
 use crate::grpc::ServerVerifier;
 
-/// The time limit for one request, until its answer begins. A request sends up to 8 MiB.
-const PATIENCE: Duration = Duration::from_secs(120);
+/// The time without progress after which a request fails.
+const LONGEST_SILENCE: Duration = Duration::from_secs(120);
+/// The same for each attempt. The first soon replaces a dead connection; the last suits a slow server.
+const SILENCES: [Duration; 3] = [Duration::from_secs(4), Duration::from_secs(16), LONGEST_SILENCE];
 /// Every request may be sent again. If something must happen only once, the request is conditional, and its result is checked.
 const RETRY: HttpErrorKind = HttpErrorKind::Request;
 
 /// Sends the requests of the store.
 #[derive(Clone)]
 pub(super) struct Http {
-    client: Client<HttpsConnector<Route>, HttpRequestBody>,
+    client: Arc<Mutex<Client<HttpsConnector<Route>, Sending>>>,
+    connector: HttpsConnector<Route>,
     route: Route,
 }
 
@@ -58,16 +63,33 @@ impl Http {
             .https_or_http()
             .enable_http1()
             .wrap_connector(route.clone());
-        Ok(Self { client: Client::builder(TokioExecutor::new()).build(connector), route })
+        Ok(Self { client: Arc::new(Mutex::new(pool(&connector))), connector, route })
     }
 
-    async fn send(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let server = request.uri().clone();
-        let answer = tokio::time::timeout(PATIENCE, self.client.request(request)).await;
-        let answer = answer.map_err(|late| self.explain(&server, &late))?;
-        let answer = answer.map_err(|error| self.explain(&server, &error))?;
-        Ok(answer
-            .map(|body| HttpResponseBody::new(body.map_err(|error| HttpError::new(RETRY, error)))))
+    /// Sends a request, and repeats it with more patience if the connection is silent.
+    async fn send(&self, request: &HttpRequest) -> Result<HttpResponse, HttpError> {
+        let client = || self.client.lock().unwrap_or_else(PoisonError::into_inner);
+        let server = request.uri();
+        // A server may need minutes to join the parts of an upload.
+        let joins = request.method() == Method::POST && continues_upload(request);
+        for &patience in if joins { &[LONGEST_SILENCE][..] } else { &SILENCES } {
+            let sent = watch::Sender::new(0);
+            let answering =
+                client().request(request.clone().map(|body| Sending::new(body, sent.clone())));
+            tokio::select! {
+                biased;
+                answer = answering => {
+                    let answer = answer.map_err(|error| self.explain(server, &error))?;
+                    let receiving = |body| Receiving::new(body, patience * 2);
+                    return Ok(answer.map(receiving).map(HttpResponseBody::new));
+                }
+                () = silence(&sent, patience) => {}
+            }
+            warn!(host = server.host(), ?patience, "a connection to the store is silent");
+            // A firewall that has forgotten this connection has forgotten the idle ones, too.
+            *client() = pool(&self.connector);
+        }
+        Err(self.explain(server, &silent(LONGEST_SILENCE)))
     }
 
     /// Puts the causes into the text. Alone, it would be "client error (Connect)".
@@ -99,6 +121,10 @@ impl Http {
             format!("{}{}{remedy}", texts.join(": "), proxy.unwrap_or_default()).into(),
         )
     }
+}
+
+fn pool(connector: &HttpsConnector<Route>) -> Client<HttpsConnector<Route>, Sending> {
+    Client::builder(TokioExecutor::new()).build(connector.clone())
 }
 
 /// Returns `true` if requests can be sent to this URL. `object_store` uses both parsers, and panics if one fails.
@@ -162,7 +188,7 @@ impl HttpService for Http {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let mut outage = Outage::default();
         loop {
-            let answer = self.send(request.clone()).await;
+            let answer = self.send(&request).await;
             let may_pass = match &answer {
                 Ok(answer) => matches!(answer.status().as_u16(), 429 | 500 | 502..=504),
                 Err(error) => error.kind() == RETRY,

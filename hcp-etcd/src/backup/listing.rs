@@ -16,6 +16,9 @@ pub struct Listing {
     pub backups: Vec<Backup>,
     /// The entries with a flaw, the last written first. Show them wherever you show the backups.
     pub flawed: Vec<Flawed>,
+    /// The number of older manifests that a [recent listing](super::BackupStore::recent_listing) has
+    /// not read.
+    pub unread: usize,
 }
 
 /// A manifest that cannot be read, or whose backup has lost a file or has a time in the future.

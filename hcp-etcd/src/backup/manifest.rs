@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
+use crate::health::HashKv;
 use crate::snapshot::{EncryptionKey, Sha256Digest};
 use crate::time::{after, whole_seconds};
 use crate::topology::{ClusterId, MemberName};
@@ -80,6 +81,17 @@ pub struct Backup {
     pub(super) encoded: Option<Box<Encoded>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) attachment: Option<Box<Attached>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) source: Option<Box<Source>>,
+}
+
+/// The entry of a manifest for the reports of the member. Version 0.1.1 has stored none.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Source {
+    /// The space quota in bytes, with which a drill runs.
+    pub(super) quota: Option<u64>,
+    /// The hash shortly before the snapshot, by which a recorder recognizes the history.
+    pub(super) hash: Option<HashKv>,
 }
 
 /// The entry of a manifest for a compressed or encrypted file. Size and digest are those of the stored bytes.
@@ -146,6 +158,10 @@ impl Backup {
     /// Returns `true` if the clock was wrong when the backup was taken, or is wrong now.
     pub(super) fn is_from_future(&self, now: Timestamp) -> bool {
         self.time > after(now, CLOCKS_DIFFER)
+    }
+
+    pub(super) fn source(&self) -> Source {
+        self.source.as_deref().copied().unwrap_or_default()
     }
 
     pub(super) fn path(&self) -> Path {

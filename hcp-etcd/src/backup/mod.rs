@@ -94,6 +94,7 @@ mod manifest;
 pub(crate) mod metrics;
 mod pipe;
 mod profile;
+mod progress;
 mod proxy;
 mod retention;
 mod retries;
@@ -115,8 +116,8 @@ pub use attachment::Attachment;
 pub use azure::AzureConfig;
 pub use config::StoreConfig;
 pub use continuous::{
-    ChangeKind, Changes, Folded, Moment, Recorded, RecordedChange, Recorder, Recording, Span,
-    Unusable,
+    ChangeKind, Changes, Folded, Moment, Recorded, RecordedChange, Recorder, Recording,
+    SegmentCheck, Span, UnprovedSeam, Unusable,
 };
 pub use drill::Drill;
 pub use drills::{DrillState, Drills};

@@ -62,6 +62,20 @@ impl Service<Uri> for Route {
     }
 
     fn call(&mut self, server: Uri) -> Self::Future {
+        let connecting = self.connect(server);
+        // The kernel would otherwise take megabytes at once, and a slow link would look silent.
+        #[cfg(target_os = "linux")]
+        let connecting = connecting
+            .inspect_ok(|stream| {
+                let _ = socket2::SockRef::from(stream.inner()).set_tcp_notsent_lowat(128 << 10);
+            })
+            .boxed();
+        connecting
+    }
+}
+
+impl Route {
+    fn connect(&self, server: Uri) -> <Self as Service<Uri>>::Future {
         let mut tcp = HttpConnector::new();
         let Some(proxy) = self.proxy_for(&server) else {
             tcp.enforce_http(false);

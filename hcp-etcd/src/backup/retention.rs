@@ -125,6 +125,7 @@ pub(super) mod tests {
             file: format!("{hours_ago}.db"),
             imported: None,
             folded: None,
+            source: None,
             encoded: None,
             attachment: None,
         }

@@ -2,7 +2,6 @@
 
 use std::error::Error;
 use std::fmt;
-use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,9 +22,12 @@ use super::manifest::stem;
 #[cfg(feature = "metrics")]
 use super::metrics::OfCluster;
 use super::source::openshift_id;
+use super::store::Claimant;
 use super::{Attachment, Backup, BackupError, BackupStore, Retention, Schedule};
 
-/// The pause after a failure, and while another replica takes the backup.
+/// The pause while another replica has the claim.
+const CLAIM_POLL: Duration = Duration::from_secs(20);
+/// The pause after a failure.
 const RETRY: Duration = Duration::from_secs(5 * 60);
 /// The time limit for removing the claim.
 const GOODBYE: Duration = Duration::from_secs(5);
@@ -63,7 +65,7 @@ pub struct Backups {
     attach: Option<Attach>,
     permits: Arc<Semaphore>,
     on_deletion: Box<dyn Fn(&Backup) + Send + Sync>,
-    replica: String,
+    replica: Claimant,
     claim: Option<Path>,
     /// A revision that etcd had reached at this time. A later backup with a lower one is of another etcd.
     reached: Option<(Timestamp, u64)>,
@@ -80,12 +82,12 @@ impl Backups {
     #[must_use]
     pub fn new(store: BackupStore, cluster: impl Into<String>, client: Client) -> Self {
         Self {
-            store,
+            store: store.with_cache(),
             cluster: cluster.into(),
             client,
             schedule: Schedule::default(),
             retention: Retention::default(),
-            replica: format!("{:016x}", RandomState::new().hash_one(())),
+            replica: Claimant::new(),
             claim: None,
             attach: None,
             permits: Arc::new(Semaphore::new(1)),
@@ -195,7 +197,7 @@ impl Backups {
                 let pause = Duration::try_from(next.duration_since(SystemClock.now()));
                 pause.unwrap_or_default().min(LOOK)
             }
-            Ok(None) => RETRY,
+            Ok(None) => CLAIM_POLL,
             Err(error) => {
                 let (hosted_cluster, cause) = (self.client.topology().name(), &error as &dyn Error);
                 warn!(
@@ -283,13 +285,22 @@ impl Backups {
         name: Timestamp,
         has_snapshot: bool,
     ) -> Result<bool, BackupError> {
-        self.claim = self.store.claim(slot, &self.cluster, &self.replica).await?;
+        self.claim = self.replica.claim(&self.store, &self.cluster, slot).await?;
+        let Some(claim) = self.claim.clone() else { return Ok(false) };
         // Another replica may have finished, and given up its claim, since the listing.
-        if self.claim.is_none() || self.store.has_manifest(&self.cluster, name).await? {
+        if self.store.has_manifest(&self.cluster, name).await? {
             return Ok(false);
         }
+        let renewing = self.replica.clone().renew(self.store.clone(), claim);
+        tokio::select! {
+            taken = self.take_whole(name, has_snapshot) => taken.map(|()| true),
+            never = renewing => match never {},
+        }
+    }
+
+    async fn take_whole(&mut self, name: Timestamp, has_snapshot: bool) -> Result<(), BackupError> {
         match self.attachment().await {
-            Ok(attachment) => self.take(name, attachment).await.map(|()| true),
+            Ok(attachment) => self.take(name, attachment).await,
             Err(source) => {
                 if !has_snapshot {
                     self.take(name, None).await?;
@@ -349,7 +360,7 @@ impl Backups {
         (self.on_deletion)(expired);
     }
 
-    /// Lets another replica take the backup at once. If this replica is killed instead, the others wait for an hour.
+    /// Lets another replica take the backup at once. If this replica is killed instead, the others wait for a minute.
     async fn release(&mut self) {
         if let Some(claim) = &self.claim {
             // The claim is cleaned up later if this fails.

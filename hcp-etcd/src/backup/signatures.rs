@@ -26,6 +26,27 @@ impl Signatures {
         Err(BackupError::Config(format!("{NO_SIGNING_KEY}; {remedy}")))
     }
 
+    /// Returns a line of JSON, and a line with its signature or `null`.
+    pub(super) fn signed_lines(&self, json: &[u8]) -> Result<Vec<u8>, BackupError> {
+        let signature = self.sign(json)?;
+        let signature = serde_json::json!(signature.as_deref().map(String::from_utf8_lossy));
+        Ok([json, format!("\n{signature}\n").as_bytes()].concat())
+    }
+
+    /// Checks two such lines, if the store has trusted keys.
+    pub(super) fn check_lines(
+        &self,
+        object: &Path,
+        json: &[u8],
+        signature: &[u8],
+    ) -> Result<(), BackupError> {
+        if !self.are_required() {
+            return Ok(());
+        }
+        let signature: Option<String> = serde_json::from_slice(signature).unwrap_or_default();
+        self.check(object, json, signature.as_ref().map(String::as_bytes))
+    }
+
     /// Refuses the manifest that is stored as `object`, unless a trusted key has signed it.
     pub(super) fn check(
         &self,

@@ -1,6 +1,5 @@
 //! Chooses the member from which a backup is taken, and identifies its cluster.
 
-use crate::clock::{Clock, SystemClock};
 use crate::diagnosis::{ClusterState, Diagnosis, DiagnosisPolicy, History, Stores, diagnose};
 use crate::grpc::Client;
 use crate::health::Observation;
@@ -26,7 +25,7 @@ pub(super) async fn compared(client: &Client) -> (Observation, Diagnosis) {
     let look = async || {
         let observation = client.observe(Depth::Followers).await;
         let (history, policy) = (History::default(), DiagnosisPolicy::default());
-        let diagnosis = diagnose(&observation, &history, &policy, SystemClock.now());
+        let diagnosis = diagnose(&observation, &history, &policy, client.now());
         (observation, diagnosis)
     };
     let first = look().await;

@@ -1,7 +1,9 @@
 //! [`BackupStore`] and its settings. Each operation has its own module.
 
+mod cache;
 mod changes;
 mod check;
+mod claim;
 mod directory;
 mod download;
 mod fetch;
@@ -10,11 +12,15 @@ mod import;
 mod list;
 mod local_fold;
 mod objects;
+mod policy;
 mod prune;
+mod records;
 mod segments;
 mod take;
+mod target;
 #[cfg(test)]
 mod tests;
+mod tidy;
 mod upload;
 
 use std::fmt;
@@ -31,6 +37,8 @@ use tokio::sync::Semaphore;
 
 use crate::snapshot::EncryptionKey;
 
+use self::cache::{Budgets, Cache};
+pub(super) use self::claim::Claimant;
 use self::directory::make_private;
 use self::local_fold::Unstored;
 pub use self::local_fold::{FoldRecipe, LocalFold};
@@ -46,6 +54,8 @@ use super::{Backup, BackupError, S3Config};
 
 /// The number of backups that are taken at the same time.
 const TURNS: usize = 4;
+/// The greatest number of small files that one call reads at the same time.
+const READERS: usize = 48;
 /// The age at which a file without a manifest counts as abandoned.
 const LEFT_OVER: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -69,6 +79,9 @@ pub struct BackupStore {
     pub(super) signatures: Signatures,
     pub(super) turns: Arc<Semaphore>,
     unstored: Option<Arc<Unstored>>,
+    cache: Option<Arc<Cache>>,
+    budgets: Arc<Budgets>,
+    requires_encryption: bool,
 }
 
 impl BackupStore {
@@ -86,6 +99,9 @@ impl BackupStore {
             signatures: Signatures::default(),
             turns: Arc::new(Semaphore::new(TURNS)),
             unstored: None,
+            cache: None,
+            budgets: Arc::default(),
+            requires_encryption: false,
         }
     }
 

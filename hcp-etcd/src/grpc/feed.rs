@@ -4,20 +4,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_client::{Error, Event, EventType, WatchOptions, WatchStream};
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use jiff::Timestamp;
+use tokio::time::timeout;
 
 use super::link::{Deadline, Session};
 use super::via::session_in;
 use super::{Client, classify, probe};
-use crate::clock::{Clock, SystemClock};
-use crate::health::{Position, ProbeError};
+use crate::clock::Clock;
+use crate::health::{HashKv, MemberObservation, Position, ProbeError};
 use crate::recovery::{ApiError, ApiErrorKind};
 use crate::snapshot::rows::Change;
+use crate::time::reading_takes;
 use crate::topology::{ClusterId, MemberName};
 
 const CALL: &str = "Watch";
 /// The greatest size of a fragment. It has about as many bytes as the largest request that the member accepts.
 const FRAGMENT: usize = 64 << 20;
+/// The time for which other members may still answer after one has served a read.
+const STRAGGLERS: Duration = Duration::from_millis(250);
 
 /// A watch of all keys.
 pub(crate) struct Feed {
@@ -27,6 +32,11 @@ pub(crate) struct Feed {
     stream: WatchStream,
     /// The newest revision. It may still be incomplete.
     open: Option<Revision>,
+    /// The revision of the last read, until it is whole.
+    awaited: Option<u64>,
+    /// The number of requests on the watch that have no answer yet.
+    unanswered: u32,
+    clock: Arc<dyn Clock>,
 }
 
 /// All changes of one revision, in their order.
@@ -40,7 +50,66 @@ pub(crate) struct Revision {
     pub(crate) leases: Vec<i64>,
 }
 
+/// The answer of a member to `HashKV`.
+pub(crate) enum Hashed {
+    Hash(HashKv),
+    Compacted,
+    Forbidden,
+}
+
 impl Client {
+    pub(crate) fn now(&self) -> Timestamp {
+        self.inner.clock.now()
+    }
+
+    /// Probes the members. Once one serves, it does not wait for those that are silent.
+    pub(crate) async fn prompt_members(&self) -> Vec<MemberObservation> {
+        self.inner.renew_tls().await;
+        let mut probes = FuturesUnordered::new();
+        for link in &*self.inner.links {
+            probes.push(probe::member(&self.inner, link));
+        }
+        let (mut seen, mut patience) = (Vec::new(), Duration::MAX);
+        while let Ok(Some(member)) = timeout(patience, probes.next()).await {
+            if member.read.is_ok() && member.status.is_ok() {
+                patience = STRAGGLERS;
+            }
+            seen.push(member);
+        }
+        seen
+    }
+
+    /// Reads a key through this member.
+    pub(crate) async fn value_via(
+        &self,
+        member: &MemberName,
+        cluster: ClusterId,
+        key: &str,
+    ) -> Result<Option<Vec<u8>>, ApiError> {
+        let via = session_in(&self.inner, "Range", member, cluster).await?;
+        let reading = async { via.session.quorum().await?.kv_client().get(key, None).await };
+        let found =
+            via.deadline.bound("Range", reading).await.map_err(|error| via.failed(&error))?;
+        Ok(found.kvs().first().map(|found| found.value().to_vec()))
+    }
+
+    /// Asks one member for its hash at a revision.
+    pub(crate) async fn hash_via(
+        &self,
+        member: &MemberName,
+        cluster: ClusterId,
+        revision: u64,
+    ) -> Result<Hashed, ApiError> {
+        let via = session_in(&self.inner, "HashKV", member, cluster).await?;
+        let limit = self.inner.options.hash_timeout + reading_takes(via.status.db_size);
+        match probe::hash_in(&via.session, revision, limit).await {
+            Ok(hash) => Ok(Hashed::Hash(hash)),
+            Err(error) if error.message.contains(classify::COMPACTED) => Ok(Hashed::Compacted),
+            Err(error) if probe::is_permission_denied(&error) => Ok(Hashed::Forbidden),
+            Err(error) => Err(via.failed(&error)),
+        }
+    }
+
     /// Begins to watch a member of this cluster at the revision `first`.
     pub(crate) async fn feed(
         &self,
@@ -64,7 +133,16 @@ impl Client {
         };
         let stream = via.deadline.bound(CALL, opening).await.map_err(|error| via.failed(&error))?;
         let timeout = self.inner.options.call_timeout();
-        Ok(Feed { member: member.clone(), session: via.session, timeout, stream, open: None })
+        Ok(Feed {
+            member: member.clone(),
+            session: via.session,
+            timeout,
+            stream,
+            open: None,
+            awaited: None,
+            unanswered: 0,
+            clock: Arc::clone(&self.inner.clock),
+        })
     }
 }
 
@@ -72,6 +150,10 @@ impl Feed {
     /// Waits for the next answer, and returns the revisions that are whole now. Returns `None` if the member has
     /// compacted the next one. Dropping the future loses nothing.
     pub(crate) async fn next(&mut self) -> Result<Option<Vec<Revision>>, ApiError> {
+        if self.awaited.is_some() && self.open.as_ref().map(|open| open.number) >= self.awaited {
+            self.ask_for_end().await?;
+            self.awaited = None;
+        }
         let answer = self.stream.message().await.map_err(|error| self.ended(&error.to_string()))?;
         let answer = answer.ok_or_else(|| self.ended("it was closed"))?;
         if answer.compact_revision() > 0 {
@@ -79,7 +161,8 @@ impl Feed {
         } else if answer.canceled() && !answer.created() {
             return Err(self.ended(answer.cancel_reason()));
         }
-        let (at, mut whole) = (SystemClock.now(), Vec::new());
+        self.unanswered = self.unanswered.saturating_sub(answer.created().into());
+        let (at, mut whole) = (self.clock.now(), Vec::new());
         for (number, change, lease) in answer.events().iter().filter_map(change_of) {
             whole.extend(self.open.take_if(|open| open.number != number));
             let open = self.open.get_or_insert_with(|| Revision {
@@ -96,17 +179,19 @@ impl Feed {
         Ok(Some(whole))
     }
 
-    /// Returns the number of the revision that may still be incomplete.
-    pub(crate) fn open_revision(&self) -> Option<u64> {
-        self.open.as_ref().map(|open| open.number)
+    /// Returns `true` if the watch has answered since the last [`position`](Self::position). The
+    /// read has then reached the same process, and not one that was restored meanwhile.
+    pub(crate) const fn is_confirmed(&self) -> bool {
+        self.unanswered == 0
     }
 
     /// Makes the member send an answer without events, which ends the open revision.
     ///
     /// `etcd-client` does not show if an answer is a fragment, and a member may ignore a request for its progress. But
     /// it always refuses a watch of an empty range.
-    pub(crate) async fn ask_for_end(&mut self) -> Result<(), ApiError> {
+    async fn ask_for_end(&mut self) -> Result<(), ApiError> {
         let asked = self.stream.watch("b", Some(WatchOptions::new().with_range("a"))).await;
+        self.unanswered += 1;
         asked.map_err(|error| self.ended(&error.to_string()))
     }
 
@@ -114,6 +199,8 @@ impl Feed {
     pub(crate) async fn position(&mut self) -> Result<Position, ApiError> {
         let read = probe::read(&self.session, Deadline::after(self.timeout)).await;
         let read = read.map_err(|error| self.failed(&error))?;
+        self.awaited = read.position.map(|position| position.revision);
+        self.ask_for_end().await?;
         read.position.ok_or_else(|| self.ended("its user must not read all keys"))
     }
 

@@ -375,7 +375,7 @@ fn position(answer: &GetResponse) -> Option<Position> {
     Some(position)
 }
 
-fn is_permission_denied(error: &ProbeError) -> bool {
+pub(super) fn is_permission_denied(error: &ProbeError) -> bool {
     error.kind == Kind::Unauthorized && error.message.contains(classify::PERMISSION_DENIED)
 }
 
@@ -486,16 +486,20 @@ fn revision_for(member: &MemberObservation, revisions: &[(ClusterId, u64)]) -> O
 }
 
 async fn hash(inner: &Inner, link: &Link, revision: u64, patience: Duration) -> Reply<HashKv> {
-    let deadline = || Deadline::after(inner.options.hash_timeout + patience);
     let session = inner.session(link).await?;
+    hash_in(&session, revision, inner.options.hash_timeout + patience).await
+}
+
+pub(super) async fn hash_in(session: &Session, revision: u64, limit: Duration) -> Reply<HashKv> {
+    let deadline = || Deadline::after(limit);
     // If an idle member was compacted at this revision, it repeats the hash of that time. For `LATEST`, it reads its data.
-    if status(&session, deadline()).await?.revision == revision {
-        let latest = ask_hash(&session, LATEST, deadline()).await?;
+    if status(session, deadline()).await?.revision == revision {
+        let latest = ask_hash(session, LATEST, deadline()).await?;
         if latest.revision == revision {
             return Ok(latest);
         }
     }
-    ask_hash(&session, revision, deadline()).await
+    ask_hash(session, revision, deadline()).await
 }
 
 async fn ask_hash(session: &Session, revision: u64, deadline: Deadline) -> Reply<HashKv> {

@@ -41,6 +41,26 @@ impl Fold {
         Self { base, length, tail: BufWriter::with_capacity(BUFFER, tail), leases, witnesses }
     }
 
+    /// Returns `true` if these changes have each row that the base has of their revisions.
+    pub(crate) fn base_agrees(
+        &self,
+        revisions: &BTreeMap<u64, Vec<Change>>,
+        name: &Path,
+    ) -> Result<bool, SnapshotError> {
+        let mut agrees = true;
+        if !revisions.is_empty() {
+            let compared = each_row(&self.base, self.length, KEYS, |name, row| {
+                if let Some(changes) = revisions.get(&revision_of(name)) {
+                    let change = rows::position_of(name).and_then(|position| changes.get(position));
+                    agrees &= change.is_some_and(|change| change.row == row);
+                }
+                Ok(())
+            });
+            compared.map_err(|fault| fault.in_file(name))?;
+        }
+        Ok(agrees)
+    }
+
     /// Adds the next revision.
     pub(crate) fn add(&mut self, revision: u64, changes: &[Change]) -> io::Result<()> {
         for (position, change) in (0..).zip(changes) {
@@ -200,5 +220,19 @@ impl Fold {
             Ok(())
         })?;
         Ok(rows)
+    }
+}
+
+#[cfg(test)]
+impl Fold {
+    /// Begins with the database of an etcd without any write.
+    pub(crate) fn of_nothing() -> Self {
+        let [base, tail] = [(); 2].map(|()| tempfile::tempfile().unwrap());
+        let mut builder = Builder::new(&base).unwrap();
+        for bucket in [KEYS, LEASES, META] {
+            builder.end_bucket(bucket).unwrap();
+        }
+        let length = builder.finish().unwrap();
+        Self::new(base, length, tail)
     }
 }

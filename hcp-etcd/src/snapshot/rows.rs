@@ -86,6 +86,11 @@ pub(super) fn revision_of(name: &[u8]) -> u64 {
     name.first_chunk().map_or(0, |main| u64::from_be_bytes(*main))
 }
 
+/// Returns the position within its revision in the name of a row.
+pub(super) fn position_of(name: &[u8]) -> Option<usize> {
+    u64::from_be_bytes(*name.get(9..)?.first_chunk()?).try_into().ok()
+}
+
 /// Returns a `leasepb.Lease`.
 pub(super) fn lease(id: i64, seconds: i64) -> Vec<u8> {
     let mut row = Vec::new();

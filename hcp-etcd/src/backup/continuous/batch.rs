@@ -10,6 +10,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::trail::Lineage;
 use crate::snapshot::rows::Change;
 use crate::time::after;
 
@@ -21,6 +22,8 @@ pub(in crate::backup) struct Batch {
     pub(in crate::backup) revisions: Vec<Arrived>,
     /// The header of the segment stores this.
     pub(in crate::backup) backlog: Option<Backlog>,
+    /// The header stores this, too.
+    pub(in crate::backup) lineage: Option<Lineage>,
 }
 
 /// Revisions that were written while no recorder listened. Their arrival does not tell their time.
@@ -41,13 +44,6 @@ pub(in crate::backup) struct Arrived {
 }
 
 impl Batch {
-    /// Returns the first revision that may have been written before this time, but arrived later.
-    pub(in crate::backup) fn first_in_doubt(&self, time: Timestamp) -> Option<u64> {
-        let backlog = self.backlog.filter(|backlog| backlog.since < time)?;
-        let later = self.revisions.iter().find(|revision| revision.at > time);
-        later.map(|revision| revision.number).filter(|number| *number <= backlog.last)
-    }
-
     /// Returns the revisions that may have arrived more than `tolerance` after their write. All
     /// revisions of the batch were written after `since`.
     pub(super) fn late(&self, since: Timestamp, tolerance: Duration) -> Option<Backlog> {

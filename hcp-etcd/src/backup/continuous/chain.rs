@@ -65,14 +65,21 @@ impl Chain {
         Self { id, files }
     }
 
+    pub(super) fn until(&self) -> Option<Timestamp> {
+        self.files.iter().map(|file| file.until).max()
+    }
+
+    pub(super) fn last_revision(&self) -> u64 {
+        self.files.iter().map(|file| file.last).max().unwrap_or(0)
+    }
+
     /// Returns `true` if the backup is of this history. An etcd that has lost its data can have the same ids and
     /// revisions again, so the backup must also be from the time of the chain.
     pub(in crate::backup) fn has_base(&self, backup: &Backup) -> bool {
-        let end = self.files.iter().map(|file| file.until).max();
         backup.imported.is_none()
             && owner_of(backup) == self.id.owner
             && (ChainId::of(backup) == self.id
-                || self.id.began <= backup.time && Some(backup.time) <= end)
+                || self.id.began <= backup.time && Some(backup.time) <= self.until())
     }
 
     /// Returns the shortest sequence of files from the next revision up to the first gap.

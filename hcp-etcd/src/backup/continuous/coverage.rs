@@ -1,10 +1,19 @@
 //! [`Coverage`]: decides from names and manifests what can be folded, merged and deleted.
 
+mod choice;
+
+use std::cmp::{Ordering, Reverse};
+use std::time::Duration;
+
 use jiff::Timestamp;
+use object_store::path::Path;
 
 use super::chain::{Chain, ChainId, SegmentFile};
-use super::moment::{Moment, Recorded, Span, Unusable};
-use crate::backup::{Backup, BackupError};
+use super::clock_watch::SKEW;
+use super::moment::{Recorded, Span, Unusable};
+use super::step::ClockStep;
+use crate::backup::Backup;
+use crate::time::after;
 
 /// The revision of an etcd without any write. It has no event, and its snapshot says 0.
 pub(in crate::backup) const EMPTY: u64 = 1;
@@ -14,11 +23,13 @@ const MERGE_SECONDS: i64 = 10 * 60;
 const MERGE_BYTES: u64 = 16 << 20;
 
 /// The backups and the chains of one cluster.
+#[derive(Default)]
 pub(in crate::backup) struct Coverage {
     pub(in crate::backup) backups: Vec<Backup>,
     pub(in crate::backup) chains: Vec<Chain>,
-    /// The paths whose names are not those of chains or segments.
-    pub(in crate::backup) unknown: Vec<String>,
+    pub(in crate::backup) steps: Vec<ClockStep>,
+    /// The files that cannot be understood.
+    pub(in crate::backup) unknown: Vec<Unusable>,
 }
 
 /// A span, with its chain and its files.
@@ -27,6 +38,16 @@ pub(in crate::backup) struct Stretch<'a> {
     pub(in crate::backup) base: &'a Backup,
     pub(in crate::backup) files: Vec<SegmentFile>,
     pub(in crate::backup) span: Span,
+}
+
+impl Stretch<'_> {
+    pub(in crate::backup) fn folder(&self) -> Path {
+        self.chain.id.directory(&self.base.cluster)
+    }
+
+    pub(in crate::backup) fn has_revision(&self, revision: u64) -> bool {
+        (self.span.first_revision..=self.span.last_revision).contains(&revision)
+    }
 }
 
 impl Coverage {
@@ -42,11 +63,14 @@ impl Coverage {
     pub(in crate::backup) fn recorded(&self, cluster: &str) -> Recorded {
         let orphans =
             self.orphans().map(|chain| Unusable::NoBackup(chain.id.directory(cluster).to_string()));
-        let unknown = self.unknown.iter().cloned().map(Unusable::UnknownName);
-        Recorded {
-            spans: self.stretches().into_iter().map(|stretch| stretch.span).collect(),
-            unusable: orphans.chain(unknown).collect(),
-        }
+        let all = self.stretches();
+        let mixed = all.iter().filter(|own| {
+            let mut others = all.iter().filter(|other| other.chain.id.owner != own.chain.id.owner);
+            others.any(|other| self.are_simultaneous(own, other))
+        });
+        let mixed = mixed.map(|stretch| Unusable::TwoClusters(stretch.folder().to_string()));
+        let unusable = orphans.chain(self.unknown.iter().cloned()).chain(mixed).collect();
+        Recorded { spans: all.into_iter().map(|stretch| stretch.span).collect(), unusable }
     }
 
     fn orphans(&self) -> impl Iterator<Item = &Chain> {
@@ -89,98 +113,53 @@ impl Coverage {
                 all.push(Stretch { chain, base, files: Vec::new(), span });
             }
         }
-        all.sort_by_key(|it| std::cmp::Reverse((it.span.until, it.span.last_revision)));
+        all.sort_by_cached_key(|Stretch { chain, span, .. }| {
+            (self.is_superseded(chain), Reverse((span.until, span.last_revision)))
+        });
         all
     }
 
-    /// Returns the span that has a moment. Never chooses an earlier state in silence.
-    pub(in crate::backup) fn find(&self, moment: Moment) -> Result<Stretch<'_>, BackupError> {
-        let mut all = self.stretches();
-        let refuse = |problem, last_good| Err(BackupError::NotRecorded { problem, last_good });
-        let has = |Stretch { span, .. }: &Stretch<'_>| match moment {
-            Moment::Latest => true,
-            Moment::Time(time) => {
-                span.from.as_millisecond() <= time.as_millisecond() && time <= span.until
-            }
-            Moment::Revision(it) => (span.first_revision..=span.last_revision).contains(&it),
-        };
-        let Some(found) = all.iter().position(has).map(|index| all.remove(index)) else {
-            let is_earlier = |span: &&Span| match moment {
-                Moment::Time(time) => span.until < time,
-                Moment::Revision(revision) => span.last_revision < revision,
-                Moment::Latest => false,
-            };
-            return match all.iter().map(|it| &it.span).find(is_earlier) {
-                Some(span) => refuse(
-                    format!("{moment} is not recorded; the span before it is {span}"),
-                    Some(span.last_revision),
-                ),
-                None => refuse(
-                    format!("{moment} is not recorded; list the spans and the backups"),
-                    None,
-                ),
-            };
-        };
-        let end = found.span.last_revision;
-        if moment == Moment::Latest && found.span.breaks_off {
-            return refuse(format!("the segment with revision {} is missing", end + 1), Some(end));
+    /// Returns the backups that were taken of a running etcd.
+    pub(super) fn taken(&self) -> impl Iterator<Item = &Backup> {
+        self.backups.iter().filter(|backup| backup.imported.is_none())
+    }
+
+    /// Returns `true` if a chain with earlier times has followed this one.
+    pub(in crate::backup) fn is_superseded(&self, chain: &Chain) -> bool {
+        self.steps.iter().any(|step| step.follows_chain(chain))
+    }
+
+    /// Compares a backup with a chain, if a step of the clock lies between them.
+    fn stepped_order(&self, backup: &Backup, chain: &Chain) -> Option<Ordering> {
+        let steps = || self.steps.iter();
+        if steps().any(|step| step.begins(chain) && step.follows_backup(backup)) {
+            return Some(Ordering::Less);
         }
-        if let (Moment::Latest, Some(path)) = (moment, self.unknown.first()) {
-            return refuse(Unusable::UnknownName(path.clone()).to_string(), Some(end));
-        }
-        let is_later =
-            |chain: &&Chain| chain.files.iter().any(|file| file.until > found.span.until);
-        if let (Moment::Latest, Some(chain)) = (moment, self.orphans().find(is_later)) {
-            let folder = chain.id.directory(&found.base.cluster).to_string();
-            return refuse(Unusable::NoBackup(folder).to_string(), Some(end));
-        }
-        let mut taken = self.backups.iter().filter(|backup| backup.imported.is_none());
-        let is_newer = |it: &&Backup| {
-            it.time > found.span.until
-                && (it.revision != end || ChainId::of(it).owner != found.chain.id.owner)
-        };
-        if let (Moment::Latest, Some(newer)) = (moment, taken.clone().find(is_newer)) {
-            if newer.cluster_id == found.base.cluster_id && newer.revision < end {
-                let problem = format!(
-                    "etcd has lost data after {:.3}, and the backup {} lacks them",
-                    found.span.until,
-                    newer.id()
-                );
-                return refuse(problem, Some(end));
-            }
-            return refuse(
-                format!("the backup {} is newer than all that is recorded; name it", newer.id()),
-                None,
-            );
-        }
-        // The same revision then stands for two states, and the newest data may be those of an empty etcd.
-        let is_fuller = |it: &&Backup| {
-            it.time < found.base.time
-                && it.cluster_id == found.base.cluster_id
-                && it.revision > found.base.revision
-        };
-        let spans = all.iter().filter(|it| it.base.cluster_id == found.base.cluster_id);
-        let mut spans = spans.filter(|it| {
-            it.span.until < found.base.time && it.span.last_revision > found.base.revision
-        });
-        let loss = spans
-            .next()
-            .map(|it| it.span.until)
-            .or_else(|| taken.find(is_fuller).map(|it| it.time));
-        match (loss, moment) {
-            (None, _) | (_, Moment::Time(_)) => Ok(found),
-            (Some(time), _) => refuse(
-                format!(
-                    "etcd has lost data after {time:.3}, so its revisions have begun again; name a time"
-                ),
-                None,
-            ),
-        }
+        let is_later = ChainId::of(backup) != chain.id
+            && steps().any(|step| step.follows_chain(chain) && step.precedes_backup(backup));
+        is_later.then_some(Ordering::Greater)
+    }
+
+    fn has_step_between(&self, earlier: &Chain, later: &Chain) -> bool {
+        self.steps.iter().any(|step| step.begins(later) && step.follows_chain(earlier))
+    }
+
+    /// Returns `true` if two spans of different chains were recorded at the same time.
+    pub(in crate::backup) fn are_simultaneous(&self, a: &Stretch<'_>, b: &Stretch<'_>) -> bool {
+        // Two recorders of one etcd can overlap for a moment when one begins a new chain.
+        let slack = if a.chain.id.owner == b.chain.id.owner { SKEW } else { Duration::ZERO };
+        a.chain.id != b.chain.id
+            && after(a.span.from.max(b.span.from), slack) < a.span.until.min(b.span.until)
+            && !self.has_step_between(a.chain, b.chain)
+            && !self.has_step_between(b.chain, a.chain)
     }
 
     /// Returns the backups on which the segments of a chain can build, the lowest revision first.
     pub(in crate::backup) fn bases(&self, chain: &Chain) -> Vec<&Backup> {
-        let mut bases: Vec<_> = self.backups.iter().filter(|it| chain.has_base(it)).collect();
+        let is_base = |backup: &&Backup| {
+            chain.has_base(backup) && self.stepped_order(backup, chain).is_none()
+        };
+        let mut bases: Vec<_> = self.backups.iter().filter(is_base).collect();
         bases.sort_by_key(|base| (base.revision, base.time));
         bases
     }
@@ -198,16 +177,21 @@ impl Coverage {
         });
         let bases = self.bases(chain);
         let base = bases.iter().rfind(|base| base.time <= oldest);
+        // The file with the revision of that backup shows that it has the same history.
         let needless = |file: &&SegmentFile| {
-            is_ended && is_replaced || base.is_some_and(|base| file.last <= base.revision)
+            is_ended && is_replaced || base.is_some_and(|base| file.last < base.revision)
         };
         chain.files.iter().filter(needless).copied().collect()
     }
 }
 
+/// Returns the number of the ten minutes that have this time.
+pub(in crate::backup) fn slot(time: Timestamp) -> i64 {
+    time.as_second().div_euclid(MERGE_SECONDS)
+}
+
 /// Returns the groups of files to merge: those that follow each other within ten minutes that are over.
 pub(in crate::backup) fn to_merge(chain: &Chain, now: Timestamp) -> Vec<Vec<SegmentFile>> {
-    let slot = |time: Timestamp| time.as_second().div_euclid(MERGE_SECONDS);
     let mut groups: Vec<Vec<SegmentFile>> = Vec::new();
     let mut reached = 0;
     while let Some(start) = chain.files.iter().find(|file| file.last > reached) {

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::backup::BackupError;
+use crate::backup::error::not_recorded;
 
 /// A state of etcd that was recorded. Its text is `latest`, a revision, or a time such as `2026-01-31T03:00:00Z`.
 #[non_exhaustive]
@@ -55,6 +56,40 @@ pub enum Unusable {
     UnknownName(String),
     /// The segments in this folder have no usable backup to build on.
     NoBackup(String),
+    /// Another cluster was recorded under the same name at the same time as this folder.
+    TwoClusters(String),
+    /// This record of a clock step is damaged, has no trusted signature, or has a newer format.
+    Unreadable(String),
+}
+
+/// The findings of [`BackupStore::verify_segments`](crate::backup::BackupStore::verify_segments).
+#[non_exhaustive]
+#[derive(Debug, Default)]
+pub struct SegmentCheck {
+    /// The error of each file that fails its digest or its signature.
+    pub damage: Vec<BackupError>,
+    /// The places where a recording was resumed without a hash. A later hash can still prove them
+    /// in a fold.
+    pub unproved_seams: Vec<UnprovedSeam>,
+}
+
+/// A place where a recording was resumed without a proof that etcd still had the same history.
+#[non_exhaustive]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnprovedSeam {
+    /// The last revision before it.
+    pub revision: u64,
+}
+
+impl fmt::Display for UnprovedSeam {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "the recording was resumed after revision {} WITHOUT PROOF of the same history; \
+             if etcd was restored then, a fold across that revision is wrong",
+            self.revision
+        )
+    }
 }
 
 impl Recorded {
@@ -70,6 +105,13 @@ impl fmt::Display for Unusable {
         let (path, problem) = match self {
             Self::UnknownName(path) => {
                 (path, "is not named as a recorder names its files; rename it back, or delete it")
+            }
+            Self::TwoClusters(path) => (
+                path,
+                "was recorded at the same time as another cluster; move the wrong folder away",
+            ),
+            Self::Unreadable(path) => {
+                (path, "cannot be read, so the order of the spans is unknown; name a revision")
             }
             Self::NoBackup(path) => (
                 path,
@@ -94,14 +136,27 @@ pub struct Folded {
     /// The ids of newer backups that were not used, because they are damaged.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub damaged_bases: Vec<String>,
+    /// The ids of newer backups that were not used, because they have another history.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub foreign_bases: Vec<String>,
+    /// The seams in the fold that no hash proves. `None` if version 0.1.1 has made it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unproved_seams: Option<Vec<UnprovedSeam>>,
 }
 
 impl Folded {
     /// Returns the findings that a person must see before a restore.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let damaged = self.damaged_bases.iter().map(|id| id.escape_debug());
-        damaged.map(|id| format!("the backup {id} is DAMAGED, and was not used")).collect()
+        let unused =
+            |id: &str, why| format!("the backup {} {why}, and was not used", id.escape_debug());
+        let damaged = self.damaged_bases.iter().map(|id| unused(id, "is DAMAGED"));
+        let foreign = self.foreign_bases.iter().map(|id| unused(id, "has ANOTHER HISTORY"));
+        let seams = self.unproved_seams.iter().flatten().map(ToString::to_string);
+        let old =
+            "an older version has made this fold, and has not checked its history; fold again";
+        let old = self.unproved_seams.is_none().then(|| old.to_owned());
+        damaged.chain(foreign).chain(seams).chain(old).collect()
     }
 }
 
@@ -114,7 +169,7 @@ impl FromStr for Moment {
         found.or_else(|| (text == "latest").then_some(Self::Latest)).ok_or_else(|| {
             let problem =
                 "write latest, a revision, or a time with its zone, such as 2026-01-31T03:00:00Z";
-            BackupError::NotRecorded { problem: problem.to_owned(), last_good: None }
+            not_recorded(problem, None)
         })
     }
 }

@@ -1,9 +1,12 @@
 //! [`Recorder`]: stores every change of one cluster.
 
+mod start;
+mod upkeep;
+
 use std::convert::Infallible;
 use std::error::Error;
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
@@ -11,20 +14,20 @@ use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
-use tracing::{info, warn};
+use tracing::warn;
 
-use super::chain::{ChainId, owner};
-use super::coverage::{Coverage, EMPTY};
-use super::session::{Cursor, End, Session};
+use super::batch::Batch;
+use super::chain::ChainId;
+use super::clock_watch::ClockWatch;
+use super::etcd::{Etcd, Live};
+use super::resume::{Cursor, Start};
+use super::session::{End, Gap, Session};
+use crate::backup::error::not_recorded;
 #[cfg(feature = "metrics")]
 use crate::backup::metrics::TimeMetric;
-use crate::backup::source::{compared, openshift_id, source};
-use crate::backup::{Backup, BackupError, BackupStore};
-use crate::clock::{Clock, SystemClock};
+use crate::backup::{BackupError, BackupStore};
 use crate::grpc::Client;
-use crate::health::{HashKv, Position};
-use crate::recovery::Depth;
-use crate::topology::{ClusterId, MemberName};
+use crate::health::HashKv;
 
 /// The number of periods between two looks at the store, and at least between two backups of the recorder itself.
 const PERIODS: u32 = 12;
@@ -35,6 +38,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 ///
 /// It builds on the backups in the store. It takes one itself only if there is none of this history, or after a gap. So
 /// run [`Backups`](crate::backup::Backups) beside it, which also deletes old backups. Two recorders do no harm.
+/// Times are those of the client's [clock](Client::with_clock).
 ///
 /// ```no_run
 /// use hcp_etcd::backup::{BackupStore, Moment, Recorder};
@@ -49,8 +53,11 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 pub struct Recorder {
     store: BackupStore,
     cluster: String,
-    client: Client,
-    period: Duration,
+    /// The name of the cluster in logs and metrics.
+    label: String,
+    etcd: Arc<dyn Etcd>,
+    memory: Box<Mutex<Memory>>,
+    pub(super) period: Duration,
     hash_period: Duration,
     keep: Duration,
     state: watch::Sender<Recording>,
@@ -71,24 +78,23 @@ pub struct Recording {
     pub problem: Option<Arc<BackupError>>,
 }
 
-/// A member that has just answered a linearizable read.
-struct Live {
-    member: MemberName,
-    cluster_id: ClusterId,
-    owner: String,
-    position: Position,
-}
-
 /// The facts that a recorder keeps from one session to the next.
 #[derive(Default)]
 struct Memory {
+    /// The end of the present or last session. The store does not know for how long etcd was idle.
+    cursor: Option<Cursor>,
     /// The last ends of chains from which no watch could go on.
-    broken: Vec<(ChainId, u64)>,
+    broken: Vec<(Cursor, Gap)>,
+    clock: ClockWatch,
+    /// The number of clock steps before the present chain began.
+    settled_steps: u64,
+    /// The number of sessions in a row that have cost etcd a hash, and have proved nothing.
+    fruitless: u32,
     /// The earliest time for another backup.
     next_base: Option<Instant>,
     /// The time of the next hash. Sessions may be shorter than its period.
     next_hash: Option<Instant>,
-    /// The earliest time at which a failure is logged again, and the store is tidied for it.
+    /// The earliest time at which a failure is logged again.
     next_notice: Option<Instant>,
 }
 
@@ -96,10 +102,22 @@ impl Recorder {
     /// Creates a recorder that stores a segment every five seconds, and keeps a day. `cluster` is the name in the store.
     #[must_use]
     pub fn new(store: BackupStore, cluster: impl Into<String>, client: Client) -> Self {
+        let label = client.topology().name().to_owned();
+        Self::of(store, cluster.into(), label, Arc::new(client))
+    }
+
+    pub(super) fn of(
+        store: BackupStore,
+        cluster: String,
+        label: String,
+        etcd: Arc<dyn Etcd>,
+    ) -> Self {
         Self {
-            store,
-            cluster: cluster.into(),
-            client,
+            store: store.with_cache(),
+            cluster,
+            label,
+            etcd,
+            memory: Box::default(),
             period: Duration::from_secs(5),
             hash_period: Duration::from_secs(10 * 60),
             keep: Duration::from_secs(24 * 60 * 60),
@@ -135,7 +153,7 @@ impl Recorder {
     #[cfg(feature = "metrics")]
     #[must_use]
     pub fn with_metrics(mut self, metrics: &crate::EtcdMetrics) -> Self {
-        self.metric = Some(metrics.backup.recovery_point(self.client.topology().name()));
+        self.metric = Some(metrics.backup.recovery_point(&self.label));
         self
     }
 
@@ -148,79 +166,76 @@ impl Recorder {
     /// Records until `stop` is cancelled, and then takes up to three seconds to store the last writes.
     /// The next recorder continues, unless etcd has compacted its history meanwhile.
     pub async fn run(self, stop: CancellationToken) {
-        let mut memory = Memory::default();
         let working = async {
             while !stop.is_cancelled() {
-                let Err(end) = Box::pin(self.record(&mut memory, &stop)).await;
+                let began = Instant::now();
+                let Err(end) = Box::pin(self.record(&stop)).await;
                 match end {
                     End::Stopped => return,
-                    End::Broken(why) => self.report_gap(why),
-                    End::Failed(error) => Box::pin(self.handle_failure(error, &mut memory)).await,
+                    End::Broken(gap) => self.report_gap(gap),
+                    End::Failed(error) => Box::pin(self.handle_failure(error)).await,
                 }
-                stop.run_until_cancelled(sleep(self.period / 5)).await;
+                let pause = self.period / 5 * (1 << self.memory().fruitless.min(6));
+                stop.run_until_cancelled(sleep_until(began + pause)).await;
+            }
+        };
+        let watching_clock = async {
+            loop {
+                self.now();
+                sleep(self.period).await;
             }
         };
         tokio::select! {
+            biased;
+            () = watching_clock => {}
             () = working => {}
             () = stop.cancelled().then(|()| sleep(STOP_TIMEOUT)) => {}
         }
     }
 
-    /// Reports a failure. A store that refuses a write may be full, so expired segments are deleted.
-    async fn handle_failure(&self, error: BackupError, memory: &mut Memory) {
-        let error = Arc::new(error);
-        self.state.send_modify(|state| state.problem = Some(Arc::clone(&error)));
-        if memory.next_notice > Some(Instant::now()) {
-            return;
-        }
-        memory.next_notice = Some(Instant::now() + self.period * PERIODS);
-        let hosted_cluster = self.client.topology().name();
-        warn!(hosted_cluster, error = &*error as &dyn Error, "the recording waits");
-        if matches!(*error, BackupError::Store { .. } | BackupError::File { .. })
-            && let Ok(coverage) = self.store.coverage(&self.cluster).await
-        {
-            self.tidy(&coverage).await;
-        }
-    }
-
-    async fn tidy(&self, coverage: &Coverage) {
-        let now = SystemClock.now();
-        let oldest = now.checked_sub(self.keep).unwrap_or(Timestamp::MIN);
-        let tidying = self.store.tidy_segments(&self.cluster, coverage, oldest, now);
-        if let Err(error) = Box::pin(tidying).await {
-            warn!(hosted_cluster = self.client.topology().name(), %error, "old segments stay");
-        }
-    }
-
-    fn report_gap(&self, why: &str) {
-        warn!(hosted_cluster = self.client.topology().name(), why, "the recording has a gap");
-        let problem = format!("{why}, so a new span begins with a new backup");
-        let gap = BackupError::NotRecorded { problem, last_good: None };
-        self.state.send_modify(|state| state.problem = Some(Arc::new(gap)));
-    }
-
     /// Continues the recording after the last stored revision.
-    async fn record(
+    async fn record(&self, stop: &CancellationToken) -> Result<Infallible, End> {
+        let (live, start) = Box::pin(self.find_start()).await?;
+        let mut cursor = start.cursor.clone();
+        let end = match self.resume(&live, &start).await {
+            Ok(mut session) => {
+                let Err(end) = Box::pin(self.follow(&mut session, stop)).await;
+                cursor = session.cursor;
+                end
+            }
+            Err(end) => end,
+        };
+        if let End::Broken(gap) = end {
+            let broken = &mut self.memory().broken;
+            broken.truncate(8);
+            broken.insert(0, (cursor, gap));
+        }
+        Err(end)
+    }
+
+    async fn resume(&self, live: &Live, start: &Start) -> Result<Session<'_>, End> {
+        let resumed = start.replay(&*self.etcd, live).await?;
+        self.memory().fruitless += 1;
+        let seam = start.seam(&*self.etcd, live).await?;
+        let (mut cursor, mut memory) = (start.cursor.clone(), self.memory());
+        if let Some(last) = memory.cursor.take().filter(|last| last.is_at(&cursor)) {
+            cursor.proved = cursor.proved.max(last.proved);
+        }
+        memory.cursor = Some(cursor.clone());
+        Ok(Session::new(self, cursor, resumed, seam))
+    }
+
+    async fn follow(
         &self,
-        memory: &mut Memory,
+        session: &mut Session<'_>,
         stop: &CancellationToken,
     ) -> Result<Infallible, End> {
-        self.store.signatures.check_writable()?;
-        let live = self.find_member().await?;
-        let mut cursor = self.find_cursor(&live, memory).await?;
-        // The store does not know for how long etcd was idle after the last segment.
-        let Recording { proved, revision, .. } = *self.state.borrow();
-        if revision == cursor.revision && memory.broken.is_empty() {
-            cursor.proved = cursor.proved.max(proved.unwrap_or_default());
-        }
-        let feed = self.client.feed(&live.member, live.cluster_id, cursor.start()).await?;
-        let (witness, chain) = (Mutex::default(), cursor.chain.clone());
-        let mut session =
-            Session::new(&self.store, &self.cluster, feed, &witness, cursor, self.period);
+        let witness = watch::Sender::new(None);
         let recording = async {
             loop {
                 let (next, is_last) = (Instant::now() + self.period, stop.is_cancelled());
-                session.prove().await?;
+                let hash = *witness.borrow();
+                session.prove(hash).await?;
                 self.report(&session.cursor);
                 if is_last {
                     return Err(End::Stopped);
@@ -228,167 +243,83 @@ impl Recorder {
                 session.listen(next, stop).await?;
             }
         };
-        let Err(end): Result<Infallible, End> = tokio::select! {
+        tokio::select! {
+            biased;
             ended = recording => ended,
-            ended = self.look_after(&chain) => ended,
-            ended = self.take_hashes(&witness, &mut memory.next_hash) => ended,
-        };
-        // The next session may find another history, so it asks for a hash of its own.
-        if witness.lock().unwrap_or_else(PoisonError::into_inner).is_some() {
-            memory.next_hash = Some(Instant::now());
+            ended = self.look_after() => ended,
+            ended = self.take_hashes(&witness) => ended,
         }
-        if matches!(end, End::Broken(_)) {
-            memory.broken.truncate(8);
-            memory.broken.insert(0, (chain, session.cursor.revision));
+    }
+
+    /// Stores a segment. It outwaits a failure of the store, because a new session costs a hash.
+    pub(super) async fn put(
+        &self,
+        chain: &ChainId,
+        batch: Batch,
+        until: Timestamp,
+        witness: Option<HashKv>,
+    ) -> Result<(), BackupError> {
+        let sealed =
+            self.store.sealed(chain.directory(&self.cluster), batch, until, witness).await?;
+        let began = Instant::now();
+        loop {
+            match self.store.put_segment(&sealed).await {
+                Err(error @ BackupError::Store { .. }) if began.elapsed() < self.hash_period => {
+                    Box::pin(self.handle_failure(error)).await;
+                }
+                stored => return stored,
+            }
+            sleep(began.elapsed().clamp(self.period / 5, self.period)).await;
         }
-        Err(end)
+    }
+
+    /// Reads the clock, and notices its steps.
+    pub(super) fn now(&self) -> Timestamp {
+        let now = self.etcd.now();
+        self.memory().clock.observe(now, Instant::now());
+        now
+    }
+
+    /// Returns `true` if the times of the present chain are those of another clock.
+    pub(super) fn has_clock_stepped(&self) -> bool {
+        self.now();
+        let memory = self.memory();
+        memory.clock.steps != memory.settled_steps
+    }
+
+    fn memory(&self) -> MutexGuard<'_, Memory> {
+        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn report(&self, cursor: &Cursor) {
-        let (proved, revision) = (Some(cursor.proved), cursor.revision);
+        let mut memory = self.memory();
+        (memory.cursor, memory.fruitless) = (Some(cursor.clone()), 0);
+        let (proved, revision) = (Some(cursor.proved), cursor.revision());
         let _ = self.state.send_replace(Recording { proved, revision, problem: None });
         #[cfg(feature = "metrics")]
         self.metric.iter().for_each(|metric| metric.set(cursor.proved));
     }
 
-    /// Prefers a follower, because the leader has the most work.
-    async fn find_member(&self) -> Result<Live, BackupError> {
-        let seen = Box::pin(self.client.observe(Depth::Status)).await;
-        let serving = seen.members.iter().filter_map(|member| {
-            Some((member, member.status.as_ref().ok()?, member.read.as_ref().ok()?.position?))
-        });
-        let chosen = serving.min_by_key(|(_, status, _)| status.leader == Some(status.member_id));
-        let Some((member, status, position)) = chosen else {
-            let mut errors = seen.members.iter().filter_map(|member| member.read.as_ref().err());
-            let why = errors
-                .next()
-                .map_or_else(|| "its user lacks a role".to_owned(), ToString::to_string);
-            let reason = format!("no member is healthy: {why}");
-            return Err(BackupError::Untrusted { cluster: self.cluster.clone(), reason });
-        };
-        let owner = owner(status.cluster_id, openshift_id(&self.client).await?.as_deref());
-        Ok(Live { member: member.name.clone(), cluster_id: status.cluster_id, owner, position })
+    fn report_gap(&self, why: Gap) {
+        warn!(hosted_cluster = self.label, %why, "the recording has a gap");
+        let gap = not_recorded(format!("{why}, so a new span begins with a new backup"), None);
+        self.state.send_modify(|state| state.problem = Some(Arc::new(gap)));
     }
 
-    /// Chooses the start: the end of the newest chain, the newest backup, or a new backup, in this order.
-    async fn find_cursor(&self, live: &Live, memory: &mut Memory) -> Result<Cursor, BackupError> {
-        let coverage = self.store.coverage(&self.cluster).await?;
-        let newest = coverage.backups.iter().find(|backup| backup.imported.is_none());
-        if newest.is_some_and(Backup::is_encrypted) && !self.store.has_recipients() {
-            let problem = "its newest backup is encrypted, but the changes would be PLAIN; give it recipients, or take a plain backup first";
-            return Err(BackupError::Config(problem.to_owned()));
+    /// Reports a failure. A store that refuses a write may be full, so expired segments are deleted.
+    async fn handle_failure(&self, error: BackupError) {
+        let error = Arc::new(error);
+        self.state.send_modify(|state| state.problem = Some(Arc::clone(&error)));
+        if self.memory().next_notice > Some(Instant::now()) {
+            return;
         }
-        let may_go_on = |cursor: &Cursor| {
-            cursor.chain.owner == live.owner
-                && cursor.revision <= live.position.revision
-                && !memory.broken.contains(&(cursor.chain.clone(), cursor.revision))
-        };
-        let stretch = coverage.stretches().into_iter().find(|it| it.chain.id.owner == live.owner);
-        if let Some((stretch, file)) = stretch.as_ref().and_then(|it| Some((it, it.files.last()?)))
+        self.memory().next_notice = Some(Instant::now() + self.period * PERIODS);
+        warn!(hosted_cluster = self.label, error = &*error as &dyn Error, "the recording waits");
+        if matches!(*error, BackupError::Store { .. } | BackupError::File { .. })
+            && let Ok(coverage) = self.store.coverage(&self.cluster).await
         {
-            let chain = stretch.chain.id.clone();
-            match self.store.last_header(&self.cluster, &chain, file).await {
-                Ok(last) => {
-                    let (revision, proved, born) = (last.last, last.until, stretch.base.born);
-                    let cursor = Cursor { chain, revision, proved, anchor: last.anchor, born };
-                    // Without an anchor, nothing shows that etcd still has this history.
-                    if cursor.anchor.is_some() && may_go_on(&cursor) {
-                        return Ok(cursor);
-                    }
-                }
-                Err(error @ BackupError::Store { .. }) => return Err(error),
-                Err(error) => warn!(%error, "this chain is not continued"),
-            }
-        }
-        // Without `born`, nothing shows that an etcd with a higher revision still has the history of a backup.
-        let is_known = |it: &&Backup| it.born.is_some() || it.revision == live.position.revision;
-        let is_later = |it: &&Backup| stretch.as_ref().is_none_or(|old| it.time > old.span.until);
-        if let Some(cursor) =
-            newest.filter(is_known).filter(is_later).map(cursor_at).filter(may_go_on)
-        {
-            return Ok(cursor);
-        }
-        if stretch.is_some_and(|old| old.span.last_revision > live.position.revision) {
-            self.report_gap("etcd has LOST DATA");
-        }
-        if let Some(time) = memory.next_base {
-            sleep_until(time).await;
-        }
-        let taken = self.store.take(&self.cluster, &self.client).await;
-        memory.next_base = Some(Instant::now() + self.period * PERIODS);
-        info!(
-            hosted_cluster = self.client.topology().name(),
-            is_taken = taken.is_ok(),
-            "a new chain needs a backup"
-        );
-        Ok(cursor_at(&taken?))
-    }
-
-    /// Merges and deletes segments. Ends if the store no longer has what was proved, or the cluster has another id.
-    async fn look_after(&self, chain: &ChainId) -> Result<Infallible, End> {
-        loop {
-            sleep(self.period * PERIODS).await;
-            let proved = self.state.borrow().revision;
-            let coverage = self.store.coverage(&self.cluster).await?;
-            let mut spans = coverage.stretches().into_iter().filter(|it| it.chain.id == *chain);
-            let is_base =
-                |it: &Backup| it.revision >= proved && ChainId::of(it).owner == chain.owner;
-            if !spans.any(|it| it.span.last_revision >= proved)
-                && !coverage.backups.iter().any(is_base)
-            {
-                let problem = "lacks a segment or a backup that it had".to_owned();
-                return Err(BackupError::Damaged {
-                    object: chain.directory(&self.cluster).to_string(),
-                    problem,
-                }
-                .into());
-            }
-            let id = openshift_id(&self.client).await?;
-            if !chain.owner.ends_with(id.as_deref().unwrap_or("none")) {
-                return Err(End::Broken("OpenShift has given the cluster another id"));
-            }
             self.tidy(&coverage).await;
         }
-    }
-
-    /// Asks the members for their hash, if there are new revisions. Never ends.
-    async fn take_hashes(
-        &self,
-        witness: &Mutex<Option<HashKv>>,
-        due: &mut Option<Instant>,
-    ) -> Result<Infallible, End> {
-        let mut hashed = 0;
-        loop {
-            // Unlike an addition, `sleep` accepts any duration.
-            let next = || sleep(self.hash_period.max(self.period)).deadline();
-            sleep_until(*due.get_or_insert_with(next)).await;
-            if self.state.borrow().revision <= hashed {
-                *due = None;
-                continue;
-            }
-            let (seen, diagnosis) = Box::pin(compared(&self.client)).await;
-            *due = None;
-            let member = source(&seen, &diagnosis, None).map(|(name, _)| seen.member(name));
-            match member.map(|member| member?.hash.clone()?.ok()) {
-                Ok(Some(hash)) => {
-                    hashed = hash.revision;
-                    *witness.lock().unwrap_or_else(PoisonError::into_inner) = Some(hash);
-                }
-                other => {
-                    warn!(why = other.err(), "the members give no hash, so folds lack their proof");
-                }
-            }
-        }
-    }
-}
-
-fn cursor_at(base: &Backup) -> Cursor {
-    Cursor {
-        chain: ChainId::of(base),
-        revision: base.revision.max(EMPTY),
-        proved: base.time,
-        anchor: None,
-        born: base.born,
     }
 }
 

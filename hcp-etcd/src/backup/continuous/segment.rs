@@ -7,6 +7,7 @@ use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::batch::{Backlog, Batch, anchor};
+use super::trail::{Lineage, Seam};
 use crate::backup::codec::Encoding;
 use crate::backup::pipe::Tally;
 use crate::backup::{BackupError, BackupStore};
@@ -26,13 +27,14 @@ pub(in crate::backup) struct Header {
     pub(in crate::backup) first: u64,
     pub(in crate::backup) last: u64,
     pub(in crate::backup) until: Timestamp,
-    /// The [`anchor`] of the last revision. With it, the next recorder recognizes the history.
-    /// Version 0.1.1 has stored none for a revision that only deletes.
-    pub(in crate::backup) anchor: Option<u32>,
+    /// The [`anchor`] of the last revision. Only recorders of version 0.1.1 read it.
+    anchor: Option<u32>,
     /// A hash that a majority of the members has reported, for a revision up to `last`.
     pub(in crate::backup) witness: Option<HashKv>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     backlog: Option<Backlog>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(in crate::backup) lineage: Option<Lineage>,
     size: u64,
     sha256: Sha256Digest,
     #[serde(flatten)]
@@ -43,6 +45,15 @@ pub(in crate::backup) struct Header {
 pub(in crate::backup) struct Segment<'a> {
     pub(in crate::backup) header: Header,
     content: &'a [u8],
+}
+
+impl Header {
+    /// Returns the place where its recorder began to watch. Version 0.1.1 shows that only by a
+    /// backlog, and has no hash for it.
+    pub(in crate::backup) fn seam(&self) -> Option<Seam> {
+        let old = self.backlog.map(|_| Seam { revision: self.first.saturating_sub(1), hash: None });
+        self.lineage.as_ref().map(|lineage| lineage.seam).or(old)
+    }
 }
 
 impl BackupStore {
@@ -75,14 +86,13 @@ impl BackupStore {
             anchor: Some(anchor(&last.changes)),
             witness,
             backlog: batch.backlog,
+            lineage: batch.lineage.clone(),
             size: tally.size,
             sha256: tally.sha256(),
             encoding,
         };
         let header = serde_json::to_vec(&header).map_err(|it| failed(it.to_string()))?;
-        let signature = self.signatures.sign(&header)?;
-        let signature = serde_json::json!(signature.as_deref().map(String::from_utf8_lossy));
-        Ok([&header[..], format!("\n{signature}\n").as_bytes(), &content].concat())
+        Ok([self.signatures.signed_lines(&header)?, content].concat())
     }
 
     /// Takes the next segment from the rest of the file `object`, which is in the folder `chain`. Needs no private key.
@@ -107,10 +117,7 @@ impl BackupStore {
         }
         let header: Header =
             serde_json::from_slice(json).map_err(|_| damaged("has no good header"))?;
-        if self.signatures.are_required() {
-            let signature: Option<String> = serde_json::from_slice(signature).unwrap_or_default();
-            self.signatures.check(object, json, signature.as_ref().map(String::as_bytes))?;
-        }
+        self.signatures.check_lines(object, json, signature)?;
         if header.chain != chain.as_ref() {
             return Err(damaged("belongs to another cluster or chain"));
         }

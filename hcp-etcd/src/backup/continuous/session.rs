@@ -1,26 +1,28 @@
 //! [`Session`]: turns one watch into segments, until something fails.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::fmt;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::batch::{Arrived, Backlog, Batch, anchor};
-use super::chain::ChainId;
-use crate::backup::{BackupError, BackupStore};
-use crate::clock::{Clock, SystemClock};
-use crate::grpc::feed::{Feed, Revision};
+use super::Recorder;
+use super::batch::{Arrived, Backlog, Batch};
+use super::etcd::Watch;
+use super::resume::{Cursor, Resumed};
+use super::timeline::TICK;
+use super::trail::{Lineage, Seam, Trail};
+use crate::backup::BackupError;
+use crate::grpc::feed::Revision;
 use crate::health::HashKv;
+use crate::time::after;
 
 /// The size of plain changes at which a segment is stored before its time.
-const SEGMENT_BYTES: usize = 4 << 20;
+const SEGMENT_BYTES: usize = 2 << 20;
 /// The longest silence of a watch that is known to be behind.
-const SILENCE: Duration = Duration::from_secs(30);
-/// The longest time for a proof after which arrivals still count as the times of writes.
-const LONGEST_DELAY: Duration = Duration::from_secs(10);
+pub(super) const SILENCE: Duration = Duration::from_secs(30);
 /// The time beyond one period by which an arrival may follow its write.
 const TOLERANCE: Duration = Duration::from_secs(5);
 /// The time to live for a lease that ended before we could ask for it. A fold before its end still has its keys.
@@ -28,121 +30,106 @@ const ENDED_LEASE: i64 = 60;
 /// The number of leases whose times to live are remembered.
 const KNOWN_LEASES: usize = 10_000;
 
-/// The end of what the store has of a chain.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Cursor {
-    pub(super) chain: ChainId,
-    pub(super) revision: u64,
-    /// Each write that was acknowledged before this time is in the store.
-    pub(super) proved: Timestamp,
-    /// The checksum of `revision`, if it is known. The watch then begins there, and compares it.
-    pub(super) anchor: Option<u32>,
-    pub(super) born: Option<u64>,
-}
-
 /// The reason why a session ends.
 pub(super) enum End {
-    /// The chain cannot go on from its cursor, for this reason.
-    Broken(&'static str),
+    /// The chain cannot go on from its cursor.
+    Broken(Gap),
     /// Another session can try again.
     Failed(BackupError),
     /// The caller has stopped the recorder, and all earlier writes are stored.
     Stopped,
 }
 
+/// The reason why a chain cannot go on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Gap {
+    Compacted,
+    DataLost,
+    OtherHistory,
+    OtherId,
+    Unproved,
+    ClockStep,
+}
+
 pub(super) struct Session<'a> {
-    store: &'a BackupStore,
-    cluster: &'a str,
-    feed: Feed,
-    /// A hash of the members that waits for the segment with its revision.
-    witness: &'a Mutex<Option<HashKv>>,
+    recorder: &'a Recorder,
+    watch: Box<dyn Watch>,
     pub(super) cursor: Cursor,
+    trail: Trail,
+    seam: Seam,
+    /// The newest hash of a majority.
+    witness: Option<HashKv>,
+    /// The revisions that came with the replay. `None` after the first proof.
+    pending: Option<Vec<Revision>>,
+    /// The revisions from before the session.
+    backlog: Option<Backlog>,
     batch: Batch,
     bytes: usize,
     leases: BTreeMap<i64, i64>,
-    /// The time since which nobody has read the watch.
-    deaf_since: Option<Timestamp>,
-    backlog: Option<Backlog>,
-    period: Duration,
-}
-
-impl Cursor {
-    /// Returns the first revision to watch.
-    pub(super) fn start(&self) -> u64 {
-        self.revision + u64::from(self.anchor.is_none())
-    }
 }
 
 impl<'a> Session<'a> {
     pub(super) fn new(
-        store: &'a BackupStore,
-        cluster: &'a str,
-        feed: Feed,
-        witness: &'a Mutex<Option<HashKv>>,
+        recorder: &'a Recorder,
         cursor: Cursor,
-        period: Duration,
+        resumed: Resumed,
+        seam: Seam,
     ) -> Self {
-        let (batch, bytes, leases) = Default::default();
-        let deaf_since = Some(cursor.proved);
+        let (witness, backlog, batch, bytes, leases) = Default::default();
+        let (watch, trail, pending) = (resumed.watch, resumed.trail, Some(resumed.pending));
         Self {
-            store,
-            cluster,
-            feed,
-            witness,
+            recorder,
+            watch,
             cursor,
+            trail,
+            seam,
+            witness,
+            pending,
+            backlog,
             batch,
             bytes,
             leases,
-            deaf_since,
-            backlog: None,
-            period,
         }
     }
 
     /// Stores everything up to a linearizable read. The cursor then has the time of that read.
     ///
     /// A watch is not read while a segment is written. So the member keeps the backlog, and not our memory.
-    pub(super) async fn prove(&mut self) -> Result<(), End> {
-        let (at, position) = (SystemClock.now(), self.feed.position().await?);
+    pub(super) async fn prove(&mut self, witness: Option<HashKv>) -> Result<(), End> {
+        let (at, position) = (self.recorder.now(), self.watch.position().await?);
         let is_reborn = self.cursor.born.is_some() && position.born != self.cursor.born;
         if position.revision < self.reached() || is_reborn {
-            return Err(End::Broken("etcd has lost data"));
+            return Err(End::Broken(Gap::DataLost));
         }
         self.cursor.born = position.born;
-        self.backlog =
-            self.deaf_since.take().map(|since| Backlog { since, last: position.revision });
-        let (begun, mut asked) = (Instant::now(), None);
-        while self.reached() < position.revision || self.cursor.anchor.is_some() {
-            let open = self.feed.open_revision();
-            if open >= Some(position.revision) && asked != open {
-                self.feed.ask_for_end().await?;
-                asked = open;
-            }
-            let answer = timeout(SILENCE, self.feed.next()).await;
-            if answer.is_err() && self.reached() == position.revision {
-                return Err(End::Broken("etcd does not show the last recorded revision"));
-            }
-            let answer = answer.unwrap_or_else(|_| {
-                Err(self.feed.ended("it is silent, although etcd has newer revisions"))
-            });
+        if let Some(pending) = self.pending.take() {
+            self.backlog = Some(Backlog { since: self.cursor.proved, last: position.revision });
+            self.accept(Some(pending)).await?;
+        }
+        while self.reached() < position.revision || !self.watch.is_confirmed() {
+            let answer = timeout(SILENCE, self.watch.next()).await;
+            let answer = answer.map_err(|_| self.watch.ended("it is silent"))?;
             self.accept(answer?).await?;
         }
-        self.flush(at).await?;
-        self.backlog = None;
-        self.deaf_since = (begun.elapsed() > LONGEST_DELAY).then_some(at);
-        Ok(())
+        self.witness = witness.filter(|hash| hash.revision <= position.revision);
+        if self.recorder.has_clock_stepped() {
+            // The revisions are good, but their times are not.
+            self.backlog = Some(Backlog { since: self.cursor.proved, last: self.reached() });
+            self.flush(self.cursor.proved).await?;
+            return Err(End::Broken(Gap::ClockStep));
+        }
+        self.flush(at.max(self.cursor.proved)).await
     }
 
-    /// Collects revisions until this time, or until `stop` is cancelled. A backlog needs a proof first.
+    /// Collects revisions until this time, or until `stop` is cancelled.
     pub(super) async fn listen(
         &mut self,
         end: Instant,
         stop: &CancellationToken,
     ) -> Result<(), End> {
         while Instant::now() < end
-            && self.deaf_since.is_none()
             && let Some(Ok(answer)) =
-                stop.run_until_cancelled(timeout_at(end, self.feed.next())).await
+                stop.run_until_cancelled(timeout_at(end, self.watch.next())).await
         {
             self.accept(answer?).await?;
         }
@@ -150,22 +137,14 @@ impl<'a> Session<'a> {
     }
 
     fn reached(&self) -> u64 {
-        self.batch.revisions.last().map_or(self.cursor.revision, |last| last.number)
+        self.trail.end().0
     }
 
     async fn accept(&mut self, answer: Option<Vec<Revision>>) -> Result<(), End> {
-        for Revision { number, at, changes, leases } in
-            answer.ok_or(End::Broken("etcd has compacted the next revision"))?
-        {
-            if let Some(expected) = self.cursor.anchor.take() {
-                if number != self.cursor.revision || anchor(&changes) != expected {
-                    return Err(End::Broken("etcd has another history"));
-                }
-                continue;
-            }
-            // Every revision has at least one event.
+        for Revision { number, at, changes, leases } in answer.ok_or(End::Broken(Gap::Compacted))? {
+            // Every revision has at least one event, unless a compaction has removed it.
             if number != self.reached() + 1 {
-                return Err(End::Broken("the watch has left out a revision"));
+                return Err(End::Broken(Gap::Compacted));
             }
             if self.bytes >= SEGMENT_BYTES {
                 self.flush(self.cursor.proved).await?;
@@ -176,6 +155,9 @@ impl<'a> Session<'a> {
             }
             self.bytes +=
                 changes.iter().map(|change| change.row.len() + size_of_val(change)).sum::<usize>();
+            self.trail.push(&changes);
+            // This write came after the last proof, even if the clock has gone back.
+            let at = at.max(after(self.cursor.proved, TICK));
             self.batch.revisions.push(Arrived { number, at, changes });
         }
         Ok(())
@@ -187,27 +169,27 @@ impl<'a> Session<'a> {
         } else if self.leases.len() >= KNOWN_LEASES {
             self.leases.clear();
         }
-        let seconds = self.feed.lease(id).await?.unwrap_or(ENDED_LEASE);
+        let seconds = self.watch.lease(id).await?.unwrap_or(ENDED_LEASE);
         self.leases.insert(id, seconds);
         Ok(seconds)
     }
 
     /// Stores the batch, if it has a revision. It has every write that was acknowledged before `until`.
     async fn flush(&mut self, until: Timestamp) -> Result<(), End> {
-        let reached = self.reached();
-        if reached > self.cursor.revision {
-            let waiting = self.witness;
-            let waiting = || waiting.lock().unwrap_or_else(PoisonError::into_inner);
-            let witness = waiting().filter(|hash| hash.revision <= reached);
-            let known = self.backlog.filter(|backlog| backlog.last > self.cursor.revision);
+        if !self.batch.revisions.is_empty() {
+            let known = self.backlog.filter(|backlog| backlog.last > self.cursor.revision());
             // A slow store, a frozen process and a lagging member all show as late arrivals.
-            let late = self.batch.late(self.cursor.proved, self.period + TOLERANCE);
+            let late = self.batch.late(self.cursor.proved, self.recorder.period + TOLERANCE);
             let backlog = known.into_iter().chain(late).max_by_key(|backlog| backlog.last);
-            let batch = Batch { backlog, ..std::mem::take(&mut self.batch) };
-            self.store.put_segment(self.cluster, &self.cursor.chain, batch, until, witness).await?;
-            waiting().take_if(|hash| Some(*hash) == witness);
+            let lineage = Some(Lineage {
+                follows: self.cursor.mark,
+                marks: self.trail.marks(),
+                seam: self.seam,
+            });
+            let batch = Batch { backlog, lineage, ..std::mem::take(&mut self.batch) };
+            self.recorder.put(&self.cursor.chain, batch, until, self.witness).await?;
         }
-        (self.cursor.revision, self.cursor.proved, self.bytes) = (reached, until, 0);
+        (self.cursor.mark, self.cursor.proved, self.bytes) = (self.trail.end(), until, 0);
         Ok(())
     }
 }
@@ -215,5 +197,18 @@ impl<'a> Session<'a> {
 impl<E: Into<BackupError>> From<E> for End {
     fn from(error: E) -> Self {
         Self::Failed(error.into())
+    }
+}
+
+impl fmt::Display for Gap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Compacted => "etcd has compacted revisions that the recorder needs",
+            Self::DataLost => "etcd has LOST DATA",
+            Self::OtherHistory => "etcd has another history",
+            Self::OtherId => "the cluster has another id",
+            Self::Unproved => "no hash proves that etcd has the history of the newest backup",
+            Self::ClockStep => "the clock has stepped",
+        })
     }
 }

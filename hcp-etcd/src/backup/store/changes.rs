@@ -2,11 +2,13 @@
 
 use std::ops::RangeInclusive;
 
+use futures_util::TryStreamExt as _;
 use object_store::path::Path;
 
 use super::BackupStore;
 use crate::backup::continuous::batch::Arrived;
 use crate::backup::continuous::coverage::Coverage;
+use crate::backup::error::not_recorded;
 use crate::backup::{BackupError, ChangeKind, Changes, Recorded, RecordedChange};
 
 impl BackupStore {
@@ -22,8 +24,8 @@ impl BackupStore {
     ) -> Result<Changes<K>, BackupError> {
         let mut lists = 0;
         loop {
-            let mut listed = self.coverage(cluster).await?;
-            match self.changes_in(cluster, &mut listed, &mut name).await {
+            let listed = self.coverage(cluster).await?;
+            match self.changes_in(cluster, &listed, &mut name).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 changes => return changes,
             }
@@ -33,25 +35,24 @@ impl BackupStore {
     async fn changes_in<K>(
         &self,
         cluster: &str,
-        coverage: &mut Coverage,
+        coverage: &Coverage,
         mut name: impl FnMut(&[u8]) -> Option<K>,
     ) -> Result<Changes<K>, BackupError> {
-        coverage.chains.retain(|chain| !chain.files.is_empty());
         if coverage.chains.is_empty() {
-            let problem = "no change is recorded; start a recorder".to_owned();
-            return Err(BackupError::NotRecorded { problem, last_good: None });
+            return Err(not_recorded("no change is recorded; start a recorder", None));
         }
-        coverage.chains.sort_by_key(|chain| chain.files.iter().map(|file| file.until).min());
+        let mut chains: Vec<_> = coverage.chains.iter().collect();
+        chains.sort_by_key(|chain| (!coverage.is_superseded(chain), chain.id.began));
         let (mut list, mut unread) = (Vec::new(), Vec::new());
-        for chain in &coverage.chains {
+        for chain in chains {
             let (folder, mut reached) = (chain.id.directory(cluster), 0);
-            for file in &chain.files {
+            let mut files = self.read_ahead(&folder, chain.files.clone());
+            while let Some((file, bytes)) = files.try_next().await? {
                 if file.last <= reached {
                     continue;
                 }
                 let (store, folder, path) =
                     (self.clone(), folder.clone(), folder.clone().join(file.name()));
-                let bytes = self.segment_bytes(&path).await?;
                 let revisions = file.first.max(reached + 1)..=file.last;
                 let reading = move || store.writes_in(&folder, &path, &bytes, revisions);
                 match self.blocking(reading).await {

@@ -67,7 +67,7 @@ impl BackupStore {
         let path = directory(TRIAL).join(new_file(SystemClock.now()));
         let trying = async {
             self.put_file("first".into(), Encoding::default(), &path).await?;
-            let second = self.create(&path, b"second".to_vec()).await;
+            let second = self.create(&path, "second".into()).await;
             match self.small(&path).await? {
                 Some((content, _)) if content == b"second" => Ok(false),
                 // Only a refusal that names the existing object proves that new manifests can be written.

@@ -198,7 +198,9 @@ impl BackupStore {
     async fn fetch_into(&self, scratch: &Scratch, backup: &Backup) -> Result<PathBuf, BackupError> {
         let file = scratch.path().join("snapshot.db");
         let content = File::options().write(true).create_new(true).mode(0o600).open(&file).await;
-        self.copy_to_file(backup, content.map_err(unusable_file(&file))?, &file).await?;
+        let content =
+            self.copy_to_file(backup, content.map_err(unusable_file(&file))?, &file).await?;
+        content.sync_all().await.map_err(unusable_file(&file))?;
         Ok(file)
     }
 
@@ -207,9 +209,9 @@ impl BackupStore {
         backup: &Backup,
         mut file: File,
         name: &Path,
-    ) -> Result<(), BackupError> {
+    ) -> Result<File, BackupError> {
         match self.copy_to(backup, &mut file).await {
-            Ok(()) => file.sync_all().await.map_err(unusable_file(name)),
+            Ok(()) => Ok(file),
             Err(BackupError::Output { source, .. }) => Err(unusable_file(name)(source)),
             Err(error) => Err(error),
         }

@@ -1,37 +1,30 @@
 //! Folds a backup and its segments into the state of a later moment.
 
-use std::fs::File;
 use std::io::Seek as _;
 use std::path::PathBuf;
 
+use futures_util::TryStreamExt as _;
 use jiff::Timestamp;
 use object_store::path::Path;
 use tokio::task::spawn_blocking;
 use tracing::warn;
 
 use super::BackupStore;
+use super::target::{Target, interrupted};
 use super::upload::Verified;
 use crate::backup::codec::Encoding;
 use crate::backup::continuous::chain::Chain;
-use crate::backup::continuous::coverage::{Coverage, EMPTY, Stretch};
-use crate::backup::error::unusable_file;
+use crate::backup::continuous::coverage::{Coverage, EMPTY};
+use crate::backup::continuous::segment::Segment;
+use crate::backup::continuous::trail::{Mark, Seam};
+use crate::backup::error::{damaged, unusable_file};
 use crate::backup::manifest::new_file;
 use crate::backup::scratch::unnamed_file;
-use crate::backup::{Backup, BackupError, Folded, Imported, ImportedKind, Moment};
+use crate::backup::{Backup, BackupError, Folded, Imported, ImportedKind, Moment, UnprovedSeam};
 use crate::clock::{Clock, SystemClock};
 use crate::snapshot::fold::Fold;
 use crate::snapshot::import::seal;
 use crate::snapshot::{Index, RestoreError};
-
-/// A revision of a chain, and the backups that a fold of it can use.
-pub(super) struct Target<'a> {
-    pub(super) chain: &'a Chain,
-    pub(super) revision: u64,
-    /// The backups to build on, the best first.
-    pub(super) bases: Vec<&'a Backup>,
-    /// The newest earlier backup with an attachment.
-    pub(super) whole: Option<&'a Backup>,
-}
 
 /// A fold that has reached some revision.
 struct Progress {
@@ -41,8 +34,11 @@ struct Progress {
     target: u64,
     /// It has every write that was acknowledged before this time.
     time: Timestamp,
-    old_values: OldValues,
+    /// The mark of `reached`, if its segment has one.
+    mark: Option<Mark>,
+    seams: Vec<Seam>,
     damaged_bases: Vec<String>,
+    foreign_bases: Vec<String>,
 }
 
 /// The fate of the values that later revisions have replaced.
@@ -52,22 +48,6 @@ pub(super) enum OldValues {
     Kept,
     /// They would count against the quota of a restored etcd.
     Dropped,
-}
-
-impl<'a> Target<'a> {
-    pub(super) fn new(coverage: &'a Coverage, stretch: &Stretch<'a>, revision: u64) -> Self {
-        let mut bases = coverage.bases(stretch.chain);
-        bases.retain(|base| (stretch.base.revision..=revision).contains(&base.revision));
-        bases.reverse();
-        // After a gap, the chain begins with a backup of etcd alone.
-        let earlier = coverage.backups.iter().filter(|backup| {
-            backup.imported.is_none()
-                && backup.openshift_id == stretch.base.openshift_id
-                && backup.time <= stretch.base.time
-        });
-        let whole = bases.iter().copied().chain(earlier).find(|backup| backup.has_attachment());
-        Self { chain: stretch.chain, revision, bases, whole }
-    }
 }
 
 impl BackupStore {
@@ -81,6 +61,7 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::NotRecorded`] with the last good revision, if a segment is missing or damaged, or the moment
     /// is not covered. [`BackupError::Damaged`] if the result has another hash than etcd had.
+    /// [`BackupError::RepeatedTime`] or [`BackupError::TwoClusters`] if the moment has two meanings.
     pub async fn fold(&self, cluster: &str, moment: Moment) -> Result<Backup, BackupError> {
         self.signatures.check_writable()?;
         let mut lists = 0;
@@ -97,7 +78,9 @@ impl BackupStore {
         let target = Box::pin(self.target(coverage, moment)).await?;
         let Target { bases, whole, .. } = &target;
         let is_same = |it: &&Backup| {
-            let is_of_chain = |folded: &Folded| bases.iter().any(|base| base.id() == folded.base);
+            let is_of_chain = |folded: &Folded| {
+                folded.unproved_seams.is_some() && bases.iter().any(|base| base.id() == folded.base)
+            };
             it.revision == target.revision
                 && it.has_attachment() == whole.is_some()
                 && it.folded.as_deref().is_some_and(is_of_chain)
@@ -115,6 +98,7 @@ impl BackupStore {
         if bases.iter().any(|base| base.is_encrypted()) {
             store.codec.keep_encrypting();
         }
+        store.check_writable().await?;
         if let Some(sealed) = self.inherit_attachment(&target, &mut backup).await? {
             self.put_file(sealed, Encoding::default(), &backup.attachment_path()).await?;
         }
@@ -163,122 +147,101 @@ impl BackupStore {
         Ok((index.await?, backup))
     }
 
-    pub(super) async fn target<'a>(
-        &self,
-        coverage: &'a Coverage,
-        moment: Moment,
-    ) -> Result<Target<'a>, BackupError> {
-        let stretch = coverage.find(moment)?;
-        Ok(Target::new(coverage, &stretch, self.revision_at(&stretch, moment).await?))
-    }
-
-    /// A backup can have writes from after its time. So only the arrivals in the segments decide about a time.
-    async fn revision_at(&self, stretch: &Stretch<'_>, moment: Moment) -> Result<u64, BackupError> {
-        let time = match moment {
-            Moment::Latest => return Ok(stretch.span.last_revision),
-            Moment::Revision(revision) => return Ok(revision),
-            Moment::Time(time) => time,
-        };
-        let folder = stretch.chain.id.directory(&stretch.base.cluster);
-        let end = stretch.files.iter().position(|file| file.until >= time).map_or(0, |it| it + 1);
-        for &file in stretch.files[..end].iter().rev() {
-            let (store, folder, path) =
-                (self.clone(), folder.clone(), folder.clone().join(file.name()));
-            let last_good = file.first.saturating_sub(1).max(stretch.base.revision);
-            let bytes = self.segment_bytes(&path).await.map_err(|it| interrupted(it, last_good))?;
-            let search = self.blocking(move || {
-                let mut found = None;
-                // A file that is cut between two segments would give an earlier revision.
-                for segment in store.all_segments(&folder, &file, &bytes)? {
-                    let batch = store.open_segment(&path, &segment)?;
-                    if let Some(doubtful) = batch.first_in_doubt(time) {
-                        let problem = format!("no recorder was listening at {time}, so its revision is unknown; name a revision");
-                        return Err(BackupError::NotRecorded { problem, last_good: Some(doubtful - 1) });
-                    }
-                    found = found.max(
-                        batch.revisions.iter().filter(|it| it.at <= time).map(|it| it.number).max(),
-                    );
-                }
-                Ok(found)
-            });
-            if let Some(revision) = search.await.map_err(|error| interrupted(error, last_good))? {
-                return Ok(revision.max(stretch.base.revision));
-            }
-        }
-        Ok(stretch.base.revision)
-    }
-
-    /// Returns a verified snapshot of the revision `target`, and its manifest as a plain file.
+    /// Returns a verified snapshot of the target, and its manifest as a plain file.
     pub(super) async fn build(
         &self,
         target: &Target<'_>,
         old_values: OldValues,
     ) -> Result<(Backup, Verified), BackupError> {
-        let (base, copy, damaged_bases) = self.copy_base(&target.bases).await?;
-        let (chain, target) = (target.chain, target.revision);
-        let [tail, output] = [(); 2].map(|()| unnamed_file(&self.scratch));
-        let (fold, revision) = (Fold::new(copy, base.size, tail?), base.revision);
-        let mut progress = Progress {
-            fold,
-            base: revision,
-            reached: revision,
-            target,
-            time: base.time,
-            old_values,
-            damaged_bases,
-        };
-        let (folder, mut problem) = (chain.id.directory(&base.cluster), None);
+        let (base, mut progress) = Box::pin(self.begin(target)).await?;
+        let (folder, mut problem) = (target.chain.id.directory(&base.cluster), None);
         // If a file is damaged, that of another recorder may have the same revisions.
-        for file in &chain.files {
-            if progress.reached == target
-                || file.last <= progress.reached
-                || file.first > progress.reached + 1
+        for mut files in [target.chain.after(base.revision), target.chain.files.clone()] {
+            files.retain(|file| file.last > progress.reached && file.first <= target.revision);
+            let mut files = self.read_ahead(&folder, files);
+            while progress.reached < target.revision
+                && let Some((file, bytes)) = files.try_next().await?
+                && file.first <= progress.reached + 1
             {
-                continue;
-            }
-            let (store, folder, path) =
-                (self.clone(), folder.clone(), folder.clone().join(file.name()));
-            let bytes = self.segment_bytes(&path).await?;
-            let added;
-            (added, progress) = self
-                .blocking(move || Ok((progress.add(&store, &folder, &path, &bytes), progress)))
-                .await?;
-            match added {
-                Err(error @ (BackupError::File { .. } | BackupError::Key { .. })) => {
-                    return Err(error);
+                let (store, folder, path) =
+                    (self.clone(), folder.clone(), folder.clone().join(file.name()));
+                let added;
+                (added, progress) = self
+                    .blocking(move || Ok((progress.add(&store, &folder, &path, &bytes), progress)))
+                    .await?;
+                match added {
+                    Err(error @ (BackupError::File { .. } | BackupError::Key { .. })) => {
+                        return Err(error);
+                    }
+                    Err(error) if progress.reached < file.last => problem = Some(error),
+                    _ => {}
                 }
-                added => problem = added.err().or(problem).filter(|_| progress.reached < file.last),
             }
         }
-        if progress.reached < target {
-            let missing = || BackupError::Damaged {
-                object: folder.to_string(),
-                problem: "lacks a revision".to_owned(),
-            };
+        if progress.reached < target.revision {
+            let missing = || damaged(&folder, "lacks a revision");
             return Err(interrupted(problem.unwrap_or_else(missing), progress.reached));
         }
-        let (base, output, scratch) = (base.clone(), output?, self.scratch.clone());
-        self.blocking(move || progress.finish(&base, output, &scratch)).await
+        let (base, scratch) = (base.clone(), self.scratch.clone());
+        self.blocking(move || progress.finish(&base, old_values, &scratch)).await
     }
 
-    /// Downloads the first intact backup. Also returns the ids of damaged ones.
-    async fn copy_base<'a>(
-        &self,
-        mut bases: &[&'a Backup],
-    ) -> Result<(&'a Backup, File, Vec<String>), BackupError> {
-        let mut damaged = Vec::new();
-        loop {
-            let base = *bases.split_off_first().expect("a span has a base");
-            let copy = unnamed_file(&self.scratch)?;
-            let content = copy.try_clone().map_err(unusable_file(&self.scratch))?;
-            match self.copy_to_file(base, content.into(), &self.scratch).await {
-                Err(error @ BackupError::Damaged { .. }) if !bases.is_empty() => {
-                    warn!(%error, "the fold builds on an older backup");
-                    damaged.push(base.id().to_owned());
+    /// Downloads the first base that is intact, and has the history of the chain.
+    async fn begin<'a>(&self, target: &Target<'a>) -> Result<(&'a Backup, Progress), BackupError> {
+        let (mut damaged_bases, mut foreign_bases, mut problem) = (Vec::new(), Vec::new(), None);
+        for &base in &target.bases {
+            let (unused, error) = match self.open_base(base, target.chain).await {
+                Ok(Some(fold)) => {
+                    let (reached, time) = (base.revision, base.time);
+                    let (mark, seams) = Default::default();
+                    return Ok((
+                        base,
+                        Progress {
+                            fold,
+                            base: reached,
+                            reached,
+                            target: target.revision,
+                            time,
+                            mark,
+                            seams,
+                            damaged_bases,
+                            foreign_bases,
+                        },
+                    ));
                 }
-                copied => return copied.map(|()| (base, copy, damaged)),
-            }
+                Ok(None) => (&mut foreign_bases, damaged(&base.path(), "has another history")),
+                Err(error @ BackupError::Damaged { .. }) => (&mut damaged_bases, error),
+                Err(error) => return Err(error),
+            };
+            warn!(%error, "the fold cannot build on this backup");
+            unused.push(base.id().to_owned());
+            problem = Some(error);
         }
+        Err(problem.expect("a span has a base"))
+    }
+
+    /// Returns `None` if the last revisions in the backup differ from the recorded ones.
+    pub(super) async fn open_base(
+        &self,
+        base: &Backup,
+        chain: &Chain,
+    ) -> Result<Option<Fold>, BackupError> {
+        let copy = unnamed_file(&self.scratch)?;
+        let content = copy.try_clone().map_err(unusable_file(&self.scratch))?;
+        self.copy_to_file(base, content.into(), &self.scratch).await?;
+        let fold = Fold::new(copy, base.size, unnamed_file(&self.scratch)?);
+        let folder = chain.id.directory(&base.cluster);
+        let recorded = match self.revisions_up_to(&folder, chain, base.revision).await {
+            Err(error @ BackupError::Store { .. }) => return Err(error),
+            // A backup is the remedy for a damaged segment before it.
+            recorded => recorded.unwrap_or_default(),
+        };
+        let name = PathBuf::from(base.path().as_ref());
+        self.blocking(move || {
+            let recorded = recorded.into_iter().map(|next| (next.number, next.changes)).collect();
+            Ok(fold.base_agrees(&recorded, &name).map_err(RestoreError::from)?.then_some(fold))
+        })
+        .await
     }
 
     pub(super) async fn blocking<T: Send + 'static>(
@@ -302,16 +265,7 @@ impl Progress {
             let segment = store.next_segment(folder, path, &mut rest)?;
             let header = &segment.header;
             if header.last > self.reached && header.first <= self.reached + 1 {
-                let batch = store.open_segment(path, &segment)?;
-                self.fold.add_leases(&batch.leases);
-                for next in batch.revisions {
-                    if next.number == self.reached + 1 && next.number <= self.target {
-                        self.fold
-                            .add(next.number, &next.changes)
-                            .map_err(unusable_file(&store.scratch))?;
-                        self.reached = next.number;
-                    }
-                }
+                self.add_segment(store, path, &segment)?;
             }
             if let Some(witness) =
                 header.witness.filter(|it| (self.base..=self.reached).contains(&it.revision))
@@ -327,14 +281,46 @@ impl Progress {
         }
     }
 
+    fn add_segment(
+        &mut self,
+        store: &BackupStore,
+        path: &Path,
+        segment: &Segment<'_>,
+    ) -> Result<(), BackupError> {
+        let batch = store.open_segment(path, segment)?;
+        let mut mark = segment.header.lineage.as_ref().map(|lineage| lineage.follows);
+        for next in batch.revisions.iter().take_while(|next| next.number <= self.target) {
+            let follows = mark;
+            mark = mark.map(|mark| mark.then(&next.changes));
+            if next.number <= self.reached {
+                continue;
+            }
+            if follows.zip(self.mark).is_some_and(|(theirs, ours)| theirs != ours) {
+                return Err(damaged(path, "continues another history"));
+            }
+            self.fold.add(next.number, &next.changes).map_err(unusable_file(&store.scratch))?;
+            (self.reached, self.mark) = (next.number, mark);
+        }
+        self.fold.add_leases(&batch.leases);
+        let is_new = |seam: &Seam| seam.revision >= self.base && !self.seams.contains(seam);
+        if let Some(seam) = segment.header.seam().filter(is_new) {
+            self.seams.push(seam);
+            if let Some(hash) = seam.hash {
+                self.fold.add_witness(hash);
+            }
+        }
+        Ok(())
+    }
+
     fn finish(
-        self,
+        mut self,
         base: &Backup,
-        mut file: File,
+        old_values: OldValues,
         scratch: &std::path::Path,
     ) -> Result<(Backup, Verified), BackupError> {
+        let mut file = unnamed_file(scratch)?;
         let name = PathBuf::from(format!("the fold of {}", base.path()));
-        let compaction = (self.old_values == OldValues::Dropped).then_some(self.target);
+        let compaction = (old_values == OldValues::Dropped).then_some(self.target);
         let written = self.fold.write(&file, &name, compaction).map_err(RestoreError::from)?;
         let wrong =
             |problem| Err(BackupError::Damaged { object: name.display().to_string(), problem });
@@ -350,6 +336,14 @@ impl Progress {
         }
         let (now, proved_revision) =
             (SystemClock.now(), written.witness.map(|(witness, _)| witness.revision));
+        self.seams.retain(|seam| Some(seam.revision) > proved_revision);
+        // A hash is unusable if it has an earlier compaction than the base. One history has no such one.
+        if let Some(seam) =
+            self.seams.iter().find(|seam| seam.hash.is_some() && seam.revision > self.base)
+        {
+            return wrong(format!("has another history after revision {}", seam.revision));
+        }
+        let unproved = self.seams.iter().map(|seam| UnprovedSeam { revision: seam.revision });
         let backup = Backup {
             time: self.time,
             revision: snapshot.revision,
@@ -365,6 +359,8 @@ impl Progress {
                 base_revision: self.base,
                 proved_revision,
                 damaged_bases: self.damaged_bases,
+                foreign_bases: self.foreign_bases,
+                unproved_seams: Some(unproved.collect()),
             })),
             encoded: None,
             attachment: None,
@@ -373,14 +369,4 @@ impl Progress {
         file.rewind().map_err(unusable_file(scratch))?;
         Ok((backup, Verified { file, crc }))
     }
-}
-
-/// Names the damage of a segment together with the last revision before it.
-fn interrupted(error: BackupError, last_good: u64) -> BackupError {
-    let problem = match error {
-        BackupError::Damaged { object, problem } => format!("{object} {problem}"),
-        BackupError::Signature { object, .. } => format!("{object} has no trusted signature"),
-        other => return other,
-    };
-    BackupError::NotRecorded { problem, last_good: Some(last_good) }
 }

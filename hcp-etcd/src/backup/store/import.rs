@@ -70,7 +70,7 @@ impl BackupStore {
         options: &ImportOptions,
     ) -> Result<Backup, BackupError> {
         check_name(cluster)?;
-        self.signatures.check_writable()?;
+        self.check_writable().await?;
         let _turn = self.turns.acquire().await;
         let (file, scratch) = (unnamed_file(&self.scratch)?, self.scratch.clone());
         let (cluster, path, options) = (cluster.to_owned(), name.to_owned(), options.clone());
@@ -127,6 +127,7 @@ fn examine(
         file: new_file(now),
         imported: Some(Imported { at: now, kind, archive }),
         folded: None,
+        source: None,
         encoded: None,
         attachment: None,
     };

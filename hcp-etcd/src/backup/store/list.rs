@@ -14,11 +14,13 @@ use crate::backup::{Backup, BackupError, Flaw, Flawed, Listing};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;
 
-use super::BackupStore;
 use super::objects::written_at;
+use super::{BackupStore, READERS};
 
 /// The longest normal delay between the end of an upload and its manifest.
 const READING_BACK: Duration = Duration::from_secs(30 * 60);
+/// The number of manifests in a recent listing.
+const RECENT: usize = 7;
 
 /// The files of a cluster.
 pub(in crate::backup) struct Found {
@@ -30,9 +32,17 @@ pub(in crate::backup) struct Found {
     flawed: Vec<Flawed>,
     /// The errors of the manifests that cannot be read.
     errors: Vec<BackupError>,
+    unread: usize,
 }
 
 impl Found {
+    /// Fails if another attempt may read a manifest.
+    pub(super) fn into_listing(self) -> Result<Listing, BackupError> {
+        let Self { backups, flawed, errors, unread, .. } = self;
+        let passing = errors.into_iter().find(BackupError::is_retryable);
+        passing.map_or(Ok(Listing { backups, flawed, unread }), Err)
+    }
+
     /// Returns `true` if there is a manifest with this name, even if it cannot be used.
     pub(in crate::backup) fn has_manifest(&self, stem: &str) -> bool {
         let mut files = self.files.iter().map(|file| &file.location);
@@ -70,12 +80,33 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files, or if another attempt may read a manifest.
     pub async fn listing(&self, cluster: &str) -> Result<Listing, BackupError> {
-        let Found { mut backups, flawed, errors, .. } = self.find(cluster).await?;
-        backups.extend(self.unstored_backup(cluster).cloned());
-        errors
-            .into_iter()
-            .find(BackupError::is_retryable)
-            .map_or(Ok(Listing { backups, flawed }), Err)
+        let mut listing = self.find(cluster).await?.into_listing()?;
+        listing.backups.extend(self.unstored_backup(cluster).cloned());
+        Ok(listing)
+    }
+
+    /// Does the same for the last written manifests, so that the cost does not grow with the
+    /// retention. It reads all if none of these is a backup that was taken of the cluster with this
+    /// id. [`Listing::unread`] counts the others.
+    ///
+    /// # Errors
+    /// The same as for [`listing`](Self::listing).
+    pub async fn recent_listing(
+        &self,
+        cluster: &str,
+        openshift_id: Option<&str>,
+    ) -> Result<Listing, BackupError> {
+        let found = self.find_among(cluster, self.files(cluster).await?, RECENT).await;
+        let is_enough = found.unread == 0
+            || found.backups.iter().any(|backup| {
+                backup.imported.is_none()
+                    && backup.may_be_of(openshift_id)
+                    && !backup.is_from_future(SystemClock.now())
+            });
+        if is_enough {
+            return found.into_listing();
+        }
+        self.find_among(cluster, found.files, usize::MAX).await.into_listing()
     }
 
     /// Returns only the backups of a [`listing`](Self::listing). **The first one may not be the newest,** because
@@ -129,15 +160,29 @@ impl BackupStore {
 
     /// Finds the backups of a cluster, even if some are damaged.
     pub(in crate::backup) async fn find(&self, cluster: &str) -> Result<Found, BackupError> {
-        let files = self.files(cluster).await?;
-        let read = |path: &Path| {
-            let path = path.clone();
-            async move { (self.manifest(path.clone()).await, path) }
-        };
-        // Collected and boxed, because the compiler otherwise cannot prove that the future is `Send`.
-        let reading: Vec<_> = manifests(&files).map(|path| read(path).boxed()).collect();
-        let read: Vec<_> = stream::iter(reading).buffer_unordered(8).collect().await;
+        Ok(self.find_among(cluster, self.files(cluster).await?, usize::MAX).await)
+    }
 
+    /// Reads the last `most` manifests, and counts the others.
+    async fn read_manifests(
+        &self,
+        files: &[ObjectMeta],
+        most: usize,
+    ) -> (Vec<(Result<Option<Backup>, BackupError>, Path)>, usize) {
+        let mut paths: Vec<_> = manifests(files).cloned().collect();
+        paths.sort();
+        let unread = paths.len().saturating_sub(most);
+        let read =
+            |path: Path| async move { (self.listed_manifest(path.clone(), files).await, path) };
+        // Collected and boxed, because the compiler otherwise cannot prove that the future is `Send`.
+        let reading: Vec<_> = paths.drain(unread..).map(|path| read(path).boxed()).collect();
+        // No person waits for a task with a cache, and hundreds of them may start together.
+        let readers = if self.cache.is_some() { 4 } else { READERS };
+        (stream::iter(reading).buffer_unordered(readers).collect().await, unread)
+    }
+
+    async fn find_among(&self, cluster: &str, files: Vec<ObjectMeta>, most: usize) -> Found {
+        let (read, unread) = self.read_manifests(&files, most).await;
         let now = SystemClock.now();
         let (mut backups, mut unusable, mut flawed, mut errors) = (vec![], vec![], vec![], vec![]);
         for (manifest, path) in read {
@@ -172,7 +217,8 @@ impl BackupStore {
         });
         flawed.extend(lost_manifest(cluster, &files, now));
         flawed.sort_by(|a, b| b.manifest.cmp(&a.manifest));
-        Ok(Found { files, backups, unusable, flawed, errors })
+        self.forget_small(&files, &unusable);
+        Found { files, backups, unusable, flawed, errors, unread }
     }
 
     /// Returns the backup without its attachment if that is lost. The snapshot is still of use.

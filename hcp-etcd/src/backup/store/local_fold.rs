@@ -13,8 +13,10 @@ use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 
 use super::BackupStore;
-use super::fold::{OldValues, Target};
+use super::fold::OldValues;
+use super::target::Target;
 use crate::backup::continuous::coverage::Coverage;
+use crate::backup::error::not_recorded;
 use crate::backup::pipe::PIECE;
 use crate::backup::{Backup, BackupError, Moment};
 
@@ -53,6 +55,7 @@ pub(super) struct Unstored {
 #[derive(Clone, Copy)]
 enum Wanted<'a> {
     Moment(Moment),
+    RecordedEnd,
     Again(&'a FoldRecipe),
 }
 
@@ -89,6 +92,14 @@ impl BackupStore {
         }
     }
 
+    /// Folds the end of the newest span for a drill, even if a backup is newer.
+    pub(in crate::backup) async fn fold_recorded_end(
+        &self,
+        cluster: &str,
+    ) -> Result<LocalFold, BackupError> {
+        Box::pin(self.fold_wanted(cluster, Wanted::RecordedEnd)).await
+    }
+
     async fn fold_wanted(
         &self,
         cluster: &str,
@@ -111,12 +122,13 @@ impl BackupStore {
     ) -> Result<Unstored, BackupError> {
         let target = match wanted {
             Wanted::Moment(moment) => self.target(coverage, moment).await?,
+            Wanted::RecordedEnd => self.recorded_end(coverage).await?,
             Wanted::Again(recipe) => recipe.target(coverage)?,
         };
         let (mut backup, snapshot) = self.build(&target, OldValues::Dropped).await?;
         let recipe = match wanted {
             Wanted::Again(recipe) => recipe.clone(),
-            Wanted::Moment(_) => FoldRecipe {
+            Wanted::Moment(_) | Wanted::RecordedEnd => FoldRecipe {
                 chain: target.chain.id.name(),
                 revision: target.revision,
                 time: backup.time,
@@ -167,13 +179,11 @@ impl BackupStore {
 impl FoldRecipe {
     fn target<'a>(&self, coverage: &'a Coverage) -> Result<Target<'a>, BackupError> {
         let stretch = coverage.stretches().into_iter().find(|stretch| {
-            stretch.chain.id.name() == self.chain
-                && (stretch.span.first_revision..=stretch.span.last_revision)
-                    .contains(&self.revision)
+            stretch.chain.id.name() == self.chain && stretch.has_revision(self.revision)
         });
         let stretch = stretch.ok_or_else(|| {
             let problem = format!("the store no longer has revision {}", self.revision);
-            BackupError::NotRecorded { problem, last_good: None }
+            not_recorded(problem, None)
         })?;
         let mut target = Target::new(coverage, &stretch, self.revision);
         target.bases.sort_by_key(|base| base.id() != self.base);

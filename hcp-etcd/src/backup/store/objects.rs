@@ -1,16 +1,14 @@
 //! The requests of a [`BackupStore`] for single objects.
 
 use std::error::Error as _;
+use std::future::ready;
 use std::time::Duration;
 use std::{io, iter};
 
-use futures_util::TryStreamExt;
+use futures_util::{StreamExt as _, TryStreamExt, stream};
 use jiff::Timestamp;
 use object_store::path::Path;
 use object_store::{Error, ObjectMeta, ObjectStoreExt, PutMode, PutPayload};
-
-use crate::clock::{Clock, SystemClock};
-use crate::time::after;
 
 use super::BackupStore;
 use crate::backup::error::{DENIED, LASTING};
@@ -21,12 +19,10 @@ use crate::backup::{Backup, BackupError};
 const MANIFEST: usize = 1 << 20;
 /// The time limit for a request, with its retries.
 const PATIENCE: Duration = Duration::from_secs(5 * 60);
-/// The age at which a claim counts as abandoned, because its replica was killed.
-const CLAIM: Duration = Duration::from_secs(60 * 60);
 
 impl BackupStore {
     /// Writes the manifest. The backup exists from then on.
-    pub(super) async fn publish(&self, backup: &Backup) -> Result<(), BackupError> {
+    pub(in crate::backup) async fn publish(&self, backup: &Backup) -> Result<(), BackupError> {
         let path = backup.manifest_path();
         let json = serde_json::to_vec_pretty(backup);
         let json = json.map_err(|error| BackupError::Config(error.to_string()))?;
@@ -42,7 +38,7 @@ impl BackupStore {
             let _ = self.delete_files(backup).await;
             return Err(error);
         }
-        let created = self.create(&path, json).await;
+        let created = self.create(&path, json.into()).await;
         // The manifest may exist although the answer was lost, or be missing although the answer was good.
         match (self.manifest(path.clone()).await, created) {
             (Ok(Some(found)), _) if found == *backup => Ok(()),
@@ -67,7 +63,7 @@ impl BackupStore {
     async fn put_signature(&self, backup: &Backup, manifest: &[u8]) -> Result<(), BackupError> {
         let Some(signature) = self.signatures.sign(manifest)? else { return Ok(()) };
         let path = backup.signature_path();
-        self.create(&path, signature.clone()).await?;
+        self.create(&path, signature.clone().into()).await?;
         if self.small(&path).await?.is_some_and(|(stored, _)| stored == signature) {
             return Ok(());
         }
@@ -76,8 +72,11 @@ impl BackupStore {
     }
 
     /// Writes a small object. Returns `false` if there is one with this name.
-    pub(super) async fn create(&self, path: &Path, content: Vec<u8>) -> Result<bool, BackupError> {
-        let content = PutPayload::from(content);
+    pub(super) async fn create(
+        &self,
+        path: &Path,
+        content: PutPayload,
+    ) -> Result<bool, BackupError> {
         let creating = async {
             match self.objects.put_opts(path, content.clone(), PutMode::Create.into()).await {
                 Ok(_) => Ok(true),
@@ -97,15 +96,23 @@ impl BackupStore {
 
     /// Reads a manifest, or returns `None` if it was deleted meanwhile.
     pub(super) async fn manifest(&self, path: Path) -> Result<Option<Backup>, BackupError> {
-        let Some((json, _)) = self.small(&path).await? else { return Ok(None) };
+        self.listed_manifest(path, &[]).await
+    }
+
+    pub(super) async fn listed_manifest(
+        &self,
+        path: Path,
+        listed: &[ObjectMeta],
+    ) -> Result<Option<Backup>, BackupError> {
+        let Some(json) = self.small_listed(&path, listed).await? else { return Ok(None) };
         let mut backup = Backup::parse(&json, &path)?;
         if backup.manifest_path() != path {
             let problem = format!("is a copy of {}", backup.manifest_path());
             return Err(BackupError::Manifest { object: path.to_string(), problem });
         }
         if self.signatures.are_required() {
-            let signature = self.small(&backup.signature_path()).await?;
-            self.signatures.check(&path, &json, signature.as_ref().map(|(text, _)| &text[..]))?;
+            let signature = self.small_listed(&backup.signature_path(), listed).await?;
+            self.signatures.check(&path, &json, signature.as_deref())?;
         }
         // Somebody may have saved the keys since the backup.
         backup.unsaved_keys = self.unsaved(&backup);
@@ -175,27 +182,25 @@ impl BackupStore {
         self.ask("delete", path, deleting).await
     }
 
-    /// Returns the claim on the backup that was due at `slot`, or `None` if another replica has it.
-    pub(in crate::backup) async fn claim(
+    /// Deletes objects with as few requests as the store allows.
+    pub(super) async fn delete_objects(&self, paths: Vec<Path>) -> Result<(), BackupError> {
+        let Some(first) = paths.first().cloned() else { return Ok(()) };
+        let deleted = self.objects.delete_stream(stream::iter(paths).map(Ok).boxed());
+        let mut deleted =
+            deleted.filter(|next| ready(!matches!(next, Err(Error::NotFound { .. })))).boxed();
+        while self.ask("delete", &first, deleted.try_next()).await?.is_some() {}
+        Ok(())
+    }
+
+    /// Writes a small object, whether or not there is one with this name.
+    pub(in crate::backup) async fn replace(
         &self,
-        slot: Timestamp,
-        cluster: &str,
-        replica: &str,
-    ) -> Result<Option<Path>, BackupError> {
-        self.prepare_directory(cluster)?;
-        let path = directory(cluster).join(format!("{}.claim", stem(slot)));
-        // The answer may be lost, so the object itself shows who was first.
-        let created = self.create(&path, replica.into()).await;
-        let Some((holder, since)) = self.small(&path).await? else {
-            return created.map(|_| None);
-        };
-        if holder == replica.as_bytes() {
-            return Ok(Some(path));
-        }
-        if after(since, CLAIM) < SystemClock.now() {
-            self.delete_object(&path).await?;
-        }
-        Ok(None)
+        path: &Path,
+        content: Vec<u8>,
+    ) -> Result<(), BackupError> {
+        self.ask("write", path, self.objects.put(path, content.into())).await?;
+        self.share(path);
+        Ok(())
     }
 
     pub(super) async fn ask<T>(

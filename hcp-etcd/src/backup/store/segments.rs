@@ -1,25 +1,36 @@
-//! Writes, lists, merges and deletes the files of chains.
+//! Writes, lists and reads the files of chains.
 
-use futures_util::TryStreamExt as _;
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use jiff::Timestamp;
 use object_store::path::Path;
-use object_store::{Error, ObjectMeta, ObjectStoreExt as _};
-use tracing::warn;
+use object_store::{Error, ObjectMeta, ObjectStoreExt as _, PutPayload};
 
-use super::BackupStore;
+use super::{BackupStore, READERS};
 use crate::backup::continuous::batch::Batch;
 use crate::backup::continuous::chain::{Chain, ChainId, SegmentFile, chains_of};
-use crate::backup::continuous::coverage::{Coverage, to_merge};
+use crate::backup::continuous::coverage::Coverage;
 use crate::backup::continuous::segment::{Header, LARGEST, Segment};
-use crate::backup::{Backup, BackupError, Recorded};
+use crate::backup::continuous::step::{self, ClockStep};
+use crate::backup::{Backup, BackupError, Recorded, SegmentCheck, UnprovedSeam, Unusable};
 use crate::health::HashKv;
 
 /// The number of lists after which a reader gives up, because merges overtake it each time.
 const MOST_LISTS: u8 = 10;
+/// The bytes of files that one reader holds at a time.
+const READ_AHEAD: u64 = 64 << 20;
+
+/// A file that is ready to be stored.
+pub(in crate::backup) struct Sealed {
+    pub(super) folder: Path,
+    pub(super) file: SegmentFile,
+    pub(super) content: PutPayload,
+}
 
 impl BackupStore {
     /// Returns the times that a [`Recorder`](crate::backup::Recorder) has covered, and the files that cannot be used.
-    /// `backups` are those of the cluster's [`listing`](Self::listing). Reads only names.
+    /// `backups` are those of the cluster's [`listing`](Self::listing). Reads no segment.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files.
@@ -28,18 +39,32 @@ impl BackupStore {
         cluster: &str,
         backups: &[Backup],
     ) -> Result<Recorded, BackupError> {
-        Ok(self.chains(cluster).await?.with_backups(backups.to_vec()).recorded(cluster))
+        let mut coverage = self.chains(cluster).await?;
+        if !coverage.chains.is_empty() {
+            self.add_steps(&mut coverage, &self.files(cluster).await?).await?;
+        }
+        Ok(coverage.with_backups(backups.to_vec()).recorded(cluster))
     }
 
     /// Reads all segments, and returns the damage of each file that fails its digest or its signature. Needs no private key.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot be read.
+    #[deprecated(since = "0.1.2", note = "use `verify_segments`, which also names unproved seams")]
     pub async fn check_segments(&self, cluster: &str) -> Result<Vec<BackupError>, BackupError> {
+        Ok(self.verify_segments(cluster).await?.damage)
+    }
+
+    /// Reads all segments, and checks their digests and signatures. Needs no private key, so only a
+    /// fold compares their data with the hashes of etcd.
+    ///
+    /// # Errors
+    /// [`BackupError::Store`] if the store cannot be read.
+    pub async fn verify_segments(&self, cluster: &str) -> Result<SegmentCheck, BackupError> {
         let mut lists = 0;
         loop {
             let listed = self.chains(cluster).await?;
-            match self.damage_in(cluster, &listed).await {
+            match self.verify_listed(cluster, &listed).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 checked => return checked,
             }
@@ -66,99 +91,122 @@ impl BackupStore {
         })
     }
 
-    async fn damage_in(
+    async fn verify_listed(
         &self,
         cluster: &str,
         listed: &Coverage,
-    ) -> Result<Vec<BackupError>, BackupError> {
-        let mut damage = Vec::new();
+    ) -> Result<SegmentCheck, BackupError> {
+        let mut check = SegmentCheck::default();
         for chain in &listed.chains {
-            for file in &chain.files {
-                match self.checked_segments(&chain.id.directory(cluster), file).await {
-                    Err(error @ BackupError::Store { .. }) => return Err(error),
-                    checked => damage.extend(checked.err()),
+            let (folder, mut unproved) = (chain.id.directory(cluster), BTreeSet::new());
+            let mut files = self.read_ahead(&folder, chain.files.clone());
+            while let Some((file, bytes)) = files.try_next().await? {
+                match self.all_segments(&folder, &file, &bytes) {
+                    Ok(segments) => {
+                        let seams = segments.iter().filter_map(|segment| segment.header.seam());
+                        unproved.extend(
+                            seams.filter(|seam| seam.hash.is_none()).map(|seam| seam.revision),
+                        );
+                    }
+                    Err(error) => check.damage.push(error),
                 }
             }
+            check
+                .unproved_seams
+                .extend(unproved.into_iter().map(|revision| UnprovedSeam { revision }));
         }
-        Ok(damage)
+        Ok(check)
     }
 
     pub(in crate::backup) async fn coverage(&self, cluster: &str) -> Result<Coverage, BackupError> {
         // A backup that is taken meanwhile must not be missing for its new chain.
-        let chains = self.chains(cluster).await?;
-        let mut backups = self.listing(cluster).await?.backups;
-        backups.retain(|backup| Some(backup) != self.unstored_backup(cluster));
-        Ok(chains.with_backups(backups))
+        let mut coverage = self.chains(cluster).await?;
+        let found = self.find(cluster).await?;
+        self.add_steps(&mut coverage, &found.files).await?;
+        Ok(coverage.with_backups(found.into_listing()?.backups))
     }
 
-    /// Returns a coverage without backups.
-    async fn chains(&self, cluster: &str) -> Result<Coverage, BackupError> {
-        let list = async |folder: &Path| {
-            self.ask("list", folder, self.objects.list_with_delimiter(Some(folder))).await
-        };
-        let listed = list(&chains_of(cluster)).await?;
-        let mut unknown: Vec<_> = listed.objects.into_iter().map(|file| file.location).collect();
-        let mut chains = Vec::new();
-        for folder in listed.common_prefixes {
-            let Some(id) = folder.filename().and_then(ChainId::parse) else {
-                unknown.push(folder);
-                continue;
-            };
-            let listed = list(&folder).await?;
-            unknown.extend(listed.common_prefixes);
-            let mut files = Vec::new();
-            for ObjectMeta { location, size, .. } in listed.objects {
-                match location.filename().and_then(|name| SegmentFile::parse(name, size)) {
-                    Some(file) => files.push(file),
-                    None => unknown.push(location),
+    async fn add_steps(
+        &self,
+        coverage: &mut Coverage,
+        files: &[ObjectMeta],
+    ) -> Result<(), BackupError> {
+        for ObjectMeta { location, .. } in files {
+            if location.extension() == Some(step::EXTENSION) {
+                match self.record::<ClockStep>(location, files).await {
+                    Ok(step) => coverage.steps.extend(step),
+                    Err(error) if error.is_retryable() => return Err(error),
+                    Err(_) => coverage.unknown.push(Unusable::Unreadable(location.to_string())),
                 }
             }
-            chains.push(Chain::new(id, files));
         }
-        let unknown = unknown.iter().map(Path::to_string).collect();
-        Ok(Coverage { backups: Vec::new(), chains, unknown })
+        Ok(())
     }
 
-    pub(in crate::backup) async fn put_segment(
+    /// Returns a coverage with only the chains.
+    pub(in crate::backup) async fn chains(&self, cluster: &str) -> Result<Coverage, BackupError> {
+        let root = chains_of(cluster);
+        let listed: Vec<_> =
+            self.ask("list", &root, self.objects.list(Some(&root)).try_collect()).await?;
+        let (mut chains, mut unknown) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
+        for ObjectMeta { location, size, .. } in listed {
+            let parts: Vec<_> = location.parts().skip(root.parts().count()).collect();
+            let Some((folder, rest)) = parts.split_first() else { continue };
+            let file = location.filename().and_then(|name| SegmentFile::parse(name, size));
+            match (ChainId::parse(folder.as_ref()), rest.len(), file) {
+                (Some(id), 1, Some(file)) => chains.entry(id).or_default().push(file),
+                // Some stores list a folder as an empty object.
+                (Some(_), 0, _) if size == 0 => {}
+                (Some(_), ..) => unknown.extend([location.to_string()]),
+                (None, ..) => unknown.extend([format!("{root}/{}", folder.as_ref())]),
+            }
+        }
+        Ok(Coverage {
+            chains: chains.into_iter().map(|(id, files)| Chain::new(id, files)).collect(),
+            unknown: unknown.into_iter().map(Unusable::UnknownName).collect(),
+            ..Coverage::default()
+        })
+    }
+
+    /// Encodes and signs a segment of the chain in `folder`.
+    pub(in crate::backup) async fn sealed(
         &self,
-        cluster: &str,
-        chain: &ChainId,
+        folder: Path,
         batch: Batch,
         until: Timestamp,
         witness: Option<HashKv>,
-    ) -> Result<(), BackupError> {
-        let folder = chain.directory(cluster);
+    ) -> Result<Sealed, BackupError> {
         let [first, last] = [batch.revisions.first(), batch.revisions.last()]
-            .map(|it| it.map_or(0, |it| it.number));
-        let (store, name) = (self.clone(), folder.clone());
-        let bytes = self.blocking(move || store.seal(&name, &batch, until, witness)).await?;
-        self.put_segments(&folder, &SegmentFile { first, last, until, size: 0 }, bytes).await
+            .map(|end| end.map_or(0, |revision| revision.number));
+        let (store, _turn) = (self.clone(), self.budgets.encoders.acquire().await);
+        self.blocking(move || {
+            let content = store.seal(&folder, &batch, until, witness)?.into();
+            Ok(Sealed { folder, file: SegmentFile { first, last, until, size: 0 }, content })
+        })
+        .await
     }
 
     /// Writes a file, and reads it back. Another recorder may have written the same revisions under this name.
-    async fn put_segments(
-        &self,
-        folder: &Path,
-        file: &SegmentFile,
-        bytes: Vec<u8>,
-    ) -> Result<(), BackupError> {
+    pub(in crate::backup) async fn put_segment(&self, sealed: &Sealed) -> Result<(), BackupError> {
+        let Sealed { folder, file, content } = sealed;
+        let path = folder.clone().join(file.name());
         self.prepare_directory(folder.as_ref())?;
-        self.create(&folder.clone().join(file.name()), bytes).await?;
-        self.checked_segments(folder, file).await.map(drop)
+        self.create(&path, content.clone()).await?;
+        self.keep_segment(path, self.checked_segments(folder, file).await?.0);
+        Ok(())
     }
 
     /// Returns the header of the last segment in a file.
     pub(in crate::backup) async fn last_header(
         &self,
-        cluster: &str,
-        chain: &ChainId,
+        folder: &Path,
         file: &SegmentFile,
     ) -> Result<Header, BackupError> {
-        Ok(self.checked_segments(&chain.directory(cluster), file).await?.1)
+        Ok(self.checked_segments(folder, file).await?.1)
     }
 
     /// Returns the bytes of a file and its last header, if it has the revisions in its name.
-    async fn checked_segments(
+    pub(super) async fn checked_segments(
         &self,
         folder: &Path,
         file: &SegmentFile,
@@ -192,74 +240,42 @@ impl BackupStore {
 
     /// Reads a file that was just listed or written.
     pub(super) async fn segment_bytes(&self, path: &Path) -> Result<Vec<u8>, BackupError> {
-        let reading = async {
-            let mut pieces = match self.objects.get(path).await {
-                Err(Error::NotFound { .. }) => return Ok(None),
-                found => super::download::pieces(found?),
-            };
-            let mut bytes = Vec::new();
-            while (bytes.len() as u64) < LARGEST
-                && let Some(piece) = pieces.try_next().await?
-            {
-                bytes.extend_from_slice(&piece);
+        let opening = async {
+            match self.objects.get(path).await {
+                Err(Error::NotFound { .. }) => Ok(None),
+                found => Ok(Some(super::download::pieces(found?))),
             }
-            Ok(Some(bytes))
         };
-        self.ask("read", path, reading).await?.ok_or_else(|| BackupError::Store {
-            action: "read",
-            object: path.to_string(),
-            reason: "it is gone, probably because a recorder has merged it; try again".to_owned(),
-        })
+        let mut pieces =
+            self.ask("read", path, opening).await?.ok_or_else(|| BackupError::Store {
+                action: "read",
+                object: path.to_string(),
+                reason: "it is gone, probably because a recorder has merged it; try again"
+                    .to_owned(),
+            })?;
+        let mut bytes = Vec::new();
+        while (bytes.len() as u64) < LARGEST
+            && let Some(piece) = self.ask("read", path, pieces.try_next()).await?
+        {
+            bytes.extend_from_slice(&piece);
+        }
+        Ok(bytes)
     }
 
-    /// Deletes the segments that no moment since `oldest` needs, and merges small files.
-    pub(in crate::backup) async fn tidy_segments(
-        &self,
-        cluster: &str,
-        coverage: &Coverage,
-        oldest: Timestamp,
-        now: Timestamp,
-    ) -> Result<(), BackupError> {
-        // All deletions come first, because a merge fails in a full store.
-        let mut kept = Vec::new();
-        for chain in &coverage.chains {
-            let (folder, expired) = (chain.id.directory(cluster), coverage.expired(chain, oldest));
-            for file in &expired {
-                self.delete_object(&folder.clone().join(file.name())).await?;
-            }
-            let mut chain = chain.clone();
-            chain.files.retain(|file| !expired.contains(file));
-            kept.push((folder, chain));
-        }
-        for (folder, chain) in kept {
-            for group in to_merge(&chain, now) {
-                match self.merge(&folder, &chain, &group).await {
-                    Err(error @ BackupError::Store { .. }) => return Err(error),
-                    Err(error) => warn!(%error, "these segments are not merged"),
-                    Ok(()) => {}
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// A file is deleted only for a longer one that was read back. So two recorders cannot delete each other's copy.
-    async fn merge(
+    /// Reads files side by side, and returns them in their order.
+    pub(super) fn read_ahead(
         &self,
         folder: &Path,
-        chain: &Chain,
-        group: &[SegmentFile],
-    ) -> Result<(), BackupError> {
-        let (Some(first), Some(last)) = (group.first(), group.last()) else { return Ok(()) };
-        let (merged, mut bytes) = (SegmentFile { first: first.first, ..*last }, Vec::new());
-        for file in group {
-            bytes.extend(self.checked_segments(folder, file).await?.0);
-        }
-        self.put_segments(folder, &merged, bytes).await?;
-        for file in chain.files.iter().filter(|file| merged.exceeds(file)) {
-            self.delete_object(&folder.clone().join(file.name())).await?;
-        }
-        Ok(())
+        files: Vec<SegmentFile>,
+    ) -> BoxStream<'static, Result<(SegmentFile, Vec<u8>), BackupError>> {
+        let largest = files.iter().map(|file| file.size).fold(1, u64::max);
+        let readers = usize::try_from(READ_AHEAD / largest).unwrap_or(1).clamp(1, READERS);
+        let (store, folder) = (self.clone(), folder.clone());
+        let read = move |file: SegmentFile| {
+            let (store, path) = (store.clone(), folder.clone().join(file.name()));
+            async move { Ok((file, store.segment_bytes(&path).await?)) }
+        };
+        stream::iter(files).map(read).buffered(readers).boxed()
     }
 }
 

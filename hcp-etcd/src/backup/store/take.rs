@@ -5,7 +5,7 @@ use tracing::warn;
 
 use crate::backup::error::unusable_file;
 use crate::backup::growing::Growing;
-use crate::backup::manifest::{PLAIN_FORMAT, check_name, new_file};
+use crate::backup::manifest::{PLAIN_FORMAT, Source, check_name, new_file};
 use crate::backup::scratch::unnamed_file;
 use crate::backup::source::{compared, openshift_id, source};
 use crate::backup::{Attachment, Backup, BackupError};
@@ -61,7 +61,7 @@ impl BackupStore {
         attachment: Option<Attachment>,
     ) -> Result<Backup, BackupError> {
         check_name(cluster)?;
-        self.signatures.check_writable()?;
+        self.check_writable().await?;
         let (observation, diagnosis) = compared(client).await;
         let (mut from, cluster_id) = source(&observation, &diagnosis, None)
             .map_err(|reason| BackupError::Untrusted { cluster: cluster.to_owned(), reason })?;
@@ -84,8 +84,9 @@ impl BackupStore {
         }
         let (snapshot, crc, sent) = snapshot?;
 
-        let status = observation.members.iter().find(|member| member.name == *from);
-        let status = status.and_then(|member| member.status.as_ref().ok());
+        let seen = observation.member(from);
+        let hash = seen.and_then(|member| member.hash.clone()?.ok());
+        let status = seen.and_then(|member| member.status.as_ref().ok());
         let backup = Backup {
             format: PLAIN_FORMAT,
             cluster: cluster.to_owned(),
@@ -105,6 +106,10 @@ impl BackupStore {
             file,
             imported: None,
             folded: None,
+            source: Some(Box::new(Source {
+                quota: status.and_then(|status| status.db_size_quota),
+                hash,
+            })),
             encoded: None,
             attachment: None,
         };

@@ -70,10 +70,9 @@ impl World {
             let (batch, until) =
                 (Batch { revisions: part.to_vec(), ..Batch::default() }, part[part.len() - 1].at);
             let witness = witness.filter(|_| rest.is_empty());
-            self.store
-                .put_segment(PROD, &ChainId::of(&self.base), batch, until, witness)
-                .await
-                .unwrap();
+            let sealed =
+                self.store.sealed(ChainId::of(&self.base).directory(PROD), batch, until, witness);
+            self.store.put_segment(&sealed.await.unwrap()).await.unwrap();
         }
     }
 

@@ -159,7 +159,8 @@ impl BackupStore {
                 return Err(error);
             }
         };
-        let failure = self.ask("write", &path, upload.finish()).await.err();
+        // The last parts may take any time, as long as they make progress.
+        let failure = upload.finish().await.err().map(|error| failed("write", &path, &error));
         self.share(&path);
         let sha256 = (!encoding.is_plain()).then(|| stored.sha256());
         Ok(Sent { path, encoding, began, crc, size: stored.size, sha256, failure })

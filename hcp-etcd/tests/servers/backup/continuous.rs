@@ -1,6 +1,8 @@
 //! Records real members, and compares folds with them.
 
 mod faults;
+mod histories;
+mod limits;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -53,6 +55,11 @@ impl Running {
         assert!(found.is_ok(), "{:?}", self.state.borrow());
         found.unwrap().revision
     }
+}
+
+/// Returns the revision of a hash that proves more than the base.
+fn later_proof(fold: &hcp_etcd::backup::Folded) -> Option<u64> {
+    fold.proved_revision.filter(|revision| *revision > fold.base_revision)
 }
 
 fn protected(store: BackupStore) -> BackupStore {
@@ -158,7 +165,7 @@ async fn folds_equal_their_source_whatever_is_killed() {
     for (revision, state) in &states {
         let backup = store.fold(PROD, Moment::Revision(*revision)).await.unwrap();
         assert!(store.read(&backup, "").await.unwrap() == *state, "{backup}");
-        proved += usize::from(backup.folded.unwrap().proved_revision.is_some());
+        proved += usize::from(later_proof(&backup.folded.unwrap()).is_some());
     }
     assert!(proved >= 3, "only {proved} folds had a hash");
     let earlier = match store.index_at(PROD, Moment::Time(before), "").await {
@@ -206,7 +213,7 @@ async fn folds_equal_their_source_whatever_is_killed() {
         fourth.caught_up().await;
         let backup = store.fold(PROD, Moment::Revision(revision)).await.unwrap();
         assert!(store.read(&backup, "").await.unwrap() == state);
-        backup.folded.unwrap().proved_revision
+        later_proof(&backup.folded.unwrap())
     };
     eventually("a hash of the restored cluster", PATIENCE, has_proof).await.unwrap();
 }

@@ -5,7 +5,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{PROD, single};
 
-async fn first_result(store: BackupStore) -> DrillState {
+pub(super) async fn first_result(store: BackupStore) -> DrillState {
     let drills = Drills::new(store, PROD, Schedule::default());
     let mut state = drills.subscribe();
     tokio::select! {

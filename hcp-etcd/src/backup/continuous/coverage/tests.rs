@@ -1,4 +1,5 @@
 use super::*;
+use crate::backup::Moment;
 use crate::backup::retention::tests::backup;
 
 const START: i64 = 1_800_000_000;
@@ -18,7 +19,7 @@ fn store(backups: &[(i64, u64)], chains: &[(usize, Files<'_>)]) -> Coverage {
     let chain = |&(base, files): &(usize, Files<'_>)| {
         Chain::new(ChainId::of(&backups[base]), files.iter().copied().map(file).collect())
     };
-    Coverage { chains: chains.iter().map(chain).collect(), backups, unknown: Vec::new() }
+    Coverage { chains: chains.iter().map(chain).collect(), backups, ..Coverage::default() }
 }
 
 fn answer(coverage: &Coverage, moment: Moment) -> String {

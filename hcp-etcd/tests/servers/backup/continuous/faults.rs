@@ -14,7 +14,7 @@ pub(super) fn directory(cluster: &EtcdCluster) -> BackupStore {
     BackupStore::directory(cluster.dir().join("backups")).unwrap()
 }
 
-fn segments(folder: &Path) -> Vec<PathBuf> {
+pub(super) fn segments(folder: &Path) -> Vec<PathBuf> {
     let mut found = files(folder);
     found.retain(|file| file.extension().is_some_and(|extension| extension == "segments"));
     found.sort();
@@ -145,7 +145,7 @@ async fn a_merge_between_the_list_and_the_read_fails_no_reader() {
         });
     };
     merge_at_next_read(3000);
-    assert!(store.check_segments(PROD).await.unwrap().is_empty());
+    assert!(store.verify_segments(PROD).await.unwrap().damage.is_empty());
     merge_at_next_read(3001);
     assert_eq!(store.changes(PROD, |_| Some(())).await.unwrap().list.len(), 1);
     merge_at_next_read(3002);
@@ -185,15 +185,25 @@ async fn hashes_are_stored_although_each_session_is_shorter_than_their_period() 
     server.harm(move |call| {
         let is_segment = call.method == "PUT" && call.path.ends_with(".segments");
         writes += usize::from(is_segment);
-        (is_segment && writes % 3 == 0).then_some(Before(Harm::Status(403)))
+        // A refused listing ends the session.
+        let is_refused = call.query.contains("list-type") && std::mem::take(&mut writes) > 0;
+        is_refused.then_some(Before(Harm::Status(403)))
     });
-    let recorder = Recorder::new(store.clone(), PROD, client).with_period(PERIOD);
+    let recorder = Recorder::new(store, PROD, client).with_period(PERIOD);
     let recorder = Running::of(recorder.with_hash_period(PERIOD * 15));
     recorder.caught_up().await;
+    let store = BackupStore::directory(server.bucket()).unwrap();
     let has_hash = async || {
         put(&cluster, "a").await;
         recorder.caught_up().await;
-        store.index_at(PROD, Moment::Latest, "").await.unwrap().1.folded?.proved_revision
+        store
+            .index_at(PROD, Moment::Latest, "")
+            .await
+            .unwrap()
+            .1
+            .folded
+            .as_deref()
+            .and_then(later_proof)
     };
     eventually("a hash", PATIENCE, has_hash).await.unwrap();
 }

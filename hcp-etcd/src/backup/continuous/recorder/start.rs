@@ -1,0 +1,159 @@
+//! Chooses where a recorder begins: at the end of the newest chain, at the newest backup, or at a
+//! new backup, in this order.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep, sleep_until};
+use tracing::{info, warn};
+
+use super::{PERIODS, Recorder};
+use crate::backup::continuous::chain::ChainId;
+use crate::backup::continuous::clock_watch::SKEW;
+use crate::backup::continuous::coverage::{Coverage, Stretch};
+use crate::backup::continuous::etcd::Live;
+use crate::backup::continuous::resume::Start;
+use crate::backup::continuous::session::Gap;
+use crate::backup::continuous::step::ClockStep;
+use crate::backup::continuous::timeline::TICK;
+use crate::backup::{Backup, BackupError};
+use crate::time::after;
+
+/// The longest wait for the next segment of another cluster.
+const RIVAL_SILENCE: Duration = Duration::from_secs(15);
+
+impl Recorder {
+    pub(super) async fn find_start(&self) -> Result<(Live, Start), BackupError> {
+        loop {
+            // An etcd that is down must cost no requests to the store.
+            self.etcd.find_member(&self.cluster).await?;
+            self.store.check_writable().await?;
+            let coverage = self.store.coverage(&self.cluster).await?;
+            // Only a read after the listing has all that another recorder has stored.
+            let live = self.etcd.find_member(&self.cluster).await?;
+            if coverage.taken().next().is_some_and(Backup::is_encrypted)
+                && !self.store.has_recipients()
+            {
+                let problem = "its newest backup is encrypted, but the changes would be PLAIN; give it recipients, or take a plain backup first";
+                return Err(BackupError::Config(problem.to_owned()));
+            }
+            let mut spans = coverage.stretches();
+            spans.retain(|stretch| !coverage.is_superseded(stretch.chain));
+            if let Some(start) = self.start_at_end(&spans, &live).await? {
+                return Ok((live, start));
+            }
+            if let Some(newest) = spans.first() {
+                self.check_name_is_free(newest, &live).await?;
+            }
+            if let Some(base) = self.stored_base(&coverage, spans.first(), &live) {
+                self.store_step(base, &coverage).await?;
+                let mut start = Start::at_base(base);
+                start.needs_hash = true;
+                return Ok((live, start));
+            }
+            let due = self.memory().next_base.take();
+            match due.filter(|due| *due > Instant::now()) {
+                Some(due) => sleep_until(due).await,
+                None => return Ok((live, self.take_base(&coverage).await?)),
+            }
+        }
+    }
+
+    async fn start_at_end(
+        &self,
+        spans: &[Stretch<'_>],
+        live: &Live,
+    ) -> Result<Option<Start>, BackupError> {
+        let own = spans.iter().find(|stretch| stretch.chain.id.owner == live.owner);
+        // After the undo of a restore, the old chain would enclose that of the restored cluster.
+        let own = own.filter(|own| spans.iter().all(|other| other.span.from <= own.span.until));
+        let Some((own, file)) = own.and_then(|own| Some((own, own.files.last()?))) else {
+            return Ok(None);
+        };
+        match self.store.last_header(&own.folder(), file).await {
+            Ok(last) => Ok(Start::at_end(own, last).filter(|start| self.may_begin(start, live))),
+            Err(error @ BackupError::Store { .. }) => Err(error),
+            Err(error) => {
+                warn!(%error, "this chain is not continued");
+                Ok(None)
+            }
+        }
+    }
+
+    fn stored_base<'a>(
+        &self,
+        coverage: &'a Coverage,
+        newest: Option<&Stretch<'_>>,
+        live: &Live,
+    ) -> Option<&'a Backup> {
+        let is_misdated = |backup| coverage.steps.iter().any(|step| step.follows_backup(backup));
+        coverage.taken().find(|backup| !is_misdated(backup)).filter(|base| {
+            (base.born.is_some() || base.revision == live.position.revision)
+                && newest.is_none_or(|old| base.time > after(old.span.until, TICK))
+                && self.may_begin(&Start::at_base(base), live)
+        })
+    }
+
+    fn may_begin(&self, Start { cursor, .. }: &Start, live: &Live) -> bool {
+        cursor.chain.owner == live.owner
+            && cursor.proved <= after(self.now(), SKEW)
+            && !self.has_clock_stepped()
+            && !self.has_other_history(&cursor.chain)
+            && !self.memory().broken.iter().any(|(end, _)| end.is_at(cursor))
+    }
+
+    fn has_other_history(&self, chain: &ChainId) -> bool {
+        self.memory().broken.iter().any(|(end, gap)| {
+            end.chain == *chain && matches!(gap, Gap::DataLost | Gap::OtherHistory)
+        })
+    }
+
+    /// Fails if the newest span is of another etcd, and still grows.
+    async fn check_name_is_free(
+        &self,
+        newest: &Stretch<'_>,
+        live: &Live,
+    ) -> Result<(), BackupError> {
+        let chain = newest.chain;
+        let silence = (self.period * 3).min(RIVAL_SILENCE);
+        let left = after(newest.span.until, silence).duration_since(self.now());
+        if left.is_negative() || chain.id.owner == live.owner && !self.has_other_history(&chain.id)
+        {
+            return Ok(());
+        }
+        sleep(left.unsigned_abs().min(silence)).await;
+        let present = self.store.chains(&self.cluster).await?.chains;
+        if present
+            .iter()
+            .any(|now| now.id == chain.id && now.last_revision() > chain.last_revision())
+        {
+            return Err(BackupError::NameInUse { folder: newest.folder().to_string() });
+        }
+        Ok(())
+    }
+
+    async fn take_base(&self, earlier: &Coverage) -> Result<Start, BackupError> {
+        self.now();
+        let steps = self.memory().clock.steps;
+        let taken = self.etcd.back_up(&self.store, &self.cluster).await;
+        self.memory().next_base = Some(Instant::now() + self.period * PERIODS);
+        info!(hosted_cluster = self.label, is_taken = taken.is_ok(), "a new chain needs a backup");
+        let base = taken?;
+        self.store_step(&base, earlier).await?;
+        let mut memory = self.memory();
+        memory.settled_steps = steps;
+        if memory.clock.steps == steps {
+            memory.clock.repeated.clear();
+        }
+        Ok(Start::at_base(&base))
+    }
+
+    async fn store_step(&self, base: &Backup, earlier: &Coverage) -> Result<(), BackupError> {
+        let repeated = self.memory().clock.repeated.clone();
+        let step = ClockStep::of(base, earlier, repeated);
+        let is_new = |step: &ClockStep| {
+            earlier.steps.iter().all(|old| old.path(&self.cluster) != step.path(&self.cluster))
+        };
+        let Some(step) = step.filter(is_new) else { return Ok(()) };
+        self.store.put_record(&step.path(&self.cluster), &step).await
+    }
+}

@@ -1,0 +1,78 @@
+//! The work beside a session: checks of the store, merges, deletions and hashes.
+
+use std::convert::Infallible;
+
+use tokio::sync::watch::Sender;
+use tokio::time::{sleep, sleep_until};
+use tracing::warn;
+
+use super::{PERIODS, Recorder};
+use crate::backup::continuous::chain::ChainId;
+use crate::backup::continuous::coverage::Coverage;
+use crate::backup::continuous::resume::Cursor;
+use crate::backup::continuous::session::{End, Gap};
+use crate::backup::{Backup, BackupError};
+use crate::health::HashKv;
+use crate::time::before;
+
+impl Recorder {
+    /// Merges and deletes segments. Ends if the store no longer has what was proved, or the cluster
+    /// has another id.
+    pub(super) async fn look_after(&self) -> Result<Infallible, End> {
+        loop {
+            sleep(self.period * PERIODS).await;
+            let Some(cursor) = self.memory().cursor.clone() else { continue };
+            let mut coverage = Box::pin(self.store.coverage(&self.cluster)).await?;
+            // A listing can miss the files that another recorder is merging.
+            if !reaches(&coverage, &cursor) {
+                coverage = Box::pin(self.store.coverage(&self.cluster)).await?;
+            }
+            if !reaches(&coverage, &cursor) {
+                let object = cursor.chain.directory(&self.cluster).to_string();
+                let problem = "lacks a segment or a backup that it had".to_owned();
+                return Err(BackupError::Damaged { object, problem }.into());
+            }
+            if self.etcd.find_member(&self.cluster).await?.owner != cursor.chain.owner {
+                return Err(End::Broken(Gap::OtherId));
+            }
+            self.tidy(&coverage).await;
+        }
+    }
+
+    pub(super) async fn tidy(&self, coverage: &Coverage) {
+        let now = self.now();
+        let tidying =
+            self.store.tidy_segments(&self.cluster, coverage, before(now, self.keep), now);
+        if let Err(error) = Box::pin(tidying).await {
+            warn!(hosted_cluster = self.label, %error, "old segments stay");
+        }
+    }
+
+    /// Asks the members for their hash, if there are new revisions. Never ends.
+    pub(super) async fn take_hashes(
+        &self,
+        witness: &Sender<Option<HashKv>>,
+    ) -> Result<Infallible, End> {
+        loop {
+            // Unlike an addition, `sleep` accepts any duration.
+            let next = || sleep(self.hash_period.max(self.period)).deadline();
+            let due = *self.memory().next_hash.get_or_insert_with(next);
+            sleep_until(due).await;
+            let hashed = witness.borrow().map_or(0, |hash| hash.revision);
+            let has_news = self.state.borrow().revision > hashed;
+            if has_news && let Some(hash) = self.etcd.agreed_hash().await {
+                witness.send_replace(Some(hash));
+            }
+            self.memory().next_hash = None;
+        }
+    }
+}
+
+/// Returns `true` if a span or a backup has the revision of the cursor.
+fn reaches(coverage: &Coverage, cursor: &Cursor) -> bool {
+    let is_base = |backup: &Backup| {
+        backup.revision >= cursor.revision() && ChainId::of(backup).owner == cursor.chain.owner
+    };
+    let mut own = coverage.stretches().into_iter().filter(|found| found.chain.id == cursor.chain);
+    own.any(|found| found.span.last_revision >= cursor.revision()) || coverage.taken().any(is_base)
+}

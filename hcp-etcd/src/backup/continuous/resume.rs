@@ -1,0 +1,140 @@
+//! Opens a watch after the stored revisions, if etcd still has their history.
+//!
+//! A recorder has no private key, and no copy of the data. So it compares the last revisions and
+//! the last hash, as far as etcd has not compacted them. It also stores etcd's hash of all keys at
+//! this [`Seam`], and each fold across the seam must have that hash or a later one.
+
+use jiff::Timestamp;
+use tokio::time::timeout;
+
+use super::chain::ChainId;
+use super::coverage::{EMPTY, Stretch};
+use super::etcd::{Etcd, Live, Watch};
+use super::segment::Header;
+use super::session::{End, Gap, SILENCE};
+use super::trail::{Mark, Seam, Trail};
+use crate::backup::Backup;
+use crate::grpc::feed::{Hashed, Revision};
+use crate::health::HashKv;
+
+/// The end of what the store has of a chain.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Cursor {
+    pub(super) chain: ChainId,
+    pub(super) mark: Mark,
+    /// Each write that was acknowledged before this time is in the store.
+    pub(super) proved: Timestamp,
+    pub(super) born: Option<u64>,
+}
+
+/// A cursor, and what the store knows of the history before it.
+pub(super) struct Start {
+    pub(super) cursor: Cursor,
+    /// The marks after which a watch may begin, the oldest first.
+    marks: Vec<Mark>,
+    hash: Option<HashKv>,
+    /// `true` if nothing but that hash ties the cursor to etcd.
+    pub(super) needs_hash: bool,
+}
+
+/// A watch that has passed the cursor.
+pub(super) struct Resumed {
+    pub(super) watch: Box<dyn Watch>,
+    pub(super) trail: Trail,
+    /// The revisions after the cursor that have arrived already.
+    pub(super) pending: Vec<Revision>,
+}
+
+impl Cursor {
+    pub(super) const fn revision(&self) -> u64 {
+        self.mark.0
+    }
+
+    pub(super) fn is_at(&self, other: &Self) -> bool {
+        self.chain == other.chain && self.mark == other.mark
+    }
+}
+
+impl Start {
+    pub(super) fn at_base(base: &Backup) -> Self {
+        let mark = Mark(base.revision.max(EMPTY), 0);
+        let cursor = Cursor { chain: ChainId::of(base), mark, proved: base.time, born: base.born };
+        Self { cursor, marks: vec![mark], hash: base.source().hash, needs_hash: false }
+    }
+
+    /// Returns `None` if the last segment has nothing to compare with.
+    pub(super) fn at_end(stretch: &Stretch<'_>, last: Header) -> Option<Self> {
+        let lineage = last.lineage?;
+        let (mut marks, hash) = (lineage.marks, last.witness.or(lineage.seam.hash));
+        let mark = marks.pop().filter(|mark| mark.0 == last.last)?;
+        let chain = stretch.chain.id.clone();
+        let cursor = Cursor { chain, mark, proved: last.until, born: stretch.base.born };
+        Some(Self { cursor, marks, hash, needs_hash: false })
+    }
+
+    /// Reads as many of the last stored revisions again as etcd has, and compares them.
+    pub(super) async fn replay(&self, etcd: &dyn Etcd, live: &Live) -> Result<Resumed, End> {
+        for &mark in &self.marks {
+            let watch = etcd.watch(live, mark.0.saturating_add(1)).await?;
+            match self.replay_from(mark, watch).await {
+                Err(End::Broken(Gap::Compacted)) => {}
+                replayed => return replayed,
+            }
+        }
+        Err(End::Broken(Gap::Compacted))
+    }
+
+    async fn replay_from(&self, mark: Mark, mut watch: Box<dyn Watch>) -> Result<Resumed, End> {
+        let (end, position) = (self.cursor.revision(), watch.position().await?);
+        if position.revision < end {
+            return Err(End::Broken(Gap::DataLost));
+        }
+        let (mut trail, mut pending) = (Trail::new(mark), Vec::new());
+        while trail.end().0 < end {
+            // An old etcd forgets the deletions at the revision of a compaction.
+            let answer = match timeout(SILENCE, watch.next()).await {
+                Ok(answer) => answer?,
+                Err(_) if watch.is_confirmed() => None,
+                Err(_) => return Err(watch.ended("it is silent").into()),
+            };
+            for revision in answer.ok_or(End::Broken(Gap::Compacted))? {
+                if trail.end().0 == end {
+                    pending.push(revision);
+                } else if revision.number == trail.end().0 + 1 {
+                    trail.push(&revision.changes);
+                } else {
+                    return Err(End::Broken(Gap::Compacted));
+                }
+            }
+        }
+        if trail.end() != self.cursor.mark {
+            return Err(End::Broken(Gap::OtherHistory));
+        }
+        Ok(Resumed { watch, trail, pending })
+    }
+
+    /// Asks for the hash at the cursor, and compares the stored one. The watch must be open
+    /// already, so that both are of one history.
+    pub(super) async fn seam(&self, etcd: &dyn Etcd, live: &Live) -> Result<Seam, End> {
+        let revision = self.cursor.revision();
+        let hash = match etcd.hash_at(live, revision).await? {
+            Hashed::Hash(hash) => hash,
+            Hashed::Compacted => return Err(End::Broken(Gap::Compacted)),
+            Hashed::Forbidden => return Ok(Seam { revision, hash: None }),
+        };
+        let stored = self.hash.filter(|stored| stored.compact_revision == hash.compact_revision);
+        let present = match stored.filter(|stored| stored.revision != revision) {
+            Some(stored) => etcd.hash_at(live, stored.revision).await?,
+            None => Hashed::Hash(hash),
+        };
+        match (stored, present) {
+            (Some(stored), Hashed::Hash(present)) if stored == present => {}
+            (Some(stored), Hashed::Hash(present)) if stored.is_comparable_with(&present) => {
+                return Err(End::Broken(Gap::OtherHistory));
+            }
+            _ if self.needs_hash => return Err(End::Broken(Gap::Unproved)),
+            _ => {}
+        }
+        Ok(Seam { revision, hash: Some(hash) })
+    }
+}

@@ -1,0 +1,60 @@
+//! Small records beside the backups: a line of JSON, and a line with its signature.
+
+use object_store::ObjectMeta;
+use object_store::path::Path;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::BackupStore;
+use crate::backup::BackupError;
+use crate::backup::error::damaged;
+
+const FORMAT: u32 = 1;
+
+#[derive(Deserialize)]
+struct Envelope {
+    format: u32,
+    /// Its own path, so that a signed record cannot be copied to another cluster.
+    #[serde(default)]
+    path: String,
+    #[serde(default)]
+    record: Value,
+}
+
+impl BackupStore {
+    /// Writes or replaces a record, and reads it back.
+    pub(in crate::backup) async fn put_record(
+        &self,
+        path: &Path,
+        record: &(impl Serialize + Sync),
+    ) -> Result<(), BackupError> {
+        let json = json!({ "format": FORMAT, "path": path.as_ref(), "record": record }).to_string();
+        self.replace(path, self.signatures.signed_lines(json.as_bytes())?).await?;
+        let stored = self.record::<Value>(path, &[]).await?;
+        stored
+            .map(drop)
+            .ok_or_else(|| damaged(path, "is missing, though the store has accepted it"))
+    }
+
+    /// Reads a record. `listed` may have its entry in a listing.
+    pub(in crate::backup) async fn record<T: DeserializeOwned>(
+        &self,
+        path: &Path,
+        listed: &[ObjectMeta],
+    ) -> Result<Option<T>, BackupError> {
+        let Some(bytes) = self.small_listed(path, listed).await? else { return Ok(None) };
+        let mut lines = bytes.splitn(2, |byte| *byte == b'\n');
+        let [json, signature] = [(); 2].map(|()| lines.next().unwrap_or_default());
+        let unreadable = |_| damaged(path, "is no record of this program");
+        let Envelope { format, path: own, record } =
+            serde_json::from_slice(json).map_err(unreadable)?;
+        if format > FORMAT {
+            return Err(BackupError::NewerFormat { object: path.to_string(), format });
+        } else if own != path.as_ref() {
+            return Err(damaged(path, "is a copy of another record"));
+        }
+        self.signatures.check_lines(path, json, signature)?;
+        serde_json::from_value(record).map(Some).map_err(unreadable)
+    }
+}

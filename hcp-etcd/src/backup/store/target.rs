@@ -1,0 +1,255 @@
+//! [`Target`]: finds the chain and the revision of a moment, or the reason why they are in doubt.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use object_store::path::Path;
+
+use super::BackupStore;
+use crate::backup::continuous::batch::Arrived;
+use crate::backup::continuous::chain::{Chain, SegmentFile};
+use crate::backup::continuous::coverage::{Coverage, Stretch};
+use crate::backup::continuous::timeline::{self, Arrivals, Cause, Doubt};
+use crate::backup::error::not_recorded;
+use crate::backup::{Backup, BackupError, Moment};
+
+/// The number of doubtful intervals that the search for a proved time passes in one direction.
+const MOST_DOUBTS: usize = 1000;
+
+/// A revision of a chain, and the backups that a fold of it can use.
+pub(super) struct Target<'a> {
+    pub(super) chain: &'a Chain,
+    pub(super) revision: u64,
+    /// The backups to build on, the best first.
+    pub(super) bases: Vec<&'a Backup>,
+    /// The newest earlier backup with an attachment.
+    pub(super) whole: Option<&'a Backup>,
+}
+
+/// A search for the revisions of times, which reads each file once.
+struct Search<'s, 'a> {
+    store: &'s BackupStore,
+    coverage: &'a Coverage,
+    read: BTreeMap<Path, Vec<Arrivals>>,
+}
+
+impl<'a> Target<'a> {
+    pub(super) fn new(coverage: &'a Coverage, stretch: &Stretch<'a>, revision: u64) -> Self {
+        let mut bases = coverage.bases(stretch.chain);
+        bases.retain(|base| (stretch.base.revision..=revision).contains(&base.revision));
+        bases.reverse();
+        // After a gap, the chain begins with a backup of etcd alone.
+        let earlier = coverage.backups.iter().filter(|backup| {
+            backup.imported.is_none()
+                && backup.openshift_id == stretch.base.openshift_id
+                && backup.time <= stretch.base.time
+        });
+        let whole = bases.iter().copied().chain(earlier).find(|backup| backup.has_attachment());
+        Self { chain: stretch.chain, revision, bases, whole }
+    }
+}
+
+impl BackupStore {
+    pub(super) async fn target<'a>(
+        &self,
+        coverage: &'a Coverage,
+        moment: Moment,
+    ) -> Result<Target<'a>, BackupError> {
+        let revision = match moment {
+            Moment::Latest => None,
+            Moment::Revision(revision) => Some(revision),
+            Moment::Time(time) => {
+                let mut search = Search { store: self, coverage, read: BTreeMap::new() };
+                match search.revision_at(time).await? {
+                    Ok(revision) => Some(revision),
+                    Err(doubt) => return Err(search.refusal(time, doubt).await),
+                }
+            }
+        };
+        let stretch = coverage.find(moment)?;
+        self.check_no_rival(coverage, &stretch, moment).await?;
+        Ok(Target::new(coverage, &stretch, revision.unwrap_or(stretch.span.last_revision)))
+    }
+
+    /// Returns the end of the newest span, even if a backup is newer.
+    pub(super) async fn recorded_end<'a>(
+        &self,
+        coverage: &'a Coverage,
+    ) -> Result<Target<'a>, BackupError> {
+        let newest = coverage.stretches().into_iter().next();
+        let newest = newest.ok_or_else(|| coverage.no_span(Moment::Latest))?;
+        coverage.check_end(&newest)?;
+        self.check_no_rival(coverage, &newest, Moment::Latest).await?;
+        Ok(Target::new(coverage, &newest, newest.span.last_revision))
+    }
+
+    /// Fails if the moment may mean another cluster that was recorded at the same time.
+    async fn check_no_rival(
+        &self,
+        coverage: &Coverage,
+        own: &Stretch<'_>,
+        moment: Moment,
+    ) -> Result<(), BackupError> {
+        for other in coverage.stretches() {
+            let has_same_ids = other.chain.id.owner == own.chain.id.owner;
+            let may_be_meant = match moment {
+                Moment::Latest => true,
+                Moment::Time(time) => other.span.from <= time,
+                Moment::Revision(revision) => !has_same_ids || other.has_revision(revision),
+            };
+            if may_be_meant
+                && coverage.are_simultaneous(own, &other)
+                && !(has_same_ids && self.agree(own, &other).await?)
+            {
+                let folders = [own, &other].map(|stretch| stretch.folder().to_string());
+                return Err(BackupError::TwoClusters { folders });
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if two spans have the same last common revisions, as those of one etcd do.
+    async fn agree(&self, a: &Stretch<'_>, b: &Stretch<'_>) -> Result<bool, BackupError> {
+        let last = a.span.last_revision.min(b.span.last_revision);
+        for (earlier, later) in [(a, b), (b, a)] {
+            if later.span.first_revision == last {
+                return Ok(Box::pin(self.open_base(later.base, earlier.chain)).await?.is_some());
+            }
+        }
+        let of_a = self.revisions_up_to(&a.folder(), a.chain, last).await?;
+        let of_b = self.revisions_up_to(&b.folder(), b.chain, last).await?;
+        let mut common = of_a.iter().rev().zip(of_b.iter().rev());
+        Ok(common.len() > 0 && common.all(|(a, b)| a.changes == b.changes))
+    }
+
+    /// Returns the segment with the revision `last`, up to there. It is empty if no file has that.
+    pub(super) async fn revisions_up_to(
+        &self,
+        folder: &Path,
+        chain: &Chain,
+        last: u64,
+    ) -> Result<Vec<Arrived>, BackupError> {
+        let file = chain.files.iter().find(|file| (file.first..=file.last).contains(&last));
+        let Some(path) = file.map(|file| folder.clone().join(file.name())) else {
+            return Ok(Vec::new());
+        };
+        let (store, folder, bytes) =
+            (self.clone(), folder.clone(), self.segment_bytes(&path).await?);
+        self.blocking(move || {
+            let mut rest = &bytes[..];
+            loop {
+                let segment = store.next_segment(&folder, &path, &mut rest)?;
+                if segment.header.last >= last {
+                    let mut revisions = store.open_segment(&path, &segment)?.revisions;
+                    revisions.retain(|revision| revision.number <= last);
+                    return Ok(revisions);
+                }
+            }
+        })
+        .await
+    }
+}
+
+impl Search<'_, '_> {
+    /// A backup can have writes from after its time. So only the segments decide about a time.
+    async fn revision_at(&mut self, time: Timestamp) -> Result<Result<u64, Doubt>, BackupError> {
+        if let Some(doubt) = self.coverage.doubt_at(time) {
+            return Ok(Err(doubt));
+        }
+        let stretch = self.coverage.find(Moment::Time(time))?;
+        let (files, base) = (&stretch.files, stretch.base.revision);
+        // The two differ only if a clock has stepped back within the chain.
+        let first = files.iter().position(|file| file.until >= time).unwrap_or(0);
+        let last = files.iter().rposition(|file| file.until < time).unwrap_or(0).max(first);
+        let mut segments = Vec::new();
+        for (index, file) in files.iter().enumerate().take(last + 1).rev() {
+            let last_good = file.first.saturating_sub(1).max(base);
+            let read = self.arrivals(stretch.folder(), *file).await;
+            segments.splice(..0, read.map_err(|error| interrupted(error, last_good))?);
+            let mut arrivals = segments.iter().flat_map(|segment| &segment.revisions);
+            if index <= first && arrivals.any(|(_, at)| *at <= time) {
+                break;
+            }
+        }
+        Ok(timeline::revision_at(&segments, base, time))
+    }
+
+    async fn arrivals(
+        &mut self,
+        folder: Path,
+        file: SegmentFile,
+    ) -> Result<Vec<Arrivals>, BackupError> {
+        let path = folder.clone().join(file.name());
+        if let Some(known) = self.read.get(&path) {
+            return Ok(known.clone());
+        }
+        let (store, name) = (self.store.clone(), path.clone());
+        let bytes = store.segment_bytes(&path).await?;
+        let reading = self.store.blocking(move || {
+            let mut all = Vec::new();
+            // A file that is cut between two segments would give an earlier revision.
+            for segment in store.all_segments(&folder, &file, &bytes)? {
+                let batch = store.open_segment(&name, &segment)?;
+                let revisions = batch.revisions.iter().map(|next| (next.number, next.at)).collect();
+                all.push(Arrivals {
+                    revisions,
+                    until: segment.header.until,
+                    backlog: batch.backlog,
+                });
+            }
+            Ok(all)
+        });
+        let all = reading.await?;
+        self.read.insert(path, all.clone());
+        Ok(all)
+    }
+
+    async fn refusal(&mut self, time: Timestamp, doubt: Doubt) -> BackupError {
+        let before = self.nearest(doubt, |doubt| doubt.before).await;
+        let after = self.nearest(doubt, |doubt| doubt.after).await;
+        let mut refusal = match doubt.cause {
+            Cause::Repeated => {
+                return BackupError::RepeatedTime {
+                    time,
+                    proved_before: before,
+                    proved_after: after,
+                };
+            }
+            Cause::NoSpan => self.coverage.no_span(Moment::Time(time)),
+            Cause::NotListening { last_good } => not_recorded(
+                format!("no recorder was listening at {time}, so its revision is unknown"),
+                Some(last_good),
+            ),
+        };
+        if let BackupError::NotRecorded { proved_before, proved_after, .. } = &mut refusal {
+            (*proved_before, *proved_after) = (before, after);
+        }
+        refusal
+    }
+
+    /// Returns the first time in one direction that is not in doubt.
+    async fn nearest(
+        &mut self,
+        mut doubt: Doubt,
+        end: fn(Doubt) -> Option<Timestamp>,
+    ) -> Option<Timestamp> {
+        for _ in 0..MOST_DOUBTS {
+            let time = Timestamp::from_millisecond(end(doubt)?.as_millisecond()).ok()?;
+            match self.revision_at(time).await.ok()? {
+                Ok(_) => return Some(time),
+                Err(next) => doubt = next,
+            }
+        }
+        None
+    }
+}
+
+/// Names the damage of a segment together with the last revision before it.
+pub(super) fn interrupted(error: BackupError, last_good: u64) -> BackupError {
+    let problem = match error {
+        BackupError::Damaged { object, problem } => format!("{object} {problem}"),
+        BackupError::Signature { object, .. } => format!("{object} has no trusted signature"),
+        other => return other,
+    };
+    not_recorded(problem, Some(last_good))
+}
