@@ -1,4 +1,7 @@
 # podman build --build-arg HCP_COMMIT=$(git rev-parse HEAD) --tag REGISTRY/hcpctl:TAG .
+# For scheduled drills, add --target drills. Choose the minor version of etcd that your clusters run.
+ARG ETCD_IMAGE=gcr.io/etcd-development/etcd:v3.5.33
+
 FROM docker.io/library/rust:1-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends protobuf-compiler libprotobuf-dev
 WORKDIR /source
@@ -8,8 +11,16 @@ ARG HCP_COMMIT
 RUN cargo install --locked --path hcpctl --root /out
 
 # This image has the C library and the public CAs, but no shell.
-FROM gcr.io/distroless/cc-debian12:nonroot
+FROM gcr.io/distroless/cc-debian12:nonroot AS hcpctl
 COPY --from=build /out/bin/hcpctl /usr/local/bin/hcpctl
 USER 65532:65532
 EXPOSE 8080
 ENTRYPOINT ["hcpctl"]
+
+FROM ${ETCD_IMAGE} AS etcd
+
+FROM hcpctl AS drills
+COPY --from=etcd /usr/local/bin/etcd /usr/local/bin/etcdutl /usr/local/bin/
+
+# The default image has no etcd.
+FROM hcpctl

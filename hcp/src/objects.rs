@@ -34,7 +34,7 @@ mod served;
 
 pub use self::diff::{Change, Difference, FieldChange};
 pub use self::error::{KeyError, ObjectsError, Unreadable};
-pub use self::history::{history, history_below};
+pub use self::history::{before_deletion, history, history_below};
 pub use self::id::ObjectId;
 pub use self::keys::Keys;
 pub use self::namespace::{Namespace, Omission};

@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result, ensure};
 use hcp::core::Printable;
 use hcp::core::api::HostedCluster;
 use hcp::etcd::Client;
-use hcp::etcd::backup::{Backup, BackupStore, Listing};
+use hcp::etcd::backup::{Backup, BackupStore, Listing, Moment};
 use hcp::etcd::health::ProbeErrorKind;
 use hcp::etcd::recovery::Depth;
 use hcp::events::Reason;
@@ -32,7 +32,7 @@ use crate::objects::{Diff, Get, History};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, during};
 use crate::selection::{Answer, Selection};
-use crate::store::{Store, compare_settings, find};
+use crate::store::{Store, compare_settings, find_or_fold};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
@@ -73,6 +73,9 @@ pub(crate) enum Command {
         /// The backup [default: the newest]
         #[arg(long, value_name = "ID", conflicts_with = "selector")]
         backup: Option<String>,
+        /// A recorded moment instead: latest, a revision, or a time such as 2026-01-31T03:00:00Z
+        #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
+        at: Option<Moment>,
         /// The place of etcd and etcdutl, if they are not on PATH (`with_programs`)
         #[arg(long, value_name = "DIRECTORY")]
         programs: Option<PathBuf>,
@@ -175,14 +178,15 @@ impl Command {
                 };
                 each_stored(&clusters, &store, kube, output, list).await
             }
-            Self::Drill { clusters, backup, programs, store } => {
+            Self::Drill { clusters, backup, at, programs, store } => {
                 let mut store = store.read()?;
                 if let Some(programs) = programs {
                     store = store.with_programs(programs);
                 }
                 let drill = async |cluster: &str| {
+                    let (store, backup) =
+                        find_or_fold(&store, cluster, backup.as_deref(), at).await?;
                     let _bar = Bar::new(format!("trying the backup of {cluster}"));
-                    let backup = find(&store, cluster, backup.as_deref()).await?;
                     let drill = store.drill(&backup).await?;
                     Answer::new(&drill, &drill, Exit::Done)
                 };
@@ -294,7 +298,7 @@ async fn each_stored(
     work: impl AsyncFn(&str) -> Result<Answer>,
 ) -> Result<Exit> {
     if let Some(name) = clusters.name().filter(|name| kube.is_free_name(name)) {
-        if store.listing(name).await? == Listing::default() {
+        if store.recent_listing(name, None).await? == Listing::default() {
             return Err(Exit::Usage.because(format!(
                 "the store has no backup of {name:?}; for a hosted cluster, write NAMESPACE/NAME, or add -n"
             )));

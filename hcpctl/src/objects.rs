@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use hcp::etcd::backup::{Backup, Moment};
-use hcp::objects::{Keys, Namespace, Objects, Selector, history_below};
+use hcp::objects::{Keys, Namespace, Objects, Selector, before_deletion, history_below};
 use serde_json::json;
 
 use crate::cluster::Kube;
@@ -132,14 +132,26 @@ impl History {
         changes.spans.iter().for_each(note);
         changes.unread.iter().for_each(|damage| note(format!("warning: not read: {damage}")));
         note(match changes.list.last() {
-            Some(last) => {
-                format!("For the state before the last line, use --at {}.", last.revision - 1)
+            Some(last) if selector.name.is_some() && last.key.resource == "namespaces" => {
+                let search = before_deletion(&store, &self.cluster, prefix, &changes.list);
+                match during("folding", Box::pin(search)).await {
+                    Ok(Some(revision)) => {
+                        format!("For the state before its deletion began, use --at {revision}.")
+                    }
+                    Ok(None) => before_line(last.revision),
+                    Err(error) => format!("warning: not checked when a deletion began: {error}"),
+                }
             }
+            Some(last) => before_line(last.revision),
             None if changes.is_complete() => format!("No write of {selector} is recorded."),
             None => format!("No write of {selector} was found, but some changes are missing."),
         });
         Ok(Exit::refused_unless(changes.is_complete()))
     }
+}
+
+fn before_line(revision: u64) -> String {
+    format!("For the state before the last line, use --at {}.", revision - 1)
 }
 
 impl Diff {

@@ -3,11 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
-use hcp::etcd::backup::{Backup, BackupStore, StoreConfig, Weakening};
+use hcp::etcd::backup::{Backup, BackupStore, Moment, StoreConfig, Weakening};
 use hcp::runtime::Config;
 
 use crate::exit::Exit;
 use crate::output::note;
+use crate::progress::during;
 
 #[derive(clap::Args)]
 #[command(next_help_heading = "Store")]
@@ -39,6 +40,9 @@ pub(crate) struct Store {
     /// Encrypt only the objects of whole backups (`with_plain_snapshots`)
     #[arg(long)]
     plain_snapshots: bool,
+    /// Forbid plain writes to this store from now on (`with_required_encryption`)
+    #[arg(long)]
+    require_encryption: bool,
     /// Sign new backups with this private minisign key (`with_signing_key`)
     #[arg(long, value_name = "FILE")]
     signing_key_file: Option<PathBuf>,
@@ -97,6 +101,7 @@ impl Store {
         config.kms_key = self.kms_key.clone().or(config.kms_key);
         config.compression |= self.compression;
         config.plain_snapshots |= self.plain_snapshots;
+        config.require_encryption |= self.require_encryption;
         config.saved_keys.extend_from_slice(&self.saved_key);
         if self.recipients_file.is_some() {
             config.recipients.clear();
@@ -206,4 +211,16 @@ pub(crate) async fn find(store: &BackupStore, cluster: &str, id: Option<&str>) -
     found.with_context(|| {
         format!("the store has no backup{name} of {cluster}; see `hcpctl backup list {cluster}`")
     })
+}
+
+/// Does the same, or folds a moment on this machine. The returned store reads the result.
+pub(crate) async fn find_or_fold(
+    store: &BackupStore,
+    cluster: &str,
+    id: Option<&str>,
+    moment: Option<Moment>,
+) -> Result<(BackupStore, Backup)> {
+    let Some(moment) = moment else { return Ok((store.clone(), find(store, cluster, id).await?)) };
+    let fold = during("folding", store.fold_locally(cluster, moment)).await?;
+    Ok((fold.store, fold.backup))
 }

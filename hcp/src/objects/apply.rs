@@ -39,6 +39,11 @@ pub(super) fn prepare(object: &mut Value) -> Vec<Note> {
         let path = JsonPath::fields("status.tags");
         notes.push(Note::Removed { path, reason: Removal::PushedTags });
     }
+    if let (("v1", "PersistentVolumeClaim"), Some(volume)) =
+        (kind(object), object["spec"]["volumeName"].as_str())
+    {
+        notes.push(Note::NeedsVolume { volume: volume.to_owned() });
+    }
     for field in RECORDS {
         remove(object, field);
     }

@@ -2,10 +2,11 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use hcp_etcd::backup::{BackupStore, Changes};
+use hcp_etcd::backup::{BackupStore, ChangeKind, Changes, Moment, RecordedChange};
 
 use super::error::ObjectsError;
 use super::id::ObjectId;
+use super::reader::Objects;
 use super::selector::Selector;
 use crate::etcd_key;
 
@@ -51,4 +52,45 @@ pub async fn history_below(
         Some(resource) => Err(ObjectsError::UnknownResource(resource)),
         None => Ok(changes),
     }
+}
+
+/// Returns the last revision before the deletion of a namespace began, or `None` if that is not
+/// among `writes`. These are the [`history`] of one namespace. A few of their revisions are folded.
+///
+/// # Errors
+/// As for [`Objects::fetch_at`].
+pub async fn before_deletion(
+    store: &BackupStore,
+    cluster: &str,
+    prefix: Option<&str>,
+    writes: &[RecordedChange<ObjectId>],
+) -> Result<Option<u64>, ObjectsError> {
+    // An earlier namespace may have had the same name.
+    let mut rest =
+        writes.rsplit(|write| write.kind == ChangeKind::Created).next().unwrap_or_default();
+    let mut found = None;
+    while let (earlier, [write, later @ ..]) = rest.split_at(rest.len() / 2) {
+        if write.kind == ChangeKind::Deleted
+            || is_terminating(store, cluster, prefix, write).await?
+        {
+            (found, rest) = (Some(write.revision - 1), earlier);
+        } else {
+            rest = later;
+        }
+    }
+    Ok(found)
+}
+
+async fn is_terminating(
+    store: &BackupStore,
+    cluster: &str,
+    prefix: Option<&str>,
+    write: &RecordedChange<ObjectId>,
+) -> Result<bool, ObjectsError> {
+    let folding = Objects::fetch_at(store, cluster, Moment::Revision(write.revision));
+    let (mut objects, _) = Box::pin(folding).await?;
+    if let Some(prefix) = prefix {
+        objects = objects.with_prefix(prefix);
+    }
+    Ok(!objects.read(&write.key)?.content["metadata"]["deletionTimestamp"].is_null())
 }

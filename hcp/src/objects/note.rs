@@ -23,6 +23,11 @@ pub enum Note {
         /// The reason.
         reason: Removal,
     },
+    /// A claim names its old volume, and stays `Pending` if that is gone or released.
+    NeedsVolume {
+        /// The name of the volume.
+        volume: String,
+    },
 }
 
 /// A protobuf field that is not in the schema. Its value may be secret, so it is never printed or serialized.
@@ -57,7 +62,7 @@ impl Note {
     pub const fn next_action(&self) -> Option<NextAction> {
         match self {
             Self::SecretsHidden => Some(NextAction::ShowSecrets),
-            Self::UnknownField(_) | Self::Removed { .. } => None,
+            Self::UnknownField(_) | Self::Removed { .. } | Self::NeedsVolume { .. } => None,
         }
     }
 }
@@ -72,6 +77,12 @@ impl fmt::Display for Note {
                 f.write_str("secret values are hidden, so this cannot be applied")
             }
             Self::Removed { path, reason } => write!(f, "removed {path}: {reason}"),
+            Self::NeedsVolume { volume } => write!(
+                f,
+                "spec.volumeName keeps this claim Pending until the volume {volume:?} is Available; \
+                 if it is Released, remove its spec.claimRef.uid; \
+                 if it is gone, remove spec.volumeName here to get an EMPTY volume"
+            ),
         }
     }
 }

@@ -238,6 +238,7 @@ fn the_form_for_apply_names_what_it_removes() {
             "",
             1,
         ),
+        ("PersistentVolumeClaim", "spec: {volumeName: a}", "spec: {volumeName: a}", 1),
         ("Secret", "data: {token: a}", "data: {token: a}", 0),
     ] {
         let object = |fields| from_yaml(&format!("{{apiVersion: v1, kind: {kind}, {fields}}}"));

@@ -178,6 +178,12 @@ impl Config {
                 );
             }
         }
+        if !self.backups.iter().all(BackupRule::has_usable_period) {
+            return refuse(
+                "backups.continuous_period",
+                "set at most 1m, and only beside continuous",
+            );
+        }
         let cannot_read = |store: &StoreConfig| {
             let is_encrypted = !store.recipients.is_empty() || store.recipients_file.is_some();
             is_encrypted && !store.plain_snapshots && store.identity_file.is_none()

@@ -251,6 +251,7 @@ impl StatusQuery {
             let problem = match details::backups(store, &cluster, REQUEST_TIMEOUT).await {
                 Ok(listing) => {
                     seen.reports.backups = Some(listing.backups.iter().take(1).cloned().collect());
+                    seen.reports.unread_backups = listing.unread;
                     backups::flaws(&listing)
                 }
                 Err(problem) => Some(problem),

@@ -176,7 +176,7 @@ pub struct MemberStatus {
 pub struct BackupStatus {
     /// One line about the newest backup, for people.
     pub summary: String,
-    /// The backups, newest first. The status of several clusters has only the newest one.
+    /// The recent backups, newest first. The status of several clusters has only the newest one.
     pub list: Vec<Backup>,
     /// Each write that was acknowledged before this time is recorded. Only the process with the recorder knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -184,6 +184,9 @@ pub struct BackupStatus {
     /// The time of the last drill that has proved a backup. Only the process with the drills knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drilled: Option<Timestamp>,
+    /// The number of older manifests that were not read, and so not checked, if there are any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unread: Option<usize>,
 }
 
 /// A node pool.

@@ -176,6 +176,9 @@ async fn a_deleted_namespace_comes_back_from_the_revision_before() {
          {{apiVersion: v1, kind: Pod, metadata: {{name: owned, {owner}}}, spec: {{containers: [{{name: a, image: a}}]}}}}"
     );
     shop.with_file("apply", &format!("---\n{late}")).unwrap();
+    // A client-side apply would copy this into an annotation, which is too small for it.
+    fs::write(shop.dir.path().join("large"), "a".repeat(300_000)).unwrap();
+    shop.kubectl("create configmap large --from-file=large").unwrap();
     let kinds = "deploy,sts,ds,rs,rc,job,cj,pod,svc,ep,cm,secret,sa,pvc,quota,limits,ing,netpol,pdb,hpa,role,rolebinding,databases";
     let names = || shop.kubectl(&format!("get {kinds} -o name")).unwrap();
     let before = names();
@@ -203,9 +206,12 @@ async fn a_deleted_namespace_comes_back_from_the_revision_before() {
         objects.with_keys(keys).show_secrets(true).namespace_for_apply("shop")
     };
     assert!(matches!(at(changes.list[0].revision).await, Err(ObjectsError::Terminating(_))));
+    let before_it =
+        hcp::objects::before_deletion(&shop.store, "clusters/prod", None, &changes.list);
+    assert_eq!(before_it.await.unwrap(), Some(changes.list[0].revision - 1));
     let yaml = at(changes.list[0].revision - 1).await.unwrap().to_yaml().unwrap();
     assert!(yaml.contains("# left out pods shop/owned: its owner makes it again"), "{yaml}");
-    shop.with_file("apply", &yaml).unwrap();
+    shop.with_file("apply --server-side", &yaml).unwrap();
     assert_eq!(names(), before.replace("pod/owned\n", ""));
 }
 

@@ -4,7 +4,7 @@ use std::slice::from_ref;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use hcp::etcd::backup::{Backup, BackupStore, Moment, Recorder};
+use hcp::etcd::backup::{Moment, Recorder};
 use hcp::etcd::{Clock as _, SystemClock};
 use tokio_util::sync::CancellationToken;
 
@@ -104,13 +104,10 @@ impl Record {
 
 impl Fold {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        let backup = fold(&self.store.open()?, &kube.stored_name(&self.cluster)?, self.at).await?;
+        let (store, name) = (self.store.open()?, kube.stored_name(&self.cluster)?);
+        let backup = during("folding", Box::pin(store.fold(&name, self.at))).await?;
         output.either(rows(from_ref(&backup)), &backup)?;
         note(format!("To use this fold, add --backup {}.", backup.id()));
         Ok(Exit::Done)
     }
-}
-
-pub(crate) async fn fold(store: &BackupStore, cluster: &str, moment: Moment) -> Result<Backup> {
-    Ok(during("folding", Box::pin(store.fold(cluster, moment))).await?)
 }

@@ -8,14 +8,14 @@ use std::slice::from_ref;
 
 use anyhow::{Context as _, Result, ensure};
 use hcp::core::jiff::Timestamp;
-use hcp::etcd::backup::{Backup, BackupStore, ImportOptions};
+use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Moment};
 
 use super::rows;
 use crate::cluster::Kube;
 use crate::exit::Exit;
 use crate::output::{Output, note};
 use crate::progress::during;
-use crate::store::{Store, compare_settings, find};
+use crate::store::{Store, compare_settings, find_or_fold};
 
 /// The name for standard input or output.
 const STANDARD: &str = "-";
@@ -45,6 +45,9 @@ pub(crate) struct Export {
     /// The backup [default: the newest]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
+    /// A recorded moment instead: latest, a revision, or a time such as 2026-01-31T03:00:00Z
+    #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
+    at: Option<Moment>,
     #[command(flatten)]
     store: Store,
 }
@@ -103,9 +106,8 @@ impl Export {
             let shown = self.file.display();
             ensure!(fs::symlink_metadata(&self.file).is_err(), "{shown} exists; name a new file");
         }
-        let store = self.store.read()?;
-        let backup =
-            find(&store, &kube.stored_name(&self.cluster)?, self.backup.as_deref()).await?;
+        let (store, name) = (self.store.read()?, kube.stored_name(&self.cluster)?);
+        let (store, backup) = find_or_fold(&store, &name, self.backup.as_deref(), self.at).await?;
         if backup.has_attachment() {
             note(
                 "note: the snapshot has only etcd; the objects and keys of this whole backup are not exported",

@@ -2,7 +2,7 @@
 
 use anyhow::{Error, Result, ensure};
 use hcp::core::Printable;
-use hcp::etcd::backup::{Backup, BackupError, BackupStore, Flaw, Flawed, Listing};
+use hcp::etcd::backup::{Backup, BackupError, BackupStore, Flaw, Flawed, Listing, SegmentCheck};
 use hcp::events::Reason;
 use serde_json::json;
 
@@ -75,17 +75,19 @@ impl Verify {
                 }
             }
         }
-        let mut spans = Vec::new();
+        let (mut spans, mut seams) = (Vec::new(), Vec::new());
         if self.backup.is_none() {
-            let damage = store.check_segments(cluster).await?;
+            let SegmentCheck { damage, unproved_seams, .. } =
+                store.verify_segments(cluster).await?;
             let recorded = store.recorded(cluster, &backups).await?;
             exit = exit.max(Exit::refused_unless(damage.is_empty() && recorded.is_whole()));
             failed.extend(recorded.unusable.iter().map(|files| ("segments", files.to_string())));
-            spans = recorded.spans;
+            (spans, seams) = (recorded.spans, unproved_seams);
             failed.extend(damage.iter().map(|error| ("segments", error.to_string())));
         }
         let bad = failed.iter().map(|(id, why)| format!("{}  FAILED: {why}", Printable::new(id)));
         let warnings = flawed.iter().map(|entry| format!("warning: {entry}"));
+        let warnings = warnings.chain(seams.iter().map(|seam| format!("warning: {seam}")));
         let read =
             good.iter().map(ToString::to_string).chain(spans.iter().map(ToString::to_string));
         let text = lines(read.chain(bad).chain(warnings));
@@ -93,7 +95,7 @@ impl Verify {
             failed.iter().map(|(id, why)| json!({ "id": id, "error": why })).collect();
         Answer::new(
             text,
-            &json!({ "good": good, "failed": failed, "flawed": flawed, "spans": spans }),
+            &json!({ "good": good, "failed": failed, "flawed": flawed, "spans": spans, "unproved_seams": seams }),
             exit,
         )
     }

@@ -1,31 +1,11 @@
 //! Folders in the buckets of real S3 servers.
 
-use std::net::TcpListener;
-use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use hcp::etcd::backup::BackupStore;
+use hcp_testkit::{EtcdCluster, S3Server};
 
-use hcp_testkit::{S3Server, eventually, leave_out};
-
+use super::weed::Weed;
 use super::{IDENTITY, SIGNING, SNAPSHOT, Store, TRUSTED, snapshot};
 use crate::{ends, hcpctl, json};
-
-/// A server of `SeaweedFS` and its ports. It ends when the value is dropped.
-struct Weed(Child, [u16; 8]);
-
-impl Drop for Weed {
-    fn drop(&mut self) {
-        self.0.kill().unwrap();
-        self.0.wait().unwrap();
-        // No flag moves the sockets of its gRPC servers.
-        for entry in std::fs::read_dir("/tmp").unwrap().flatten() {
-            let name = entry.file_name().to_string_lossy().into_owned();
-            let is_ours = self.1.iter().any(|port| name.ends_with(&format!("-{port}.sock")));
-            if is_ours && name.starts_with("seaweedfs-") {
-                std::fs::remove_file(entry.path()).unwrap();
-            }
-        }
-    }
-}
 
 /// Runs each command on a folder. Returns the id of the backup that stays.
 fn journey(store: &str, endpoint: &str, ca: &std::path::Path) -> String {
@@ -75,50 +55,9 @@ async fn a_folder_in_a_bucket_is_a_store() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn seaweedfs_keeps_backups_with_and_without_object_lock() {
-    if Command::new("weed").arg("version").output().is_err() {
-        return leave_out("it needs SeaweedFS's `weed` on PATH");
-    }
-    let directory = tempfile::tempdir().unwrap();
-    let free = [(); 8].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let ports = free.map(|listener| listener.local_addr().unwrap().port());
-    let flags = ["s3", "master", "volume", "filer"]
-        .map(|part| [format!("-{part}.port"), format!("-{part}.port.grpc")]);
-    let mut weed = Command::new("weed");
-    weed.args([
-        "server",
-        "-s3",
-        "-ip=127.0.0.1",
-        "-dir=.",
-        "-s3.port.iceberg=0",
-        "-volume.max=100",
-    ]);
-    weed.args(["-master.telemetry=false", "-master.volumeSizeLimitMB=64"]);
-    weed.args(flags.as_flattened().iter().zip(ports).map(|(flag, port)| format!("{flag}={port}")));
-    weed.env("AWS_ACCESS_KEY_ID", S3Server::KEY_ID).env("AWS_SECRET_ACCESS_KEY", S3Server::SECRET);
-    let _weed = Weed(
-        weed.current_dir(&directory).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap(),
-        ports,
-    );
-    let endpoint = format!("http://127.0.0.1:{}", ports[0]);
-    let request = |path: &str, arguments: &[&str]| {
-        let mut curl = Command::new("curl");
-        curl.args([
-            "--fail",
-            "--silent",
-            "--noproxy",
-            "*",
-            "--aws-sigv4",
-            "aws:amz:us-east-1:s3",
-            "--user",
-        ]);
-        curl.arg(format!("{}:{}", S3Server::KEY_ID, S3Server::SECRET)).args(arguments);
-        curl.args(["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]);
-        let output = curl.arg(format!("{endpoint}/{path}")).output().unwrap();
-        output.status.success().then(|| String::from_utf8(output.stdout).unwrap())
-    };
-    eventually("a bucket", Duration::from_secs(120), async || request("plain", &["-XPUT"]))
-        .await
-        .unwrap();
+    let Some(weed) = Weed::start_or_skip().await else { return };
+    let (directory, endpoint) = (tempfile::tempdir().unwrap(), weed.endpoint());
+    let request = |path: &str, arguments: &[&str]| weed.request(path, arguments);
     request("locked", &["-XPUT", "-H", "x-amz-bucket-object-lock-enabled: true"]).unwrap();
     let lock = "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>\
         <Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>";
@@ -133,4 +72,20 @@ async fn seaweedfs_keeps_backups_with_and_without_object_lock() {
     // The deleted backup is hidden, and its locked versions stay.
     let versions = request("locked?prefix=etcd%2Fa%2F&versions=", &[]).unwrap();
     assert_eq!(versions.matches("<Version>").count(), 6, "{versions}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
+async fn each_part_of_a_backup_goes_over_a_slow_link_once() {
+    let cluster = EtcdCluster::builder().members(1).start().await.unwrap();
+    let mut etcd = cluster.client(0).await.unwrap();
+    for key in 0..40 {
+        etcd.put([key + 1], vec![key; 1_000_000], None).await.unwrap();
+    }
+    let client =
+        hcp::etcd::Client::new(cluster.topology().clone(), cluster.client_options().unwrap());
+    let server = S3Server::start().await.unwrap();
+    let (link, config) = server.behind_link(1_000_000).await.unwrap();
+    let backup = BackupStore::s3(&config).unwrap().take("a/b", &client.unwrap()).await.unwrap();
+    assert!(link.uploaded() < backup.size + 1_000_000, "{} for {backup}", link.uploaded());
 }

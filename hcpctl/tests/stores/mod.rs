@@ -8,6 +8,10 @@ mod damage;
 #[cfg(target_os = "linux")]
 mod kills;
 mod recorded;
+#[cfg(target_os = "linux")]
+mod soak;
+#[cfg(target_os = "linux")]
+mod weed;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -185,4 +189,18 @@ fn a_key_in_the_place_of_its_file_is_not_repeated() {
         assert!(error.contains("looks like a key") && !error.contains(key), "{error}");
     }
     assert!(ends(&mut store.backup("get a/b --key-file missing.txt"), 3).1.contains("missing.txt"));
+}
+
+#[test]
+fn a_store_that_requires_encryption_refuses_a_command_without_its_settings() {
+    let store = Store::empty();
+    let import = |flags: &str| store.backup(format!("import a/b {SNAPSHOT} {flags}").trim_end());
+    ends(&mut import(&format!("--require-encryption {}", store.recipients())), 0);
+    let files = store.files();
+    for flags in [String::new(), format!("--plain-snapshots {}", store.recipients())] {
+        assert!(ends(&mut import(&flags), 3).1.contains("requires encryption"));
+    }
+    assert_eq!(store.files(), files);
+    fs::remove_file(store.directory.path().join("hcp.require-encryption")).unwrap();
+    ends(&mut import(""), 0);
 }

@@ -116,3 +116,49 @@ fn a_prefix_applies_to_a_recording() {
         assert!(run("--etcd-prefix /tenant1", 3).1.contains("no object below"));
     }
 }
+
+#[test]
+fn a_moment_is_exported_without_a_write() {
+    let store = Store::empty();
+    copy(FROZEN.as_ref(), store.directory.path());
+    let (folder, file) =
+        (store.directory.path().join("clusters/prod"), store.directory.path().join("6.db"));
+    let changed = || fs::metadata(&folder).unwrap().modified().unwrap();
+    let before = changed();
+    let export = format!("export clusters/prod {} --at 6 {IDENTITY} {TRUSTED}", file.display());
+    ends(&mut store.backup(&export), 0);
+    assert_eq!((hcp::etcd::snapshot::verify(&file).unwrap().revision, changed()), (6, before));
+}
+
+#[test]
+fn the_unproved_seam_of_an_old_recording_is_named() {
+    let store = Store::empty();
+    copy("../hcp-etcd/tests/data/released/store-joined".as_ref(), store.directory.path());
+    let seams = serde_json::json!([{ "revision": 9 }]);
+    assert_eq!(json(&mut store.backup("verify main"), 0)["unproved_seams"], seams);
+    let fold = |moment| json(&mut store.backup(&format!("fold main --at {moment}")), 0);
+    assert_eq!(fold("latest")["folded"]["unproved_seams"], seams);
+    assert_eq!(fold("9")["folded"]["unproved_seams"], serde_json::json!([]));
+}
+
+#[tokio::test]
+async fn the_frozen_records_of_a_clock_step_and_of_a_drill_are_read() {
+    use hcp::etcd::backup::{BackupStore, Drills, Schedule};
+
+    let store = Store::empty();
+    copy("../hcp-etcd/tests/data/released/store-stepped".as_ref(), store.directory.path());
+    let fold = |moment| store.backup(&format!("fold clusters/prod --at {moment}"));
+    let latest = json(&mut fold("latest"), 0);
+    assert_eq!([&latest["revision"], &latest["folded"]["proved_revision"]], [5, 4]);
+    assert_eq!(latest["source"]["quota"], 2_u64 << 30);
+    assert!(ends(&mut fold("2026-12-30T23:40:50.5Z"), 3).1.contains("occurred twice"));
+
+    let opened = BackupStore::directory(store.directory.path()).unwrap();
+    let drills = Drills::new(opened, "clusters/prod", Schedule::default());
+    let mut state = drills.subscribe();
+    tokio::select! {
+        () = drills.run(tokio_util::sync::CancellationToken::new()) => unreachable!(),
+        changed = state.changed() => changed.unwrap(),
+    }
+    assert_eq!(state.borrow().proved, "2026-12-30T23:40:54.96512636Z".parse().ok());
+}

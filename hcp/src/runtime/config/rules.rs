@@ -65,7 +65,10 @@ pub struct BackupRule {
     /// Also records every change between the backups, and keeps it for this time, such as `24h`. Default: no recording.
     #[serde(default, deserialize_with = "duration::read_some")]
     pub continuous: Option<Duration>,
-    /// Also restores the newest backup into a temporary etcd, at the start and at these times. Needs `etcd` and `etcdutl`. Default: no drills.
+    /// The time between two segments of that recording, at most `1m`. A disaster loses the writes of this time. Default: `5s`.
+    #[serde(default, deserialize_with = "duration::read_some")]
+    pub continuous_period: Option<Duration>,
+    /// Also restores the newest backup, and a fold of the recording, into a temporary etcd at these times. Needs `etcd` and `etcdutl`. Default: no drills.
     #[serde(default, deserialize_with = "duration::read_some_schedule")]
     pub drill: Option<Schedule>,
 }
@@ -78,6 +81,14 @@ pub struct PoolRule {
     /// The labels of the clusters. A file must have this key; `{}` selects all.
     #[serde(deserialize_with = "selector::read")]
     pub selector: Selector,
+}
+
+impl BackupRule {
+    /// A recovery point of two minutes is an alert, so a period must be much shorter.
+    pub(super) fn has_usable_period(&self) -> bool {
+        self.continuous_period
+            .is_none_or(|period| self.continuous.is_some() && period <= Duration::from_secs(60))
+    }
 }
 
 impl RepairRule {

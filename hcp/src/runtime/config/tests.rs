@@ -31,6 +31,11 @@ fn a_mistake_is_refused_with_its_place_or_remedy() {
         ("store: {url: 's3://a'}", "region"),
         ("store: {url: a, region: b}", "s3://BUCKET"),
         ("{store: {url: a}, backups: [{selector: {}, whole: true}]}", "whole"),
+        ("{store: {url: a}, backups: [{selector: {}, continuous_period: 9s}]}", "only beside"),
+        (
+            "{store: {url: a}, backups: [{selector: {}, continuous: 1h, continuous_period: 2m}]}",
+            "at most 1m",
+        ),
         ("store: {}", "s3://BUCKET"),
         ("metrics_proxy: {listen: '127.0.0.1:1', selector: {}}", "token_file"),
         ("metrics_proxy: {listen: '127.0.0.1:1', selector: {}, token: hunter2}", "token"),

@@ -140,15 +140,16 @@ impl Inspection {
     }
 }
 
-/// Returns the listing of a cluster, without the backups of another cluster with the same name.
+/// Returns the recent listing of a cluster, without the backups of another cluster with the same name.
 pub(crate) async fn backups(
     store: &BackupStore,
     cluster: &Cluster,
     limit: Duration,
 ) -> Result<Listing, String> {
-    let listing = timeout(limit, store.listing(&cluster.id))
-        .await
-        .map_err(|_| "the store does not answer")?;
+    let listing =
+        timeout(limit, store.recent_listing(&cluster.id, cluster.openshift_id.as_deref()))
+            .await
+            .map_err(|_| "the store does not answer")?;
     let mut listing = listing.map_err(|error| causes(&error))?;
     listing.backups.retain(|backup| backup.may_be_of(cluster.openshift_id.as_deref()));
     Ok(listing)

@@ -7,7 +7,7 @@ use super::problem::{Problem, Scope};
 use super::words::{UNKNOWN_AGE, age};
 use crate::incidents::Reason;
 
-/// The time after which a backup is missing, unless the next one is due before. If a replica is killed, the others wait for an hour.
+/// The time after which a backup is missing, unless the next one is due before.
 const BACKUP_GRACE: SignedDuration = SignedDuration::from_hours(2);
 
 /// The age of a recovery point that needs attention. A new leader or a new base takes less.

@@ -76,6 +76,13 @@ impl ClusterObservation {
         row.backups = reports.backup_settings.clone();
         if let Some(backups) = &reports.backups {
             row.set_backup(backups.first(), reports.schedule.as_ref(), now);
+            let listing = reports
+                .details
+                .as_ref()
+                .and_then(|details| details.listing.as_ref()?.as_ref().ok());
+            row.set_unread_backups(
+                listing.map_or(reports.unread_backups, |listing| listing.unread),
+            );
         }
         if let Some((recording, since)) = &reports.recording {
             row.set_recording(recording, *since, now);

@@ -104,6 +104,8 @@ pub(crate) struct Reports {
     pub(crate) schedule: Option<Schedule>,
     /// The newest backup, if there is one. `None` if backups are not watched.
     pub(crate) backups: Option<Vec<Backup>>,
+    /// The number of older manifests that were not read.
+    pub(crate) unread_backups: usize,
     /// The state of the recorder, and the time of its start.
     pub(crate) recording: Option<(Recording, Timestamp)>,
     pub(crate) drills: Option<DrillState>,

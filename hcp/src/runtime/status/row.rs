@@ -224,9 +224,17 @@ impl Row {
             summary,
             recovery_point: None,
             drilled: None,
+            unread: None,
             list: newest.into_iter().cloned().collect(),
         });
         self.problems.extend(of_backups(newest, schedule, self.has_shards, now));
+    }
+
+    pub(crate) fn set_unread_backups(&mut self, count: usize) {
+        if let Some(backups) = self.status.backups.as_mut().filter(|_| count > 0) {
+            backups.unread = Some(count);
+            backups.summary = format!("{} ({count} older not read)", backups.summary);
+        }
     }
 
     pub(crate) fn set_recording(

@@ -193,8 +193,11 @@ impl EtcdTask {
         };
         let (store, client) = (store.as_ref().ok_or("backups need a store")?, client?);
         let recorder = rule.continuous.map(|time| {
-            let recorder =
+            let mut recorder =
                 ChangeRecorder::new(store.clone(), self.cluster.id.clone(), client.clone());
+            if let Some(period) = rule.continuous_period {
+                recorder = recorder.with_period(period);
+            }
             recorder.keeping(time).with_metrics(&self.context.metrics)
         });
         let drills = rule.drill.map(|schedule| {

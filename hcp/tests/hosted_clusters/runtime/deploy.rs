@@ -87,7 +87,7 @@ async fn the_example_applies_and_the_role_of_the_base_only_reads() {
 async fn the_limits_leave_only_our_leases_and_our_fields_of_volumes() {
     let start = async { KubeEnv::builder().start_or_skip().await.unwrap() };
     let Some(env) = Box::pin(start).await else { return };
-    deployed(&env, &["repairs", "pools", "limits"]).await;
+    deployed(&env, &["repairs", "pools", "limits", "backups", "drills"]).await;
     let create = |object: Value, user: &str| {
         let file = env.dir().join("object.json");
         std::fs::write(&file, object.to_string()).unwrap();
