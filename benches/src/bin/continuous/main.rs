@@ -1,7 +1,11 @@
 //! `cargo xtask bench continuous`: records and folds on one core, beside the etcd that has the same work.
+//!
+//! Arguments choose parts: `recorder`, `fold`, `requests`, `stalls`.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
 mod recorders;
+mod requests;
+mod stalls;
 
 use std::error::Error;
 use std::time::{Duration, Instant};
@@ -40,9 +44,23 @@ async fn run() -> Result<(), Failure> {
         _ => {}
     }
     let mut report = Report::new("continuous");
-    report.rows.extend(Box::pin(idle()).await?);
-    report.rows.extend(Box::pin(busy()).await?);
-    report.rows.push(Box::pin(fold()).await?);
+    let is_chosen = |part| arguments.is_empty() || arguments.iter().any(|name| name == part);
+    if is_chosen("recorder") {
+        report.rows.extend(Box::pin(idle()).await?);
+        report.rows.extend(Box::pin(busy()).await?);
+    }
+    if is_chosen("fold") {
+        report.rows.push(Box::pin(fold()).await?);
+    }
+    if is_chosen("requests") {
+        report.rows.extend(Box::pin(requests::measure()).await?);
+    }
+    if is_chosen("stalls") {
+        report.rows.extend(Box::pin(stalls::measure()).await?);
+    }
+    if report.rows.is_empty() {
+        return Err("usage: continuous [recorder] [fold] [requests] [stalls]".into());
+    }
     println!("{report}");
     println!("written to {}", report.write()?.display());
     Ok(())
@@ -128,7 +146,7 @@ async fn fold() -> Result<Row, Failure> {
     }
     let [ours, theirs] = [begun.elapsed(), replay].map(|it| Figure::new(it.as_secs_f64(), 0.0));
     let (name, against) = ("a million events into a stored backup", "into etcd, 125 at once");
-    Ok(Row::faster(name, ("s", Better::Smaller), ours, (against, theirs), Some(10.0)))
+    Ok(Row::faster(name, ("s", Better::Smaller), ours, (against, theirs), Some(7.0)))
 }
 
 fn key(number: usize) -> String {

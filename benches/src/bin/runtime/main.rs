@@ -1,10 +1,12 @@
 //! `cargo xtask bench runtime`: the cost of watching and backing up 1,000 hosted clusters. Arguments choose other numbers of clusters and members.
 //!
 //! One real etcd plays the members of all clusters. Each cluster has its own TLS connection to each member, so raise `ulimit -n`.
+//! The argument `recorders` measures 200 busy recorders instead.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
 mod pods;
 mod process;
+mod recorders;
 
 use std::time::Duration;
 
@@ -32,36 +34,46 @@ const SCRAPE_INTERVAL: Duration = Duration::from_secs(60);
 const SCRAPES: u32 = 11;
 /// The default time between two backups. The whole start, with its backups, counts once in this time.
 const BACKUP_INTERVAL: Duration = Duration::from_secs(60 * 60);
+/// No second backup becomes due.
+const SETTINGS: &str = "backups: [{selector: {}, schedule: every 8000h}]";
 const CHANGES: u32 = 20;
 
 #[tokio::main]
 async fn main() -> Result<(), Failure> {
-    let (count, members) = match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
-        [] => (1_000, 3),
-        [count] => (count.parse()?, 3),
-        [serve, store] if serve == "serve" => return process::serve(store).await,
-        [count, members] => (count.parse()?, members.parse()?),
-        _ => return Err("usage: runtime [CLUSTERS [MEMBERS]]".into()),
-    };
     let mut report = Report::new("runtime");
-    report.rows = Box::pin(measure(count, members)).await?;
+    report.rows = match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
+        [] => Box::pin(measure(1_000, 3)).await?,
+        [part] if part == "recorders" => Box::pin(recorders::measure()).await?,
+        [count] => Box::pin(measure(count.parse()?, 3)).await?,
+        [serve, store, settings] if serve == "serve" => {
+            return process::serve(store, settings).await;
+        }
+        [count, members] => Box::pin(measure(count.parse()?, members.parse()?)).await?,
+        _ => return Err("usage: runtime [CLUSTERS [MEMBERS] | recorders]".into()),
+    };
     println!("{report}");
     println!("written to {}", report.write()?.display());
     Ok(())
 }
 
-async fn measure(count: u32, members: usize) -> Result<Vec<Row>, Failure> {
+/// Starts a management cluster with this number of hosted clusters.
+async fn fleet(count: u32, members: usize) -> Result<(KubeEnv, HostedEtcd), Failure> {
     let env = KubeEnv::builder().with_controller_manager().start().await?;
     env.install_crds(&api::crds()).await?;
     env.create_namespace("clusters").await?;
-    let _etcd = HostedEtcd::start(&env, "prod", members).await?;
+    let etcd = HostedEtcd::start(&env, "prod", members).await?;
     disown_etcd(&env).await?;
+    create(&objects(&env, "HostedCluster"), &objects(&env, "NodePool"), count).await?;
+    Ok((env, etcd))
+}
+
+async fn measure(count: u32, members: usize) -> Result<Vec<Row>, Failure> {
+    let (env, _etcd) = Box::pin(fleet(count, members)).await?;
     let clusters = objects(&env, "HostedCluster");
-    create(&clusters, &objects(&env, "NodePool"), count).await?;
     Box::pin(pods::create(&env, count)).await?;
 
     let (store, begun) = (tempfile::tempdir()?, Instant::now());
-    let runtime = Process::start(env.kubeconfig(), store.path()).await?;
+    let runtime = Process::start(env.kubeconfig(), store.path(), SETTINGS).await?;
     let mut most_broken = 0;
     let starting = async {
         while settled(&runtime, &mut most_broken).await? < count {

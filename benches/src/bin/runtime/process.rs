@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use hcp::etcd::kube::Access;
-use hcp::runtime::{Config, Runtime, StoreConfig};
+use hcp::runtime::{Config, Runtime};
 use http::{Request, Response};
 use kube::Client;
 use kube::client::Body;
@@ -24,9 +24,13 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    pub(crate) async fn start(kubeconfig: &Path, store: &Path) -> Result<Self, Failure> {
+    pub(crate) async fn start(
+        kubeconfig: &Path,
+        store: &Path,
+        settings: &str,
+    ) -> Result<Self, Failure> {
         let mut command = Command::new(std::env::current_exe()?);
-        command.arg("serve").arg(store).env("KUBECONFIG", kubeconfig);
+        command.arg("serve").arg(store).arg(settings).env("KUBECONFIG", kubeconfig);
         let mut child = command.stdout(Stdio::piped()).kill_on_drop(true).spawn()?;
         let mut lines = BufReader::new(child.stdout.take().ok_or("no pipe")?).lines();
         Ok(Self { child, address: lines.next_line().await?.ok_or("the runtime has ended")? })
@@ -60,10 +64,11 @@ impl Process {
     }
 }
 
-/// Prints the status address, and then watches and backs up all clusters. No second backup becomes due.
-pub(crate) async fn serve(store: &str) -> Result<(), Failure> {
-    let mut config = Config::from_yaml("backups: [{selector: {}, schedule: every 8000h}]")?;
-    (config.store, config.etcd.access) = (Some(StoreConfig::new(store)), Access::Direct);
+/// Prints the status address, and then watches and backs up all clusters.
+pub(crate) async fn serve(store: &str, settings: &str) -> Result<(), Failure> {
+    let mut config = Config::from_yaml(settings)?;
+    store.clone_into(&mut config.store.get_or_insert_default().url);
+    config.etcd.access = Access::Direct;
     let server = Client::try_default().await?;
     let client =
         Client::new(tower::service_fn(move |request| redirect(server.clone(), request)), "default");
