@@ -178,13 +178,14 @@ impl ManagementCluster {
         let secret = secrets.get("prod-x1-kubeconfig").await;
         let data = secret.map_err(TestkitError::kube("read the hosted kubeconfig"))?.data;
         let text = data.unwrap_or_default().remove("value").unwrap_or_default();
-        let text = String::from_utf8_lossy(&text.0)
-            .replace("    server: ", "    tls-server-name: kube-apiserver\n    server: ");
+        // The flag `--master` would also drop the name of the server. The old address becomes a comment.
+        let address = self.api_address;
+        let server = format!("tls-server-name: localhost\n    server: https://{address}:6443 # ");
+        let text = String::from_utf8_lossy(&text.0).replace("server: ", &server);
         let kubeconfig = self.env.dir().join("hosted-kubeconfig");
         crate::pki::write(&kubeconfig, text.as_bytes(), 0o600)?;
         let mut command = Command::new(KubeAssets::find()?.kube_controller_manager);
         command.env_clear().arg("--kubeconfig").arg(kubeconfig);
-        command.arg(format!("--master=https://{}:6443", self.api_address));
         // The stand-in for the kubelets creates the pods of OVN.
         command.args(["--leader-elect=false", "--secure-port=0", "--controllers=-daemonset,*"]);
         command.arg("--flex-volume-plugin-dir=flex");
