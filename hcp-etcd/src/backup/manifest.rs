@@ -292,7 +292,10 @@ impl fmt::Display for Backup {
         if self.has_attachment() {
             f.write_str(", with an encrypted attachment")?;
         }
-        f.write_str(", verified by reading it back when it was stored")?;
+        // A fold may never have been stored, and has a line about its own proof.
+        if self.folded.is_none() {
+            f.write_str(", verified by reading it back when it was stored")?;
+        }
         self.openshift_id
             .iter()
             .try_for_each(|id| write!(f, ", of OpenShift cluster {}", id.escape_debug()))?;

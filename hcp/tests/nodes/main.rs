@@ -171,10 +171,6 @@ async fn a_moment_is_restored_without_a_write_to_the_store(bed: &Bed) {
 
     let job = format!("{RESTORE} --at latest --once job");
     bed.ctl.interrupt_at(&job, "forbid automatic repairs of etcd: done").await;
-    eprintln!(
-        "{}",
-        bed.kubectl("get lease hcp-runbook -o jsonpath={.metadata.annotations.hcp/runbook}").await
-    );
     bed.ctl.ends(&job, 0).await;
     assert!(bed.ctl.ends(&job, 0).await.err.contains("has ended earlier"));
     assert!(bed.serves("recorded").await && !bed.serves("unrecorded").await);

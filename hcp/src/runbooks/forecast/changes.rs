@@ -1,4 +1,4 @@
-//! What has changed outside etcd since the backup? `rules/keys.rs` checks the encryption keys.
+//! Finds the changes outside etcd since the backup. `rules/keys.rs` checks the encryption keys.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Who else acts on the cluster, or depends on it?
+//! Finds other tools that act on the cluster or depend on it.
 //!
 //! Health checks and the autoscaler act on missing Nodes, so `changes.rs` has them.
 

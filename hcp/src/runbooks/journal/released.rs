@@ -124,6 +124,22 @@ fn records_of_format_11_keep_their_way_and_their_values() {
 }
 
 #[test]
+fn records_of_format_12_keep_their_values() {
+    let open = |name: &str| {
+        let text =
+            fs::read_to_string(format!("tests/data/formats/journal-12-{name}.json")).unwrap();
+        let entry = decode::<RestoreState>(&text).unwrap();
+        let written = encode(&entry.state, entry.key.as_deref()).unwrap();
+        assert_eq!(from_str::<Value>(&written).unwrap(), from_str::<Value>(&text).unwrap());
+        entry.state
+    };
+    let folded = open("fold");
+    assert!(folded.fold.is_some() && !folded.backup.to_string().contains("stored"));
+    let workers = open("workers").workers;
+    assert_eq!((workers.newer.len(), workers.orphaned.len()), (2, 2));
+}
+
+#[test]
 fn every_record_of_a_recovery_resumes_and_undoes() {
     for (name, too_late) in [("recover", 3), ("recover-undo", 0)] {
         let mut found = 0;
