@@ -36,7 +36,6 @@ use super::reason::{Refusal, Remedy, rust_names};
 use super::result::RunResult;
 use super::rules::space::needed_space;
 use super::steps::{Direction, RunState as _};
-use super::view::survivors::MemberData;
 use super::wanted::Wanted;
 use crate::NextAction;
 
@@ -117,15 +116,6 @@ impl RestoreInPlace {
             None => writeln!(f, "."),
         }
     }
-
-    /// Returns `true` if a member may have newer data than the backup.
-    fn should_salvage(&self) -> bool {
-        let backup = &self.shell.state.backup;
-        let may_be_newer =
-            |data: &MemberData| data.revision().is_none_or(|revision| revision > backup.revision);
-        let mut members = self.details.survivors.iter().flat_map(|survivors| &survivors.members);
-        backup.imported.is_none() && members.any(|member| may_be_newer(&member.data))
-    }
 }
 
 type Decide<T> = fn(&RestoreState, Site<'_>) -> Decision<T>;
@@ -143,7 +133,7 @@ impl Runbook for RestoreInPlace {
     }
 
     fn advice(&self) -> Vec<NextAction> {
-        Vec::from_iter(self.should_salvage().then_some(NextAction::Salvage))
+        Vec::from_iter(self.details.should_salvage.then_some(NextAction::Salvage))
     }
 
     fn estimate(&self) -> Option<Estimate> {
@@ -265,7 +255,7 @@ impl fmt::Display for RestoreInPlace {
         if let Some(survivors) = &self.details.survivors {
             writeln!(f, "etcd is not healthy. These data are left:\n{survivors}")?;
         }
-        if self.should_salvage() {
+        if self.details.should_salvage {
             let names = if f.alternate() { String::new() } else { rust_names(&self.advice()) };
             writeln!(
                 f,
@@ -277,7 +267,7 @@ impl fmt::Display for RestoreInPlace {
         } else {
             writeln!(
                 f,
-                "All writes since {:.0} are lost. If etcd serves, take a backup first, and name this one.",
+                "All writes since {:.0} are lost. If etcd serves, you can back them up first; then name the older backup to restore.",
                 backup.time
             )?;
         }

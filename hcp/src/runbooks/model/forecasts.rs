@@ -9,7 +9,7 @@ use super::world::{SOURCE, World};
 use crate::runbooks::decision::{Failure, Seen, SiteView};
 use crate::runbooks::forecast::warnings;
 use crate::runbooks::location::Side;
-use crate::runbooks::restore::plan::{Unfinished, risks};
+use crate::runbooks::restore::plan::{Details, Unfinished, risks};
 use crate::runbooks::restore::state::RestoreState;
 use crate::runbooks::restore::table::Step;
 use crate::runbooks::view::placement::{Demands, ManagementNode, WaitingPod};
@@ -103,6 +103,17 @@ fn a_plan_refuses_only_what_would_fail_and_warns_of_the_rest() {
         reasons.iter().map(|reason| reason.id).collect::<Vec<_>>().join(" ")
     });
     assert_eq!(found.collect::<Vec<_>>(), ROWS.iter().map(|row| row.0).collect::<Vec<_>>());
+}
+
+#[test]
+fn members_are_compared_with_the_chosen_backup_and_salvaged_only_without_a_quorum() {
+    for (troubles, should_salvage) in [(&[Gone(2)][..], false), (&[Gone(1), Gone(2)], true)] {
+        let Run { world, mut state, .. } = Run::<RestoreState>::plan(world_with(troubles)).unwrap();
+        std::sync::Arc::make_mut(&mut state.backup).revision = 1;
+        let details = Details::of(&state, world.views.site(Side::Only, world.now)).unwrap();
+        assert_eq!(details.should_salvage, should_salvage);
+        assert_eq!(details.survivors.unwrap().backup.unwrap().revision, 1);
+    }
 }
 
 #[test]

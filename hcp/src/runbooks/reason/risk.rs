@@ -58,8 +58,8 @@ reasons! {
     MemberLeft { member: String, cause: String } = "member-left" {
         place: "Pod {namespace}/{member}",
         problem: "etcd has to serve without {member}, because {cause}",
-        remedy: "after the restore, bring it back or replace it with `hcpctl etcd repair`; until then, \
-            one more failure can stop the API",
+        remedy: "after the restore, give its pod a node; if it does not join, replace it with `hcpctl \
+            etcd repair`, which needs a new volume; until then, one more failure can stop the API",
         next: [RepairEtcd],
     }
     NoWayBack { name: String, cause: Unplaced } = "undo-cannot-start" {

@@ -26,9 +26,11 @@ pub(crate) enum Unfinished {
 
 /// The facts that only the text of a plan needs.
 #[derive(Default)]
-pub(super) struct Details {
+pub(crate) struct Details {
     /// The data of the members, if they are not all healthy.
-    pub(super) survivors: Option<Box<Survivors>>,
+    pub(crate) survivors: Option<Box<Survivors>>,
+    /// `true` if a member may have newer data than the backup, which no quorum serves.
+    pub(crate) should_salvage: bool,
     /// The data that do not go back with etcd.
     pub(super) unsaved: Option<BackupGap>,
     pub(super) starts: Option<Starts>,
@@ -37,10 +39,18 @@ pub(super) struct Details {
 }
 
 impl Details {
-    pub(super) fn of(state: &RestoreState, site: Site<'_>) -> Decision<Self> {
+    pub(crate) fn of(state: &RestoreState, site: Site<'_>) -> Decision<Self> {
         let is_new = !state.has_begun();
+        let backup = &state.backup;
+        let survivors = if is_new { survivors(site, backup)?.map(Box::new) } else { None };
+        let members = survivors.iter().flat_map(|survivors| &survivors.members);
+        let mut revisions = members.map(|member| member.data.revision());
+        let should_salvage = backup.imported.is_none()
+            && revisions.any(|own| own.is_none_or(|revision| revision > backup.revision))
+            && health(site)?.revision.is_none_or(|served| served < backup.revision);
         Ok(Self {
-            survivors: if is_new { survivors(site)?.map(Box::new) } else { None },
+            survivors,
+            should_salvage,
             unsaved: contents::user_volumes(site)?,
             starts: Some(Starts::of(site.workloads()?)),
             why_unprepared: if is_new { preparation::obstacle(site)? } else { None },
@@ -158,7 +168,11 @@ pub(super) fn etcd_generation(site: Site<'_>) -> Decision<Option<i64>> {
 }
 
 /// Returns the data that are left, unless all members are healthy. A restore does not depend on this answer.
-fn survivors(site: Site<'_>) -> Decision<Option<Survivors>> {
+fn survivors(site: Site<'_>, backup: &Backup) -> Decision<Option<Survivors>> {
     let members = site.workloads()?.etcd_workload().map_or(0, |etcd| etcd.replicas);
-    if health(site)?.healthy >= members { Ok(None) } else { if_answered(survivors::find(site)) }
+    if health(site)?.healthy >= members {
+        Ok(None)
+    } else {
+        if_answered(survivors::compared_with(site, Some(backup)))
+    }
 }

@@ -1,16 +1,22 @@
-//! Compares the members of etcd with the newest backup.
+//! Compares the members of etcd with a backup.
+
+use hcp_etcd::backup::Backup;
 
 use super::{backups, placement};
 use crate::runbooks::decision::{Decision, Site};
 use crate::runbooks::reason::Unplaced;
 use crate::runbooks::view::survivors::{MemberData, Survivors};
 
-/// Returns the data that can be seen without a pod on the volumes.
+/// Returns the data that can be seen without a pod on the volumes, and the newest backup.
 pub(crate) fn find(site: Site<'_>) -> Decision<Survivors> {
     let id = site.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
     // The backup of an etcd that has lost its data has no id.
     let backup =
         site.backups()?.iter().find(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
+    compared_with(site, backup)
+}
+
+pub(crate) fn compared_with(site: Site<'_>, backup: Option<&Backup>) -> Decision<Survivors> {
     let flawed = backups::in_doubt(site, backup)?.into_iter().cloned().collect();
     Ok(Survivors::read(site.etcd()?, backup, flawed))
 }

@@ -13,7 +13,7 @@ use super::etcd::Etcd;
 pub struct Survivors {
     /// All members of etcd.
     pub members: Vec<Survivor>,
-    /// The newest backup of the cluster.
+    /// The backup that a restore has chosen, or else the newest one.
     pub backup: Option<Backup>,
     /// The entries of the store that cannot be used, and may be newer than `backup`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
