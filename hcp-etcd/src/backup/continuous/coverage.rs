@@ -140,6 +140,12 @@ impl Coverage {
         is_later.then_some(Ordering::Greater)
     }
 
+    /// Returns `true` if a backup has a time after `now`, and no record puts it before this chain.
+    pub(super) fn has_future_backup(&self, chain: &Chain, now: Timestamp) -> bool {
+        let mut future = self.taken().filter(|backup| backup.time > after(now, SKEW));
+        future.any(|backup| self.stepped_order(backup, chain).is_none())
+    }
+
     fn has_step_between(&self, earlier: &Chain, later: &Chain) -> bool {
         self.steps.iter().any(|step| step.begins(later) && step.follows_chain(earlier))
     }

@@ -59,6 +59,8 @@ struct Run {
     samples: Vec<Sample>,
     /// The times over which the clock has stepped back.
     stepped: Vec<Times>,
+    /// The time without a running recorder. A step within it cannot be dated.
+    away: Duration,
     has_lost_data: bool,
 }
 
@@ -83,9 +85,9 @@ impl Run {
         let objects = Arc::new(ThrottledStore::new(InMemory::new(), ThrottleConfig::default()));
         let (random, world, store) =
             (Rng::with_seed(seed), World::new(), BackupStore::new(objects.clone()));
-        let (recorders, samples, stepped, has_lost_data) = Default::default();
+        let (recorders, samples, stepped, away, has_lost_data) = Default::default();
         world.send_modify(|world| world.write(b'0', Some(0)));
-        Self { random, world, objects, store, recorders, samples, stepped, has_lost_data }
+        Self { random, world, objects, store, recorders, samples, stepped, away, has_lost_data }
     }
 
     fn recorder(&self, world: &Shared) -> Recorder {
@@ -106,6 +108,9 @@ impl Run {
 
     async fn idle(&mut self, milliseconds: u64) {
         let end = Instant::now() + Duration::from_millis(milliseconds);
+        if self.recorders.is_empty() {
+            self.away += Duration::from_millis(milliseconds);
+        }
         let _ = timeout_at(end, join_all(&mut self.recorders)).await;
         sleep_until(end).await;
     }
@@ -216,13 +221,16 @@ impl Run {
             .collect())
     }
 
+    fn may_be_repeated(&self, time: Timestamp) -> bool {
+        let widen = |times: &Times| *times.start() - self.away..=*times.end() + self.away;
+        self.stepped.iter().any(|times| widen(times).contains(&time))
+    }
+
     /// Returns `true` for a right fold, and `false` for a right refusal.
     async fn judge(&self, Sample { real, shown, is_calm }: Sample) -> Result<bool, String> {
         let state = match self.state_at(Moment::Time(shown)).await {
             Ok(state) => state,
-            Err(BackupError::RepeatedTime { .. })
-                if self.stepped.iter().any(|times| times.contains(&shown)) =>
-            {
+            Err(BackupError::RepeatedTime { .. }) if self.may_be_repeated(shown) => {
                 return Ok(false);
             }
             Err(error) if is_calm => return Err(format!("refused without a fault: {error}")),

@@ -38,7 +38,7 @@ impl Recorder {
             }
             let mut spans = coverage.stretches();
             spans.retain(|stretch| !coverage.is_superseded(stretch.chain));
-            if let Some(start) = self.start_at_end(&spans, &live).await? {
+            if let Some(start) = self.start_at_end(&coverage, &spans, &live).await? {
                 return Ok((live, start));
             }
             if let Some(newest) = spans.first() {
@@ -60,12 +60,15 @@ impl Recorder {
 
     async fn start_at_end(
         &self,
+        coverage: &Coverage,
         spans: &[Stretch<'_>],
         live: &Live,
     ) -> Result<Option<Start>, BackupError> {
         let own = spans.iter().find(|stretch| stretch.chain.id.owner == live.owner);
         // After the undo of a restore, the old chain would enclose that of the restored cluster.
         let own = own.filter(|own| spans.iter().all(|other| other.span.from <= own.span.until));
+        // Only a new chain gets a record of the true order.
+        let own = own.filter(|own| !coverage.has_future_backup(own.chain, self.now()));
         let Some((own, file)) = own.and_then(|own| Some((own, own.files.last()?))) else {
             return Ok(None);
         };
