@@ -32,7 +32,9 @@ impl Recorder {
                 let problem = "lacks a segment or a backup that it had".to_owned();
                 return Err(BackupError::Damaged { object, problem }.into());
             }
-            if self.etcd.find_member(&self.cluster).await?.owner != cursor.chain.owner {
+            // The session notices a lost member itself. Ending it would add to an overload.
+            let live = self.etcd.find_member(&self.cluster).await;
+            if live.is_ok_and(|live| live.owner != cursor.chain.owner) {
                 return Err(End::Broken(Gap::OtherId));
             }
             self.tidy(&coverage).await;
