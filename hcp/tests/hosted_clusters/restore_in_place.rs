@@ -52,15 +52,15 @@ impl World {
         let now = "2026-01-01T00:00:00Z".parse::<Timestamp>().unwrap();
         let operator = PlayedOperator::new(env.client(), "clusters", "prod", now);
         operator.create_cluster(&Specs::full(), &["workers"]).await.unwrap();
-        let id = json!({
-            "apiVersion": "config.openshift.io/v1", "kind": "ClusterVersion",
-            "metadata": { "name": "version" },
-            "spec": { "clusterID": "5b1f8a52-6a25-4b1c-8a5f-1f6a3a1f7c11" },
-        });
+        let id = json!({ "spec": { "clusterID": "5b1f8a52-6a25-4b1c-8a5f-1f6a3a1f7c11" } });
         let clusters = operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &Patch::Merge(&id)).await.unwrap();
-        let version = "/kubernetes.io/config.openshift.io/clusterversions/version";
-        etcd.client("etcd-0").await.unwrap().put(version, id.to_string(), None).await.unwrap();
+        let key = "/kubernetes.io/config.openshift.io/clusterversions/version";
+        let version = json!({
+            "apiVersion": "config.openshift.io/v1", "kind": "ClusterVersion",
+            "metadata": { "name": "version" }, "spec": id["spec"],
+        });
+        etcd.client("etcd-0").await.unwrap().put(key, version.to_string(), None).await.unwrap();
         let keys = json!({ "metadata": { "name": "keys" }, "stringData": { "config.yaml": "name: key-2" } });
         let secrets = Api::<Secret>::namespaced(env.client(), NAMESPACE);
         let keys = serde_json::from_value(keys).unwrap();
