@@ -143,7 +143,9 @@ impl History {
                 }
             }
             Some(last) => before_line(last.revision),
-            None if changes.is_complete() => format!("No write of {selector} is recorded."),
+            None if changes.is_complete() => format!(
+                "No write of {selector} is recorded. Only the keys of Kubernetes were searched."
+            ),
             None => format!("No write of {selector} was found, but some changes are missing."),
         });
         Ok(Exit::refused_unless(changes.is_complete()))

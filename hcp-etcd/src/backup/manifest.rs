@@ -280,7 +280,10 @@ impl fmt::Display for Backup {
         // The texts come from the store, or from the tenant's etcd.
         let Self { revision, keys, size, .. } = self;
         let cluster = self.cluster.escape_debug();
-        if self.has_time() {
+        if let Some(last_write) = self.folded.as_ref().and_then(|folded| folded.last_write) {
+            // `time` is only a lower bound, and would date a mistake before it happened.
+            write!(f, "{cluster} at {:.3}", last_write.max(self.time))?;
+        } else if self.has_time() {
             write!(f, "{cluster} at {}", whole_seconds(self.time))?;
         } else {
             write!(f, "{cluster} at an unknown time")?;

@@ -131,6 +131,25 @@ fn a_moment_is_exported_without_a_write() {
 }
 
 #[test]
+fn the_printed_time_of_a_fold_selects_the_same_revision() {
+    let store = Store::empty();
+    copy(FROZEN.as_ref(), store.directory.path());
+    let fold = |moment: &str| store.backup(&format!("fold clusters/prod --at {moment} {IDENTITY}"));
+    for revision in 4..=6 {
+        let printed = ends(&mut fold(&revision.to_string()), 0).0;
+        let (time, _) = printed.split_once(" at ").unwrap().1.split_once(": ").unwrap();
+        assert_eq!(json(&mut fold(time), 0)["revision"], revision, "{printed}");
+    }
+}
+
+#[test]
+fn an_empty_history_says_that_it_ignores_plain_keys() {
+    let store = Store::empty();
+    copy("../hcp-etcd/tests/data/released/store-joined".as_ref(), store.directory.path());
+    assert!(ends(&mut store.backup("history main"), 0).1.contains("Only the keys of Kubernetes"));
+}
+
+#[test]
 fn the_unproved_seam_of_an_old_recording_is_named() {
     let store = Store::empty();
     copy("../hcp-etcd/tests/data/released/store-joined".as_ref(), store.directory.path());

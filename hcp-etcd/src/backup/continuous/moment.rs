@@ -142,6 +142,9 @@ pub struct Folded {
     /// The seams in the fold that no hash proves. `None` if version 0.1.1 has made it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unproved_seams: Option<Vec<UnprovedSeam>>,
+    /// The time at which the recorder received the fold's last revision, unless the base has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_write: Option<Timestamp>,
 }
 
 impl Folded {

@@ -34,6 +34,7 @@ struct Progress {
     target: u64,
     /// It has every write that was acknowledged before this time.
     time: Timestamp,
+    last_write: Option<Timestamp>,
     /// The mark of `reached`, if its segment has one.
     mark: Option<Mark>,
     seams: Vec<Seam>,
@@ -202,6 +203,7 @@ impl BackupStore {
                             reached,
                             target: target.revision,
                             time,
+                            last_write: None,
                             mark,
                             seams,
                             damaged_bases,
@@ -299,7 +301,7 @@ impl Progress {
                 return Err(damaged(path, "continues another history"));
             }
             self.fold.add(next.number, &next.changes).map_err(unusable_file(&store.scratch))?;
-            (self.reached, self.mark) = (next.number, mark);
+            (self.reached, self.mark, self.last_write) = (next.number, mark, Some(next.at));
         }
         self.fold.add_leases(&batch.leases);
         let is_new = |seam: &Seam| seam.revision >= self.base && !self.seams.contains(seam);
@@ -361,6 +363,7 @@ impl Progress {
                 damaged_bases: self.damaged_bases,
                 foreign_bases: self.foreign_bases,
                 unproved_seams: Some(unproved.collect()),
+                last_write: self.last_write,
             })),
             encoded: None,
             attachment: None,
