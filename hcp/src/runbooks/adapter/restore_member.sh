@@ -20,7 +20,7 @@ unpack() {
   snapshot=$1.snapshot
   free=$(df -B1 --output=avail "$(dirname "$ETCD_DATA_DIR")" | tail -n 1)
   if [ "$free" -lt $((2 * RESTORE_SIZE + 256000000)) ]; then snapshot=$scratch/snapshot; fi
-  # Without a URL, the runbook writes to this link through pods/exec.
+  # Without a URL, the runbook writes to this link through pods/exec. It sends the last bytes only of a verified backup.
   : >"$snapshot"
   ln -s "$snapshot" "$scratch/inbox"
   until [ -s /etc/restore/curl ] || [ "$(wc -c <"$snapshot")" -ge "$RESTORE_SIZE" ]; do sleep 1; done
@@ -28,8 +28,8 @@ unpack() {
   if [ -s /etc/restore/curl ]; then
     # The URL is a secret: it must not be an argument.
     curl --config /etc/restore/curl --fail --silent --show-error --retry 5 --output "$snapshot"
+    echo "$RESTORE_SHA256  $snapshot" | sha256sum --check --quiet
   fi
-  echo "$RESTORE_SHA256  $snapshot" | sha256sum --check --quiet
   tool=etcdutl
   if ! command -v etcdutl >/dev/null; then tool=etcdctl; fi
   "$tool" snapshot restore "$snapshot" --data-dir "$1.part" --name "$HOSTNAME" \

@@ -14,6 +14,8 @@ use crate::runbooks::view::workloads::RESTORE;
 
 /// A link to the incomplete file. It leads nowhere unless the script waits.
 const INBOX: &str = "/etc/restore-scratch/inbox";
+/// The size of the hash at the end of a snapshot, with which `etcdutl` checks all other bytes.
+const TRAILER: u64 = 32;
 
 pub(super) async fn to_pods(
     at: Connection<'_>,
@@ -27,6 +29,9 @@ pub(super) async fn to_pods(
 }
 
 /// Sends the bytes that are missing. Returns `false` if there are none.
+///
+/// The trailer goes only after the store has verified the whole backup. So `etcdutl` accepts
+/// nothing but this backup, and the pod need not hash the file a second time.
 async fn to_container(container: Container<'_>, backup: &Backup) -> Result<bool, Fault> {
     let arrived = match container.ask(&format!("if [ -e {INBOX} ]; then wc -c <{INBOX}; fi")).await
     {
@@ -37,14 +42,21 @@ async fn to_container(container: Container<'_>, backup: &Backup) -> Result<bool,
         return Ok(false);
     };
     tracing::info!(pod = container.pod, arrived, size = backup.size, "sending the backup");
+    let body = backup.size.saturating_sub(TRAILER);
+    let arrived = arrived.min(body);
     let (mut writer, mut reader) = duplex(BUFFER);
     let reading = async move { Ok(container.at.all.store.copy_to(backup, &mut writer).await?) };
     let sending = async {
         let skipped = copy(&mut (&mut reader).take(arrived), &mut sink()).await;
         skipped.map_err(|error| container.failed(error))?;
-        container.upload(&receiver(INBOX, arrived, backup.size), &mut reader).await
+        let mut rest = (&mut reader).take(body - arrived);
+        container.upload(&receiver(INBOX, arrived, body), &mut rest).await?;
+        let mut trailer = Vec::new();
+        reader.read_to_end(&mut trailer).await.map_err(|error| container.failed(error))?;
+        Ok::<_, Fault>(trailer)
     };
-    try_join(reading, sending).await.map(|_| true)
+    let ((), trailer) = try_join(reading, sending).await?;
+    container.upload(&receiver(INBOX, body, backup.size), &mut &*trailer).await.map(|()| true)
 }
 
 /// Returns `false` if the script has just ended. The kubelet reports that a moment later.
@@ -65,7 +77,8 @@ pub(super) async fn try_out(container: Container<'_>) -> Result<(), Fault> {
 /// killed process does no harm if it still runs.
 fn receiver(file: &str, from: u64, size: u64) -> String {
     format!(
-        "head -c {} | dd of={file} bs=1M seek={from} oflag=seek_bytes conv=notrunc,nocreat status=none",
+        "dd of={file} bs=1M count={} iflag=count_bytes,fullblock seek={from} oflag=seek_bytes \
+         conv=notrunc,nocreat status=none",
         size - from
     )
 }

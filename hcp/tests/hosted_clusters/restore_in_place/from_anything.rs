@@ -161,7 +161,7 @@ async fn a_packed_copy_of_a_database_is_restored_though_its_transfer_breaks() {
         }
         let plan = world.plan_from(&backup).await;
         assert!((1..backup.size).contains(&arrived()));
-        plan.run(|progress| assert!(!progress.to_string().contains("sha256sum"), "{progress}"))
+        plan.run(|progress| assert!(!progress.to_string().contains("sha256"), "{progress}"))
             .await
             .unwrap();
     };
