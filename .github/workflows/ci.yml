@@ -1,0 +1,83 @@
+# Each job calls a command that a person can run, too. See "Hosted workflow" in CONTRIBUTING.md.
+name: CI
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+    tags: ["v*"]
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.event_name }}-${{ github.event.pull_request.number || github.run_id }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      # The tests unpack Debian's packages. A newer Rust can have new lints, so raise it by hand.
+      image: rust:1.95-bookworm
+      # The tests create namespaces and mounts, and wait until killed processes are gone.
+      options: --privileged --init --shm-size 1g
+    env:
+      NIGHTLY: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: .ci/prepare
+      - uses: actions/setup-go@v6
+        with:
+          # This module needs the newest Go.
+          go-version-file: hcp-testkit/prometheus/go.mod
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - if: env.NIGHTLY == 'false'
+        run: .ci/run
+        timeout-minutes: 90
+      - if: env.NIGHTLY == 'true'
+        run: |
+          .ci/prepare chromium-driver
+          cargo xtask test --all
+
+  upkeep:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [advisories, oldest-rust]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container: rust:1-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: .ci/prepare
+      - run: .ci/${{ matrix.command }}
+
+  release:
+    if: github.event_name == 'push' && github.ref_type == 'tag'
+    needs: test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: .ci/dist "$GITHUB_REF_NAME"
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." target/dist/*
+        env:
+          GH_TOKEN: ${{ github.token }}
