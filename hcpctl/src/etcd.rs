@@ -39,7 +39,7 @@ pub(crate) enum Command {
     Repair(Repair),
     /// Declare that the serving members have the right data, for example after a restore by hand
     Accept(accept::Accept),
-    /// End a NOSPACE alarm, or defragment members that have much free space
+    /// Clear a NOSPACE alarm, or defragment members that have much free space
     Maintain(maintain::Maintain),
 }
 

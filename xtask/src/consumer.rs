@@ -34,6 +34,7 @@ pub(crate) fn other_versions() -> Result<()> {
 /// Checks the manual and the README of each crate alone, with no features but those of its lines.
 pub(crate) fn readmes() -> Result<()> {
     let mut programs = vec![Program::of_manual(MANUAL)?, Program::of_operator()?];
+    programs.push(Program::of_readme("README.md")?);
     for name in CRATES {
         programs.push(Program::of_readme(&format!("{name}/README.md"))?);
     }

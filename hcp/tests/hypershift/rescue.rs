@@ -54,7 +54,7 @@ pub(crate) async fn keep_source(bed: &Bed, ctl: &Ctl, destination: &ManagementCl
     person.stop_other_side(destination).await;
     Person { contexts: ["new", "old"], ..person }.follow("Save etcd on the destination").await;
     person.start_cluster().await;
-    person.follow("6. Lead the nodes to this side").await;
+    person.follow("6. Point DNS at this side").await;
     person.release_machines().await;
     person.follow("Protect the hosts on bare metal").await;
     person.follow("Remove the cluster by hand").await;
@@ -72,7 +72,7 @@ pub(crate) async fn keep_destination(bed: &Bed, ctl: &Ctl, destination: &Managem
     let person = Person { ctl, keeps: destination, contexts: ["new", "old"] };
     person.stop_other_side(&bed.management).await;
     person.start_cluster().await;
-    person.follow("6. Lead the nodes to this side").await;
+    person.follow("6. Point DNS at this side").await;
     lead(bed, destination, &apis.new).await;
     person.release_machines().await;
     person.follow("Clean the source").await;
@@ -108,7 +108,7 @@ impl Person<'_> {
     }
 
     async fn release_machines(&self) {
-        self.follow("7. Release the machines").await;
+        self.follow("7. Unpause the machines").await;
         self.follow("8. Let the health checks work again").await;
     }
 

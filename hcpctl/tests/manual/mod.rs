@@ -39,9 +39,10 @@ fn each_link_leads_to_a_file_and_its_heading() {
 }
 
 #[test]
-fn the_readme_leads_to_each_page() {
-    let readme = Page::read("README.md").unwrap();
-    for page in pages().iter().filter(|page| page.path.starts_with("docs/")) {
-        assert!(readme.links.iter().any(|link| link.text == page.path), "{}", page.path);
+fn the_index_leads_to_each_page() {
+    let index = Page::read("docs/README.md").unwrap();
+    for page in pages().iter().filter(|page| page.path != index.path) {
+        let Some(name) = page.path.strip_prefix("docs/") else { continue };
+        assert!(index.links.iter().any(|link| link.text == name), "{}", page.path);
     }
 }
