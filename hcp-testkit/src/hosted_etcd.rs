@@ -261,6 +261,17 @@ impl HostedEtcd {
         Ok(server)
     }
 
+    /// Hides the pods behind the server of another namespace, because a Node has only one.
+    #[cfg(feature = "hypershift")]
+    pub(crate) async fn hide_pods_behind(&self, served: &Self) -> Result<(), TestkitError> {
+        server::link_namespace(served.dir.path(), self.dir.path(), &self.namespace)?;
+        self.order(|kubelet| {
+            kubelet.hide_addresses();
+            Ok(())
+        })
+        .await
+    }
+
     /// Holds back the volume of a pod, or releases it. A new pod of this name waits until its volume is released.
     ///
     /// # Errors

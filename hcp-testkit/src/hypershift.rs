@@ -17,6 +17,7 @@
 mod assets;
 mod cloud;
 mod encryption;
+mod external_dns;
 mod hosts;
 mod images;
 mod install;

@@ -69,6 +69,19 @@ impl KubeletServer {
     }
 }
 
+/// Lets the server of the kubelet in `dir` also find a namespace of the kubelet in `other`.
+#[cfg(feature = "hypershift")]
+pub(super) fn link_namespace(
+    dir: &Path,
+    other: &Path,
+    namespace: &str,
+) -> Result<(), TestkitError> {
+    let (published, target) = (dir.join(PUBLISHED), other.join(PUBLISHED).join(namespace));
+    fs::create_dir_all(&published)
+        .and_then(|()| std::os::unix::fs::symlink(target, published.join(namespace)))
+        .map_err(TestkitError::io("write to", &published))
+}
+
 impl Logs {
     /// Tells the server the address of a pod, and the process and the log of one of its containers.
     pub(super) fn publish(

@@ -67,6 +67,10 @@ impl Assets {
         own.unwrap_or_else(|| self.control_plane_operator.clone())
     }
 
+    pub(super) fn external_dns(&self) -> Result<PathBuf, TestkitError> {
+        entry(&self.folder, "external-dns")
+    }
+
     pub(super) fn cluster_api(&self, release: Release) -> PathBuf {
         let own = self.folder_of(release).map(|own| own.join("cluster-api"));
         own.unwrap_or_else(|| self.cluster_api.clone())

@@ -23,15 +23,15 @@ use super::assets::Assets;
 use super::instances::SharedWorld;
 use super::isolation::Isolated;
 use super::kubevirt::InfraCluster;
-use super::network;
 use super::platform::Platform;
 use super::registry::{MANIFEST_TYPE, Registry, digest};
+use super::{external_dns, network};
 use crate::hosted_etcd::temporary_directory;
 use crate::s3::acceptor;
 use crate::{Pki, TestkitError, find_asset};
 
 /// The names under which pods reach the cloud, on port 443.
-pub(super) const HOSTS: [&str; 7] = [
+pub(super) const HOSTS: [&str; 10] = [
     "registry.lab.test",
     "mirror.lab.test",
     "aws.lab.test",
@@ -39,7 +39,10 @@ pub(super) const HOSTS: [&str; 7] = [
     "ec2.us-east-1.amazonaws.com",
     "oidc.s3.amazonaws.com",
     "router.lab.test",
+    "router-1.lab.test",
+    "router-2.lab.test",
     "apiserver-prod.lab.test",
+    "apiserver-shop.lab.test",
 ];
 
 /// The services that all management clusters share.
@@ -48,6 +51,8 @@ pub struct Cloud {
     pub(super) assets: Assets,
     pub(super) platform: Platform,
     pub(super) world: SharedWorld,
+    /// The instances and names of `clusters/shop`.
+    pub(super) shop: SharedWorld,
     pub(super) infra: Option<InfraCluster>,
     clusters: AtomicU8,
     _server: JoinSet<()>,
@@ -78,8 +83,8 @@ impl Cloud {
         let registry = Arc::new(Registry::new().map_err(failed())?);
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 443)).await.map_err(failed())?;
         let mut server = JoinSet::new();
-        server.spawn(serve(listener, acceptor(&serving)?, registry));
         let world = SharedWorld::default();
+        server.spawn(serve(listener, acceptor(&serving)?, registry, world.clone()));
         server.spawn(network::forward(world.clone()));
         let infra = match platform {
             Platform::KubeVirtExternal => Some(InfraCluster::start(world.clone()).await?),
@@ -89,6 +94,7 @@ impl Cloud {
             assets,
             platform,
             world,
+            shop: SharedWorld::default(),
             infra,
             clusters: AtomicU8::new(0),
             _server: server,
@@ -97,9 +103,16 @@ impl Cloud {
     }
 
     /// Returns a line for each computer that was started or terminated and each image that was imported, such as `started i-0`.
+    /// The lines of `clusters/shop` come last.
     #[must_use]
     pub fn log(&self) -> Vec<String> {
-        self.world.lock().log.clone()
+        [&self.world, &self.shop].map(|world| world.lock().log.clone()).concat()
+    }
+
+    /// Returns the API address of the side at which the names of `clusters/prod` point.
+    #[must_use]
+    pub fn named_side(&self) -> Option<Ipv4Addr> {
+        self.world.lock().network.named
     }
 
     /// Leads the cluster's names to the management cluster with this [API address](super::ManagementCluster::api_address).
@@ -125,14 +138,20 @@ fn write_pod_files(dir: &Path, awk: &Path) -> io::Result<()> {
     std::os::unix::fs::symlink(awk.canonicalize()?, dir.join("awk"))
 }
 
-async fn serve(listener: TcpListener, tls: TlsAcceptor, registry: Arc<Registry>) {
+async fn serve(
+    listener: TcpListener,
+    tls: TlsAcceptor,
+    registry: Arc<Registry>,
+    world: SharedWorld,
+) {
     let mut connections = JoinSet::new();
     while let Ok((tcp, _)) = listener.accept().await {
         let handshake = tls.accept(tcp);
-        let registry = Arc::clone(&registry);
+        let (registry, world) = (Arc::clone(&registry), world.clone());
         connections.spawn(async move {
             let stream = TokioIo::new(handshake.await.ok()?);
-            let service = service_fn(|request| answer(Arc::clone(&registry), request));
+            let service =
+                service_fn(|request| answer(Arc::clone(&registry), world.clone(), request));
             http1::Builder::new().serve_connection(stream, service).await.ok()
         });
         while connections.try_join_next().is_some() {}
@@ -141,11 +160,15 @@ async fn serve(listener: TcpListener, tls: TlsAcceptor, registry: Arc<Registry>)
 
 async fn answer(
     registry: Arc<Registry>,
+    world: SharedWorld,
     request: Request<Incoming>,
 ) -> Result<Response<Full<Bytes>>, BoxError> {
     let (head, body) = request.into_parts();
     let body = body.collect().await?.to_bytes();
     let path = head.uri.path();
+    if let Some(path) = path.strip_prefix("/dns") {
+        return external_dns::answer(&world, &head.method, path, body);
+    }
     let Some((_, reference)) =
         path.split_once("/manifests/").or_else(|| path.split_once("/blobs/"))
     else {

@@ -9,15 +9,19 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use tower::BoxError;
 
-use super::objects::{CONTROL_PLANE, HYPERSHIFT, api, set_status};
+use super::objects::{HYPERSHIFT, Tenant, api, set_status};
 use super::registry::release_of;
 
 const CONFIG_HASH: &str = "kube-apiserver.hypershift.openshift.io/encryption-config-hash";
 
 /// Takes the next step: notes the active key, notes a new one, or rewrites all Secrets with it.
-pub(super) async fn rotate(client: &Client, hosted: &Client) -> Result<(), BoxError> {
-    let planes = api(client, CONTROL_PLANE, HYPERSHIFT, "HostedControlPlane");
-    let plane = planes.get("prod").await?.data;
+pub(super) async fn rotate(
+    client: &Client,
+    tenant: Tenant,
+    hosted: &Client,
+) -> Result<(), BoxError> {
+    let planes = api(client, tenant.namespace, HYPERSHIFT, "HostedControlPlane");
+    let plane = planes.get(tenant.name).await?.data;
     let release = plane["spec"]["releaseImage"].as_str().and_then(release_of);
     if release.is_none_or(|release| release.minor() < 22) {
         return Ok(());
@@ -25,7 +29,7 @@ pub(super) async fn rotate(client: &Client, hosted: &Client) -> Result<(), BoxEr
     // The real operator does not run without the hosted API.
     hosted.apiserver_version().await?;
     let name = &plane["spec"]["secretEncryption"]["aescbc"]["activeKey"]["name"];
-    let hash = digest(&value(client, name, "key").await?);
+    let hash = digest(&value(client, tenant, name, "key").await?);
     let wanted =
         json!({ "provider": "AESCBC", "aescbc": { "secret": { "name": name }, "dataHash": hash } });
     let [active, target] =
@@ -34,7 +38,7 @@ pub(super) async fn rotate(client: &Client, hosted: &Client) -> Result<(), BoxEr
         json!({ "activeKey": wanted })
     } else if target.is_null() && *active != wanted {
         json!({ "targetKey": wanted })
-    } else if !target.is_null() && all_servers_write_with(client, target).await? {
+    } else if !target.is_null() && all_servers_write_with(client, tenant, target).await? {
         for secret in Api::<Secret>::all(hosted.clone()).list(&ListParams::default()).await? {
             let secrets = Api::namespaced(hosted.clone(), &secret.namespace().unwrap_or_default());
             secrets.replace(&secret.name_any(), &PostParams::default(), &secret).await?;
@@ -43,22 +47,33 @@ pub(super) async fn rotate(client: &Client, hosted: &Client) -> Result<(), BoxEr
     } else {
         return Ok(());
     };
-    Ok(set_status(&planes, "prod", json!({ "secretEncryption": change })).await?)
+    Ok(set_status(&planes, tenant.name, json!({ "secretEncryption": change })).await?)
 }
 
-async fn all_servers_write_with(client: &Client, key: &Value) -> Result<bool, BoxError> {
-    let key = BASE64_STANDARD.encode(value(client, &key["aescbc"]["secret"]["name"], "key").await?);
-    let config = value(client, &"kas-secret-encryption-config".into(), "config.yaml").await?;
+async fn all_servers_write_with(
+    client: &Client,
+    tenant: Tenant,
+    key: &Value,
+) -> Result<bool, BoxError> {
+    let key = BASE64_STANDARD
+        .encode(value(client, tenant, &key["aescbc"]["secret"]["name"], "key").await?);
+    let config =
+        value(client, tenant, &"kas-secret-encryption-config".into(), "config.yaml").await?;
     let first = str::from_utf8(&config)?.split("secret: ").nth(1).unwrap_or_default();
     let hash = format!("sha256:{}", digest(&config));
-    let pods = Api::<Pod>::namespaced(client.clone(), CONTROL_PLANE);
+    let pods = Api::<Pod>::namespaced(client.clone(), tenant.namespace);
     let pods = pods.list(&ListParams::default().labels("app=kube-apiserver")).await?;
     Ok(first.starts_with(&key)
         && pods.iter().all(|pod| pod.annotations().get(CONFIG_HASH) == Some(&hash)))
 }
 
-async fn value(client: &Client, secret: &Value, key: &str) -> Result<Vec<u8>, BoxError> {
-    let secrets = Api::<Secret>::namespaced(client.clone(), CONTROL_PLANE);
+async fn value(
+    client: &Client,
+    tenant: Tenant,
+    secret: &Value,
+    key: &str,
+) -> Result<Vec<u8>, BoxError> {
+    let secrets = Api::<Secret>::namespaced(client.clone(), tenant.namespace);
     let secret = secrets.get(secret.as_str().ok_or("no key")?).await?;
     Ok(secret.data.unwrap_or_default().remove(key).ok_or(key)?.0)
 }

@@ -12,7 +12,7 @@ use kube::api::ObjectMeta;
 
 use super::assets::Assets;
 use super::cloud::HOSTS;
-use super::objects::CONTROL_PLANE;
+use super::objects::Tenant;
 use super::registry::release_of_component;
 use super::releases::Release;
 use crate::hosted_etcd::images::Images;
@@ -25,7 +25,6 @@ const API_SERVER_ARGUMENTS: &str = "
     --etcd-certfile=/etc/etcd-client-tls/etcd-client.crt --etcd-keyfile=/etc/etcd-client-tls/etcd-client.key
     --tls-cert-file=/etc/kas-server-crt/tls.crt --tls-private-key-file=/etc/kas-server-crt/tls.key
     --client-ca-file=/etc/client-ca/ca.crt --authorization-mode=RBAC
-    --service-account-issuer=https://oidc.lab.test/prod
     --service-account-key-file=/etc/sa-signing-key/service-account.pub
     --service-account-signing-key-file=/etc/sa-signing-key/service-account.key
     --encryption-provider-config=/etc/kas-secret-encryption-config/config.yaml
@@ -48,6 +47,7 @@ pub(super) enum Program {
     AgentProvider,
     KubeVirtProvider,
     ApiServer,
+    ExternalDns,
 }
 
 #[derive(Debug)]
@@ -55,6 +55,7 @@ pub(super) struct RealImages {
     pub(super) assets: Assets,
     /// The number of the management cluster. The operator of the first one converts objects of Cluster API for all.
     pub(super) number: u8,
+    pub(super) tenant: Tenant,
     pub(super) kubeconfig: PathBuf,
     /// The directory with the files of the cloud.
     pub(super) files: PathBuf,
@@ -81,6 +82,7 @@ impl Program {
                 (Self::KubeVirtProvider, "manager")
             }
             "kube-apiserver" => (Self::ApiServer, "kube-apiserver"),
+            "external-dns" => (Self::ExternalDns, "external-dns"),
             _ => return None,
         })
     }
@@ -89,7 +91,7 @@ impl Program {
 impl RealImages {
     /// Returns the address whose port 6443 all hosted kube-apiservers share.
     pub(super) const fn api_address(&self) -> Ipv4Addr {
-        Ipv4Addr::new(127, 0, 1, self.number + 1)
+        self.tenant.api_address(self.number)
     }
 
     /// Returns the file of a program, and the arguments that it needs besides those of its pod.
@@ -129,6 +131,11 @@ impl RealImages {
                 (assets.provider.clone()?, self.manager_arguments("diagnostics-address", pod)?)
             }
             Program::ApiServer => (assets.kube_apiserver.clone(), self.api_arguments(release)),
+            Program::ExternalDns => {
+                let mut arguments = words("--metrics-address=127.0.0.1:0");
+                arguments.push(format!("--kubeconfig={}", self.kubeconfig.display()));
+                (assets.external_dns().ok()?, arguments)
+            }
         })
     }
 
@@ -144,9 +151,11 @@ impl RealImages {
     }
 
     fn api_arguments(&self, release: Release) -> Vec<String> {
+        let Tenant { name, namespace, .. } = self.tenant;
         let member =
-            |ordinal| format!("https://etcd-{ordinal}.etcd-discovery.{CONTROL_PLANE}.svc:2379");
+            |ordinal| format!("https://etcd-{ordinal}.etcd-discovery.{namespace}.svc:2379");
         let mut arguments = words(API_SERVER_ARGUMENTS);
+        arguments.push(format!("--service-account-issuer=https://oidc.lab.test/{name}"));
         arguments.push(format!("--etcd-servers={}", [0, 1, 2].map(member).join(",")));
         arguments.push(format!("--bind-address={}", self.api_address()));
         if release.minor() >= 17 {
@@ -242,7 +251,7 @@ impl Images for RealImages {
 
     fn hosts(&self) -> String {
         // The HyperShift operator reads the certificate of an older release under the long name.
-        let api = format!("kube-apiserver kube-apiserver.{CONTROL_PLANE}.svc");
+        let api = format!("kube-apiserver kube-apiserver.{}.svc", self.tenant.namespace);
         format!("127.0.0.1 {}\n{} {api}\n", HOSTS.join(" "), self.api_address())
     }
 

@@ -1,6 +1,7 @@
 //! [`World`]: the instances, hosts and virtual machines of a bed, and the network between them and the APIs.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::network::{Endpoint, Network};
@@ -17,6 +18,8 @@ pub(super) struct World {
     /// All that was done to computers and disks.
     pub(super) log: Vec<String>,
     pub(super) network: Network,
+    /// The Deployment whose pods never become ready, by side.
+    pub(super) broken: BTreeMap<Ipv4Addr, String>,
 }
 
 #[derive(Debug, Clone)]
@@ -30,6 +33,12 @@ pub(super) struct Instance {
 }
 
 impl SharedWorld {
+    /// Returns the condition that shows a started control plane on this side. With a broken
+    /// Deployment, a new one never becomes `Available`.
+    pub(super) fn started_condition(&self, side: Ipv4Addr) -> &'static str {
+        if self.lock().broken.contains_key(&side) { "KubeAPIServerAvailable" } else { "Available" }
+    }
+
     pub(super) fn lock(&self) -> MutexGuard<'_, World> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

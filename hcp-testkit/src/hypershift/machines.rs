@@ -7,23 +7,24 @@ use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use super::instances::{Instance, SharedWorld};
-use super::objects::{CONTROL_PLANE, api, merge, set_status};
+use super::objects::{Tenant, api, merge, set_status};
 
 const FINALIZER: &str = "awsmachine.infrastructure.cluster.x-k8s.io";
 
 /// Starts an instance for each new `AWSMachine`, and terminates those of deleted ones. Works only while the provider has a pod.
 pub(super) async fn provide(
     client: &Client,
+    tenant: Tenant,
     side: Ipv4Addr,
     world: &SharedWorld,
 ) -> kube::Result<()> {
     let provider =
-        api(client, CONTROL_PLANE, "apps/v1", "Deployment").get_opt("capi-provider").await?;
+        api(client, tenant.namespace, "apps/v1", "Deployment").get_opt("capi-provider").await?;
     if provider.is_none_or(|provider| provider.data["status"]["readyReplicas"].is_null()) {
         return Ok(());
     }
     let machines =
-        api(client, CONTROL_PLANE, "infrastructure.cluster.x-k8s.io/v1beta2", "AWSMachine");
+        api(client, tenant.namespace, "infrastructure.cluster.x-k8s.io/v1beta2", "AWSMachine");
     for machine in machines.list(&ListParams::default()).await? {
         let has_machine = machine.owner_references().iter().any(|owner| owner.kind == "Machine");
         if !has_machine || machine.annotations().contains_key("cluster.x-k8s.io/paused") {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::Client;
-use kube::api::{Api, DynamicObject, ListParams, Patch, PatchParams};
+use kube::api::{Api, DeleteParams, DynamicObject, ListParams, Patch, PatchParams};
 use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -16,11 +16,13 @@ use super::assets::Assets;
 use super::cloud::Cloud;
 use super::images::RealImages;
 use super::install::{apply_text, install};
+use super::instances::SharedWorld;
 use super::kubevirt::InfraCluster;
-use super::objects::{CONTROL_PLANE, HYPERSHIFT, api, apply, condition, open_crd};
+use super::objects::{CONTROL_PLANE, HYPERSHIFT, Tenant, api, apply, condition, open_crd};
 use super::platform::Platform;
 use super::releases::RELEASES;
 use super::stand_ins::{self, Surroundings, hosted_client};
+use super::{external_dns, statuses};
 use crate::hosted_etcd::objects::write_node;
 use crate::hosted_etcd::temporary_directory;
 use crate::server_process::ServerProcess;
@@ -34,10 +36,13 @@ const OPERATOR_TIMEOUT: Duration = Duration::from_secs(20 * 60);
 pub struct ManagementCluster {
     // Fields are dropped in this order, so that the API server stops last.
     _stand_ins: JoinSet<()>,
+    /// The stand-ins and the kubelet of `clusters/shop`.
+    shop: Option<(JoinSet<()>, HostedEtcd)>,
     _kubelet_server: KubeletServer,
     pods: HostedEtcd,
     _operator: HostedEtcd,
-    api_address: Ipv4Addr,
+    number: u8,
+    world: SharedWorld,
     assets: Assets,
     platform: Platform,
     /// The kubeconfig of the cluster with the virtual machines, if that is a third one.
@@ -66,6 +71,7 @@ impl ManagementCluster {
         let images = Arc::new(RealImages {
             assets: cloud.assets.clone(),
             number: cloud.next_cluster(),
+            tenant: Tenant::PROD,
             kubeconfig: env.kubeconfig().to_owned(),
             files: cloud.files(),
         });
@@ -84,13 +90,21 @@ impl ManagementCluster {
         };
         let pods = kubelet(CONTROL_PLANE)?;
         let (world, side) = (cloud.world.clone(), images.api_address());
-        let around = Surroundings { client: env.client(), world, side, etcd_tls: tls.clone() };
+        let around = Surroundings {
+            client: env.client(),
+            tenant: Tenant::PROD,
+            world,
+            side,
+            etcd_tls: tls.clone(),
+        };
         let cluster = Self {
             _kubelet_server: pods.hide_pods().await?,
             _operator: kubelet("hypershift")?,
             _stand_ins: stand_ins::start(around, cloud.platform),
             pods,
-            api_address: side,
+            shop: None,
+            number: images.number,
+            world: cloud.world.clone(),
             assets: cloud.assets.clone(),
             platform: cloud.platform,
             infra_kubeconfig: cloud.infra.as_ref().map(InfraCluster::kubeconfig).transpose()?,
@@ -116,6 +130,56 @@ impl ManagementCluster {
     /// # Errors
     /// [`TestkitError`] if the operators do not finish.
     pub async fn create_cluster_with(&self, changes: &[(&str, &str)]) -> Result<(), TestkitError> {
+        self.create(Tenant::PROD, changes).await
+    }
+
+    /// Lets this management cluster run a second hosted cluster on AWS, `clusters/shop`.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if its kubelet does not start.
+    pub async fn prepare_for_shop(&mut self, cloud: &Cloud) -> Result<(), TestkitError> {
+        let (tenant, dir) = (Tenant::SHOP, temporary_directory()?);
+        let images = Arc::new(RealImages {
+            assets: self.assets.clone(),
+            number: self.number,
+            tenant,
+            kubeconfig: self.env.kubeconfig().to_owned(),
+            files: cloud.files(),
+        });
+        let [ca, cert, key] =
+            ["ca.crt", "etcd-client.crt", "etcd-client.key"].map(|name| dir.path().join(name));
+        let etcd_tls = ClientTls { ca, cert, key };
+        let (world, side) = (cloud.shop.clone(), images.api_address());
+        let namespace = tenant.namespace.to_owned();
+        let pods = HostedEtcd::play(&self.env, namespace, 3, etcd_tls.clone(), dir, images)?;
+        pods.hide_pods_behind(&self.pods).await?;
+        let around = Surroundings { client: self.env.client(), tenant, world, side, etcd_tls };
+        self.shop = Some((stand_ins::start(around, self.platform), pods));
+        Ok(())
+    }
+
+    /// Does the same as [`Self::create_cluster_with`] for `clusters/shop`. The names of its pools,
+    /// Secrets and ConfigMaps begin with `shop-`.
+    ///
+    /// # Errors
+    /// [`TestkitError`] without [`Self::prepare_for_shop`], or if the operators do not finish.
+    pub async fn create_shop_with(&self, changes: &[(&str, &str)]) -> Result<(), TestkitError> {
+        if self.shop.is_none() || self.platform != Platform::Aws {
+            let problem = "clusters/shop needs AWS and `prepare_for_shop`";
+            return Err(TestkitError::Unexpected(problem.into()));
+        }
+        let mut changes = changes.to_vec();
+        changes.extend([
+            ("prod", "shop"),
+            ("name: workers", "name: shop-workers"),
+            ("name: inplace", "name: shop-inplace"),
+            ("name: kargs", "name: shop-kargs"),
+            ("made-up-key", "a-shops-key"),
+        ]);
+        self.create(Tenant::SHOP, &changes).await
+    }
+
+    async fn create(&self, tenant: Tenant, changes: &[(&str, &str)]) -> Result<(), TestkitError> {
         let yaml = self.platform.manifests();
         let yaml = changes.iter().fold(yaml, |yaml, (old, new)| yaml.replace(old, new));
         let mut used = RELEASES.into_iter().filter(|release| yaml.contains(release.0));
@@ -126,8 +190,8 @@ impl ManagementCluster {
             apply_text(&self.env, &secret.to_string())?;
         }
         apply_text(&self.env, &yaml)?;
-        let cluster = self.wait_settled().await?;
-        let hosted = self.hosted_client().await?;
+        let cluster = self.settled(tenant).await?;
+        let hosted = self.client_of(tenant, self).await?;
         let version = json!({
             "apiVersion": "config.openshift.io/v1", "kind": "ClusterVersion", "metadata": { "name": "version" },
             "spec": { "clusterID": cluster.data["spec"]["clusterID"] },
@@ -140,7 +204,8 @@ impl ManagementCluster {
             })
             .await?;
         }
-        Ok(())
+        let written = statuses::cluster_version(&self.env.client(), tenant, &hosted).await;
+        written.map_err(TestkitError::kube("write the status of the ClusterVersion"))
     }
 
     /// Waits until the cluster is available and its pools have all their nodes. Returns the `HostedCluster`.
@@ -148,25 +213,74 @@ impl ManagementCluster {
     /// # Errors
     /// [`TestkitError`] if the operators do not finish.
     pub async fn wait_settled(&self) -> Result<DynamicObject, TestkitError> {
+        self.settled(Tenant::PROD).await
+    }
+
+    /// Does the same as [`Self::wait_settled`] for `clusters/shop`.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the operators do not finish.
+    pub async fn wait_shop_settled(&self) -> Result<DynamicObject, TestkitError> {
+        self.settled(Tenant::SHOP).await
+    }
+
+    async fn settled(&self, tenant: Tenant) -> Result<DynamicObject, TestkitError> {
+        let started = self.world.started_condition(tenant.api_address(self.number));
         let is_complete = |pool: &DynamicObject| {
             pool.data["status"]["replicas"] == pool.data["spec"]["replicas"]
                 && ["UpdatingConfig", "UpdatingVersion", "UpdatingPlatformMachineTemplate"]
                     .iter()
                     .all(|kind| condition(pool, kind)["status"] != "True")
         };
-        eventually("clusters/prod and its pools", OPERATOR_TIMEOUT, async || {
-            sleep(Duration::from_secs(2)).await;
-            let cluster =
-                self.objects("clusters", HYPERSHIFT, "HostedCluster").get("prod").await.ok()?;
-            let pools = self
-                .objects("clusters", HYPERSHIFT, "NodePool")
-                .list(&ListParams::default())
-                .await
-                .ok()?;
-            (condition(&cluster, "Available")["status"] == "True" && pools.iter().all(is_complete))
-                .then_some(cluster)
-        })
+        eventually(
+            &format!("clusters/{} and its pools", tenant.name),
+            OPERATOR_TIMEOUT,
+            async || {
+                sleep(Duration::from_secs(2)).await;
+                let cluster = self
+                    .objects("clusters", HYPERSHIFT, "HostedCluster")
+                    .get(tenant.name)
+                    .await
+                    .ok()?;
+                let pools = self
+                    .objects("clusters", HYPERSHIFT, "NodePool")
+                    .list(&ListParams::default())
+                    .await
+                    .ok()?;
+                let mut own =
+                    pools.iter().filter(|pool| pool.data["spec"]["clusterName"] == tenant.name);
+                (condition(&cluster, started)["status"] == "True" && own.all(is_complete))
+                    .then_some(cluster)
+            },
+        )
         .await
+    }
+
+    /// Keeps the pods of one Deployment of `clusters/prod` from being ready, also if it comes
+    /// later. [`Self::wait_settled`] then waits for the API server instead of `Available`.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if its present pods cannot be deleted.
+    pub async fn break_deployment(&self, name: &str) -> Result<(), TestkitError> {
+        self.world.lock().broken.insert(self.api_address(), name.to_owned());
+        let pods = self.objects(CONTROL_PLANE, "v1", "Pod");
+        let own = ListParams::default().labels(&format!("app={name}"));
+        let deleted = pods.delete_collection(&DeleteParams::default(), &own).await;
+        deleted.map(drop).map_err(TestkitError::kube("delete the pods of a Deployment"))
+    }
+
+    /// Installs the real external DNS, and waits until it has cached the zone. From then on, the
+    /// zone decides where the names of `clusters/prod` point. This works on AWS, for two sides.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the program is missing or does not start.
+    pub async fn install_external_dns(&self) -> Result<(), TestkitError> {
+        self.assets.external_dns()?;
+        let reads = || self.world.lock().network.zone.get_or_insert_default().reads;
+        let before = reads();
+        apply_text(&self.env, &external_dns::deployment(self.number).to_string())?;
+        let has_read = async || (reads() > before).then_some(());
+        eventually("external DNS", Duration::from_secs(180), has_read).await
     }
 
     /// Runs a real kube-controller-manager for the hosted cluster, until the result is dropped.
@@ -179,7 +293,7 @@ impl ManagementCluster {
         let data = secret.map_err(TestkitError::kube("read the hosted kubeconfig"))?.data;
         let text = data.unwrap_or_default().remove("value").unwrap_or_default();
         // The flag `--master` would also drop the name of the server. The old address becomes a comment.
-        let address = self.api_address;
+        let address = self.api_address();
         let server = format!("tls-server-name: localhost\n    server: https://{address}:6443 # ");
         let text = String::from_utf8_lossy(&text.0).replace("server: ", &server);
         let kubeconfig = self.env.dir().join("hosted-kubeconfig");
@@ -240,7 +354,7 @@ impl ManagementCluster {
     /// Returns the address of the hosted cluster's API, which listens on port 6443.
     #[must_use]
     pub const fn api_address(&self) -> Ipv4Addr {
-        self.api_address
+        Tenant::PROD.api_address(self.number)
     }
 
     /// Returns the members of the hosted cluster's etcd, for faults.
@@ -268,9 +382,22 @@ impl ManagementCluster {
     /// # Errors
     /// As [`Self::hosted_client`].
     pub async fn hosted_client_at(&self, other: &Self) -> Result<Client, TestkitError> {
-        let client = hosted_client(&self.env.client(), other.api_address).await;
+        self.client_of(Tenant::PROD, other).await
+    }
+
+    /// Does the same as [`Self::hosted_client_at`] for `clusters/shop`.
+    ///
+    /// # Errors
+    /// As [`Self::hosted_client`].
+    pub async fn shop_client_at(&self, other: &Self) -> Result<Client, TestkitError> {
+        self.client_of(Tenant::SHOP, other).await
+    }
+
+    async fn client_of(&self, tenant: Tenant, other: &Self) -> Result<Client, TestkitError> {
+        let client =
+            hosted_client(&self.env.client(), tenant, tenant.api_address(other.number)).await;
         client.map_err(|error| {
-            TestkitError::Unexpected(format!("the kubeconfig of clusters/prod: {error}"))
+            TestkitError::Unexpected(format!("the kubeconfig of clusters/{}: {error}", tenant.name))
         })
     }
 }

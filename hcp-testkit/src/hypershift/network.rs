@@ -11,8 +11,9 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{Duration, sleep};
 
+use super::external_dns::{Zone, router_name};
 use super::instances::{Instance, SharedWorld};
-use super::objects::{CONTROL_PLANE, HYPERSHIFT, api, conditions, merge, set_status};
+use super::objects::{HYPERSHIFT, Tenant, api, conditions, merge, set_status};
 use super::registry::release_of;
 use super::releases::Release;
 
@@ -32,6 +33,8 @@ pub(super) struct Network {
     published: BTreeMap<Ipv4Addr, (Endpoint, Release)>,
     /// The management cluster to which the cluster's names lead.
     pub(super) named: Option<Ipv4Addr>,
+    /// The records of the real external DNS. If it runs, they decide where the names point.
+    pub(super) zone: Option<Zone>,
 }
 
 impl Network {
@@ -60,12 +63,14 @@ impl Network {
 /// DNS: when the side that has them has none any more. To node ports, a person must lead them.
 pub(super) async fn publish(
     client: &Client,
+    tenant: Tenant,
     side: Ipv4Addr,
     world: &SharedWorld,
 ) -> kube::Result<()> {
-    let plane =
-        api(client, CONTROL_PLANE, HYPERSHIFT, "HostedControlPlane").get_opt("prod").await?;
-    let services = api(client, CONTROL_PLANE, "v1", "Service");
+    let plane = api(client, tenant.namespace, HYPERSHIFT, "HostedControlPlane")
+        .get_opt(tenant.name)
+        .await?;
+    let services = api(client, tenant.namespace, "v1", "Service");
     let service = services.get_opt("kube-apiserver").await?.map(|service| service.data);
     let spec = &service.unwrap_or_default()["spec"];
     let port = match spec["type"].as_str() {
@@ -85,7 +90,7 @@ pub(super) async fn publish(
     };
     network.published.insert(side, published);
     let is_given_up = |old| spec["type"] != "NodePort" && !network.published.contains_key(&old);
-    if network.named.is_none_or(is_given_up) {
+    if network.zone.is_none() && network.named.is_none_or(is_given_up) {
         network.named = Some(side);
     }
     Ok(())
@@ -122,11 +127,18 @@ async fn carry(listener: TcpListener, endpoint: Endpoint, world: SharedWorld) {
 }
 
 /// Gives each load balancer its host name. That of the API gets an address, as from `MetalLB`.
-pub(super) async fn load_balancers(client: &Client, side: Ipv4Addr) -> kube::Result<()> {
-    let services = api(client, CONTROL_PLANE, "v1", "Service");
+pub(super) async fn load_balancers(
+    client: &Client,
+    tenant: Tenant,
+    side: Ipv4Addr,
+    world: &SharedWorld,
+) -> kube::Result<()> {
+    let has_zone = world.lock().network.zone.is_some();
+    let services = api(client, tenant.namespace, "v1", "Service");
     for service in services.list(&ListParams::default().fields("spec.type=LoadBalancer")).await? {
         let ingress = match service.name_any().as_str() {
             "kube-apiserver" => json!({ "ip": side, "ipMode": "VIP" }),
+            _ if has_zone => json!({ "hostname": router_name(side) }),
             _ => json!({ "hostname": "router.lab.test" }),
         };
         let status = json!({ "loadBalancer": { "ingress": [ingress] } });
@@ -138,8 +150,8 @@ pub(super) async fn load_balancers(client: &Client, side: Ipv4Addr) -> kube::Res
 }
 
 /// Plays the management cluster's own router, which names and admits each route.
-pub(super) async fn router(client: &Client, side: Ipv4Addr) -> kube::Result<()> {
-    let routes = api(client, CONTROL_PLANE, "route.openshift.io/v1", "Route");
+pub(super) async fn router(client: &Client, tenant: Tenant, side: Ipv4Addr) -> kube::Result<()> {
+    let routes = api(client, tenant.namespace, "route.openshift.io/v1", "Route");
     let domain = format!("apps.side-{}.lab.test", side.octets()[3]);
     for route in routes.list(&ListParams::default()).await? {
         if route.data["status"]["ingress"].is_array() {
@@ -147,7 +159,8 @@ pub(super) async fn router(client: &Client, side: Ipv4Addr) -> kube::Result<()> 
         }
         let name = route.name_any();
         let given = route.data["spec"]["host"].as_str().filter(|host| !host.is_empty());
-        let host = given.map_or_else(|| format!("{name}-{CONTROL_PLANE}.{domain}"), str::to_owned);
+        let host =
+            given.map_or_else(|| format!("{name}-{}.{domain}", tenant.namespace), str::to_owned);
         merge(&routes, &name, json!({ "spec": { "host": host } })).await?;
         let ingress = json!({
             "host": host, "routerName": "default", "routerCanonicalHostname": format!("router.{domain}"),

@@ -1,5 +1,7 @@
 //! Reads and writes the objects of a management cluster as JSON.
 
+use std::net::Ipv4Addr;
+
 use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, Patch, PatchParams};
 use kube::{Client, ResourceExt as _};
 use serde_json::{Value, json};
@@ -11,6 +13,25 @@ const FINALIZER: &str = "testkit.example/stand-in";
 /// The namespace of the control plane of `clusters/prod`.
 pub const CONTROL_PLANE: &str = "clusters-prod";
 pub(super) const HYPERSHIFT: &str = "hypershift.openshift.io/v1beta1";
+
+/// A hosted cluster in the namespace `clusters`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Tenant {
+    pub(super) name: &'static str,
+    /// The namespace of its control plane.
+    pub(super) namespace: &'static str,
+    subnet: u8,
+}
+
+impl Tenant {
+    pub(super) const PROD: Self = Self { name: "prod", namespace: CONTROL_PLANE, subnet: 1 };
+    pub(super) const SHOP: Self = Self { name: "shop", namespace: "clusters-shop", subnet: 2 };
+
+    /// Returns the address of its API on the management cluster with this number.
+    pub(super) const fn api_address(self, number: u8) -> Ipv4Addr {
+        Ipv4Addr::new(127, 0, self.subnet, number + 1)
+    }
+}
 
 /// Returns the objects of one kind in a namespace. An empty name stands for the whole cluster.
 pub(super) fn api(

@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 use tower::BoxError;
 
 use super::instances::SharedWorld;
-use super::objects::CONTROL_PLANE;
+use super::objects::Tenant;
 use super::platform::Platform;
 use super::{encryption, hosts, kubevirt, machines, network, nodes, statuses};
 use crate::ClientTls;
@@ -24,6 +24,7 @@ const ROUND_TIMEOUT: Duration = Duration::from_secs(20);
 /// Everything that a stand-in needs.
 pub(super) struct Surroundings {
     pub(super) client: Client,
+    pub(super) tenant: Tenant,
     pub(super) world: SharedWorld,
     /// The address of the hosted API.
     pub(super) side: Ipv4Addr,
@@ -33,29 +34,33 @@ pub(super) struct Surroundings {
 /// The name of a stand-in, the seconds between two of its rounds, and a round.
 type StandIn = (&'static str, u64, fn(&Surroundings) -> BoxFuture<'_, Result<(), BoxError>>);
 
+/// A management cluster has one, which runs with the stand-ins of `clusters/prod`.
+const SCHEDULER: StandIn =
+    ("scheduler", 1, |at| statuses::schedule(&at.client, at.side, &at.world).err_into().boxed());
+
 #[rustfmt::skip]
 const EVERYWHERE: &[StandIn] = &[
-    ("scheduler", 1, |at| statuses::schedule(&at.client).err_into().boxed()),
-    ("certificates", 1, |at| save_etcd_certificates(&at.client, &at.etcd_tls).boxed()),
-    ("load balancers", 2, |at| network::load_balancers(&at.client, at.side).err_into().boxed()),
-    ("network", 2, |at| network::publish(&at.client, at.side, &at.world).err_into().boxed()),
-    ("ignition", 5, |at| statuses::ignition(&at.client).err_into().boxed()),
-    ("installation", 3, |at| statuses::installation(&at.client).err_into().boxed()),
+    ("certificates", 1, |at| save_etcd_certificates(&at.client, at.tenant, &at.etcd_tls).boxed()),
+    ("load balancers", 2, |at| network::load_balancers(&at.client, at.tenant, at.side, &at.world).err_into().boxed()),
+    ("network", 2, |at| network::publish(&at.client, at.tenant, at.side, &at.world).err_into().boxed()),
+    ("ignition", 5, |at| statuses::ignition(&at.client, at.tenant).err_into().boxed()),
+    ("installation", 3, |at| statuses::installation(&at.client, at.tenant, at.world.started_condition(at.side)).err_into().boxed()),
     ("key rotation", 3, |at| async {
-        encryption::rotate(&at.client, &hosted_client(&at.client, at.side).await?).await
+        encryption::rotate(&at.client, at.tenant, &hosted_client(&at.client, at.tenant, at.side).await?).await
     }.boxed()),
-    ("nodes", 5, |at| async {
-        let hosted = hosted_client(&at.client, at.side).await?;
-        Ok(nodes::heartbeat(&hosted, at.side, &at.world).await?)
+    ("nodes and the cluster version", 5, |at| async {
+        let hosted = hosted_client(&at.client, at.tenant, at.side).await?;
+        nodes::heartbeat(&hosted, at.side, &at.world).await?;
+        Ok(statuses::cluster_version(&at.client, at.tenant, &hosted).await?)
     }.boxed()),
 ];
 
 #[rustfmt::skip]
 const fn of_platform(platform: Platform) -> &'static [StandIn] {
-    const ROUTER: StandIn = ("router", 2, |at| network::router(&at.client, at.side).err_into().boxed());
+    const ROUTER: StandIn = ("router", 2, |at| network::router(&at.client, at.tenant, at.side).err_into().boxed());
     match platform {
         Platform::Aws => &[
-            ("provider", 2, |at| machines::provide(&at.client, at.side, &at.world).err_into().boxed()),
+            ("provider", 2, |at| machines::provide(&at.client, at.tenant, at.side, &at.world).err_into().boxed()),
         ],
         Platform::Agent => &[
             ("Assisted Service", 2, |at| hosts::assisted_service(&at.client, at.side, &at.world).err_into().boxed()),
@@ -63,7 +68,7 @@ const fn of_platform(platform: Platform) -> &'static [StandIn] {
         ],
         Platform::KubeVirt => &[
             ROUTER,
-            ("virtual machines", 2, |at| kubevirt::play(&at.client, CONTROL_PLANE, at.side, &at.world).err_into().boxed()),
+            ("virtual machines", 2, |at| kubevirt::play(&at.client, at.tenant.namespace, at.side, &at.world).err_into().boxed()),
         ],
         Platform::KubeVirtExternal => &[
             ROUTER,
@@ -76,7 +81,9 @@ const fn of_platform(platform: Platform) -> &'static [StandIn] {
 pub(super) fn start(around: Surroundings, platform: Platform) -> JoinSet<()> {
     let around = Arc::new(around);
     let mut tasks = JoinSet::new();
-    for (name, pause, round) in [EVERYWHERE, of_platform(platform)].concat() {
+    let mut stand_ins = [EVERYWHERE, of_platform(platform)].concat();
+    stand_ins.extend((around.tenant == Tenant::PROD).then_some(SCHEDULER));
+    for (name, pause, round) in stand_ins {
         let around = Arc::clone(&around);
         tasks.spawn(async move {
             loop {
@@ -102,10 +109,11 @@ impl Drop for Surroundings {
 
 pub(super) async fn hosted_client(
     management: &Client,
+    tenant: Tenant,
     address: Ipv4Addr,
 ) -> Result<Client, BoxError> {
-    let secret = Api::<Secret>::namespaced(management.clone(), CONTROL_PLANE)
-        .get("prod-x1-kubeconfig")
+    let secret = Api::<Secret>::namespaced(management.clone(), tenant.namespace)
+        .get(&format!("{}-x1-kubeconfig", tenant.name))
         .await?;
     let text = secret.data.unwrap_or_default().remove("value").unwrap_or_default();
     let kubeconfig = Kubeconfig::from_yaml(str::from_utf8(&text.0)?)?;
@@ -118,13 +126,17 @@ pub(super) async fn hosted_client(
 }
 
 /// Saves the operator's certificates for etcd, with which the kubelet probes the members.
-async fn save_etcd_certificates(client: &Client, files: &ClientTls) -> Result<(), BoxError> {
+async fn save_etcd_certificates(
+    client: &Client,
+    tenant: Tenant,
+    files: &ClientTls,
+) -> Result<(), BoxError> {
     if files.key.exists() {
         return Ok(());
     }
-    let ca = Api::<ConfigMap>::namespaced(client.clone(), CONTROL_PLANE).get("etcd-ca").await?;
+    let ca = Api::<ConfigMap>::namespaced(client.clone(), tenant.namespace).get("etcd-ca").await?;
     let secret =
-        Api::<Secret>::namespaced(client.clone(), CONTROL_PLANE).get("etcd-client-tls").await?;
+        Api::<Secret>::namespaced(client.clone(), tenant.namespace).get("etcd-client-tls").await?;
     let mut secret = secret.data.unwrap_or_default();
     std::fs::write(&files.ca, ca.data.unwrap_or_default().remove("ca.crt").ok_or("no CA")?)?;
     for (file, key) in [(&files.cert, "etcd-client.crt"), (&files.key, "etcd-client.key")] {

@@ -1,12 +1,15 @@
 //! Stand-ins for the scheduler, and for the pods that do not run. Each writes what the real operators wait for.
 
+use std::net::Ipv4Addr;
+
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams};
 use kube::{Client, ResourceExt as _};
 use serde_json::{Value, json};
 
 use super::images::Program;
-use super::objects::{CONTROL_PLANE, HYPERSHIFT, api, apply, condition, merge, set_status};
+use super::instances::SharedWorld;
+use super::objects::{HYPERSHIFT, Tenant, api, apply, condition, merge, set_status};
 use super::registry::release_of;
 use super::releases::Release;
 use crate::hosted_etcd::node::now;
@@ -25,12 +28,21 @@ const OPERANDS: [&str; 7] = [
 const IGNITION_REACHED: &str = "hypershift.openshift.io/ignition-reached";
 
 /// Binds the pods with real programs to the node. All others only get a status.
-pub(super) async fn schedule(client: &Client) -> kube::Result<()> {
+pub(super) async fn schedule(
+    client: &Client,
+    side: Ipv4Addr,
+    world: &SharedWorld,
+) -> kube::Result<()> {
     let new = ListParams::default().fields("spec.nodeName=,status.phase=Pending");
     for pod in Api::<Pod>::all(client.clone()).list(&new).await? {
-        let pods = api(client, &pod.namespace().unwrap_or_default(), "v1", "Pod");
+        let namespace = pod.namespace().unwrap_or_default();
+        let pods = api(client, &namespace, "v1", "Pod");
         let name = pod.name_any();
-        if Program::of(&pod).is_some() {
+        let broken = world.lock().broken.get(&side).cloned();
+        let is_broken = broken.is_some_and(|app| pod.labels().get("app") == Some(&app));
+        if is_broken && namespace == Tenant::PROD.namespace {
+            set_status(&pods, &name, running(&pod, false)).await?;
+        } else if Program::of(&pod).is_some() {
             let binding = json!({
                 "apiVersion": "v1", "kind": "Binding", "metadata": { "name": name }, "target": { "name": NODE },
             });
@@ -38,44 +50,45 @@ pub(super) async fn schedule(client: &Client) -> kube::Result<()> {
                 pods.create_subresource("binding", &name, &PostParams::default(), &binding).await?;
         } else if let Some(job) = pod.labels().get("job-name") {
             if job == "featuregate-generator" {
-                apply(client, &feature_gates()).await?;
+                apply(client, &feature_gates(&namespace)).await?;
             }
             set_status(&pods, &name, json!({ "phase": "Succeeded" })).await?;
         } else {
-            set_status(&pods, &name, running(&pod)).await?;
+            set_status(&pods, &name, running(&pod, true)).await?;
         }
     }
     Ok(())
 }
 
-fn running(pod: &Pod) -> Value {
+fn running(pod: &Pod, is_ready: bool) -> Value {
+    let ready = if is_ready { "True" } else { "False" };
     let containers = pod.spec.iter().flat_map(|spec| &spec.containers).map(|container| {
         json!({
-            "name": container.name, "image": container.image, "imageID": "", "ready": true, "restartCount": 0,
+            "name": container.name, "image": container.image, "imageID": "", "ready": is_ready, "restartCount": 0,
             "state": { "running": { "startedAt": now() } },
         })
     });
     json!({
         "phase": "Running",
-        "conditions": [{ "type": "Ready", "status": "True", "lastTransitionTime": now() }],
+        "conditions": [{ "type": "Ready", "status": ready, "lastTransitionTime": now() }],
         "containerStatuses": containers.collect::<Vec<_>>(),
     })
 }
 
-fn feature_gates() -> Value {
+fn feature_gates(namespace: &str) -> Value {
     let gates = json!({
         "apiVersion": "config.openshift.io/v1", "kind": "FeatureGate", "metadata": { "name": "cluster" },
         "status": { "featureGates": [{ "version": "4.21.5", "enabled": [], "disabled": [] }] },
     });
     json!({
-        "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "feature-gate", "namespace": CONTROL_PLANE },
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "feature-gate", "namespace": namespace },
         "data": { "feature-gate.yaml": gates.to_string() },
     })
 }
 
 /// Plays the ignition server, which reports in the token of each pool.
-pub(super) async fn ignition(client: &Client) -> kube::Result<()> {
-    let secrets = api(client, CONTROL_PLANE, "v1", "Secret");
+pub(super) async fn ignition(client: &Client, tenant: Tenant) -> kube::Result<()> {
+    let secrets = api(client, tenant.namespace, "v1", "Secret");
     for secret in secrets.list_metadata(&ListParams::default()).await? {
         let name = secret.name_any();
         if name.starts_with("token-") && !secret.annotations().contains_key(IGNITION_REACHED) {
@@ -90,17 +103,21 @@ pub(super) async fn ignition(client: &Client) -> kube::Result<()> {
 }
 
 /// Plays the operators that finish an installation or an upgrade once the API is available.
-pub(super) async fn installation(client: &Client) -> kube::Result<()> {
-    let planes = api(client, CONTROL_PLANE, HYPERSHIFT, "HostedControlPlane");
-    let Some(plane) = planes.get_opt("prod").await? else { return Ok(()) };
-    if condition(&plane, "Available")["status"] != "True"
+pub(super) async fn installation(
+    client: &Client,
+    tenant: Tenant,
+    started: &str,
+) -> kube::Result<()> {
+    let planes = api(client, tenant.namespace, HYPERSHIFT, "HostedControlPlane");
+    let Some(plane) = planes.get_opt(tenant.name).await? else { return Ok(()) };
+    if condition(&plane, started)["status"] != "True"
         || plane.data["spec"]["pausedUntil"].is_string()
     {
         return Ok(());
     }
     let is_aws = plane.data["spec"]["platform"]["type"] == "AWS";
     if is_aws && plane.data["status"]["platform"].is_null() {
-        hasten_identity_check(client, &plane).await?;
+        hasten_identity_check(client, tenant, &plane).await?;
     }
     if plane.data["status"]["versionStatus"]["history"][0]["image"]
         == plane.data["spec"]["releaseImage"]
@@ -113,24 +130,44 @@ pub(super) async fn installation(client: &Client) -> kube::Result<()> {
     if plane.data["status"]["versionStatus"]["history"][0]["state"] == "Completed"
         && release.minor() >= 20
     {
-        let components = api(client, CONTROL_PLANE, HYPERSHIFT, "ControlPlaneComponent");
+        let components = api(client, tenant.namespace, HYPERSHIFT, "ControlPlaneComponent");
         if components.get("cluster-version-operator").await?.data["status"]["version"] != version {
             return Ok(());
         }
     }
     for name in OPERANDS.into_iter().filter(|name| is_aws || !name.starts_with("aws-")) {
-        apply(client, &operand(name, version)).await?;
+        apply(client, &operand(tenant, name, version)).await?;
     }
     let patch = json!({ "metadata": { "resourceVersion": plane.resource_version() }, "status": installed(&plane, image, release) });
-    planes.patch_status("prod", &PatchParams::default(), &Patch::Merge(patch)).await.map(drop)
+    planes.patch_status(tenant.name, &PatchParams::default(), &Patch::Merge(patch)).await.map(drop)
+}
+
+/// Writes the release that the cluster version operator has learned into the `ClusterVersion`.
+pub(super) async fn cluster_version(
+    client: &Client,
+    tenant: Tenant,
+    hosted: &Client,
+) -> kube::Result<()> {
+    let planes = api(client, tenant.namespace, HYPERSHIFT, "HostedControlPlane");
+    let plane = planes.get(tenant.name).await?;
+    let desired = &plane.data["status"]["versionStatus"]["desired"];
+    let versions = api(hosted, "", "config.openshift.io/v1", "ClusterVersion");
+    if desired.is_null() || versions.get("version").await?.data["status"]["desired"] == *desired {
+        return Ok(());
+    }
+    set_status(&versions, "version", json!({ "desired": desired })).await
 }
 
 /// Restarts a control-plane-operator that is older than the API. It creates the security group after a check that it makes 30 seconds
 /// after its start, and then only every five minutes.
-async fn hasten_identity_check(client: &Client, plane: &DynamicObject) -> kube::Result<()> {
+async fn hasten_identity_check(
+    client: &Client,
+    tenant: Tenant,
+    plane: &DynamicObject,
+) -> kube::Result<()> {
     let available = condition(plane, "KubeAPIServerAvailable")["lastTransitionTime"].as_str();
     let available = available.and_then(|time| time.parse().ok());
-    let pods = Api::<Pod>::namespaced(client.clone(), CONTROL_PLANE);
+    let pods = Api::<Pod>::namespaced(client.clone(), tenant.namespace);
     for pod in
         pods.list_metadata(&ListParams::default().labels("app=control-plane-operator")).await?
     {
@@ -141,11 +178,11 @@ async fn hasten_identity_check(client: &Client, plane: &DynamicObject) -> kube::
     Ok(())
 }
 
-fn operand(name: &str, version: &str) -> Value {
+fn operand(tenant: Tenant, name: &str, version: &str) -> Value {
     let version = json!({ "release.openshift.io/version": version });
     json!({
         "apiVersion": "apps/v1", "kind": "Deployment",
-        "metadata": { "name": name, "namespace": CONTROL_PLANE, "annotations": version },
+        "metadata": { "name": name, "namespace": tenant.namespace, "annotations": version },
         "spec": {
             "selector": { "matchLabels": { "app": name } },
             "template": {
