@@ -31,6 +31,8 @@ mod rescue;
 #[path = "../scraped/mod.rs"]
 mod scraped;
 mod stalls;
+mod standby;
+mod surroundings;
 mod upgrades;
 mod writer;
 
@@ -278,4 +280,39 @@ async fn an_old_backup_is_restored_after_a_rollout_and_a_key_rotation_with_4_22(
     bed.management.create_cluster_with(&changes).boxed_local().await.unwrap();
     let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
     bed.run([("an old backup", lived_in::restore(&bed, &ctl).boxed_local())]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn a_move_survives_its_surroundings() {
+    let Some(bed) = Bed::without_cluster().boxed_local().await else { return };
+    let other = surroundings::install(&bed).boxed_local().await;
+    let ctl = ctl::Ctl::of_two(bed.management.env(), other.env());
+    let argo = surroundings::ArgoCd::of(&bed).boxed_local().await;
+    bed.run([
+        ("Argo CD hands over", surroundings::hand_over(&ctl, &argo).boxed_local()),
+        ("the plan warns", surroundings::plan(&bed, &ctl).boxed_local()),
+        ("the name follows", surroundings::move_cluster(&bed, &ctl, &other).boxed_local()),
+        ("a twin is removed", surroundings::remove_twin(&bed, &ctl, &other, &argo).boxed_local()),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn two_clusters_are_recovered_by_one_command() {
+    // The first cluster has the webhook for both, so it is the standby.
+    let Some(mut bed) = Bed::without_cluster().boxed_local().await else { return };
+    bed.management.prepare_for_shop(&bed.cloud).boxed_local().await.unwrap();
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    let source = standby::Source::start(&bed, &ctl).boxed_local().await;
+    bed.run([
+        ("both are recorded", standby::both_are_recorded(&bed, &ctl).boxed_local()),
+        ("five obstacles", standby::obstacles(&bed, &ctl).boxed_local()),
+        ("a key, a release and a machine", standby::change(&bed, source.clone()).boxed_local()),
+        ("both are still ready", standby::both_are(&bed, &ctl, "ready").boxed_local()),
+        ("the source is lost", standby::recover(&bed, &ctl, source).boxed_local()),
+        ("a third call changes nothing", standby::repeat(&bed, &ctl).boxed_local()),
+    ])
+    .await;
 }
