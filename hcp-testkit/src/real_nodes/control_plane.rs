@@ -17,8 +17,8 @@ use crate::{ClientTls, EtcdAssets, Pki, TestkitError, eventually};
 const PATIENCE: Duration = Duration::from_secs(10 * 60);
 const API: &str = "kube-apiserver.clusters-prod.svc";
 /// The programs of the image of etcd that scripts use. OpenShift's image has those of RHEL.
-const TOOLS: &str = "bash cat cp cut dd df dirname du getent grep head ln ls mkdir mv rm seq \
-    sha256sum sleep sync tail wc";
+const TOOLS: &str = "bash cat cp cut dd df dirname du getent grep gzip head ln ls mkdir mv rm \
+    seq sha256sum sleep sync tail wc";
 
 /// The hosted cluster `clusters/prod`: three members of etcd, and two API servers. `NODES.md` lists
 /// what it lacks.

@@ -6,11 +6,11 @@ use std::error::Error;
 use std::path::PathBuf;
 use std::{fs, thread};
 
-use etcd_client::{Certificate, ConnectOptions, Identity, TlsOptions};
+use etcd_client::{Certificate, ConnectOptions, Identity, TlsOptions, Txn, TxnOp};
 use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::HostedEtcd;
 use hcp::runbooks::Planned;
-use hcp_benches::{Report, Row, fill_etcd};
+use hcp_benches::{Report, Row};
 use hcp_testkit::{RealControlPlane, RealNodes};
 use tokio::process::Command;
 use tokio::time::Instant;
@@ -114,7 +114,8 @@ async fn lose_quorum(nodes: &RealNodes, volumes: &[PathBuf]) -> Result {
     Ok(RealControlPlane::wait_ready(nodes, "statefulset/etcd", 0).await?)
 }
 
-/// The API server does not read these keys, so its own start does not grow with them.
+/// The API server does not read these keys, so its own start does not grow with them. A quarter
+/// of each value is random, which limits what compression gains.
 async fn fill(plane: &RealControlPlane) -> Result {
     let files = plane.etcd_tls();
     let tls = TlsOptions::new()
@@ -123,10 +124,15 @@ async fn fill(plane: &RealControlPlane) -> Result {
     let member = ["https://etcd-0.etcd-discovery.clusters-prod.svc:2379"];
     let mut etcd =
         etcd_client::Client::connect(member, Some(ConnectOptions::new().with_tls(tls))).await?;
-    let mut megabyte = 0;
+    let mut random = fastrand::Rng::with_seed(1);
+    let mut puts = (0_u32..).map(|number| {
+        let size = random.usize(500..8_000);
+        let mut value = vec![b'a'; size];
+        random.fill(&mut value[..size / 4]);
+        TxnOp::put(format!("/filler/{number}"), value, None)
+    });
     while etcd.status().await?.db_size() < SIZE {
-        fill_etcd(etcd.clone(), megabyte..megabyte + 10).await?;
-        megabyte += 10;
+        etcd.txn(Txn::new().and_then(puts.by_ref().take(125).collect::<Vec<_>>())).await?;
     }
     Ok(())
 }

@@ -1,8 +1,15 @@
 //! Sends a backup through the API server to the pods in which `restore_member.sh` waits for it.
 
+use std::io::{self, Write as _};
+use std::ops::Range;
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use futures_util::future::{join_all, try_join};
+use futures_util::{StreamExt as _, stream};
 use hcp_etcd::backup::Backup;
-use tokio::io::{AsyncReadExt as _, copy, duplex, sink};
+use tokio::io::{AsyncRead, AsyncReadExt as _, copy, duplex, sink};
+use tokio::task::spawn_blocking;
 
 use super::connection::Connection;
 use super::exec::{BUFFER, Container};
@@ -16,6 +23,8 @@ use crate::runbooks::view::workloads::RESTORE;
 const INBOX: &str = "/etc/restore-scratch/inbox";
 /// The size of the hash at the end of a snapshot, with which `etcdutl` checks all other bytes.
 const TRAILER: u64 = 32;
+/// The number of bytes that are compressed at once. Each piece starts a process in the pod.
+const PIECE: u64 = 2_000_000;
 
 pub(super) async fn to_pods(
     at: Connection<'_>,
@@ -49,14 +58,13 @@ async fn to_container(container: Container<'_>, backup: &Backup) -> Result<bool,
     let sending = async {
         let skipped = copy(&mut (&mut reader).take(arrived), &mut sink()).await;
         skipped.map_err(|error| container.failed(error))?;
-        let mut rest = (&mut reader).take(body - arrived);
-        container.upload(&receiver(INBOX, arrived, body), &mut rest).await?;
+        write(container, INBOX, arrived..body, &mut reader).await?;
         let mut trailer = Vec::new();
-        reader.read_to_end(&mut trailer).await.map_err(|error| container.failed(error))?;
-        Ok::<_, Fault>(trailer)
+        let read = (&mut reader).take(TRAILER).read_to_end(&mut trailer).await;
+        read.map(|_| trailer).map_err(|error| container.failed(error))
     };
     let ((), trailer) = try_join(reading, sending).await?;
-    container.upload(&receiver(INBOX, body, backup.size), &mut &*trailer).await.map(|()| true)
+    write(container, INBOX, body..backup.size, &mut &*trailer).await.map(|()| true)
 }
 
 /// Returns `false` if the script has just ended. The kubelet reports that a moment later.
@@ -70,15 +78,43 @@ async fn still_runs(container: Container<'_>) -> Result<bool, Fault> {
 
 /// Sends a few bytes in the same way, and drops them.
 pub(super) async fn try_out(container: Container<'_>) -> Result<(), Fault> {
-    container.upload(&receiver("/dev/null", 0, 5), &mut &b"trial"[..]).await
+    write(container, "/dev/null", 0..5, &mut &b"trial"[..]).await
 }
 
-/// Returns the script that writes a part of a file. Each byte has its place, so the script of a
-/// killed process does no harm if it still runs.
-fn receiver(file: &str, from: u64, size: u64) -> String {
-    format!(
-        "dd of={file} bs=1M count={} iflag=count_bytes,fullblock seek={from} oflag=seek_bytes \
-         conv=notrunc,nocreat status=none",
-        size - from
-    )
+/// Writes a part of a file. Each byte has its place, so the script of a killed process does no harm
+/// if it still runs.
+///
+/// The way through the API server is the slowest part, so the bytes go compressed if the image has
+/// `gzip`. Each piece follows a line with its length, and an empty line ends them.
+async fn write(
+    container: Container<'_>,
+    file: &str,
+    Range { start, end }: Range<u64>,
+    input: &mut (dyn AsyncRead + Unpin + Send),
+) -> Result<(), Fault> {
+    let is_packed =
+        end - start > TRAILER && !container.ask("command -v gzip || :").await?.is_empty();
+    let unpack = if is_packed { "gzip -dc |" } else { "" };
+    // The script in the pod removes the link when the file is complete.
+    let script = format!(
+        r#"while read -r length && [ -n "$length" ]; do head -c "$length"; done | {unpack}
+dd of={file} bs=1M seek={start} oflag=seek_bytes conv=notrunc,nocreat status=none
+! [ "$(wc -c <{file})" -lt {end} ] || ! [ -f {file} ]"#
+    );
+    let pieces = stream::try_unfold(input.take(end - start), move |mut input| async move {
+        let mut piece = Vec::new();
+        if (&mut input).take(PIECE).read_to_end(&mut piece).await? == 0 {
+            return Ok(None);
+        } else if is_packed {
+            piece = spawn_blocking(move || gzip(&piece)).await??;
+        }
+        Ok(Some(([format!("{}\n", piece.len()).into_bytes(), piece].concat(), input)))
+    });
+    container.upload(&script, pieces.chain(stream::iter([Ok(b"\n".to_vec())])).boxed()).await
+}
+
+fn gzip(bytes: &[u8]) -> io::Result<Vec<u8>> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    encoder.write_all(bytes)?;
+    encoder.finish()
 }
