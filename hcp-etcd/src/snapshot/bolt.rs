@@ -51,6 +51,9 @@ impl Meta {
         }
         source.read_exact_at(&mut raw, offset)?;
         let (header, body) = raw.split_at(16);
+        if offset == 0 && u32_at(body, 0) == MAGIC.swap_bytes() {
+            return Err(Fault::at(0, Some(0), Rule::BigEndian));
+        }
         let (summed, checksum) = body.split_at(META_SIZE - 8);
         let valid = u16_at(header, 8) == META
             && u32_at(body, 0) == MAGIC

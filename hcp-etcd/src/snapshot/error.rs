@@ -130,6 +130,9 @@ impl SnapshotError {
                  as a backup; otherwise fetch it again or take a new snapshot from a \
                  healthy member"
             }
+            Self::Damaged { rule: Rule::BigEndian, .. } => {
+                "the file may be intact; use etcdctl and etcdutl on a machine of that kind"
+            }
             Self::DigestMismatch { .. } => {
                 "do not restore from this file: it changed after the member sent it; fetch it \
                  again from where it is stored or take a new snapshot from a healthy member; \
@@ -329,6 +332,11 @@ pub enum Rule {
         /// The limit.
         limit: usize,
     },
+    /// bbolt writes the byte order of its machine, and only little-endian files can be read.
+    #[error(
+        "a big-endian machine, such as IBM Z, has written this database; that is not supported"
+    )]
+    BigEndian,
 }
 
 /// An error in a file whose path is not known yet.

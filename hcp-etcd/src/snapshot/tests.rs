@@ -117,6 +117,9 @@ fn meta_pages_are_checked() {
     verify_bytes(&forge::seal(&with(good.clone(), forge::meta(1, 4096, 3, 6, 7)))).unwrap();
 
     assert_eq!(damage(&with(wrong.clone(), wrong.clone())).0, Rule::MetaInvalid);
+    let mut swapped = good.clone();
+    swapped[16..20].reverse();
+    assert_eq!(damage(&with(swapped.clone(), swapped)).0, Rule::BigEndian);
     let mut summed = good.clone();
     summed[16 + 16] ^= 1;
     assert_eq!(damage(&with(summed, wrong.clone())).0, Rule::MetaInvalid);

@@ -45,6 +45,12 @@ impl EncryptionKey {
         Self::of_mark(mark(value)?)
     }
 
+    /// Returns `true` for a key in a KMS, which no backup can contain.
+    #[must_use]
+    pub fn is_external(&self) -> bool {
+        self.provider == "kms"
+    }
+
     fn of_mark(mark: &[u8]) -> Option<Self> {
         let mut parts = mark.split(|byte| *byte == b':').map(String::from_utf8_lossy);
         let (provider, _version, name) = (parts.next()?, parts.next()?, parts.next()?);
