@@ -7,6 +7,8 @@ use std::fmt;
 pub struct Attachment {
     pub(super) content: Vec<u8>,
     pub(super) saved_keys: Vec<String>,
+    pub(super) version: Option<String>,
+    pub(super) is_extra: bool,
 }
 
 impl Attachment {
@@ -15,7 +17,7 @@ impl Attachment {
     /// `saved_keys` are the names of the Kubernetes encryption keys in it. A backup that needs no others is complete.
     #[must_use]
     pub const fn new(content: Vec<u8>, saved_keys: Vec<String>) -> Self {
-        Self { content, saved_keys }
+        Self { content, saved_keys, version: None, is_extra: false }
     }
 }
 

@@ -66,6 +66,7 @@ pub struct Backup {
     /// The Kubernetes encryption keys without which some values cannot be read.
     pub encryption_keys: Vec<EncryptionKey>,
     /// The encryption keys that are not known to be saved. Without them, the backup is incomplete.
+    /// A key in a KMS is never among them.
     /// Name saved keys with [`BackupStore::with_saved_keys`](super::BackupStore::with_saved_keys).
     pub unsaved_keys: Vec<EncryptionKey>,
     /// The name of the snapshot file, beside the manifest.
@@ -109,6 +110,12 @@ pub(super) struct Attached {
     #[serde(flatten)]
     pub(super) encoded: Encoded,
     pub(super) saved_keys: Vec<String>,
+    /// See [`Backups::with_attachment_version`](super::Backups::with_attachment_version).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) version: Option<String>,
+    /// `true` if a new version has caused this backup between two scheduled ones.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_extra: bool,
 }
 
 /// A file as it must be in the store.
@@ -135,6 +142,12 @@ impl Backup {
     #[must_use]
     pub const fn has_attachment(&self) -> bool {
         self.attachment.is_some()
+    }
+
+    /// Returns `true` if both have the same attachment. A fold inherits that of an earlier backup.
+    #[must_use]
+    pub fn has_attachment_of(&self, other: &Self) -> bool {
+        self.has_attachment() && self.attachment == other.attachment
     }
 
     /// Returns `false` if the backup was imported without a time. It then counts as older than all others.

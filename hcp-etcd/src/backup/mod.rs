@@ -110,6 +110,7 @@ mod store;
 mod summary;
 mod tail;
 mod unpack;
+mod versions;
 
 pub use attachment::Attachment;
 #[cfg(feature = "azure")]

@@ -27,7 +27,8 @@ const DAY: i64 = 24 * HOUR;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Retention {
-    /// The number of newest backups, whenever they were taken.
+    /// The number of newest backups, whenever they were taken. An
+    /// [extra backup](super::Backups::with_attachment_version) displaces no scheduled one.
     pub last: usize,
     /// The number of hours for which one backup is kept.
     pub hourly: usize,
@@ -60,8 +61,11 @@ impl Retention {
         // If etcd starts again without data, it may get the id of the old cluster. Its revision is then lower, unless nobody
         // takes a backup for a while. Its history is unknown for some minutes.
         let (mut newer_revision, mut born) = (u64::MAX, None);
+        let mut regular = 0;
         let is_kept = |(index, backup): (usize, &&Backup)| {
-            let mut kept = index < self.last;
+            let is_extra = backup.attachment.as_ref().is_some_and(|attached| attached.is_extra);
+            let mut kept = if is_extra { index } else { regular } < self.last;
+            regular += usize::from(!is_extra);
             kept |= backup.revision > std::mem::replace(&mut newer_revision, backup.revision);
             // The first backup after such a loss is the only evidence of it.
             kept |= newest_first.get(index + 1).is_some_and(|older| {
@@ -129,6 +133,21 @@ pub(super) mod tests {
             encoded: None,
             attachment: None,
         }
+    }
+
+    #[test]
+    fn extra_backups_displace_no_scheduled_one() {
+        let extra = serde_json::json!({
+            "size": 1, "sha256": "ab".repeat(32), "saved_keys": [], "is_extra": true,
+            "zstd": false, "age_recipients": [],
+        });
+        let mut backups = [1, 2, 3, 24, 48, 72].map(|hours| backup(hours, 1, true));
+        for backup in &mut backups[..3] {
+            backup.attachment = serde_json::from_value(extra.clone()).unwrap();
+        }
+        let only_last = Retention { last: 2, hourly: 0, daily: 0, weekly: 0, monthly: 0 };
+        let files = kept(&only_last, &backups).into_iter().map(|backup| backup.file);
+        assert_eq!(files.collect::<Vec<_>>(), ["1.db", "2.db", "24.db", "48.db"]);
     }
 
     fn kept(retention: &Retention, backups: &[Backup]) -> Vec<Backup> {

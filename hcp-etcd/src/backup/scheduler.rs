@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, OptionFuture};
 use jiff::Timestamp;
 use object_store::path::Path;
 use tokio::sync::{Semaphore, watch};
@@ -23,6 +23,7 @@ use super::manifest::stem;
 use super::metrics::OfCluster;
 use super::source::openshift_id;
 use super::store::Claimant;
+use super::versions::Versions;
 use super::{Attachment, Backup, BackupError, BackupStore, Retention, Schedule};
 
 /// The pause while another replica has the claim.
@@ -63,6 +64,7 @@ pub struct Backups {
     schedule: Schedule,
     retention: Retention,
     attach: Option<Attach>,
+    versions: Option<Versions>,
     permits: Arc<Semaphore>,
     on_deletion: Box<dyn Fn(&Backup) + Send + Sync>,
     replica: Claimant,
@@ -90,6 +92,7 @@ impl Backups {
             replica: Claimant::new(),
             claim: None,
             attach: None,
+            versions: None,
             permits: Arc::new(Semaphore::new(1)),
             on_deletion: Box::new(|_| ()),
             reached: None,
@@ -125,6 +128,26 @@ impl Backups {
         F: Future<Output = Result<Attachment, Box<dyn Error + Send + Sync>>> + Send + 'static,
     {
         self.attach = Some(Box::new(move || attach().boxed()));
+        self
+    }
+
+    /// Takes an extra backup soon after the content of the attachment has changed, but at most one
+    /// in each `period`, which is at least a minute.
+    ///
+    /// `version` must be cheap, and return another text after each such change, or `None` if it
+    /// does not know. The manifest keeps that text unencrypted, so a restart misses no change.
+    #[must_use]
+    pub fn with_attachment_version(
+        mut self,
+        period: Duration,
+        version: impl Fn() -> Option<String> + Send + Sync + 'static,
+    ) -> Self {
+        self.versions = Some(Versions {
+            current: Box::new(version),
+            periods: Schedule::every(period),
+            stored: None,
+            stored_at: Timestamp::MIN,
+        });
         self
     }
 
@@ -174,7 +197,11 @@ impl Backups {
                 // Boxed, so that a waiting scheduler needs little memory.
                 let pause = client.briefly(Box::pin(self.turn())).await;
                 drop(permit);
-                tokio::time::sleep(pause).await;
+                let versions = self.versions.as_ref().filter(|_| self.problem.borrow().is_none());
+                tokio::select! {
+                    () = tokio::time::sleep(pause) => {}
+                    Some(()) = OptionFuture::from(versions.map(Versions::until_due)) => {}
+                }
             }
         };
         tokio::select! {
@@ -220,7 +247,7 @@ impl Backups {
         let store = self.store.clone();
         let _turn = store.turns.acquire().await;
         let now = SystemClock.now();
-        let (slot, next) = (self.schedule.last(now), Some(self.schedule.next(now)));
+        let (mut slot, next) = (self.schedule.last(now), Some(self.schedule.next(now)));
         let found = store.find(&self.cluster).await?;
         // Another management cluster may have a cluster with the same name in the store.
         let id = match id {
@@ -241,6 +268,11 @@ impl Backups {
         let own: Vec<_> =
             found.backups.iter().filter(|backup| !is_outdated(backup)).filter(counts).collect();
         let newest = own.first().copied().cloned();
+        if let Some(versions) = &mut self.versions {
+            versions.note(&own);
+            // The scheduled backup comes first.
+            slot = versions.due(now).filter(|_| versions.stored_at >= slot).unwrap_or(slot);
+        }
         #[cfg(feature = "metrics")]
         self.metrics.iter().for_each(|metrics| metrics.found(newest.as_ref()));
         // If etcd does not answer, the backup may belong to another cluster.
@@ -302,7 +334,7 @@ impl Backups {
         match self.attachment().await {
             Ok(attachment) => self.take(name, attachment).await,
             Err(source) => {
-                if !has_snapshot {
+                if !has_snapshot && !self.is_extra() {
                     self.take(name, None).await?;
                 }
                 Err(BackupError::Attachment { cluster: self.cluster.clone(), source })
@@ -313,8 +345,18 @@ impl Backups {
     async fn attachment(&self) -> Result<Option<Attachment>, BoxError> {
         let Some(attach) = &self.attach else { return Ok(None) };
         self.store.codec.for_attachments()?;
+        // The version is read first, so that a change during the backup leads to another one.
+        let version = self.versions.as_ref().and_then(|versions| (versions.current)());
+        let is_extra = self.is_extra();
         let made = tokio::time::timeout(ATTACHMENT_TIMEOUT, attach()).await;
-        made.map_err(|_| format!("no result within {ATTACHMENT_TIMEOUT:?}"))?.map(Some)
+        let made = made.map_err(|_| format!("no result within {ATTACHMENT_TIMEOUT:?}"))??;
+        Ok(Some(Attachment { version, is_extra, ..made }))
+    }
+
+    /// Returns `true` if the schedule has its backup already.
+    fn is_extra(&self) -> bool {
+        let scheduled = self.schedule.last(SystemClock.now());
+        self.versions.as_ref().is_some_and(|versions| versions.stored_at >= scheduled)
     }
 
     async fn take(
@@ -329,6 +371,9 @@ impl Backups {
         let Backup { member, revision, size, .. } = &backup;
         info!(hosted_cluster, %member, revision, size, ?took, "backup taken");
         let _ = self.newest.send_replace(Some(backup.clone()));
+        if let Some(versions) = &mut self.versions {
+            versions.note(&[&backup]);
+        }
         #[cfg(feature = "metrics")]
         self.metrics.iter().for_each(|metrics| metrics.took(&backup, took));
         self.unpruned = Some(backup);

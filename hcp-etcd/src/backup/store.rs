@@ -4,6 +4,7 @@ mod cache;
 mod changes;
 mod check;
 mod claim;
+mod clusters;
 mod directory;
 mod download;
 mod fetch;
@@ -235,7 +236,8 @@ impl BackupStore {
     fn unsaved(&self, backup: &Backup) -> Vec<EncryptionKey> {
         let attached = backup.attachment.iter().flat_map(|attached| &attached.saved_keys);
         let saved: Vec<_> = attached.chain(self.saved_keys.iter()).collect();
-        backup.encryption_keys.iter().filter(|key| !saved.contains(&&key.name)).cloned().collect()
+        let savable = backup.encryption_keys.iter().filter(|key| !key.is_external());
+        savable.filter(|key| !saved.contains(&&key.name)).cloned().collect()
     }
 
     /// Creates a private directory in the [scratch directory](Self::with_scratch_directory), for example for [`fetch`](Self::fetch).

@@ -119,13 +119,16 @@ impl BackupStore {
         let encoded = self.read_back(sent, backup.sha256).await?;
         backup.encoded = (!encoded.encoding.is_plain()).then(|| Box::new(encoded));
 
-        let Some(Attachment { content, saved_keys }) = attachment else { return Ok(()) };
+        let Some(Attachment { content, saved_keys, version, is_extra }) = attachment else {
+            return Ok(());
+        };
         let (path, encoding) = (backup.attachment_path(), self.codec.for_attachments()?);
         let stored = self.put_file(content, encoding, &path).await;
         if stored.is_err() {
             let _ = self.delete_object(&path).await;
         }
-        backup.attachment = Some(Box::new(Attached { encoded: stored?, saved_keys }));
+        backup.attachment =
+            Some(Box::new(Attached { encoded: stored?, saved_keys, version, is_extra }));
         Ok(())
     }
 

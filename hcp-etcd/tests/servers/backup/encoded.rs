@@ -194,6 +194,34 @@ async fn the_snapshot_is_stored_once_while_its_attachment_fails() {
 }
 
 #[tokio::test]
+async fn a_changed_attachment_gets_one_extra_backup_also_after_a_restart() {
+    let (cluster, client) = single().await;
+    let folder = cluster.dir().join("backups");
+    let store = BackupStore::directory(&folder).unwrap().with_recipients(new_key().1.recipients());
+    let count_after = async |version: &'static str| {
+        // The present period has begun in 2024, and that of the schedule in 2019.
+        let period = std::time::Duration::from_secs(55 * 365 * 24 * 60 * 60);
+        let backups = Backups::new(store.clone(), PROD, client.clone())
+            .with_attachment(async || Ok(attachment()))
+            .with_attachment_version(period, move || Some(version.to_owned()));
+        assert!(Turns::of(backups).next().await.is_none());
+        store.list(PROD).await.unwrap().len()
+    };
+    assert_eq!(count_after("a").await, 1);
+    let manifest = super::manifests(&folder).remove(0);
+    let mut older: serde_json::Value =
+        serde_json::from_slice(&fs::read(&manifest).unwrap()).unwrap();
+    older["time"] = "2022-01-01T00:00:00Z".into();
+    fs::write(manifest, older.to_string()).unwrap();
+    for (version, expected) in [("a", 1), ("b", 2), ("c", 2)] {
+        assert_eq!(count_after(version).await, expected, "{version}");
+    }
+    assert_eq!(json!(store.list(PROD).await.unwrap()[0])["attachment"]["is_extra"], true);
+    store.take("main", &client).await.unwrap();
+    assert_eq!(store.clusters().await.unwrap(), [PROD, "main"]);
+}
+
+#[tokio::test]
 async fn the_newest_good_attachment_is_never_pruned() {
     let (cluster, client) = single().await;
     let store = BackupStore::directory(cluster.dir().join("backups"))
