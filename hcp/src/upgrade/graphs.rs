@@ -31,6 +31,11 @@ pub enum GraphSource {
     },
     /// Saved answers of an update service.
     Files(Vec<GraphFile>),
+    /// The service in `spec.updateService`, if all clusters name the same one, or else Red Hat's.
+    OfClusters {
+        /// The same as for [`Service`](Self::Service).
+        channel: String,
+    },
 }
 
 /// A saved answer of an update service, or a directory of them.
@@ -45,10 +50,13 @@ pub struct GraphFile {
 
 /// All that decides which graphs are loaded.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) struct GraphRequest {
-    source: GraphSource,
-    /// The architectures and channels to ask a service for.
-    channels: BTreeSet<(String, String)>,
+pub(super) enum GraphRequest {
+    Service {
+        url: String,
+        /// The architectures and channels to ask for.
+        channels: BTreeSet<(String, String)>,
+    },
+    Files(Vec<GraphFile>),
 }
 
 impl From<&str> for GraphFile {
@@ -86,28 +94,29 @@ impl GraphSource {
     }
 
     pub(super) fn request(&self, clusters: &[Cluster<'_>], target: Minor) -> GraphRequest {
-        let channels = match self {
-            Self::Service { channel, .. } => channels(clusters, channel, target),
-            Self::Files(_) => BTreeSet::new(),
+        let (url, channel) = match self {
+            Self::Service { url, channel } => (url.as_str(), channel),
+            Self::OfClusters { channel } => (common_service(clusters), channel),
+            Self::Files(files) => return GraphRequest::Files(files.clone()),
         };
-        GraphRequest { source: self.clone(), channels }
+        GraphRequest::Service { url: url.to_owned(), channels: channels(clusters, channel, target) }
     }
 }
 
 impl GraphRequest {
     pub(super) async fn load(self) -> Result<Vec<UpdateGraph>, UpgradeError> {
         let mut inputs = BTreeMap::<String, Vec<Input>>::new();
-        match &self.source {
-            GraphSource::Files(files) => {
+        match self {
+            Self::Files(files) => {
                 for GraphFile { path, architecture } in files {
                     let input = [Input::read([path]).map_err(GraphError::from)?];
                     let alone = UpdateGraph::from_inputs(&input, architecture.as_deref())?;
                     inputs.entry(alone.architecture().to_owned()).or_default().extend(input);
                 }
             }
-            GraphSource::Service { url, .. } => {
-                for (architecture, channel) in self.channels {
-                    let input = fetch(url, &channel, &architecture).await?;
+            Self::Service { url, channels } => {
+                for (architecture, channel) in channels {
+                    let input = fetch(&url, &channel, &architecture).await?;
                     inputs.entry(architecture).or_default().push(input);
                 }
             }
@@ -124,9 +133,22 @@ impl fmt::Debug for GraphSource {
             Self::Service { channel, .. } => {
                 f.debug_struct("Service").field("channel", channel).finish_non_exhaustive()
             }
+            Self::OfClusters { channel } => f.debug_tuple("OfClusters").field(channel).finish(),
             Self::Files(files) => f.debug_tuple("Files").field(files).finish(),
         }
     }
+}
+
+/// One cluster's service must not choose the images of another cluster.
+fn common_service<'a>(clusters: &[Cluster<'a>]) -> &'a str {
+    let readable = clusters.iter().filter_map(|cluster| cluster.hosted_cluster.ok());
+    let named = readable.map(|cluster| cluster.spec.update_service.as_deref());
+    let mut services: BTreeSet<_> = named.map(|url| url.filter(|url| !url.is_empty())).collect();
+    if services.len() > 1 {
+        tracing::warn!("the clusters differ in spec.updateService, so Red Hat's service is used");
+        services.clear();
+    }
+    services.pop_first().flatten().unwrap_or(GraphSource::RED_HAT)
 }
 
 /// Returns the architectures and channels to ask for. A channel also has the minor version before its own.

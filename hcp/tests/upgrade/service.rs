@@ -64,3 +64,14 @@ async fn a_bad_answer_is_an_error_without_the_credentials() {
         assert_eq!(error.is_retryable(), is_retryable, "{text}");
     }
 }
+
+#[tokio::test]
+async fn the_default_is_the_service_that_the_clusters_name() {
+    let (source, requests) = serve("stable", 200, graph_json().to_string());
+    let GraphSource::Service { url, channel } = source else { unreachable!() };
+    let mut fleet = [Played::new("a", "4.18.1", &[])];
+    fleet[0].cluster.spec.update_service = Some(url);
+    let source = GraphSource::OfClusters { channel };
+    source.load(&clusters(&fleet, "4.21"), "4.19".parse().unwrap()).await.unwrap();
+    assert_eq!(requests.try_iter().count(), 1);
+}

@@ -43,7 +43,7 @@ pub(crate) struct Goal {
     /// The release to reach: 4.18, 4.18.9 or 4.18.9=IMAGE
     #[arg(long, value_name = "TARGET")]
     to: Target,
-    /// The URL of an update service, FILE or ARCHITECTURE=FILE; files can be repeated [default: Red Hat's service, unless --to has an image]
+    /// The URL of an update service, FILE or ARCHITECTURE=FILE; files can be repeated [default: spec.updateService or Red Hat's service, unless --to has an image]
     #[arg(long, value_name = "SOURCE")]
     graph: Vec<String>,
     /// The channels to ask the update service for
@@ -141,7 +141,7 @@ impl Goal {
             |url: &str| GraphSource::Service { url: url.to_owned(), channel: self.channel.clone() };
         match &*self.graph {
             [] if matches!(self.to, Target::Release(_)) => Ok(None),
-            [] => Ok(Some(service(GraphSource::RED_HAT))),
+            [] => Ok(Some(GraphSource::OfClusters { channel: self.channel.clone() })),
             files if files.iter().all(|file| !file.contains("://")) => Ok(Some(
                 GraphSource::Files(files.iter().map(|file| file.as_str().into()).collect()),
             )),
