@@ -62,6 +62,25 @@ impl GitOps {
     }
 }
 
+/// Removes the labels and annotations by which a controller would prune a copy of this object.
+#[cfg(feature = "runbooks")]
+pub(crate) fn remove_marks(metadata: &mut ObjectMeta) {
+    let keys = marks(metadata);
+    for map in metadata.labels.iter_mut().chain(&mut metadata.annotations) {
+        map.retain(|key, _| !keys.contains(&key.as_str()));
+    }
+}
+
+/// Returns the keys of the labels and annotations by which controllers track this object.
+#[cfg(feature = "runbooks")]
+pub(crate) fn marks(metadata: &ObjectMeta) -> Vec<&'static str> {
+    const INSTANCE: &str = "app.kubernetes.io/instance";
+    let maps = || metadata.labels.iter().chain(&metadata.annotations);
+    let has = |key: &&str| maps().any(|map| map.contains_key(*key));
+    let is_of_argo = GitOps::of_spec(metadata) == Some(GitOps::ArgoCd);
+    MARKS.iter().map(|(key, _)| *key).chain(is_of_argo.then_some(INSTANCE)).filter(has).collect()
+}
+
 impl fmt::Display for GitOps {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

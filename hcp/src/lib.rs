@@ -143,6 +143,8 @@ mod scraping;
 mod selector;
 #[cfg(feature = "rustls-tls")]
 mod self_signed;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+mod table;
 
 #[cfg(all(doctest, feature = "fake"))]
 #[doc = include_str!("../README.md")]

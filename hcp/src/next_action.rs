@@ -112,12 +112,30 @@ pub enum NextAction {
     NamePrefix,
     /// Give the API servers their whole grace period.
     StopGracefully,
+    /// Leave the shared Deployment of external DNS alone.
+    SkipDnsRestart,
+    /// Let etcd pull its image from another mirror.
+    MapImage,
+    /// Give a recovery the encryption key that its backup lacks.
+    SupplyKey,
+    /// Name the release image with which a recovered cluster starts.
+    NameRecoveredRelease,
+    /// Remove an old copy or a twin of a cluster.
+    CleanUp,
+    /// Name the management cluster whose hosted clusters are recovered.
+    NameSite,
 }
 
 impl fmt::Display for NextAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::StopGracefully => "`RunOptions::graceful_stop`",
+            Self::SkipDnsRestart => "`RunOptions::skip_dns_restart`",
+            Self::MapImage => "`RunOptions::image_mappings`",
+            Self::SupplyKey => "`Request::encryption_keys`",
+            Self::NameRecoveredRelease => "`RecoverChoices::release`",
+            Self::CleanUp => "`CleanUp`",
+            Self::NameSite => "`Standby::of_site`",
             Self::Wait => "a later attempt",
             Self::Undo => "`undo`",
             Self::NameBackup => "the choice `backup`",

@@ -28,6 +28,7 @@
 //!
 //! [`move_cluster()`] and [`recover()`] work in the same way, and [`Salvage`] makes a backup of the last member of an
 //! etcd.
+//! [`Standby`] checks whether all clusters of a store could be recovered, and recovers them.
 //! After a recovery, [`CleanUp`] removes the old control plane from a management cluster that has come back.
 //!
 //! A runbook is a table of steps. Each step compares the cluster with its goal and changes it, until
@@ -81,6 +82,7 @@ mod result;
 mod rules;
 mod runs;
 mod salvage;
+mod standby;
 mod status;
 mod steps;
 mod timing;
@@ -106,6 +108,7 @@ pub use restore::RestoreInPlace;
 pub use result::RunResult;
 pub use runs::{Runs, Turn};
 pub use salvage::Salvage;
+pub use standby::{ClusterReadiness, Readiness, ReadinessState, Standby};
 pub use status::{RunPhase, RunStatus, StatusReason};
 pub use steps::{PlannedStep, Progress, Steps};
 pub use view::survivors::{MemberData, Survivor, Survivors};

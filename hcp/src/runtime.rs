@@ -77,13 +77,13 @@ use self::tasks::{surroundings, volumes};
 
 pub use self::config::{
     BackupRule, Config, ConfigError, EtcdConfig, MetricsProxyConfig, PoolRule, RepairRule,
-    StoreConfig,
+    StandbyConfig, StoreConfig,
 };
 pub use self::query::{StatusError, StatusQuery};
 pub use self::status::{
     ActionStatus, BackupStatus, ClusterObservation, ClusterStatus, EtcdSetup, EtcdStatus,
     EtcdUsage, FleetObservation, FleetStatus, MemberStatus, NotChecked, Omission, Part, PoolStatus,
-    ProblemStatus, Seen, Share,
+    ProblemStatus, RecoveryStatus, Seen, Share, StandbyStatus,
 };
 pub use crate::incidents::{Reason, Severity};
 
@@ -250,6 +250,10 @@ impl Runtime {
             .then(|| volumes::task(client.clone(), clusters.clone(), recorder.clone()));
         own_tasks
             .extend(proxy.into_iter().flat_map(|proxy| proxy.tasks(&client, &board, &clusters)));
+        #[cfg(feature = "runbooks")]
+        if let (Some(standby), Some(store)) = (&config.standby, &store) {
+            own_tasks.push(tasks::standby::task(&client, store, standby, &board));
+        }
         for (scope, work) in
             own_tasks.into_iter().chain(keeper).chain(fleet_tasks(&client, &board, &metrics))
         {

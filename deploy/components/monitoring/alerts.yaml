@@ -188,3 +188,11 @@ spec:
           annotations:
             summary: "A rollout, a node pool or a condition of {{ $labels.cluster }} needs a person."
             runbook_url: docs/ALERTS.md#hcpclusterneedsattention
+        - alert: HcpClusterNotRecoverable
+          expr: |
+            max by (cluster) (hcp_recovery_ready) == 0
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: "{{ $labels.cluster }} could not be recovered at this site."
+            runbook_url: docs/ALERTS.md#hcpclusternotrecoverable

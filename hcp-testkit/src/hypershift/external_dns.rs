@@ -18,7 +18,7 @@ const MEDIA_TYPE: &str = "application/external.dns.webhook+json;version=1";
 pub(super) struct Zone {
     /// The targets of each name and type.
     records: BTreeMap<[String; 2], Value>,
-    /// How often the records have been listed.
+    /// The number of requests that have listed the records.
     pub(super) reads: usize,
 }
 

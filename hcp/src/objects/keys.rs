@@ -19,7 +19,7 @@ const MAX_FILE: u64 = 4 << 20;
 
 /// The aescbc, aesgcm or secretbox keys of a cluster. Each is tried, so their names do not matter.
 #[derive(Clone, Default)]
-pub struct Keys(pub(super) Vec<Vec<u8>>);
+pub struct Keys(pub(crate) Vec<Vec<u8>>);
 
 impl Keys {
     /// Reads a file in one of the forms of [`parse`](Self::parse).

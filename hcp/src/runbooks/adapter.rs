@@ -26,6 +26,7 @@ mod saved_roots;
 mod script;
 mod send;
 mod side_pod;
+mod site;
 mod stop;
 pub(crate) mod survivor;
 #[cfg(test)]

@@ -3,6 +3,7 @@
 //! The format differs from a Kubernetes `List` on purpose. The objects have their old owners, so after
 //! `kubectl create`, the garbage collector would delete the machines.
 
+mod amend;
 mod limits;
 
 use std::sync::Arc;
@@ -16,9 +17,11 @@ use kube::client::Body;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+pub(crate) use self::amend::Amendments;
 use super::reason::Refusal;
 use super::view::object::{Collection, items};
 use super::view::roots::references;
+use super::view::site::{self, SiteRecord};
 use super::view::workloads::API_SERVER;
 
 const FORMAT: u32 = 1;
@@ -28,12 +31,25 @@ const FORMAT: u32 = 1;
 pub(crate) struct Archive {
     format: u32,
     objects: Vec<Value>,
+    /// A [`SiteRecord`], which has a format of its own. Versions before 0.1.2 ignore it.
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    site: Value,
 }
 
 impl Archive {
     /// Takes objects that have their `apiVersion` and `kind`.
     pub(crate) const fn new(objects: Vec<Value>) -> Self {
-        Self { format: FORMAT, objects }
+        Self { format: FORMAT, objects, site: Value::Null }
+    }
+
+    pub(crate) fn with_site(self, record: &SiteRecord) -> Self {
+        Self { site: json!(record), ..self }
+    }
+
+    /// A record that cannot be read knows nothing, so it does not stop a recovery.
+    pub(crate) fn site(&self) -> SiteRecord {
+        let record = SiteRecord::deserialize(&self.site).ok();
+        record.filter(|record| record.format == site::FORMAT).unwrap_or_default()
     }
 
     pub(crate) fn parse(json: &[u8]) -> Result<Self, Refusal> {

@@ -26,6 +26,7 @@ use super::view::object::{Collection, Meta, Namespace, ObjectId};
 use super::view::placement::{ManagementNode, MemberVolume, Overdraft, WaitingPod};
 use super::view::roots::{Cluster, Reconciliation, Root, Roots};
 use super::view::settings::Setting;
+use super::view::site::SiteRecord;
 use super::view::workloads::{Claim, Disk, RecoveryJob, Workloads};
 
 /// `Ok` means done. Otherwise, [`Next`] says what must happen first.
@@ -81,6 +82,9 @@ pub(crate) enum Probe {
     AdmitsScript(Arc<Backup>),
     /// The members download the backup themselves. Otherwise, this process sends it.
     UsesUrl(Arc<Backup>),
+    HasDefaultStorageClass,
+    /// The caller wants the restart of external DNS, and has the permission.
+    MayRestartDns,
     /// Refuses if the client must not use `pods/exec`.
     MayExec,
     /// Refuses if the client must not pause Machines.
@@ -145,6 +149,9 @@ parts! {
     OperatorIsDown operator_is_down: bool,
     /// The versions that HyperShift supports, or the fault in its ConfigMap.
     Operator operator: Option<Result<Operator, String>>,
+    Record record: SiteRecord,
+    /// The reason why the objects of a whole backup cannot decrypt its data.
+    KeyObstacle key_obstacle: Option<Refusal>,
     Roots roots: Roots,
     /// The roots that an undo has removed from this side.
     SavedRoots saved_roots: Roots,
@@ -168,6 +175,7 @@ parts! {
     /// The Lease of a run.
     Lease lease: Option<Meta>,
     Machines machines: Vec<CapiObject>,
+    /// The load balancers, and the other Services that have a name for external DNS.
     LoadBalancers load_balancers: Vec<Meta>,
     Routes routes: Vec<Meta>,
     /// The node ports that are taken in any namespace, each with its Service.
@@ -211,6 +219,8 @@ parts! {
     KnownNodes known_nodes: BTreeSet<String>,
     /// The time at which this process has first read `live_nodes`.
     ListeningSince listening_since: Option<Timestamp>,
+    /// The time at which this process has first seen a node in `live_nodes`.
+    FirstHeartbeat first_heartbeat: Option<Timestamp>,
     /// `true` if this process has lately written the URL. An earlier one may have had wrong settings.
     UrlIsFresh url_is_fresh: bool,
     /// `true` if the caller wants no pods besides those of etcd.

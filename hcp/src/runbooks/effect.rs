@@ -89,6 +89,8 @@ pub(crate) enum Effect {
     SetOwners(ObjectId, Vec<OwnerReference>),
     /// Deletes these pods of OVN in the hosted cluster.
     RestartNetwork(Vec<String>),
+    /// Restarts external DNS, which all clusters of the side share.
+    RestartDns,
     ChangeHub(Box<ManagedCluster>, HubChange),
 
     /// Marks objects so that their deletion leaves the hosts running.
@@ -291,6 +293,7 @@ impl fmt::Display for Effect {
             Self::SetOwners(object, _) => write!(f, "set the owners of {object}"),
             Self::TryCluster(cluster) => write!(f, "let the operator judge a copy of {cluster}"),
             Self::RestartNetwork(pods) => write!(f, "delete the OVN pods {}", joined(pods)),
+            Self::RestartDns => f.write_str("restart Deployment hypershift/external-dns"),
             Self::ChangeHub(cluster, change) => {
                 let verb = match change {
                     HubChange::Shield => "shield",

@@ -174,7 +174,7 @@ impl Stopped {
         }])
     }
 
-    fn refused(reasons: Vec<Reason>) -> Self {
+    pub(super) fn refused(reasons: Vec<Reason>) -> Self {
         let text = list(&reasons, Reason::to_string);
         Self { reasons, error: RunbookError::Refused(text) }
     }

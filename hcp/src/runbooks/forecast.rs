@@ -4,12 +4,15 @@
 //! 2. Who else acts on the cluster? See `neighbours.rs`.
 //! 3. What has changed since the backup? See `changes.rs`.
 //!
+//! A move and a recovery also compare the two sites; see `sites.rs`.
+//!
 //! Only a run that would fail or do harm is refused. A check without an answer becomes a risk, so
 //! it never blocks a restore in a disaster, and needs no permission.
 
 mod changes;
 mod neighbours;
 mod restart;
+mod sites;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -18,6 +21,7 @@ use std::sync::Arc;
 use hcp_etcd::backup::Backup;
 
 pub(crate) use self::changes::replaces_machines;
+pub(crate) use self::sites::compare_sites;
 use super::decision::{Decision, Next, Site, refuse_each};
 use super::location::Location;
 use super::reason::{Reason, Refusal, Risk};
@@ -62,10 +66,15 @@ pub(crate) fn forecast(
 
 /// Refuses if a stop would fail or do harm.
 pub(crate) fn allows_stop(site: Site<'_>, stops: Stops) -> Decision {
-    refuse_each(forecast(site, stops, None)?.refusals)
+    forecast(site, stops, None)?.verdict()
 }
 
 impl Forecast {
+    /// Refuses if the run would fail or do harm.
+    pub(crate) fn verdict(self) -> Decision {
+        refuse_each(self.refusals)
+    }
+
     /// Returns the answer, or notes that `what` was not checked.
     fn checked<T>(&mut self, what: &'static str, answer: Decision<T>) -> Decision<Option<T>> {
         match answer {

@@ -30,5 +30,7 @@ mod scheduler;
 pub(super) mod shared;
 #[cfg(test)]
 mod shared_rules;
+#[cfg(test)]
+mod sites;
 mod surroundings;
 pub(super) mod world;

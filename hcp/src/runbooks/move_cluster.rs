@@ -48,6 +48,9 @@ use super::steps::{Direction, RunState as _};
 use super::view::object::Namespace;
 use crate::NextAction;
 
+const UNSEEN_ARRIVAL: &str =
+    "the downtime counts only until the API was ready, because no node was seen to arrive";
+
 /// A planned move. Use [`move_cluster`](super::move_cluster()) instead, which explains it.
 pub struct MoveCluster {
     pub(super) shell: Shell<MoveState>,
@@ -214,6 +217,7 @@ impl Runbook for MoveCluster {
 
     fn conclude(&self, state: MoveState, mut result: RunResult) -> Work<'_, RunResult> {
         result.outage_seconds = state.downtime.longest;
+        result.notes.extend(state.downtime.since.map(|_| UNSEEN_ARRIVAL.to_owned()));
         let note = if state.is_undo() { state.went_back_for } else { state.network_left };
         result.notes.extend(note.inspect(|note| tracing::warn!("{note}")));
         ready(Ok(result)).boxed()

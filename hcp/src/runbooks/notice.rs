@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use hcp_core::Printable;
-use hcp_core::jiff::Timestamp;
+use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_core::platform::PlatformType;
 use serde::Serialize;
 
@@ -42,6 +42,20 @@ pub(crate) enum Notice {
     Images(BTreeSet<String>),
     AgentNamespace(String),
     NamespaceLabels(BTreeSet<String>),
+    KeysReplaced(Vec<String>),
+    ObjectsOlder { saved: Timestamp, by_seconds: i64 },
+    Twin,
+    OidcOverwritten,
+}
+
+impl Notice {
+    /// Returns `true` if a recovery alone does not bring the nodes or their data back.
+    pub(crate) const fn needs_help(&self) -> bool {
+        matches!(
+            self,
+            Self::Nodes(Nodes::Unmanaged | Nodes::Lost) | Self::NoHostName(_) | Self::Unsaved(_)
+        )
+    }
 }
 
 /// Returns the notices that every copy of this cluster to another management cluster needs.
@@ -88,6 +102,20 @@ impl fmt::Display for Notice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Nodes(nodes) => nodes.fmt(f),
+            Self::KeysReplaced(keys) => write!(
+                f,
+                "spec.secretEncryption gets new Secrets with the keys that the data need: {}.",
+                joined(keys)
+            ),
+            Self::ObjectsOlder { saved, by_seconds } => write!(
+                f,
+                "The HostedCluster, its pools and its machines are those of {saved:.0}, {:#} before the data.",
+                SignedDuration::from_secs(*by_seconds)
+            ),
+            Self::Twin => f.write_str("The source has a twin: a new cluster with the same infraID."),
+            Self::OidcOverwritten => f.write_str(
+                "The twin may have overwritten the OIDC documents. Afterwards, remove only the finalizer hypershift.io/aws-oidc-discovery from the HostedCluster on the destination: its operator then uploads them again, to its own bucket.",
+            ),
             Self::NewerSnapshot(time) => write!(
                 f,
                 "The store has a newer backup, of {time:.0}. You can restore it in place afterwards."

@@ -26,6 +26,14 @@ pub struct RunOptions {
     /// gets all events. By default, they are killed after a second.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub graceful_stop: bool,
+    /// Leaves the shared external DNS alone in a move or a recovery. Its cache may then keep the
+    /// cluster's names away for an hour.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub skip_dns_restart: bool,
+    /// Replaces the beginning of etcd's images in a move or a recovery, such as `old.example/ocp`
+    /// by `new.example/ocp`. By default, they follow the operators' `--registry-overrides`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub image_mappings: BTreeMap<String, String>,
 }
 
 /// The choices of a restore.
@@ -61,6 +69,9 @@ pub struct RecoverChoices {
     pub at: Option<Moment>,
     /// Ends the recovery without the nodes that do not report. Their machines stay paused.
     pub leave_silent_nodes: bool,
+    /// The release image of the control plane, if it was upgraded after its objects were saved.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub release: Option<String>,
 }
 
 /// The choices of a move. Give up a side only when a refusal asks for it.

@@ -32,6 +32,7 @@ use super::restore::state::RestoreState;
 use super::result::RunResult;
 use super::steps::{Direction, RunState as _};
 use super::wanted::Wanted;
+use crate::objects::Keys;
 
 #[derive(Clone)]
 pub(super) struct Order {
@@ -42,6 +43,7 @@ pub(super) struct Order {
     pub(super) key: Option<String>,
     pub(super) bundle: Option<Bundle>,
     pub(super) hub: Option<Client>,
+    pub(super) encryption_keys: Keys,
     pub(super) wish: Wish,
 }
 
@@ -81,6 +83,10 @@ impl Order {
         connections.options = self.wish.options.clone();
         connections.process = process.clone();
         connections.bundle.clone_from(&self.bundle);
+        connections.amendments.keys = self.encryption_keys.clone();
+        if let Task::Recover(choices) = &self.wish.task {
+            connections.amendments.release.clone_from(&choices.release);
+        }
         connections.set_hub(self.hub.as_ref());
         Ok(connections)
     }

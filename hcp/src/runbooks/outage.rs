@@ -71,6 +71,11 @@ impl Estimate {
         Self(self.0 + if is_graceful { 70 } else { 0 })
     }
 
+    /// Adds the time for new load balancers. The operator creates no API server before them.
+    pub(crate) const fn with_load_balancers(self, has_some: bool) -> Self {
+        Self(self.0 + if has_some { 60 } else { 0 })
+    }
+
     pub(crate) const fn duration(self) -> Duration {
         Duration::from_secs(self.0)
     }
@@ -89,7 +94,13 @@ impl Downtime {
     }
 
     pub(crate) fn end(&mut self, time: Timestamp) {
-        let seconds = self.since.take().map(|since| time.duration_since(since).as_secs());
+        self.lasts_until(time);
+        self.since = None;
+    }
+
+    /// Notes a lower bound: the API is ready, but no client has reached it yet.
+    pub(crate) fn lasts_until(&mut self, time: Timestamp) {
+        let seconds = self.since.map(|since| time.duration_since(since).as_secs());
         self.longest = self.longest.max(seconds.map(|seconds| seconds.max(0).unsigned_abs()));
     }
 }

@@ -47,7 +47,7 @@ pub struct SourceIsOff;
 pub struct RecoverCluster {
     pub(super) shell: Shell<RecoverState>,
     pub(super) silent_nodes: SilentNodes,
-    notices: Vec<Notice>,
+    pub(super) notices: Vec<Notice>,
     addresses: Addresses,
 }
 
@@ -76,6 +76,10 @@ impl RecoverCluster {
         if begun.is_none() {
             let risks = planned.attempt(state.clone(), plan::has_no_obstacle).await?;
             planned.shell.warnings = warnings(&risks, &planned.shell.connections.location);
+        } else if !state.is_undo {
+            // An undo needs neither the key nor the release.
+            let unfit = planned.attempt(state.clone(), plan::objects_fit_data).await.err();
+            planned.shell.obstacle = unfit.map(|fault| Box::new(planned.shell.describe(fault)));
         }
         planned.notices = planned.attempt(state.clone(), plan::notices).await?;
         planned.notices.extend(of_archive);
@@ -83,7 +87,11 @@ impl RecoverCluster {
         Ok(planned)
     }
 
-    fn attempt<T: Send + 'static>(&self, state: RecoverState, decide: Decide<T>) -> Work<'_, T> {
+    pub(super) fn attempt<T: Send + 'static>(
+        &self,
+        state: RecoverState,
+        decide: Decide<T>,
+    ) -> Work<'_, T> {
         self.shell.attempt(state, move |state, views, now| {
             decide(Look::new(state, self.silent_nodes, views, now))
         })
@@ -184,7 +192,13 @@ impl fmt::Display for RecoverCluster {
         self.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
         let hosts = report::hosts(&self.addresses);
         let step = Step::StartCluster.number();
-        writeln!(f, "From step {step} on, {hosts} must lead to the destination.")?;
+        writeln!(f, "From step {step} on, {hosts} must point at the destination.")?;
+        if self.addresses.routed_names().next().is_some() {
+            writeln!(
+                f,
+                "If external DNS has created these names, delete their records now, also those of type TXT."
+            )?;
+        }
         f.write_str("Until the API has started there, `undo` removes everything.")
     }
 }

@@ -15,6 +15,7 @@ use super::process::Process;
 use super::recover::SourceIsOff;
 use super::runs::{Runs, Turn};
 use super::steps::Direction;
+use crate::objects::Keys;
 
 /// A restore, a move or a recovery that has not been planned yet. `C` is the type of its choices.
 #[must_use = "a request does nothing by itself"]
@@ -86,6 +87,7 @@ impl<C> Request<C> {
             key: None,
             bundle: None,
             hub: None,
+            encryption_keys: Keys::default(),
             wish: Wish { task, direction: Direction::Run, options: RunOptions::default() },
         };
         Self { order, choices: PhantomData }
@@ -163,6 +165,13 @@ impl Request<RecoverChoices> {
     /// Sets the backup and the other choices of this recovery.
     pub fn choices(self, choices: RecoverChoices) -> Self {
         self.with_task(Task::Recover(choices))
+    }
+
+    /// Adds aescbc keys that are newer than the objects in the backup. The recovery uses only those
+    /// that the data need. Give them to each process.
+    pub fn encryption_keys(mut self, keys: Keys) -> Self {
+        self.order.encryption_keys.0.extend(keys.0);
+        self
     }
 }
 

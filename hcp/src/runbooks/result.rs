@@ -16,8 +16,8 @@ pub struct RunResult {
     pub backup: Option<String>,
     /// The report of a recovery. It says what is left for a person to do.
     pub recovered: Option<Recovered>,
-    /// The longest time from a stop of the API until it was ready again, in seconds. `None` for a
-    /// recovery, and if the run has not stopped the API. After a move, DNS must still follow.
+    /// The longest time from a stop of the API until it was ready again, in seconds; in a move,
+    /// until a node reached it. `None` for a recovery, and if the run has not stopped the API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outage_seconds: Option<u64>,
     /// Sentences that a person must read: the work that the run has left, the reason why a move has gone back, or the cause of a longer outage.

@@ -15,5 +15,6 @@ pub(crate) mod platform;
 pub(crate) mod preparers;
 pub(crate) mod roots;
 pub(crate) mod settings;
+pub(crate) mod site;
 pub(crate) mod survivors;
 pub(crate) mod workloads;

@@ -3,6 +3,7 @@
 mod duration;
 mod proxy;
 mod rules;
+mod standby;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -18,6 +19,7 @@ use serde::Deserialize;
 
 pub use self::proxy::MetricsProxyConfig;
 pub use self::rules::{BackupRule, PoolRule, RepairRule};
+pub use self::standby::StandbyConfig;
 pub use self::store::StoreConfig;
 
 /// The settings of a runtime. The default watches all clusters and their etcd, and changes nothing.
@@ -56,6 +58,8 @@ pub struct Config {
     pub try_addresses: bool,
     /// The proxy that filters the metrics of control planes. Default: none.
     pub metrics_proxy: Option<MetricsProxyConfig>,
+    /// Checks that the clusters of the store could be recovered here. Default: no check.
+    pub standby: Option<StandbyConfig>,
 }
 
 /// The settings for the etcd of all clusters.
@@ -120,6 +124,7 @@ impl Default for Config {
             node_pools: Vec::new(),
             try_addresses: false,
             metrics_proxy: None,
+            standby: None,
         }
     }
 }
@@ -194,6 +199,15 @@ impl Config {
             return refuse(
                 "backups.drill",
                 "a drill must decrypt the backup; set store.identity_file",
+            );
+        }
+        if self.standby.is_some() && !cfg!(feature = "runbooks") {
+            return refuse("standby", "build this program with the feature runbooks");
+        }
+        if self.standby.is_some() && self.store.iter().all(|store| store.identity_file.is_none()) {
+            return refuse(
+                "standby",
+                "the check must decrypt the backups; set store.identity_file",
             );
         }
         if self.etcd.parallel_replacements == 0 {

@@ -17,6 +17,7 @@ mod parts;
 pub(crate) mod problem;
 pub(crate) mod row;
 mod seen;
+mod standby;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -35,6 +36,7 @@ use serde::{Deserialize, Serialize};
 pub use self::fleet::FleetObservation;
 pub use self::observation::{ClusterObservation, EtcdSetup};
 pub use self::seen::{NotChecked, Omission, Part, Seen};
+pub use self::standby::{RecoveryStatus, StandbyStatus};
 pub use self::usage::{EtcdUsage, Share};
 use crate::incidents::deletion::Chain;
 use crate::incidents::{ObjectName, Reason, Severity};
@@ -57,6 +59,9 @@ pub struct FleetStatus {
     pub problems: Vec<ProblemStatus>,
     /// The clusters, the worst first.
     pub clusters: Vec<ClusterStatus>,
+    /// The readiness for a recovery, if this process checks it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standby: Option<StandbyStatus>,
 }
 
 /// The status of one hosted cluster. `Display` prints all details.

@@ -9,9 +9,13 @@ pub(crate) mod context;
 mod drains;
 pub(crate) mod duties;
 mod etcd;
+#[cfg(feature = "runbooks")]
+mod objects_version;
 mod pools;
 mod prober;
 pub(crate) mod proxy;
+#[cfg(feature = "runbooks")]
+pub(crate) mod standby;
 pub(crate) mod supervisor;
 pub(crate) mod surroundings;
 pub(crate) mod volumes;

@@ -1,16 +1,22 @@
-//! Reads the ports, addresses and DNS of a management cluster.
+//! Reads the ports, addresses and DNS of a management cluster, and restarts its external DNS.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use hcp_core::OPERATOR_NAMESPACE;
+use hcp_etcd::{Clock as _, SystemClock};
 use kube::ResourceExt as _;
+use serde_json::json;
 
 use super::connection::{Connection, unless_forbidden};
 use super::objects::Objects;
+use super::permissions::is_allowed;
+use crate::permissions::Request;
 use crate::runbooks::error::Fault;
-use crate::runbooks::view::addresses::{self, ExternalDns};
+use crate::runbooks::view::addresses::{self, ExternalDns, RESTARTED};
 use crate::runbooks::view::object::{Collection, Meta, Object as _, ObjectId, items, text};
 use crate::runbooks::view::workloads::DEPLOYMENT;
+
+const EXTERNAL_DNS: &str = "external-dns";
 
 pub(super) async fn node_ports(at: Connection<'_>) -> Result<BTreeMap<i64, ObjectId>, Fault> {
     let mut taken = BTreeMap::new();
@@ -30,11 +36,41 @@ pub(super) async fn of_nodes(at: Connection<'_>) -> Result<Option<BTreeSet<Strin
     }))
 }
 
+pub(super) async fn published_services(at: Connection<'_>) -> Result<Vec<Meta>, Fault> {
+    let services = at.in_plane("v1", "Service");
+    let read = |service| {
+        addresses::is_published(&service).then(|| Meta::read(&services.collection, &service))
+    };
+    services.list_with(read).await
+}
+
 pub(super) async fn external_dns(at: Connection<'_>) -> Result<ExternalDns, Fault> {
-    let deployments = Objects::new(at.client, OPERATOR_NAMESPACE, "apps/v1", DEPLOYMENT);
-    Ok(match unless_forbidden(deployments.get("external-dns").await)? {
+    let mut found = match unless_forbidden(deployments(at).get(EXTERNAL_DNS).await)? {
         None => ExternalDns::Hidden,
         Some(None) => ExternalDns::Absent,
         Some(Some(deployment)) => ExternalDns::read(&deployment),
-    })
+    };
+    // The owner of the Deployment may remove the annotation of the restart.
+    if let ExternalDns::Installed { cache: Some(cache), .. } = &mut found {
+        cache.emptied = cache.emptied.max(*at.memory.dns_restarted.lock().await);
+    }
+    Ok(found)
+}
+
+pub(super) async fn may_restart_dns(at: Connection<'_>) -> Result<bool, Fault> {
+    let (resource, namespace) = ("deployments.apps".to_owned(), OPERATOR_NAMESPACE.to_owned());
+    let request = Request { verb: "patch", resource, namespace };
+    Ok(!at.all.options.skip_dns_restart && is_allowed(at.client, &request).await?)
+}
+
+pub(super) async fn restart_dns(at: Connection<'_>) -> Result<(), Fault> {
+    let now = SystemClock.now();
+    let template = json!({ "metadata": { "annotations": { RESTARTED: now } } });
+    deployments(at).merge(EXTERNAL_DNS, json!({ "spec": { "template": template } })).await?;
+    *at.memory.dns_restarted.lock().await = Some(now);
+    Ok(())
+}
+
+fn deployments(at: Connection<'_>) -> Objects {
+    Objects::new(at.client, OPERATOR_NAMESPACE, "apps/v1", DEPLOYMENT)
 }

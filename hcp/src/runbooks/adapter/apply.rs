@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use super::connection::{Connection, boxed};
 use super::stop::{delete_pods, kill_servers, scale_all};
 use super::{
-    capture, copy, etcd, hosted_nodes, hub, network, pausing, preparers, remove, saved_roots,
-    script, send, trial, trial_cluster,
+    addresses, capture, copy, etcd, hosted_nodes, hub, network, pausing, preparers, remove,
+    saved_roots, script, send, trial, trial_cluster,
 };
 use crate::runbooks::effect::{Effect, Outcome};
 use crate::runbooks::error::Fault;
@@ -84,6 +84,7 @@ pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome
             boxed(|| patch(at, object, json!({ "metadata": { "ownerReferences": owners } })))
         }
         Effect::RestartNetwork(pods) => boxed(|| network::delete(at, pods)),
+        Effect::RestartDns => boxed(|| addresses::restart_dns(at)),
         Effect::ChangeHub(cluster, change) => boxed(|| hub::change(at, cluster, change)),
         Effect::ProtectHosts(objects) => boxed(|| protect(at, objects)),
         Effect::SaveRoots(roots) => boxed(|| saved_roots::save(at, roots)),

@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::connection::Connection;
 use super::copy::fetch;
+use super::site;
 use crate::runbooks::archive::Archive;
 use crate::runbooks::effect::Outcome;
 use crate::runbooks::error::Fault;
@@ -27,6 +28,8 @@ pub(crate) async fn attachment(at: Connection<'_>, ids: &[ObjectId]) -> Result<A
         objects.push(json!(namespace.map_err(Fault::api(format!("read namespace {name}")))?));
     }
     for (id, mut object) in fetch(at, ids).await? {
+        // Only the managed fields tell a label of Argo CD from one of Helm.
+        crate::gitops::remove_marks(&mut object.metadata);
         object.metadata.managed_fields = None;
         take_back_run(id, &mut object, at.run);
         let mut object = json!(object);
@@ -35,7 +38,7 @@ pub(crate) async fn attachment(at: Connection<'_>, ids: &[ObjectId]) -> Result<A
         object["kind"] = id.kind().into();
         objects.push(object);
     }
-    let archive = Archive::new(objects);
+    let archive = Archive::new(objects).with_site(&site::record(at).await?);
     Ok(Attachment::new(archive.to_json(), archive.saved_keys()))
 }
 

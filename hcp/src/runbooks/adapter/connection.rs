@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use hcp_core::jiff::Timestamp;
 use hcp_core::with_time_limit;
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
@@ -16,7 +17,7 @@ use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 
 use super::objects::Objects;
-use crate::runbooks::archive::Archive;
+use crate::runbooks::archive::{Amendments, Archive};
 use crate::runbooks::bundle::Bundle;
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::{Location, Side};
@@ -28,6 +29,7 @@ use crate::runbooks::timing::REQUEST_TIMEOUT;
 use crate::runbooks::view::heartbeats::Heartbeats;
 use crate::runbooks::view::machines::MACHINE_GROUPS;
 use crate::runbooks::view::object::{Collection, ObjectId};
+use crate::runbooks::view::site::SiteRecord;
 use crate::runbooks::view::workloads::{ETCD, STATEFUL_SET};
 
 /// The servers and the settings of one process. The journal does not keep them.
@@ -43,6 +45,9 @@ pub(crate) struct Connections {
     pub(crate) home: Side,
     /// `true` if the run will store its fold first, because the members must download it.
     pub(crate) stores_fold: bool,
+    /// `true` if the client only plans a run that another one would make.
+    pub(crate) only_reads: bool,
+    pub(crate) amendments: Amendments,
     sides: Vec<(Client, Memory)>,
 }
 
@@ -53,6 +58,10 @@ pub(super) struct Memory {
     etcd: Mutex<Option<hcp_etcd::Client>>,
     pub(super) heartbeats: Mutex<Heartbeats>,
     pub(super) url_written: Mutex<Option<Instant>>,
+    pub(super) dns_restarted: Mutex<Option<Timestamp>>,
+    /// Only an archive has these two.
+    pub(super) saved_record: Option<SiteRecord>,
+    pub(super) key_obstacle: Option<Refusal>,
 }
 
 /// One side of one run.
@@ -82,6 +91,8 @@ impl Connections {
             bundle: None,
             hub: None,
             stores_fold: false,
+            only_reads: false,
+            amendments: Amendments::default(),
             sides: sides.collect(),
         }
     }
@@ -113,10 +124,20 @@ impl Connections {
         }
         let objects = self.store.attachment(backup).await?.ok_or(Refusal::NoWholeBackup)?;
         let mut archive = Archive::parse(&objects)?;
-        let notices = archive.confine(&self.location)?;
+        if let Some(image) = &self.amendments.release {
+            archive.set_release(image);
+        }
+        let mut notices = archive.confine(&self.location)?;
+        let arranged = archive.arrange_keys(&backup.encryption_keys, &self.amendments.keys);
+        let key_obstacle = arranged.map(|notice| notices.extend(notice)).err();
         let mut kinds = archive.collections();
         kinds.retain(|kind| MACHINE_GROUPS.contains(&kind.resource.group.as_str()));
-        let memory = Memory { machine_kinds: kinds.into(), ..Memory::default() };
+        let memory = Memory {
+            machine_kinds: kinds.into(),
+            saved_record: Some(archive.site()),
+            key_obstacle,
+            ..Memory::default()
+        };
         self.sides[Side::Source.index()] = (archive.into_client(), memory);
         Ok(notices)
     }

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::connection::Connection;
 use super::pool_status::{carry, copy_root};
-use super::saved_roots;
+use super::{saved_roots, site};
 use crate::runbooks::effect::Origin;
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::JOURNAL_LEASE;
@@ -20,13 +20,15 @@ use crate::runbooks::view::hosts::{self, ASSISTED, METAL};
 use crate::runbooks::view::machines::{COPY_PAUSE, PAUSED};
 use crate::runbooks::view::object::{HYPERSHIFT, MANAGER, ObjectId, RUN, copy};
 use crate::runbooks::view::roots::COPY_PAUSED_UNTIL;
-use crate::runbooks::view::workloads::STATEFUL_SET;
+use crate::runbooks::view::site::mapped;
+use crate::runbooks::view::workloads::{ETCD, STATEFUL_SET};
 
 /// Creates the namespace of the roots and that of the control plane, unless they exist.
 pub(super) async fn namespaces(at: Connection<'_>) -> Result<(), Fault> {
     for name in [&at.all.location.target.namespace, at.namespace] {
         let failed = || Fault::api(format!("create namespace {name}"));
-        let original = at.other().namespaces().get(name).await.map_err(failed())?;
+        let mut original = at.other().namespaces().get(name).await.map_err(failed())?;
+        crate::gitops::remove_marks(&mut original.metadata);
         let mut copy = Namespace::default();
         copy.metadata.name = Some(name.to_owned());
         copy.metadata.labels = original.metadata.labels;
@@ -59,7 +61,19 @@ pub(super) async fn etcd(at: Connection<'_>) -> Result<(), Fault> {
     applied.map_err(Fault::api("change ServiceAccount default"))?;
     let mut set = copy(&at.other().etcd_set().await.map_err(on_other(at))?);
     set.data["spec"]["replicas"] = 0.into();
-    at.in_plane("apps/v1", STATEFUL_SET).create(at.run, set).await.map(drop)
+    let (old, new) = (site::record(at.other()).await?, site::record(at).await?);
+    let lists = set.data["spec"]["template"]["spec"].as_object_mut().into_iter().flatten();
+    let parts = lists.filter_map(|(_, list)| list.as_array_mut()).flatten();
+    for image in parts.filter_map(|container| container.get_mut("image")) {
+        let Some(name) = image.as_str() else { continue };
+        let chosen = mapped(name, &at.all.options.image_mappings);
+        *image = chosen.unwrap_or_else(|| old.image_at(&new, name)).into();
+    }
+    let template = json!({ "spec": { "template": set.data["spec"]["template"] } });
+    let sets = at.in_plane("apps/v1", STATEFUL_SET);
+    sets.create(at.run, set).await?;
+    // After a failed trial, the caller may have given other mappings.
+    sets.merge(ETCD, template).await
 }
 
 pub(super) async fn settings(at: Connection<'_>, originals: &[ObjectId]) -> Result<(), Fault> {

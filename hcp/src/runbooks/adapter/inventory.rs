@@ -14,6 +14,7 @@ use crate::objects::{Objects, ObjectsError, Selector};
 use crate::runbooks::error::Fault;
 use crate::runbooks::view::inventory::{HostedNode, Inventory, LiveKeys, has_condition};
 use crate::runbooks::view::object::text;
+use crate::runbooks::view::settings::key_name;
 
 const PREFIX: &str = "/kubernetes.io/";
 
@@ -79,10 +80,4 @@ pub(super) async fn key_secrets(at: Connection<'_>) -> Result<BTreeMap<String, S
         Some((secret.name_any(), key_name(&key)))
     };
     Ok(at.beside_roots("v1", "Secret").list_with(named).await?.into_iter().collect())
-}
-
-/// Returns the name that HyperShift gives an `aescbc` key: its hash FNV-1, with 32 bits.
-fn key_name(key: &[u8]) -> String {
-    let step = |hash: u32, byte: &u8| hash.wrapping_mul(0x0100_0193) ^ u32::from(*byte);
-    format!("key-{}", key.iter().fold(0x811c_9dc5, step))
 }

@@ -15,7 +15,7 @@ use super::connection::{Connection, boxed};
 use super::objects::Objects;
 use super::{
     addresses, copy, disks, etcd, hosted_nodes, hosts, hub, inventory, network, pausing,
-    permissions, placement, saved_roots, script,
+    permissions, placement, saved_roots, script, site,
 };
 use crate::runbooks::decision::{Part, Probe, Seen, Views};
 use crate::runbooks::error::Fault;
@@ -48,11 +48,13 @@ pub(crate) async fn read(
         };
     }
     let view = &mut views.sites[at.side.index()];
-    let cluster = &at.cluster_name();
+    let (cluster, heartbeats) = (&at.cluster_name(), &at.memory.heartbeats);
     match part {
         Part::Identity => view.identity = seen!(identity(at)),
         Part::OperatorIsDown => view.operator_is_down = seen!(operator_is_down(at)),
         Part::Operator => view.operator = seen!(operator(at)),
+        Part::Record => view.record = seen!(site::record(at)),
+        Part::KeyObstacle => view.key_obstacle = Seen::Known(at.memory.key_obstacle.clone()),
         Part::Roots => view.roots = seen!(roots(at)),
         Part::SavedRoots => view.saved_roots = seen!(saved_roots::view(at)),
         Part::AllRoots => {
@@ -81,10 +83,7 @@ pub(crate) async fn read(
         Part::Signers => view.signers = seen!(signers(at)),
         Part::Lease => view.lease = seen!(at.leases().view(JOURNAL_LEASE)),
         Part::Machines => view.machines = seen!(machines(at)),
-        Part::LoadBalancers => {
-            view.load_balancers =
-                seen!(at.in_plane("v1", "Service").views_with("type", "LoadBalancer"));
-        }
+        Part::LoadBalancers => view.load_balancers = seen!(addresses::published_services(at)),
         Part::Routes => view.routes = seen!(at.in_plane("route.openshift.io/v1", "Route").views()),
         Part::NodePorts => view.node_ports = seen!(addresses::node_ports(at)),
         Part::NodeAddresses => view.node_addresses = seen!(addresses::of_nodes(at)),
@@ -96,9 +95,7 @@ pub(crate) async fn read(
         Part::Attachment => view.attachment = seen!(hub::attachment(at)),
         Part::UserVolumes => view.user_volumes = seen!(user_volumes(at)),
         Part::Network => view.network = seen!(network::view(at)),
-        Part::KnownNodes => {
-            view.known_nodes = Seen::Known(at.memory.heartbeats.lock().await.known());
-        }
+        Part::KnownNodes => view.known_nodes = Seen::Known(heartbeats.lock().await.known()),
         Part::Workloads => view.workloads = seen!(workloads(at)),
         Part::Claims => view.claims = seen!(claims(at)),
         Part::Disks => view.disks = seen!(disks::measure(at)),
@@ -113,7 +110,10 @@ pub(crate) async fn read(
         Part::HostedNodes => view.hosted_nodes = seen!(hosted_nodes::view(at)),
         Part::StopsGracefully => view.stops_gracefully = Seen::Known(at.all.options.graceful_stop),
         Part::ListeningSince => {
-            view.listening_since = Seen::Known(at.memory.heartbeats.lock().await.first_look);
+            view.listening_since = Seen::Known(heartbeats.lock().await.first_look);
+        }
+        Part::FirstHeartbeat => {
+            view.first_heartbeat = Seen::Known(heartbeats.lock().await.first_heard);
         }
         Part::RecoveryJob => view.recovery_job = seen!(recovery_job(at)),
         Part::Repairs => view.repairs = seen!(etcd::repairs(at)),
@@ -153,6 +153,9 @@ async fn probe(at: Connection<'_>, probe: &Probe) -> Result<bool, Fault> {
             let found = found.map_err(Fault::api(format!("read namespace {name}")))?;
             return Ok(found.is_some_and(|found| found.metadata.deletion_timestamp.is_none()));
         }
+        Probe::HasDefaultStorageClass => return site::has_default_class(at).await,
+        Probe::Permissions(_) | Probe::MayExec | Probe::MayRestartDns if at.all.only_reads => {}
+        Probe::MayRestartDns => return addresses::may_restart_dns(at).await,
         Probe::Permissions(moved) => permissions::require(at, moved).await?,
         Probe::ServesKind(kind) => {
             let ApiResource { plural, api_version, .. } = &kind.resource;

@@ -58,6 +58,6 @@ pub(super) async fn require_all(
     Err(Refusal::Permissions { side: at.side, denied, namespaces }.into())
 }
 
-async fn is_allowed(client: &Client, request: &Request) -> Result<bool, Fault> {
+pub(super) async fn is_allowed(client: &Client, request: &Request) -> Result<bool, Fault> {
     request.is_allowed(client).await.map_err(Fault::api("ask for permissions"))
 }

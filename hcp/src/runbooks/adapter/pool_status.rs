@@ -9,10 +9,8 @@ use serde_json::json;
 
 use super::objects::Objects;
 use crate::runbooks::error::Fault;
+use crate::runbooks::view::roots::CANONICAL_IMAGES;
 use crate::runbooks::view::{marks, object};
-
-/// The annotation that the operator gives to a pool without a version. It changes the hash of the pool if images are mirrored.
-const CANONICAL_IMAGES: &str = "hypershift.openshift.io/canonical-data-plane-images";
 
 /// Returns the copy of a `HostedCluster` or a node pool. That of a pool has the status that must move with it.
 pub(crate) fn copy_root(root: &DynamicObject) -> DynamicObject {

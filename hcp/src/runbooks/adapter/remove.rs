@@ -6,7 +6,7 @@ use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::connection::Connection;
+use super::connection::{Connection, unless_forbidden};
 use crate::runbooks::effect::Removal;
 use crate::runbooks::error::Fault;
 use crate::runbooks::reason::Wait;
@@ -14,9 +14,21 @@ use crate::runbooks::timing::STALL_TIMEOUT;
 use crate::runbooks::view::object::{HYPERSHIFT, REMOVED};
 
 /// The finalizers of the operators in a control plane, which have been stopped.
-const OPERATOR_FINALIZERS: [&str; 2] = [
+const OPERATOR_FINALIZERS: [&str; 5] = [
     "hypershift.openshift.io/control-plane-operator-finalizer",
     "hypershift.openshift.io/component-finalizer",
+    "hypershift.openshift.io/azure-private-link-service",
+    "hypershift.openshift.io/gcp-psc-customer",
+    "openstack.k-orc.cloud/image",
+];
+/// The kinds that have these finalizers.
+const FINALIZED: [(&str, &str); 6] = [
+    (HYPERSHIFT, "AWSEndpointService"),
+    (HYPERSHIFT, "AzurePrivateLinkService"),
+    (HYPERSHIFT, "GCPPrivateServiceConnect"),
+    ("openstack.k-orc.cloud/v1alpha1", "Image"),
+    ("apps/v1", "Deployment"),
+    ("v1", "Secret"),
 ];
 
 pub(super) async fn objects(at: Connection<'_>, removal: &Removal) -> Result<(), Fault> {
@@ -38,9 +50,10 @@ pub(super) async fn side(at: Connection<'_>, removal: &Removal) -> Result<(), Fa
     objects(at, removal).await?;
     // The operator on the other side replaces the endpoints in the network of the nodes. What
     // belongs to this side goes with the namespace.
-    for (api_version, kind) in [(HYPERSHIFT, "AWSEndpointService"), ("apps/v1", "Deployment")] {
+    for (api_version, kind) in FINALIZED {
         let collection = at.in_plane(api_version, kind);
-        for object in collection.list().await? {
+        // A role need not know other platforms. The wait for the namespace names what is left.
+        for object in unless_forbidden(collection.list().await)?.unwrap_or_default() {
             let mut finalizers = object.finalizers().to_vec();
             finalizers.retain(|finalizer| !OPERATOR_FINALIZERS.contains(&finalizer.as_str()));
             if finalizers != object.finalizers() {

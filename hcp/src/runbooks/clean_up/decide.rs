@@ -11,11 +11,11 @@ use crate::runbooks::recover::report;
 use crate::runbooks::rules::configuration::roots_of;
 use crate::runbooks::rules::fitness::is_available;
 use crate::runbooks::rules::sides::Sides;
-use crate::runbooks::rules::{addresses, contents, hosts, hub, removal, workloads};
+use crate::runbooks::rules::{addresses, contents, hosts, hub, owners, removal, workloads};
 use crate::runbooks::steps::{Row, row};
 use crate::runbooks::view::object::Object as _;
 use crate::runbooks::view::platform::NodeHome;
-use crate::runbooks::view::roots::{COPY_PAUSED_UNTIL, Cluster, Root};
+use crate::runbooks::view::roots::{Availability, COPY_PAUSED_UNTIL, Cluster, Root};
 
 /// The id with which a clean-up marks the namespace.
 pub(crate) const RUN: &str = "clean-up";
@@ -53,6 +53,10 @@ pub(crate) fn plan(sides: Sides<'_>) -> Decision<Option<Vec<Notice>>> {
         return Ok(None);
     }
     let mut notices = Vec::from_iter(contents::user_volumes(source)?.map(Notice::Unsaved));
+    if is_twin(sides, cluster)? {
+        notices.push(Notice::Twin);
+        notices.extend(cluster.uploaded_issuer.as_ref().map(|_| Notice::OidcOverwritten));
+    }
     if cluster.node_home == NodeHome::ManagementCluster {
         notices.push(Notice::VirtualMachinesEnd);
     } else {
@@ -79,6 +83,7 @@ pub(crate) fn decide(step: Step, sides: Sides<'_>) -> Decision {
         Step::Remove if source.roots()?.is_empty() && source.namespace()?.is_none() => Ok(()),
         Step::Remove => {
             removal::has_no_user_volumes(source)?;
+            owners::have_let_go(source)?;
             if let Some(nested) = source.nested_clusters()?.first() {
                 let name = nested.id.name.clone();
                 return refuse(Refusal::NestedCluster { side: source.side, name });
@@ -105,7 +110,8 @@ pub(crate) fn decide(step: Step, sides: Sides<'_>) -> Decision {
 }
 
 /// Returns the cluster on the destination. Refuses unless it has taken the place of that on the source.
-fn successor(Sides { source, destination, .. }: Sides<'_>) -> Decision<&Cluster> {
+fn successor(sides: Sides<'_>) -> Decision<&Cluster> {
+    let Sides { source, destination, .. } = sides;
     if source.identity()? == destination.identity()? {
         return refuse(Refusal::SameSides);
     }
@@ -117,6 +123,7 @@ fn successor(Sides { source, destination, .. }: Sides<'_>) -> Decision<&Cluster>
         None if source.namespace()?.as_ref().is_some_and(|old| old.removed_by.is_none()) => {
             not("the source has its namespace, but no HostedCluster")
         }
+        Some(_) if is_twin(sides, new)? => Ok(new),
         Some(old) if old.infra_id != new.infra_id || old.openshift_id != new.openshift_id => {
             not("the cluster of this name on the destination has other ids")
         }
@@ -125,6 +132,21 @@ fn successor(Sides { source, destination, .. }: Sides<'_>) -> Decision<&Cluster>
         }
         None | Some(_) => Ok(new),
     }
+}
+
+/// Returns `true` if a tool has created the cluster again on the source, after it has left.
+///
+/// The sides may be swapped, and a real copy may have lost the mark of its run. But it has the CAs
+/// of its original, and no run has begun to remove its namespace.
+fn is_twin(Sides { source, destination, .. }: Sides<'_>, real: &Cluster) -> Decision<bool> {
+    let Some(twin) = source.cluster()? else { return Ok(false) };
+    let is_newer = twin.created >= real.created && twin.meta().run.is_none();
+    let serves = real.meta().run.is_some() && real.availability == Availability::Available;
+    if !is_newer || !serves || twin.infra_id != real.infra_id {
+        return Ok(false);
+    }
+    Ok(source.namespace()?.as_ref().is_some_and(|old| old.removed_by.is_some())
+        || source.signers()?.get("root-ca") != destination.signers()?.get("root-ca"))
 }
 
 /// Waits for no operator, because the operator may be down while the controllers of the machines run.

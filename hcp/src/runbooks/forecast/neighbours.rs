@@ -11,18 +11,16 @@ use crate::runbooks::view::object::Object as _;
 pub(super) fn check(site: Site<'_>, stops: Stops, found: &mut Forecast) -> Decision {
     let roots = site.roots()?;
     let mut owners = Vec::new();
-    for owner in roots.all().filter_map(|root| root.owner) {
+    // A move refuses such a cluster.
+    for owner in roots.all().filter_map(|root| root.owner).filter(|_| stops != Stops::ControlPlane)
+    {
         if owners.contains(&owner) {
             continue;
         }
         owners.push(owner);
         let own: Vec<_> = roots.all().filter(|root| root.owner == Some(owner)).collect();
         let objects = some_of(own.iter().rev().map(|root| root.id()));
-        found.risks.push(if stops == Stops::ControlPlane {
-            Risk::OwnerRecreates { owner, objects }
-        } else {
-            Risk::OwnerMayUnpause { owner, objects }
-        });
+        found.risks.push(Risk::OwnerMayUnpause { owner, objects });
     }
     let Some(cluster) = &roots.cluster else { return Ok(()) };
     if cluster.is_rotating {

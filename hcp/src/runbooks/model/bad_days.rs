@@ -143,6 +143,7 @@ fn kubectl(words: &[&str], world: &mut World) {
         ["patch", "pv", ..] | ["delete", "pod", _] => {}
         ["patch", "pvc", claim, ..] => view.full_disks.retain(|member| !claim.ends_with(member)),
         ["patch", "resourcequota", ..] => view.overdrafts.clear(),
+        ["patch", "hostedcluster/prod", ..] => view.cluster().root.owner = None,
         ["patch", "hostedcluster", .., patch] => {
             let managed = &mut view.cluster().managed_keys;
             assert_eq!(patch.contains("activeKey"), managed.is_some(), "{patch}");
@@ -310,7 +311,7 @@ fn a_move_never_makes_a_bad_day_worse() {
         }
         ends_well(day.play::<MoveState>(world)?)
     });
-    assert_eq!(followed, ["node-silent", "pause-removed"].into());
+    assert_eq!(followed, ["node-silent", "owner-recreates", "pause-removed"].into());
 }
 
 #[test]

@@ -245,3 +245,20 @@ fn a_clean_up_removes_only_the_older_copy_of_a_cluster_that_serves() {
         (expected, clean(&mut world, 0).err())
     }));
 }
+
+#[test]
+fn a_clean_up_removes_a_twin_but_no_real_copy_that_has_lost_its_mark() {
+    let rows =
+        [("", true, false), ("owner-recreates", true, true), ("not-superseded", false, false)];
+    assert_rows(rows.into_iter().map(|(expected, has_new_cas, is_synced)| {
+        let mut world = returned();
+        let twin = &mut world.views.sites[SOURCE];
+        twin.cluster().created = Some(world.now);
+        twin.cluster().root.owner = is_synced.then_some(crate::GitOps::ArgoCd);
+        twin.signers.retain(|_, _| !has_new_cas);
+        let exit = clean(&mut world, 0).err();
+        world.settle();
+        assert!(exit.is_some() || world.check_end(DESTINATION).is_ok());
+        (expected, exit)
+    }));
+}

@@ -9,6 +9,7 @@ use serde_json::json;
 use super::samples::{self, CLUSTER_API, DEPLOYMENTS, MACHINES};
 use super::world::{Broken, DESTINATION, Data, SOURCE, World};
 use crate::runbooks::effect::ScriptArguments;
+use crate::runbooks::view::addresses::ExternalDns;
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::{Meta, Object as _};
 use crate::runbooks::view::roots::Availability;
@@ -180,13 +181,25 @@ impl World {
         }
     }
 
+    pub(super) fn restart_dns(&mut self, side: usize) {
+        self.hidden[side].has_stale_zone = false;
+        if let ExternalDns::Installed { cache: Some(cache), .. } =
+            &mut *self.views.sites[side].external_dns
+        {
+            cache.emptied = Some(self.now);
+        }
+    }
+
     /// DNS changes only when the side that it leads to has no load balancer. A person leads the
     /// address of node ports to the side that serves, where nodes call the ports that they know.
     fn nodes(&mut self, side: usize) {
         let view = &self.views.sites[side];
         let has_ports = view.plane_settings.iter().any(|service| !service.node_ports.is_empty());
         let is_published = !view.load_balancers.is_empty() || (has_ports && self.serves(side));
-        if is_published && self.views.sites[self.dns].load_balancers.is_empty() {
+        let is_free = self.views.sites[self.dns].load_balancers.is_empty();
+        let has_cache = matches!(*view.external_dns, ExternalDns::Installed { cache: Some(_), .. });
+        self.hidden[side].has_stale_zone |= has_cache && !is_free && self.dns != side;
+        if is_published && is_free && !self.hidden[side].has_stale_zone {
             self.dns = side;
         }
         let arrive = self.dns == side && self.serves(side);
@@ -195,6 +208,7 @@ impl World {
         if !arrive {
             view.live_nodes.clear();
         } else if view.live_nodes.is_empty() {
+            *view.first_heartbeat = Some(self.now);
             view.live_nodes.extend(self.nodes.iter().copied().map(str::to_owned));
         }
         // The restored data show ready nodes, whether or not they reach this side.

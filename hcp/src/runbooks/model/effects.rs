@@ -101,6 +101,7 @@ impl World {
             Effect::ProtectHosts(ids) => protect(view, ids),
             Effect::ForgetHosts(removal) => self.delete_hosts(index, &removal.objects),
             Effect::ChangeHub(_, change) => self.change_hub(change),
+            Effect::RestartDns => self.restart_dns(index),
             Effect::RestartNetwork(names) => self.delete_ovn_pods(names),
             Effect::RemoveRoots(removal) => self.remove(index, &removal.objects),
             Effect::RemoveSide(removal) => {

@@ -68,7 +68,7 @@ fn lose_backup(run: &mut Move) {
 fn lose_external_dns(run: &mut Move) {
     run.source().cluster().addresses.host_names.insert("api.test".into());
     *run.source().external_dns =
-        ExternalDns::Installed { is_ready: true, domains: Vec::new(), owner: None };
+        ExternalDns::Installed { is_ready: true, domains: Vec::new(), owner: None, cache: None };
 }
 
 fn add_working_deployment(run: &mut Move) {

@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 use hcp_core::jiff::Timestamp;
 use hcp_core::platform::PlatformType;
 use hcp_etcd::backup::Backup;
-use serde_json::{from_value, json};
+use serde_json::json;
 
 use super::bare_metal;
 use super::process::Direction::{self, Undo};
@@ -16,6 +16,7 @@ use crate::runbooks::decision::{Decision, Views};
 use crate::runbooks::effect::Effect;
 use crate::runbooks::journal::record::decode;
 use crate::runbooks::location::Side;
+use crate::runbooks::reason::Refusal;
 use crate::runbooks::recover::look::{Look, SilentNodes};
 use crate::runbooks::recover::state::RecoverState;
 use crate::runbooks::recover::table::Step::{
@@ -116,6 +117,10 @@ fn add_backup(world: &mut World, change: impl FnOnce(&mut Backup)) {
     backups.insert(0, backup);
 }
 
+fn upgrade_after_backup(world: &mut World, version: &str) {
+    world.views.sites[SOURCE].inventory.version = Some(version.to_owned());
+}
+
 #[rustfmt::skip]
 const OBSTACLES: &[(&str, Change<World>)] = &[
     ("no-whole-backup", |world| *world.views.sites[DESTINATION].backups = vec![samples::backup(9)]),
@@ -125,9 +130,9 @@ const OBSTACLES: &[(&str, Change<World>)] = &[
     ("newer-manifest", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2020, &json!({ "id": "newer-format", "format": 9 })))),
     ("newest-backup-in-doubt: missing or cut", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2099, &json!({ "id": "snapshot-lost" })))),
     ("", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2020, &json!({ "id": "snapshot-lost" })))),
-    ("key-not-in-backup", |world| add_backup(world, |backup| {
-        backup.unsaved_keys = from_value(json!([{ "provider": "aescbc", "name": "key-1" }])).unwrap();
-    })),
+    ("key-not-in-backup", |world| *world.views.sites[SOURCE].key_obstacle = Some(Refusal::KeyNotInBackup { key: "key-1".into() })),
+    ("data-newer: 4.19.0", |world| upgrade_after_backup(world, "4.19.0")),
+    ("", |world| upgrade_after_backup(world, "4.18.9")),
     ("cluster-exists", |world| world.views.sites[DESTINATION].roots.cluster = Some(samples::cluster())),
     ("namespace-taken", |world| *world.views.sites[DESTINATION].namespace = Some(Namespace::default())),
     ("", |world| world.views.sites[DESTINATION].namespace.get_or_insert_default().run = Some("killed".into())),

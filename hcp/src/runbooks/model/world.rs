@@ -71,6 +71,8 @@ pub(crate) struct Hidden {
     pub(crate) saved_nodes: Vec<String>,
     /// `true` while a policy removes each pause of the `HostedCluster`.
     pub(crate) removes_pauses: bool,
+    /// `true` while external DNS has the records of the other side in its cache.
+    pub(crate) has_stale_zone: bool,
     /// The number of restores that each member's volume has got.
     #[cfg(test)]
     pub(crate) restores: [usize; 3],

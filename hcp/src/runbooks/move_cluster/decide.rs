@@ -1,12 +1,12 @@
 //! The decision of a move: the guards of its step, then the work of that step.
 
 use super::guards::{expected, holds, needs, ownership, signers, writes};
-use super::look::Look;
+use super::look::{Look, wanted_nodes};
 use super::state::Event;
 use super::table::{Guard, Step};
 use super::{forward, obstacles, outage, plan, tail, undo};
 use crate::runbooks::decision::Decision;
-use crate::runbooks::rules::addresses;
+use crate::runbooks::rules::{addresses, dns};
 use crate::runbooks::steps::RunState as _;
 
 /// Decides what the run does next. This is pure: `look` has the state, the views and the time.
@@ -66,6 +66,10 @@ fn check(guard: Guard, look: Look<'_>) -> Decision {
         Guard::SourceStopped => holds::source_stopped(look),
         Guard::AddressesFollow => obstacles::addresses_still_follow(look),
         Guard::SourceUnpublished => addresses::unpublish(look.source),
+        Guard::NamesFollow => {
+            let wanted = wanted_nodes(look.choices, look.state);
+            dns::refresh(look.staying(), look.leaving(), wanted.values().any(|nodes| *nodes > 0))
+        }
         Guard::SourceEtcdUp => holds::source_etcd_up(look),
         Guard::DestinationDown => holds::destination_down(look),
     }

@@ -8,7 +8,7 @@ use super::guards::{expected, nodes, ownership, signers};
 use super::look::Look;
 use super::state::{Baseline, Event};
 use super::table::Transfer;
-use super::{machines, network};
+use super::{machines, network, outage};
 use crate::runbooks::decision::{Decision, Probe, Site, refuse};
 use crate::runbooks::effect::{Effect, Origin};
 use crate::runbooks::reason::{Refusal, Remedy};
@@ -216,7 +216,7 @@ pub(super) fn start_pools(look: Look<'_>) -> Decision<Event> {
         Transfer::BaseAndTail => Some(best_backup(destination)?.clone()),
         Transfer::Whole => None,
     };
-    Ok(Event::PoolsStarted { network_left, backup })
+    Ok(Event::PoolsStarted { network_left, backup, reached: outage::reached(look)? })
 }
 
 pub(super) fn remove_source(look: Look<'_>) -> Decision<Event> {

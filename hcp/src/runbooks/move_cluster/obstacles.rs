@@ -3,11 +3,11 @@
 use super::guards::ownership;
 use super::look::Look;
 use crate::runbooks::decision::{Decision, Site, all_of, refuse, refuse_each, wait};
-use crate::runbooks::forecast::{Stops, allows_stop};
+use crate::runbooks::forecast::{Forecast, Stops, allows_stop, compare_sites};
 use crate::runbooks::reason::{Refusal, Wait};
 use crate::runbooks::rules::machines::rolling_pools;
 use crate::runbooks::rules::{
-    addresses, configuration, contents, destination, fitness, hosts, removal, workloads,
+    addresses, configuration, contents, destination, fitness, hosts, owners, removal, workloads,
 };
 use crate::runbooks::view::object::Object;
 use crate::runbooks::view::platform::NodeHome;
@@ -43,6 +43,8 @@ pub(super) fn can_start_again(look: Look<'_>) -> Decision {
         addresses::is_published(destination).map(drop),
         destination::operator_is_up(destination),
         allows_stop(source, Stops::ControlPlane),
+        owners::have_let_go(source),
+        compare_sites(look.sides(), Stops::ControlPlane).and_then(Forecast::verdict),
         workloads::etcd_can_restart(source),
         source.workloads().and_then(|found| workloads::none_rolls_out(source, found.deployments())),
         ownership::hosts_only(source, Some(&cluster.id().uid)),

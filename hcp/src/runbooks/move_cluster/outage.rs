@@ -16,6 +16,11 @@ use crate::runbooks::reason::Refusal;
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::timing::ATTEMPT_TIMEOUT;
 
+/// The longest gap between a ready API and the first look at its nodes that counts as downtime.
+const UNWATCHED_SECONDS: i64 = 120;
+/// The time in which a node that reaches the API has renewed its Lease twice.
+const SILENT_SECONDS: i64 = 25;
+
 /// Returns the expected outage of a move that has not stopped the API yet.
 pub(super) fn estimate(look: Look<'_>) -> Decision<Option<Estimate>> {
     let state = look.state;
@@ -26,7 +31,22 @@ pub(super) fn estimate(look: Look<'_>) -> Decision<Option<Estimate>> {
     let members = if_answered(look.source.etcd())?.into_iter().flat_map(|etcd| &etcd.members);
     let size = members.filter_map(|member| Some(member.status.as_ref().ok()?.db_size)).max();
     let starts = Starts::of(look.source.workloads()?);
-    Ok(size.map(|size| starts.moving(size)))
+    let has_balancers = !look.source.load_balancers()?.is_empty();
+    Ok(size.map(|size| starts.moving(size).with_load_balancers(has_balancers)))
+}
+
+/// Returns the time at which the first node has reached the side that stays. `None` if this process
+/// has resumed the run much later, and found the nodes there.
+pub(super) fn reached(look: Look<'_>) -> Decision<Option<Timestamp>> {
+    let (site, downtime) = (look.staying(), look.state.downtime);
+    let (Some(stop), Some(listening)) = (downtime.since, *site.listening_since()?) else {
+        return Ok(None);
+    };
+    let ready = downtime.longest.unwrap_or(0).cast_signed();
+    let was_watched = listening.duration_since(stop).as_secs() - ready < UNWATCHED_SECONDS;
+    let follows_silence =
+        |heard: Timestamp| heard.duration_since(listening).as_secs() > SILENT_SECONDS;
+    Ok(site.first_heartbeat()?.filter(|heard| was_watched || follows_silence(*heard)))
 }
 
 /// Returns the end of the caller's patience, while the API is down and the destination has not served.

@@ -8,7 +8,7 @@ use super::obstacles;
 use super::state::{Baseline, MoveState};
 use super::table::Step;
 use crate::runbooks::decision::{Decision, Next, Site, Views, if_answered, refuse};
-use crate::runbooks::forecast::{Stops, forecast};
+use crate::runbooks::forecast::{Stops, compare_sites, forecast};
 use crate::runbooks::location::Side;
 use crate::runbooks::notice::{self, Notice};
 use crate::runbooks::options::MoveChoices;
@@ -106,7 +106,8 @@ pub(crate) fn risks(look: Look<'_>) -> Decision<Vec<Risk>> {
     if look.state.is_undo() || look.state.phase.has_reached(Step::StopSource) {
         return Ok(Vec::new());
     }
-    Ok(forecast(look.source, Stops::ControlPlane, None)?.risks)
+    let of_stop = forecast(look.source, Stops::ControlPlane, None)?.risks;
+    Ok([of_stop, compare_sites(look.sides(), Stops::ControlPlane)?.risks].concat())
 }
 
 /// Returns the cluster as it is now.

@@ -134,6 +134,10 @@ pub(crate) enum Event {
     PoolsStarted {
         network_left: Option<String>,
         backup: Option<Arc<Backup>>,
+        reached: Option<Timestamp>,
+    },
+    ChecksStarted {
+        reached: Option<Timestamp>,
     },
     /// The destination may have got its first write during its stop, so the route can change.
     DestinationStopped {
@@ -169,6 +173,12 @@ impl MoveState {
 
     pub(crate) fn replicas_of(&self, workload: &str) -> i32 {
         self.before.replicas.get(workload).copied().unwrap_or(0)
+    }
+
+    fn note_arrival(&mut self, reached: Option<Timestamp>) {
+        if let Some(time) = reached {
+            self.downtime.end(time);
+        }
     }
 
     /// Returns the number of a step in the plan of the move.
@@ -273,8 +283,11 @@ impl RunState for MoveState {
                 self.before.working.extend(working);
             }
             Event::SourceStopped(time) => self.downtime.begin(time),
-            Event::ApiStarted(time) => self.downtime.end(time),
-            Event::PoolsStarted { network_left, backup } => {
+            Event::ApiStarted(time) if self.phase.is_early_undo() => self.downtime.end(time),
+            Event::ApiStarted(time) => self.downtime.lasts_until(time),
+            Event::ChecksStarted { reached } => self.note_arrival(reached),
+            Event::PoolsStarted { network_left, backup, reached } => {
+                self.note_arrival(reached);
                 self.network_left = network_left;
                 self.backups.arrived = backup;
             }
@@ -294,6 +307,10 @@ impl RunState for MoveState {
                 self.copies.signers = signers;
             }
             Event::DestinationStopped { at, phase, stops } => {
+                if self.phase.has_reached(Step::StartPools) {
+                    // The destination may have served for days.
+                    self.downtime.since = None;
+                }
                 self.downtime.begin(at);
                 self.phase = phase;
                 self.stops = stops;

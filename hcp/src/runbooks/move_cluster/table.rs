@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use self::Guard::{
-    AddressesFollow, AsExpected, BaseServes, DestinationDown, Fit, Movable, NoLateWrites,
-    NoOtherCluster, NoTakeover, PlanHolds, RouteHolds, SameDestination, SignersKept, SourceEtcdUp,
-    SourcePaused, SourceStopped, SourceUnpublished,
+    AddressesFollow, AsExpected, BaseServes, DestinationDown, Fit, Movable, NamesFollow,
+    NoLateWrites, NoOtherCluster, NoTakeover, PlanHolds, RouteHolds, SameDestination, SignersKept,
+    SourceEtcdUp, SourcePaused, SourceStopped, SourceUnpublished,
 };
 use crate::runbooks::steps::{self, row};
 
@@ -94,6 +94,8 @@ pub(crate) enum Guard {
     SourceStopped,
     /// The source has no routes and load balancers, so that DNS follows the destination.
     SourceUnpublished,
+    /// External DNS on the side that stays has forgotten the records of the other one.
+    NamesFollow,
     /// etcd on the source has its replicas. An undo may have stopped it before it changed its route.
     SourceEtcdUp,
     /// A destination that answers runs no control plane. An operator or Argo CD may start one again.
@@ -150,7 +152,7 @@ const FORWARD: [Row; 13] = [
           SignersKept, Fit, AddressesFollow, SourceUnpublished]),
     row(Step::StartPools, "let the destination look after the machines",
         &[SameDestination, NoTakeover, NoLateWrites, SourcePaused, SourceStopped, AsExpected,
-          SignersKept, SourceUnpublished, Fit])
+          SignersKept, SourceUnpublished, NamesFollow, Fit])
         .until("all Deployments run, the machines are the same, their nodes have found the \
                 destination, and it has a backup").slow(),
     row(Step::RemoveSource, "remove the cluster from the source",
@@ -204,7 +206,7 @@ const UNPAUSE: Row = row(
 const START_CHECKS: Row = row(
     Step::StartChecks,
     "let the source repair machines again",
-    &[DestinationDown, AsExpected, RouteHolds, Fit],
+    &[DestinationDown, AsExpected, RouteHolds, NamesFollow, Fit],
 )
 .until("the API has its names again, and all nodes have found the source");
 const REMOVE_DESTINATION: Row = row(

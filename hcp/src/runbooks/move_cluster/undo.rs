@@ -4,10 +4,10 @@ use hcp_core::jiff::SignedDuration;
 
 use super::guards::{expected, holds, needs, nodes, ownership, signers, writes};
 use super::look::Look;
-use super::machines;
 use super::phase::Route;
 use super::state::{Event, Stops};
 use super::table::Step;
+use super::{machines, outage};
 use crate::runbooks::decision::{Decision, Next, if_answered, refuse, wait};
 use crate::runbooks::effect::{Effect, Removal};
 use crate::runbooks::reason::{Refusal, Remedy, Wait};
@@ -127,7 +127,7 @@ pub(super) fn start_checks(look: Look<'_>) -> Decision<Event> {
     }
     nodes::are_served(look)?;
     set_pause(source, checks, None)?;
-    Ok(Event::Done)
+    Ok(Event::ChecksStarted { reached: outage::reached(look)? })
 }
 
 pub(super) fn remove_destination(look: Look<'_>) -> Decision<Event> {

@@ -5,10 +5,11 @@ use hcp_core::jiff::Timestamp;
 use super::placement::{Unplaced, fence};
 use super::remedy::{ANEW, BY_HAND, Change, GIVE_UP, Remedy, TOUCH_NOTHING};
 use super::text::reasons;
+use crate::GitOps;
 use crate::NextAction::{
-    self, AbandonUndo, DeliverThroughApiServer, ExpectNodes, GiveHub, GiveStoreCa,
-    GiveUpDestination, LeaveSilentNodes, MoveAddressesByHand, NameBackup, RestoreAnew, SkipTrial,
-    Undo, Wait,
+    self, AbandonUndo, CleanUp, DeliverThroughApiServer, ExpectNodes, GiveHub, GiveStoreCa,
+    GiveUpDestination, LeaveSilentNodes, MoveAddressesByHand, NameBackup, NameRecoveredRelease,
+    NameSite, RestoreAnew, SkipTrial, SupplyKey, Undo, Wait,
 };
 use crate::runbooks::location::Side;
 
@@ -457,7 +458,9 @@ reasons! {
     NestedCluster { side: Side, name: String } = "nested-cluster" {
         place: "HostedCluster {namespace}/{name} on the {side}",
         problem: "the move would delete namespace {namespace}, which contains HostedCluster {name}",
-        remedy: "take that cluster away first",
+        remedy: "do not delete it, because its operator would delete what the running cluster \
+            needs; clean up a twin on the source, or else {BY_HAND}",
+        next: [CleanUp],
     }
 
     // During a move
@@ -888,10 +891,62 @@ reasons! {
     }
     KeyNotInBackup { key: String } = "key-not-in-backup" {
         place: "the store",
-        problem: "Secrets in the backup need the encryption key {key}, which \
-                  spec.secretEncryption of the saved cluster does not name",
-        remedy: "name a backup from before or after the rotation of the key",
+        problem: "Secrets in the backup need the encryption key {key}, which its objects lack",
+        remedy: "supply that key, or name a backup from before or after its rotation",
+        next: [SupplyKey, NameBackup],
+    }
+    TooManyKeys { keys: String } = "too-many-keys" {
+        place: "the store",
+        problem: "Secrets in the backup need more encryption keys than a new control plane keeps: \
+            {keys}",
+        remedy: "name a backup or a moment from before or after that rotation",
         next: [NameBackup],
+    }
+    DataNewer { data: String, objects: String } = "data-newer" {
+        place: "the store",
+        problem: "the data are from OpenShift {data}, but the saved HostedCluster has {objects}",
+        remedy: "name the release image of the data, or a backup from before the upgrade",
+        next: [NameRecoveredRelease, NameBackup],
+    }
+    OwnerRecreates { owner: GitOps, objects: String, command: String } = "owner-recreates" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{owner} owns {objects}, and would create a twin of the cluster on the source",
+        remedy: "hand the cluster over: switch off its sync, run this on the source, and only then \
+            take these objects out of Git or the policy, with pruning off",
+        commands: [command],
+    }
+    MirrorDiffers { pools: String, image: String } = "mirror-differs" {
+        place: "Deployment hypershift/operator on the destination",
+        problem: "the destination names the release's images otherwise ({image}), so it would \
+            replace the nodes of {pools} during the move",
+        remedy: "give both operators the same --registry-overrides, and wait for the rollout",
+    }
+    NoPrivatePlatform { platform: String } = "no-private-platform" {
+        place: "Deployment hypershift/operator on the destination",
+        problem: "{cluster} is private, but the destination creates no private endpoints",
+        remedy: "install its operator with --private-platform={platform}",
+    }
+    PrivateOnAzure = "private-on-azure" {
+        place: "HostedCluster {cluster}",
+        problem: "on Azure, the private endpoint of the nodes would keep pointing at the source",
+        remedy: "leave this cluster on its management cluster",
+    }
+    Contested { what: String, other: String } = "contested" {
+        place: "the destination",
+        problem: "{other} also needs {what}",
+        remedy: "recover one of the two at another site",
+    }
+    SeveralSites { sites: String } = "several-sites" {
+        place: "the store",
+        problem: "the clusters come from several management clusters, and some may still run: \
+            {sites}",
+        remedy: "name the one that is lost",
+        next: [NameSite],
+    }
+    SourceRecords { time: Timestamp } = "source-records" {
+        place: "the store",
+        problem: "{cluster} was backed up or recorded at {time:.0}, so its source is not off",
+        remedy: "move the cluster, or switch the source off",
     }
     ClusterExists { is_deleted: bool } = "cluster-exists" {
         place: "HostedCluster {cluster} on the destination",

@@ -7,6 +7,8 @@ use hcp_etcd::backup::Backup;
 
 use crate::NextAction;
 
+pub(super) const RESTART_DNS: &str =
+    "kubectl -n hypershift rollout restart deployment/external-dns";
 pub(super) const BY_HAND: &str = "see \"Rescue by hand\" in docs/RESCUE.md";
 pub(super) const ANEW: &str = "replace this restore by a new one, and name its backup";
 pub(super) const GIVE_UP: &str = "undo and give up the destination, which loses all writes there";

@@ -1,9 +1,12 @@
 //! Everything that a plan or a result warns of. The worst comes first. Programs rely on the ids.
 
+use hcp_core::jiff::SignedDuration;
+
 use super::placement::Unplaced;
+use super::remedy::RESTART_DNS;
 use super::text::reasons;
 use crate::GitOps;
-use crate::NextAction::{RepairEtcd, StopGracefully};
+use crate::NextAction::{MapImage, RepairEtcd, SkipDnsRestart, StopGracefully};
 
 reasons! {
     /// A consequence that a person must know of. It does not stop the run.
@@ -15,11 +18,52 @@ reasons! {
         remedy: "bring a node back, or follow the commands that this step prints; delete no claim \
             before",
     }
-    OwnerRecreates { owner: GitOps, objects: String } = "owner-recreates" {
-        place: "HostedCluster {cluster} on the source",
-        problem: "{owner} owns {objects}, and may create a second cluster with the same machines \
-            on the source",
-        remedy: "switch off its sync before the move, without deleting the objects",
+    TooFewNodes { found: usize, members: usize } = "too-few-nodes" {
+        place: "the nodes of the destination",
+        problem: "the destination has nodes for {found} of etcd's {members} members",
+        remedy: "add ready nodes that fit the selector, the tolerations and the zones of etcd",
+    }
+    NoDefaultClass = "no-default-storage-class" {
+        place: "the destination",
+        problem: "etcd names no storage class, and the destination has no default one",
+        remedy: "mark one as the default, or create volumes without a class",
+    }
+    EndpointStays = "endpoint-stays" {
+        place: "the network of the nodes",
+        problem: "on Azure, an existing private endpoint keeps pointing at the old site",
+        remedy: "delete it before the control plane starts",
+    }
+    PoolsRoll { pools: String } = "pools-roll" {
+        place: "Deployment hypershift/operator on the destination",
+        problem: "the destination has another mirror, so it will roll all nodes of {pools}",
+        remedy: "to avoid that, give its operator the --registry-overrides of the source",
+    }
+    MachinesOutdated { machines: String } = "machines-outdated" {
+        place: "the store",
+        problem: "the data have no ready Node for {machines}, so the recovery may wait for ever",
+        remedy: "when the other nodes have reported, go on without these",
+    }
+    NoOidcBucket = "no-oidc-bucket" {
+        place: "Deployment hypershift/operator on the destination",
+        problem: "the destination has no OIDC bucket, so its operator will report an error",
+        remedy: "install it with the --oidc-storage-provider-s3 flags of the source",
+    }
+    OidcBucketDiffers { issuer: String, bucket: String } = "oidc-bucket-differs" {
+        place: "HostedCluster {cluster}",
+        problem: "the IAM roles trust {issuer}, but the destination uploads to the bucket {bucket}",
+        remedy: "keep the old bucket; if its documents are gone, copy those of the new one there",
+    }
+    DnsStaysCached { lifetime: SignedDuration } = "dns-stays-cached" {
+        place: "Deployment hypershift/external-dns on the destination",
+        problem: "the cache of external DNS can prolong the downtime by {lifetime:#}, and this run \
+            may not restart it",
+        remedy: "when the old records are gone, run this on the destination",
+        commands: [RESTART_DNS],
+    }
+    EndpointReplaced = "endpoint-replaced" {
+        place: "the network of the nodes",
+        problem: "the destination replaces the private endpoint, and no test has covered that",
+        remedy: "try it with a test cluster first",
     }
     ReleaseDiffers { saved: String, running: String } = "release-differs" {
         place: "HostedCluster {cluster}",
@@ -100,6 +144,31 @@ reasons! {
         problem: "the fast stop loses the audit events that the webhook has not received yet",
         remedy: "to keep them, stop the API servers gracefully, which takes 70 seconds",
         next: [StopGracefully],
+    }
+    PartsBroken { names: String } = "parts-broken" {
+        place: "the Deployments in {namespace} on the source",
+        problem: "these parts had no ready pod on the source, and may stay broken: {names}",
+    }
+    ImageFollows { image: String } = "image-follows-mirror" {
+        place: "StatefulSet {namespace}/etcd on the destination",
+        problem: "the sites have different mirrors, so etcd pulls {image}, unless you map it",
+        next: [MapImage],
+    }
+    DnsRestart = "dns-restart" {
+        place: "Deployment hypershift/external-dns on the destination",
+        problem: "the run restarts external DNS on the destination, which all its clusters share, \
+            to empty its cache",
+        next: [SkipDnsRestart],
+    }
+    // A recovery would leave work for a person, which the text names.
+    ManualWork { what: String } = "manual-work" {
+        place: "HostedCluster {cluster}",
+        problem: "{what}",
+    }
+    // The backup or the recording has a limit that does not prevent a recovery.
+    Noticed { what: String } = "notice" {
+        place: "HostedCluster {cluster}",
+        problem: "{what}",
     }
     NotChecked { what: &'static str, cause: String } = "not-checked" {
         place: "HostedCluster {cluster}",

@@ -1,7 +1,7 @@
 //! Everything that a step can wait for. Programs rely on the ids.
 
 use super::placement::{Unplaced, fence};
-use super::remedy::{ANEW, GIVE_UP, Remedy};
+use super::remedy::{ANEW, GIVE_UP, RESTART_DNS, Remedy};
 use super::text::reasons;
 use crate::NextAction::{
     ExpectNodes, GiveStoreCa, GiveUpDestination, LeaveSilentNodes, MoveAddressesByHand,
@@ -13,6 +13,16 @@ reasons! {
     /// The part of a step's goal that is missing.
     Wait(cluster, namespace):
 
+    OldRecordsRemain = "old-records-remain" {
+        place: "the DNS zone of {cluster}",
+        problem: "external DNS on the other side must delete its records first",
+    }
+    DnsCached { side: Side } = "dns-cached" {
+        place: "Deployment hypershift/external-dns on the {side}",
+        problem: "no node reaches the {side}, whose external DNS may have the old records in its cache",
+        remedy: "when these records are gone, run this on the {side}",
+        commands: [RESTART_DNS],
+    }
     // Requests
     // A request to a Kubernetes API, etcd or the store has failed, and is repeated.
     RequestFailed { cause: String } = "request-failed" {

@@ -37,6 +37,7 @@ pub(super) fn await_nodes(look: Look<'_>) -> Decision<BTreeSet<String>> {
     {
         return wait(Wait::Listening);
     }
+    rules::dns::refresh(destination, look.archive, look.silent_nodes == SilentNodes::Await)?;
     if look.silent_nodes == SilentNodes::Await {
         all_report(look, live)?;
     }

@@ -2,20 +2,33 @@
 
 use std::collections::BTreeSet;
 
+use hcp_core::version::ReleaseVersion;
 use hcp_etcd::backup::Backup;
 
 use super::look::Look;
 use super::report::Nodes;
 use super::state::RecoverState;
 use crate::runbooks::decision::{Decision, Site, all_of, if_answered, refuse, refuse_each};
-use crate::runbooks::effect::joined;
-use crate::runbooks::forecast::{Stops, forecast};
+use crate::runbooks::effect::{joined, some_of};
+use crate::runbooks::forecast::{Forecast, Stops, compare_sites, forecast};
 use crate::runbooks::notice::{self, Notice};
 use crate::runbooks::reason::{Refusal, Risk};
 use crate::runbooks::rules::{
     addresses, backups, configuration, contents, destination, hosts, machines, refill, space,
 };
 use crate::runbooks::view::addresses::Addresses;
+use crate::runbooks::view::object::Object;
+
+/// The risks with which a recovery begins, but does not end well without a person.
+pub(crate) const NEEDS_HELP: [&str; 7] = [
+    "endpoint-stays",
+    "machines-outdated",
+    "manual-work",
+    "no-default-storage-class",
+    "no-oidc-bucket",
+    "pools-roll",
+    "too-few-nodes",
+];
 
 /// Returns the state in which the recovery begins or continues. The archive is not open yet.
 pub(crate) fn choose(
@@ -70,7 +83,6 @@ fn newest(destination: Site<'_>) -> Decision<Backup> {
 /// Refuses with every obstacle to the start of a recovery. Otherwise, returns its risks.
 pub(crate) fn has_no_obstacle(look: Look<'_>) -> Decision<Vec<Risk>> {
     let Look { state, archive, destination, .. } = look;
-    let lost_keys = state.backup.unsaved_keys.iter().filter(|key| key.provider == "aescbc");
     all_of([
         destination::supports(look.sides(), look.original()?),
         destination::operator_is_up(destination),
@@ -81,11 +93,65 @@ pub(crate) fn has_no_obstacle(look: Look<'_>) -> Decision<Vec<Risk>> {
         hosts::have_namespace(look.sides()),
         addresses::ports_are_free(look.sides()),
         refill::can_deliver(destination, &state.backup),
-        refuse_each(lost_keys.map(|key| Refusal::KeyNotInBackup { key: key.name.clone() })),
+        refuse_each(archive.key_obstacle()?.clone()),
+        compare_sites(look.sides(), Stops::Nothing).and_then(Forecast::verdict),
         space::fits_template(archive, &state.backup),
     ])?;
     // This downloads the whole backup, so the quick answers do not wait for it.
-    Ok(forecast(archive, Stops::Nothing, Some(&state.backup))?.risks)
+    let mut risks = forecast(archive, Stops::Nothing, Some(&state.backup))?.risks;
+    objects_fit_data(look)?;
+    risks.extend(compare_sites(look.sides(), Stops::Nothing)?.risks);
+    risks.extend(outdated_machines(look)?);
+    if look.original()?.history.is_empty() {
+        let cause = "its image names no version".to_owned();
+        risks.push(Risk::NotChecked { what: "the release", cause });
+    }
+    Ok(risks)
+}
+
+/// Refuses to create a control plane that lacks a key of the data, or is older than they are.
+/// The journal keeps neither a key nor a release that the caller gives, so each process asks.
+pub(crate) fn objects_fit_data(look: Look<'_>) -> Decision {
+    let backup = &look.state.backup;
+    if look.destination.cluster()?.is_some() {
+        return Ok(());
+    }
+    refuse_each(look.archive.key_obstacle()?.clone())?;
+    let cluster = look.original()?;
+    let parse = |text: &String| text.parse::<ReleaseVersion>().ok();
+    let installed = cluster.history.first().map(|newest| &newest.version);
+    let objects = cluster.wanted_version.as_ref().or(installed).and_then(parse);
+    // The forecast names a backup whose objects cannot be read.
+    let saved = if_answered(look.archive.inventory(backup))?;
+    let data = saved.and_then(|saved| parse(saved.version.as_ref()?));
+    let older = data.zip(objects).filter(|(data, objects)| data.minor() > objects.minor());
+    refuse_each(older.map(|(data, objects)| Refusal::DataNewer {
+        data: data.to_string(),
+        objects: objects.to_string(),
+    }))
+}
+
+/// Names the saved machines whose nodes were gone, down or still starting at the time of the data.
+fn outdated_machines(look: Look<'_>) -> Decision<Option<Risk>> {
+    let Some(saved) = if_answered(look.archive.inventory(&look.state.backup))? else {
+        return Ok(None);
+    };
+    let silent = look.saved_machines()?.iter().filter(|machine| {
+        let node = machine.node.as_ref().and_then(|name| saved.nodes.get(name));
+        machine.is_machine()
+            && !node.is_some_and(|node| node.is_healthy_for(machine.provider_id.as_ref()))
+    });
+    let machines = some_of(silent.map(Object::id));
+    Ok((!machines.is_empty()).then_some(Risk::MachinesOutdated { machines }))
+}
+
+/// Returns the whole backup from which a fold has its objects.
+fn origin_of_objects(look: Look<'_>) -> Decision<Option<&Backup>> {
+    let fold = &look.state.backup;
+    let mut others = if_answered(look.destination.backups())?.into_iter().flatten();
+    Ok(others.find(|other| {
+        fold.folded.is_some() && other.folded.is_none() && other.has_attachment_of(fold)
+    }))
 }
 
 pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {
@@ -112,7 +178,12 @@ pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {
         let rolling = machines::rolling_pools(&look.archive.roots()?.pools, look.saved_machines()?);
         notices.extend(rolling.into_iter().map(|pool| Notice::PoolRollsOut(pool.to_owned())));
     }
-    notices.extend(backup.unsaved_keys.iter().map(|key| Notice::ExternalKey(key.name.clone())));
+    let external = backup.encryption_keys.iter().filter(|key| key.is_external());
+    notices.extend(external.map(|key| Notice::ExternalKey(key.name.clone())));
+    notices.extend(origin_of_objects(look)?.map(|whole| Notice::ObjectsOlder {
+        saved: whole.time,
+        by_seconds: backup.time.duration_since(whole.time).as_secs().max(0),
+    }));
     Ok(notices)
 }
 

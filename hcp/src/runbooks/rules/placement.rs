@@ -3,6 +3,8 @@
 //! A stopped pod frees its own processors and memory, so requests are not added up. For a pod that
 //! has no node, the scheduler's verdict counts.
 
+use std::collections::BTreeSet;
+
 use crate::runbooks::decision::{Decision, Site, if_answered};
 use crate::runbooks::effect::some_of;
 use crate::runbooks::reason::Unplaced;
@@ -72,6 +74,18 @@ fn of_member(site: Site<'_>, etcd: &Workload, member: &str) -> Decision<Option<U
 pub(crate) fn of_server(site: Site<'_>, server: &Workload) -> Decision<Option<Unplaced>> {
     let nodes = nodes(site)?;
     Ok(obstacle(&server.demands, nodes.iter()).filter(|_| !nodes.is_empty()))
+}
+
+/// Returns the number of new pods that these nodes can take, without regard to their requests.
+pub(crate) fn room_for(demands: &Demands, nodes: &[ManagementNode]) -> usize {
+    let fitting: Vec<_> =
+        nodes.iter().filter(|node| obstacle(demands, std::iter::once(*node)).is_none()).collect();
+    // A node without the label takes any number of pods.
+    let domains = demands.spread.iter().filter_map(|key| {
+        let values = fitting.iter().map(|node| node.labels.get(key));
+        Some(values.collect::<Option<BTreeSet<_>>>()?.len())
+    });
+    domains.min().unwrap_or(if fitting.is_empty() { 0 } else { usize::MAX })
 }
 
 /// Returns `None` if one of the nodes takes the pod, or else the obstacle that is easiest to remove.

@@ -17,7 +17,14 @@ pub(crate) fn has_no_user_volumes(site: Site<'_>) -> Decision {
 pub(crate) fn side(site: Site<'_>, roots: &[&Root], agents: Option<&str>) -> Decision {
     has_no_user_volumes(site)?;
     hosts::release(site, agents)?;
-    site.apply(Effect::RemoveSide(configuration::removal_of_side(site, roots)?))
+    let removal = configuration::removal_of_side(site, roots)?;
+    // A twin may not have got its namespace yet.
+    let has_namespace = site.namespace()?.is_some();
+    site.apply(if has_namespace {
+        Effect::RemoveSide(removal)
+    } else {
+        Effect::RemoveRoots(removal)
+    })
 }
 
 /// Deletes the control-plane namespace with this UID. No other rule asks for that.

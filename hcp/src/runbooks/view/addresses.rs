@@ -2,10 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use hcp_core::jiff::{SignedDuration, Timestamp};
 use kube::api::DynamicObject;
 use serde_json::Value;
 
-use super::object::{items, text};
+use super::object::{flag_values, items, text};
+
+/// The annotation that `kubectl rollout restart` writes.
+pub(crate) const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
 
 /// The addresses in the spec of a `HostedCluster`.
 #[derive(Clone, Debug, Default)]
@@ -20,6 +24,8 @@ pub(crate) struct Addresses {
     pub(crate) has_only_node_ports: bool,
     /// The base domain, if it is that of the router beside the virtual machines of KubeVirt.
     pub(crate) router_domain: Option<String>,
+    /// `true` if the nodes reach the control plane through a private endpoint of the cloud.
+    pub(crate) is_private: bool,
 }
 
 /// The Deployment `hypershift/external-dns` of a management cluster.
@@ -35,7 +41,18 @@ pub(crate) enum ExternalDns {
         domains: Vec<String>,
         /// The name with which it marks its records.
         owner: Option<String>,
+        cache: Option<DnsCache>,
     },
+}
+
+/// The copy of the whole zone in external DNS. It creates no name that has another owner there.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DnsCache {
+    pub(crate) lifetime: SignedDuration,
+    /// The time between two updates of the zone.
+    pub(crate) interval: SignedDuration,
+    /// The time of the last restart.
+    pub(crate) emptied: Option<Timestamp>,
 }
 
 impl Addresses {
@@ -45,7 +62,11 @@ impl Addresses {
             .map(|service| &service["servicePublishingStrategy"])
             .partition(|strategy| strategy["type"] == "NodePort");
         let passes_through = spec["platform"]["kubevirt"]["baseDomainPassthrough"] == true;
+        let mut access = ["/aws/endpointAccess", "/gcp/endpointAccess", "/azure/topology"]
+            .into_iter()
+            .filter_map(|field| spec["platform"].pointer(field)?.as_str());
         Self {
+            is_private: access.any(|access| access.contains("Private")),
             unnamed_services: unnamed_services(spec),
             host_names: host_names(spec),
             has_only_node_ports: others.is_empty() && !ports.is_empty(),
@@ -65,16 +86,19 @@ impl Addresses {
 
 impl ExternalDns {
     pub(crate) fn read(deployment: &DynamicObject) -> Self {
-        let containers = items(&deployment.data["spec"]["template"]["spec"]["containers"]);
-        let values = |flag: &'static str| {
-            let arguments = containers.iter().flat_map(|container| items(&container["args"]));
-            let values = arguments.filter_map(move |word| word.as_str()?.strip_prefix(flag));
-            values.filter(|value| !value.is_empty()).map(str::to_owned)
-        };
+        let duration = |flag| flag_values(deployment, flag).pop()?.parse::<SignedDuration>().ok();
+        let restarted = &deployment.data["spec"]["template"]["metadata"]["annotations"][RESTARTED];
         Self::Installed {
             is_ready: deployment.data["status"]["readyReplicas"].as_i64() > Some(0),
-            domains: values("--domain-filter=").collect(),
-            owner: values("--txt-owner-id=").next(),
+            domains: flag_values(deployment, "--domain-filter"),
+            owner: flag_values(deployment, "--txt-owner-id").pop(),
+            cache: duration("--txt-cache-interval").filter(SignedDuration::is_positive).map(
+                |lifetime| DnsCache {
+                    lifetime,
+                    interval: duration("--interval").unwrap_or(SignedDuration::from_mins(1)),
+                    emptied: restarted.as_str().and_then(|time| time.parse().ok()),
+                },
+            ),
         }
     }
 
@@ -85,6 +109,17 @@ impl ExternalDns {
             name == domain || name.ends_with(&format!(".{domain}"))
         };
         domains.is_empty() || domains.iter().any(is_below)
+    }
+}
+
+/// Returns `true` if a Service draws clients or DNS records to its side. A node port does not, and
+/// an undo needs its number.
+pub(crate) fn is_published(service: &DynamicObject) -> bool {
+    let mut annotations = service.metadata.annotations.iter().flatten();
+    match service.data["spec"]["type"].as_str() {
+        Some("LoadBalancer") => true,
+        Some("NodePort") => false,
+        _ => annotations.any(|(key, _)| key == "external-dns.alpha.kubernetes.io/hostname"),
     }
 }
 
@@ -137,6 +172,15 @@ fn unnamed_services(spec: &Value) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn each_service_with_a_name_for_external_dns_is_published() {
+        let annotations = serde_json::json!({ "external-dns.alpha.kubernetes.io/hostname": "a" });
+        for (kind, expected) in [("ExternalName", true), ("NodePort", false)] {
+            let service = serde_json::json!({ "metadata": { "annotations": annotations }, "spec": { "type": kind } });
+            assert_eq!(super::is_published(&serde_json::from_value(service).unwrap()), expected);
+        }
+    }
+
     #[test]
     fn host_names_are_those_that_dns_must_know() {
         let spec = serde_saphyr::from_str(

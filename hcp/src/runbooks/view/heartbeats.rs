@@ -13,6 +13,8 @@ const HEARTBEAT_TIMEOUT: SignedDuration = SignedDuration::from_secs(90);
 #[derive(Default)]
 pub(crate) struct Heartbeats {
     pub(crate) first_look: Option<Timestamp>,
+    /// The time of the first look that has found a renewal.
+    pub(crate) first_heard: Option<Timestamp>,
     last_look: Option<Timestamp>,
     /// The revision of each Lease, and the time of the look before its last change.
     leases: BTreeMap<String, (u64, Option<Timestamp>)>,
@@ -37,6 +39,7 @@ impl Heartbeats {
             let known = self.leases.entry(key).or_insert((revision, None));
             if revision > known.0 {
                 *known = (revision, self.last_look);
+                self.first_heard.get_or_insert(now);
             }
         }
         self.first_look.get_or_insert(now);

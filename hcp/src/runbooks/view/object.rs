@@ -170,13 +170,27 @@ pub(crate) fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
+/// Returns each value of a flag in the containers of a workload, unless it is empty.
+pub(crate) fn flag_values(workload: &DynamicObject, flag: &str) -> Vec<String> {
+    let containers = items(&workload.data["spec"]["template"]["spec"]["containers"]);
+    let words = containers.iter().flat_map(|container| items(&container["args"]));
+    let words: Vec<_> = words.filter_map(Value::as_str).collect();
+    let values =
+        words.iter().enumerate().filter_map(|(index, word)| match word.strip_prefix(flag)? {
+            "" => words.get(index + 1).copied(),
+            rest => rest.strip_prefix('='),
+        });
+    values.filter(|value| !value.is_empty()).map(str::to_owned).collect()
+}
+
 /// Returns the object as another cluster can create it: without its state, and without what only the old cluster knows.
 pub(crate) fn copy(object: &DynamicObject) -> DynamicObject {
     let mut copy = object.clone();
+    crate::gitops::remove_marks(&mut copy.metadata);
     copy.metadata = kube::api::ObjectMeta {
-        name: object.metadata.name.clone(),
-        labels: object.metadata.labels.clone(),
-        annotations: object.metadata.annotations.clone(),
+        name: copy.metadata.name,
+        labels: copy.metadata.labels,
+        annotations: copy.metadata.annotations,
         ..kube::api::ObjectMeta::default()
     };
     copy.annotations_mut().retain(|name, _| !STALE.contains(&name.as_str()));

@@ -27,6 +27,9 @@ use crate::run_id::run_of;
 /// The pause of the copies on the destination. No person sets such a time, so a run can tell the
 /// pause of a person from its own.
 pub(crate) const COPY_PAUSED_UNTIL: &str = "2100-01-01T00:00:00Z";
+/// The annotation that the operator gives to a pool without a version. It changes the hash of the
+/// pool if images are mirrored.
+pub(crate) const CANONICAL_IMAGES: &str = "hypershift.openshift.io/canonical-data-plane-images";
 /// The fields of a `HostedCluster` and a node pool that refer to `ConfigMaps`.
 const MAP_FIELDS: [&str; 9] = [
     "additionalTrustBundle",
@@ -59,6 +62,8 @@ pub(crate) struct Root {
     pub(crate) named_in_status: Vec<(&'static str, String)>,
     pub(crate) remarks: Vec<Remark>,
     pub(crate) owner: Option<GitOps>,
+    /// The labels and annotations by which the owner tracks the object.
+    pub(crate) owner_marks: Vec<&'static str>,
     /// The field managers of the spec, the latest first; or only those of `pausedUntil`.
     pub(crate) managers: Vec<String>,
 }
@@ -103,6 +108,8 @@ pub(crate) struct Cluster {
     /// 4.22 on, and `backupKey` is ignored then.
     pub(crate) managed_keys: Option<BTreeSet<String>>,
     pub(crate) has_audit_webhook: bool,
+    /// `spec.issuerURL`, if the operator uploads the OIDC documents to its own bucket.
+    pub(crate) uploaded_issuer: Option<String>,
     pub(crate) availability: Availability,
     /// `true` if the cluster has the annotation [`HAS_BEEN_AVAILABLE`].
     pub(crate) has_been_available: bool,
@@ -117,7 +124,7 @@ pub(crate) struct Installation {
     pub(crate) is_complete: bool,
 }
 
-/// The condition `Available`.
+/// The condition `Available`, as far as it concerns etcd, the API server and its load balancer.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Availability {
     Unreported,
@@ -134,6 +141,8 @@ pub(crate) struct Pool {
     pub(crate) ready_nodes: i64,
     pub(crate) has_version: bool,
     pub(crate) is_updating: bool,
+    /// `true` if the hash of its configuration includes an image after the operator's overrides.
+    pub(crate) depends_on_mirror: bool,
     /// The condition at which the operator stops.
     pub(crate) blocked_by: Option<String>,
 }
@@ -206,6 +215,7 @@ impl Object for Root {
             named_in_status: named_in("status"),
             remarks: remarks(&collection.resource.kind, object),
             owner: GitOps::of_spec(&object.metadata),
+            owner_marks: crate::gitops::marks(&object.metadata),
             managers: managers(object),
         }
     }
@@ -232,6 +242,9 @@ impl Object for Cluster {
             root: Root::read(collection, object),
             infra_id: text(&spec["infraID"]),
             openshift_id: text(&spec["clusterID"]),
+            uploaded_issuer: text(&spec["issuerURL"]).filter(|_| {
+                platform == PlatformType::Aws && spec["serviceAccountSigningKey"]["name"].is_null()
+            }),
             node_home: NodeHome::of(&platform, &spec["platform"]),
             platform,
             addresses: Addresses::of(spec),
@@ -253,6 +266,13 @@ impl Object for Cluster {
             availability: match condition(object, AVAILABLE) {
                 None => Availability::Unreported,
                 Some(found) if found["status"] == "True" => Availability::Available,
+                // From 4.20 on, the operator's last check is that of all other components.
+                Some(found)
+                    if found["reason"] == "ComponentsNotAvailable"
+                        && is_true(object, "KubeAPIServerAvailable") =>
+                {
+                    Availability::Available
+                }
                 Some(found) => {
                     Availability::Unavailable(text(&found["message"]).unwrap_or_default())
                 }
@@ -275,6 +295,9 @@ impl Object for Pool {
             autoscaling_min: object.data["spec"]["autoScaling"]["min"].as_i64(),
             ready_nodes: object.data["status"]["replicas"].as_i64().unwrap_or(0),
             has_version: object.data["status"]["version"].is_string(),
+            depends_on_mirror: [CANONICAL_IMAGES, "hypershift.openshift.io/haproxy-image"]
+                .iter()
+                .all(|key| !object.annotations().contains_key(*key)),
             is_updating: updates.iter().any(|kind| is_true(object, kind)),
             blocked_by: observed.and_then(|pool| Some(pool.blocked_by()?.to_string())),
         }

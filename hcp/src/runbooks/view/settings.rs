@@ -83,6 +83,12 @@ pub(crate) fn hash(data: &Value) -> Sha256Digest {
     <[u8; 32]>::from(Sha256::digest(data.to_string())).into()
 }
 
+/// Returns the name that HyperShift gives an `aescbc` key: its hash FNV-1, with 32 bits.
+pub(crate) fn key_name(key: &[u8]) -> String {
+    let step = |hash: u32, byte: &u8| hash.wrapping_mul(0x0100_0193) ^ u32::from(*byte);
+    format!("key-{}", key.iter().fold(0x811c_9dc5, step))
+}
+
 /// Returns `true` if etcd and the control plane need this object of the control-plane namespace, and cannot make it themselves.
 fn is_needed(kind: &str, object: &DynamicObject) -> bool {
     let name = object.name_any();

@@ -71,6 +71,7 @@ pub(crate) struct EtcdSet {
     pub(crate) has_script: bool,
     /// The number of members in the template's initial cluster.
     pub(crate) members: Option<i32>,
+    pub(crate) image: String,
     pub(crate) volume_size: Option<String>,
     pub(crate) storage_classes: Vec<String>,
 }
@@ -263,6 +264,11 @@ impl EtcdSet {
                 .any(|container| container["name"] == RESTORE),
             members: members
                 .and_then(|list| list["value"].as_str()?.split(',').count().try_into().ok()),
+            image: items(&template["containers"])
+                .iter()
+                .find(|container| container["name"] == ETCD)
+                .and_then(|container| text(&container["image"]))
+                .unwrap_or_default(),
             volume_size: text(&claims[0]["spec"]["resources"]["requests"]["storage"]),
             storage_classes: items(claims)
                 .iter()

@@ -62,6 +62,10 @@ pub struct BackupRule {
     /// Also saves the objects and keys of the cluster, for a recovery. The store needs recipients. Default: `false`.
     #[serde(default)]
     pub whole: bool,
+    /// With `whole`, a change of the keys, the release or the machines causes an extra backup, at
+    /// most one in each such period. Default: `10m`.
+    #[serde(default, deserialize_with = "duration::read_some")]
+    pub whole_after_changes: Option<Duration>,
     /// Also records every change between the backups, and keeps it for this time, such as `24h`. Default: no recording.
     #[serde(default, deserialize_with = "duration::read_some")]
     pub continuous: Option<Duration>,

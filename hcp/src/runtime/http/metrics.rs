@@ -57,6 +57,23 @@ impl Collector for StatusMetrics {
             family.encode_family(&labels)?.encode_gauge(&number)?;
         }
 
+        let recoveries = fleet.standby.iter().flat_map(|standby| &standby.clusters);
+        let help = "1 if the last check found that the cluster could be recovered at this site.";
+        let mut family = encoder.encode_descriptor("recovery_ready", help, None, Gauge)?;
+        for found in recoveries.clone() {
+            family
+                .encode_family(&[("cluster", &*found.cluster)])?
+                .encode_gauge(&i64::from(found.is_ready))?;
+        }
+        let help = "The age of the newest data that such a recovery would have had.";
+        let mut family =
+            encoder.encode_descriptor("recovery_data_lost_seconds", help, None, Gauge)?;
+        for (cluster, seconds) in
+            recoveries.filter_map(|found| Some((&*found.cluster, found.data_lost_seconds?)))
+        {
+            family.encode_family(&[("cluster", cluster)])?.encode_gauge(&seconds)?;
+        }
+
         let help = "1 if the objects or their conditions may be out of date.";
         encoder
             .encode_descriptor("stale", help, None, Gauge)?

@@ -10,6 +10,7 @@ use k8s_openapi::api::core::v1::Pod;
 
 use super::problem::{Problem, Scope};
 use super::row::Freshness;
+use super::standby::StandbyStatus;
 use super::{ClusterObservation, FleetStatus, Seen, command, objects};
 use crate::incidents::Reason;
 use crate::incidents::placement::Nodes;
@@ -26,6 +27,7 @@ pub struct FleetObservation {
     problems: Vec<Problem>,
     is_complete: bool,
     freshness: Freshness,
+    standby: Option<StandbyStatus>,
 }
 
 /// The things that one request reads for all clusters.
@@ -34,6 +36,7 @@ pub(crate) struct Surroundings {
     pub(crate) operators: Operators,
     pub(crate) pods: Seen<NotablePods>,
     pub(crate) nodes: Seen<Arc<Nodes>>,
+    pub(crate) standby: Option<StandbyStatus>,
 }
 
 /// The operators without a ready pod. The conditions that they write keep their last values.
@@ -88,7 +91,8 @@ impl FleetObservation {
         });
         let clusters = clusters.collect();
         problems.extend(pools.keys().filter(|_| is_complete).map(|id| objects::orphans(id)));
-        let mut fleet = Self { clusters, problems, is_complete, freshness };
+        let mut fleet =
+            Self { clusters, problems, is_complete, freshness, standby: around.standby.clone() };
         fleet.note_failure("nodes", &around.nodes);
         fleet.set_pods(&around.pods);
         fleet
@@ -130,6 +134,7 @@ impl FleetObservation {
             is_stale: self.freshness != Freshness::Fresh,
             problems: problems.collect(),
             clusters,
+            standby: self.standby.clone(),
         }
     }
 }

@@ -7,6 +7,7 @@ use hcp_core::Printable;
 use super::words::{backup_time, contents, or_dash, size};
 use super::{ClusterStatus, EtcdUsage, FleetStatus, ProblemStatus};
 use crate::incidents::{Reason, Severity};
+use crate::table::table;
 
 /// The number of backups that are printed.
 const BACKUPS: usize = 5;
@@ -153,30 +154,4 @@ impl fmt::Display for ProblemStatus {
 /// The bar shows where a foreign text ends, so that it cannot suggest a command.
 fn quote(f: &mut Formatter<'_>, text: &str) -> fmt::Result {
     text.lines().try_for_each(|line| writeln!(f, "  | {}", Printable::new(line)))
-}
-
-/// Writes an empty line and a table, unless there are no items.
-fn table<T, const N: usize>(
-    f: &mut Formatter<'_>,
-    head: [&str; N],
-    items: impl IntoIterator<Item = T>,
-    cells: impl Fn(T) -> [String; N],
-) -> fmt::Result {
-    let mut rows = vec![head.map(str::to_owned)];
-    rows.extend(
-        items.into_iter().map(|item| cells(item).map(|cell| Printable::new(&cell).to_string())),
-    );
-    if rows.len() == 1 {
-        return Ok(());
-    }
-    let width = |column: usize| {
-        rows.iter().map(|row| row[column].chars().count()).fold(0, Ord::max).min(100)
-    };
-    let widths: [usize; N] = std::array::from_fn(width);
-    writeln!(f)?;
-    rows.iter().try_for_each(|row| {
-        let cells: Vec<_> =
-            row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}")).collect();
-        writeln!(f, "{}", cells.join("   ").trim_end())
-    })
 }

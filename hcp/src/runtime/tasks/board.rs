@@ -218,6 +218,16 @@ impl Board {
         self.clusters.state_filter(|cluster| !certificates::named(cluster).is_empty())
     }
 
+    #[cfg(feature = "runbooks")]
+    pub(crate) fn objects_version(&self, id: &str) -> Option<String> {
+        let (namespace, name) = id.split_once('/').filter(|_| self.is_complete())?;
+        let cluster = self.clusters.get(&ObjectRef::new(name).within(namespace))?;
+        let pools = self
+            .pools
+            .state_filter(|pool| pool.spec.cluster_name == name && cluster_of(pool) == id);
+        Some(super::objects_version::of(&cluster, &pools))
+    }
+
     pub(crate) fn has_paused_cluster(&self) -> bool {
         self.clusters.find(|cluster| cluster.spec.paused_until.is_some()).is_some()
     }

@@ -249,6 +249,11 @@ impl EtcdTask {
         #[cfg(feature = "runbooks")]
         if rule.whole {
             let parts = (self.context.client.clone(), self.cluster.id.clone(), store.clone());
+            let (board, id) = (Arc::clone(&self.context.board), self.cluster.id.clone());
+            let period =
+                rule.whole_after_changes.unwrap_or(std::time::Duration::from_secs(10 * 60));
+            let backups =
+                backups.with_attachment_version(period, move || board.objects_version(&id));
             return backups.with_attachment(move || {
                 let (client, cluster, store) = parts.clone();
                 async move { Ok(crate::runbooks::cluster_objects(&client, &cluster, &store).await?) }

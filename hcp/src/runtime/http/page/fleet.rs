@@ -1,11 +1,13 @@
 //! The page of all clusters: the summary, what needs attention, and then every cluster.
 
+use hcp_core::jiff::{SignedDuration, Timestamp};
 use maud::{Markup, html};
 
 use super::filter::Filter;
 use super::frame::{badge, frame, gaps, problem, table};
 use crate::incidents::Severity;
-use crate::runtime::status::{ClusterStatus, FleetStatus};
+use crate::runtime::status::words::{age, or_dash};
+use crate::runtime::status::{ClusterStatus, FleetStatus, StandbyStatus};
 
 /// The highest numbers of clusters and of problems on the page. The filter finds the others.
 const CLUSTERS: usize = 1000;
@@ -45,9 +47,29 @@ pub(crate) fn fleet(fleet: &FleetStatus, filter: &Filter) -> String {
                 @for summary in cluster.summaries() { td { (summary) } }
             }))
             (gaps(&fleet.gaps()))
+            @if let Some(status) = &fleet.standby { (standby(status, fleet.time)) }
         }
     };
     frame("Hosted clusters", "./", "status.json", fleet, &body)
+}
+
+fn standby(status: &StandbyStatus, now: Timestamp) -> Markup {
+    let empty = if status.time.is_some() {
+        "All clusters of the store run here."
+    } else {
+        "No check has ended yet."
+    };
+    let lost = |seconds: u64| format!("{:#}", SignedDuration::from_secs(seconds.cast_signed()));
+    html! {
+        h2 { "Recovery at this site" @if let Some(time) = status.time { " " span.muted { "checked " (age(time, now)) } } }
+        (table(&["Ready", "Cluster", "Data lost", "Findings"], &status.clusters, empty, |found| html! {
+            td { @if found.is_ready { (badge(Severity::Ok, "yes")) } @else { (badge(Severity::Warning, "no")) } }
+            td { (found.cluster) }
+            td { (or_dash(found.data_lost_seconds.map(lost))) }
+            td { @for finding in &found.findings { div { (finding) } } }
+        }))
+        @if status.time.is_some() { p.muted { "Not checked: " (status.not_checked.join(", ")) "." } }
+    }
 }
 
 fn tile(severity: &str, label: &str, count: usize, filter: &Filter) -> Markup {

@@ -396,8 +396,14 @@ fn a_backup_that_was_imported_without_a_time_has_no_age() {
     let (mut row, time) = (row(SAMPLE), now.parse().unwrap());
     row.set_backup(Some(&serde_json::from_value(backup).unwrap()), None, time);
     let clusters = vec![row.finish()];
-    let fleet =
-        FleetStatus { time, is_complete: true, is_stale: false, problems: Vec::new(), clusters };
+    let fleet = FleetStatus {
+        time,
+        is_complete: true,
+        is_stale: false,
+        problems: Vec::new(),
+        clusters,
+        standby: None,
+    };
     let prod = &fleet.clusters[0];
     for text in [fleet.to_string(), prod.to_string(), page::cluster(&fleet, prod)] {
         assert!(text.contains("of unknown age") && !text.contains("1970"), "{text}");

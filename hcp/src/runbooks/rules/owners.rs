@@ -1,0 +1,33 @@
+//! The hand-over of a cluster that Argo CD, Flux or a policy would create again.
+
+use serde_json::{Value, json};
+
+use crate::runbooks::decision::{Decision, Site, refuse};
+use crate::runbooks::effect::some_of;
+use crate::runbooks::reason::Refusal;
+use crate::runbooks::view::object::{HYPERSHIFT, Object as _};
+
+/// Refuses while a root has the marks of an owner. A tool that still syncs writes them again after
+/// the printed command, so the next plan refuses, too.
+pub(crate) fn have_let_go(site: Site<'_>) -> Decision {
+    let roots: Vec<_> = site.roots()?.all().filter(|root| root.owner.is_some()).collect();
+    let Some(owner) = roots.last().and_then(|root| root.owner) else { return Ok(()) };
+    let ids = roots.iter().rev().map(|root| root.id());
+    let names: Vec<_> =
+        ids.clone().map(|id| format!("{}/{}", id.kind().to_lowercase(), id.name)).collect();
+    let marks = roots.iter().flat_map(|root| &root.owner_marks);
+    let marks: Value = marks.map(|key| (*key, Value::Null)).collect();
+    // Without any entry, the API server would stop recording the managers of this object.
+    let managers = json!([{
+        "manager": "hand-over", "operation": "Update", "apiVersion": HYPERSHIFT,
+        "fieldsType": "FieldsV1", "fieldsV1": { "f:spec": {} },
+    }]);
+    let metadata = json!({ "annotations": marks, "labels": marks, "managedFields": managers });
+    let command = format!(
+        "kubectl -n {} patch {} --type merge -p '{}'",
+        site.location().target.namespace,
+        names.join(" "),
+        json!({ "metadata": metadata })
+    );
+    refuse(Refusal::OwnerRecreates { owner, objects: some_of(ids), command })
+}

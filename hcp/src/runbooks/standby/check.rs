@@ -1,0 +1,192 @@
+//! Plans the recovery of each cluster in a store, and keeps the verdicts.
+
+use futures_util::{FutureExt as _, StreamExt as _, stream};
+use hcp_core::jiff::Timestamp;
+use hcp_etcd::backup::{Backup, BackupError, Moment, Span};
+use hcp_etcd::{Clock as _, SystemClock};
+
+use super::readiness::{ClusterReadiness, Readiness, ReadinessState};
+use super::{Standby, claims};
+use crate::NextAction;
+use crate::causes::causes;
+use crate::runbooks::adapter::connection::Connections;
+use crate::runbooks::driver::claim;
+use crate::runbooks::effect::some_of;
+use crate::runbooks::engine;
+use crate::runbooks::error::{Fault, RunbookError, Stopped};
+use crate::runbooks::location::{Location, Side};
+use crate::runbooks::notice::Notice;
+use crate::runbooks::reason::{Reason, Risk};
+use crate::runbooks::recover::RecoverCluster;
+use crate::runbooks::recover::plan::NEEDS_HELP;
+use crate::runbooks::recover::state::RecoverState;
+use crate::runbooks::wanted::Wanted;
+
+const NOT_CHECKED: [&str; 4] = [
+    "image pulls",
+    "admission",
+    "free processors and memory",
+    "the way from the nodes to this site",
+];
+
+/// The newest data of a cluster, as the names and manifests in the store show them.
+pub(super) struct Newest {
+    whole: Option<Backup>,
+    span: Option<Span>,
+    openshift_id: Option<String>,
+    pub(super) last_sign: Option<Timestamp>,
+}
+
+impl Standby {
+    /// Plans the recovery of each cluster, with its newest data. This downloads and verifies them.
+    /// It changes nothing, and never contacts the source.
+    ///
+    /// # Errors
+    /// [`Stopped`] if the store cannot be listed, or lacks a cluster that you have left out. Any
+    /// other failure is an obstacle of its cluster.
+    pub async fn check(&self) -> Result<Readiness, Stopped> {
+        let stopped = |error| Stopped { reasons: Vec::new(), error };
+        let names = self.store.clusters().await.map_err(|error| stopped(error.into()))?;
+        // After a typing error, a recovery would start the very cluster that must stay away.
+        if let Some(unknown) = self.except.iter().find(|name| !names.contains(name)) {
+            let text =
+                format!("the store has no cluster {unknown:?} to leave out; correct the name");
+            return Err(stopped(RunbookError::Refused(text)));
+        }
+        let chosen = names.iter().filter(|name| !self.except.contains(*name));
+        let checks = chosen.filter_map(|name| Location::parse(name).ok()).filter(|location| {
+            self.namespace.as_ref().is_none_or(|namespace| *namespace == location.target.namespace)
+        });
+        let checks: Vec<_> = checks.map(|location| self.check_one(location).boxed()).collect();
+        let mut clusters: Vec<_> = stream::iter(checks).buffered(self.parallel).collect().await;
+        clusters.retain(|found| {
+            self.site.as_ref().zip(found.site.as_ref()).is_none_or(|(lost, own)| lost == own)
+        });
+        claims::settle(&mut clusters);
+        let mut left_out = names;
+        left_out.retain(|name| clusters.iter().all(|found| found.cluster != *name));
+        let not_checked = NOT_CHECKED.into_iter().chain(self.only_reads.then_some("permissions"));
+        Ok(Readiness {
+            time: SystemClock.now(),
+            clusters,
+            left_out,
+            not_checked: not_checked.collect(),
+        })
+    }
+
+    async fn check_one(&self, location: Location) -> ClusterReadiness {
+        let cluster = location.target.to_string();
+        let mut found = ClusterReadiness { cluster, ..ClusterReadiness::default() };
+        let now = SystemClock.now();
+        if let Err(fault) = self.plan(&location, &mut found).boxed().await {
+            found.obstacles = reasons(fault.describe(&location), &location);
+        }
+        let age = found.recovery_point.map(|point| now.duration_since(point).as_secs());
+        found.data_lost_seconds = age.map(|age| age.max(0).unsigned_abs());
+        found
+    }
+
+    /// Fills in what it learns, so that a refused cluster has its times and its site, too.
+    async fn plan(&self, location: &Location, found: &mut ClusterReadiness) -> Result<(), Fault> {
+        let mut connections = Connections::to_recover(&self.client, location.clone(), &self.store);
+        connections.options = self.options.clone();
+        connections.amendments.keys = self.keys.clone();
+        connections.only_reads = self.only_reads;
+        let newest = self.newest(&found.cluster).await?;
+        let begun = claim(&connections).unfinished::<RecoverState>().await;
+        if !matches!(begun, Ok(Some(_))) && is_present(&connections, &newest).await? {
+            found.state = ReadinessState::Present;
+            return Ok(());
+        }
+        let begun = begun?;
+        found.start.last_sign = newest.last_sign;
+        if let Some(whole) = &newest.whole {
+            let span = newest.span.filter(|span| {
+                span.from > whole.time
+                    || (span.until > whole.time && span.last_revision > whole.revision)
+            });
+            found.start.at = (span.is_some() && begun.is_none()).then_some(Moment::Latest);
+            found.recovery_point = Some(span.map_or(whole.time, |span| span.until));
+            found.objects_time = Some(whole.time);
+            connections.open(whole).await?;
+            found.site = engine::attempt(&connections, "", |views, now| {
+                Ok(views.site(Side::Source, now).record()?.identity.clone())
+            })
+            .await?;
+        }
+        found.start.key = begun.and_then(|entry| entry.key);
+        let wanted = found.start.at.map_or(Wanted::Default, Wanted::At);
+        let plan = RecoverCluster::find(connections, wanted).boxed().await?;
+        found.start.claims = plan.attempt(plan.shell.state.clone(), claims::of_cluster).await?;
+        found.note(plan);
+        Ok(())
+    }
+
+    pub(super) async fn newest(&self, cluster: &str) -> Result<Newest, BackupError> {
+        let mut backups = self.store.listing(cluster).await?.backups;
+        let span = self.store.recorded(cluster, &backups).await?.spans.into_iter().next();
+        backups.retain(|backup| backup.imported.is_none());
+        Ok(Newest {
+            last_sign: backups
+                .first()
+                .map(|backup| backup.time)
+                .max(span.as_ref().map(|span| span.until)),
+            openshift_id: backups.iter().find_map(|backup| backup.openshift_id.clone()),
+            whole: backups.into_iter().find(Backup::has_attachment),
+            span,
+        })
+    }
+}
+
+impl ClusterReadiness {
+    fn note(&mut self, RecoverCluster { shell, notices, .. }: RecoverCluster) {
+        let (backup, location) = (&shell.state.backup, &shell.connections.location);
+        (self.recovery_point, self.objects_time) = (Some(backup.time), Some(backup.time));
+        let mut warnings = shell.warnings;
+        let mut remarks: Vec<_> = backup.folded.iter().flat_map(|fold| fold.warnings()).collect();
+        for notice in notices {
+            match notice {
+                Notice::ObjectsOlder { saved, .. } => self.objects_time = Some(saved),
+                Notice::Images(images) => self.images = images,
+                _ if notice.needs_help() => {
+                    warnings.push(Risk::ManualWork { what: notice.to_string() }.describe(location));
+                }
+                // Every cluster has this one, and its result repeats it.
+                Notice::Nodes(_) => {}
+                _ => remarks.push(notice.to_string()),
+            }
+        }
+        warnings.extend(remarks.into_iter().map(|what| Risk::Noticed { what }.describe(location)));
+        (self.obstacles, self.warnings) =
+            warnings.into_iter().partition(|warning| NEEDS_HELP.contains(&warning.id));
+        self.obstacles.extend(shell.obstacle.into_iter().flat_map(|stop| reasons(*stop, location)));
+        self.state = match (shell.is_continued, self.obstacles.is_empty()) {
+            (true, _) => ReadinessState::Begun,
+            (false, true) => ReadinessState::Ready,
+            (false, false) => ReadinessState::NeedsHelp,
+        };
+    }
+}
+
+/// Another cluster of the same name is an obstacle instead.
+async fn is_present(connections: &Connections, newest: &Newest) -> Result<bool, Fault> {
+    engine::attempt(connections, "", |views, now| {
+        Ok(views.site(Side::Destination, now).cluster()?.is_some_and(|own| {
+            let is_same = match &newest.openshift_id {
+                Some(id) => own.openshift_id.as_ref() == Some(id),
+                None => own.root.meta.run.is_some(),
+            };
+            is_same && !own.root.meta.is_deleted
+        }))
+    })
+    .await
+}
+
+/// Gives a failed request a reason, too.
+fn reasons(stopped: Stopped, location: &Location) -> Vec<Reason> {
+    if !stopped.reasons.is_empty() {
+        return stopped.reasons;
+    }
+    let failure = Risk::NotChecked { what: "the recovery", cause: some_of([causes(&stopped)]) };
+    vec![Reason { next: NextAction::of_error(&stopped), ..failure.describe(location) }]
+}

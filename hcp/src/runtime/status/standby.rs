@@ -1,0 +1,30 @@
+//! The result of a standby site's last check.
+
+use hcp_core::jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+/// Whether the clusters of the store could be recovered on this management cluster.
+#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StandbyStatus {
+    /// The end of the last check, or `None` before the first one.
+    pub time: Option<Timestamp>,
+    /// The clusters that run elsewhere, first those that are not ready.
+    pub clusters: Vec<RecoveryStatus>,
+    /// The things that only a real recovery shows.
+    pub not_checked: Vec<String>,
+}
+
+/// Whether one cluster could be recovered.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecoveryStatus {
+    /// The name, such as `clusters/prod`.
+    pub cluster: String,
+    /// `true` if nothing is known to be in the way.
+    pub is_ready: bool,
+    /// The age of its newest data at the time of the check.
+    pub data_lost_seconds: Option<u64>,
+    /// The obstacles with their remedies, and then the warnings.
+    pub findings: Vec<String>,
+}

@@ -1,0 +1,31 @@
+//! Tables for a terminal. Control characters in their cells are escaped.
+
+use std::fmt::{self, Formatter};
+
+use hcp_core::Printable;
+
+/// Writes an empty line and a table, unless there are no items.
+pub(crate) fn table<T, const N: usize>(
+    f: &mut Formatter<'_>,
+    head: [&str; N],
+    items: impl IntoIterator<Item = T>,
+    cells: impl Fn(T) -> [String; N],
+) -> fmt::Result {
+    let mut rows = vec![head.map(str::to_owned)];
+    rows.extend(
+        items.into_iter().map(|item| cells(item).map(|cell| Printable::new(&cell).to_string())),
+    );
+    if rows.len() == 1 {
+        return Ok(());
+    }
+    let width = |column: usize| {
+        rows.iter().map(|row| row[column].chars().count()).fold(0, Ord::max).min(100)
+    };
+    let widths: [usize; N] = std::array::from_fn(width);
+    writeln!(f)?;
+    rows.iter().try_for_each(|row| {
+        let cells: Vec<_> =
+            row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}")).collect();
+        writeln!(f, "{}", cells.join("   ").trim_end())
+    })
+}
