@@ -38,6 +38,13 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::SkipNetworkRestart => {
             "to go on without the restart, add --skip-network-restart"
         }
+        NextAction::SkipDnsRestart => "to leave external DNS alone, add --skip-dns-restart",
+        NextAction::MapImage => "to choose another mirror, add --map-image OLD=NEW",
+        NextAction::NameRecoveredRelease => {
+            "to name the release of one cluster, add --release IMAGE"
+        }
+        NextAction::CleanUp => "to remove a twin, run `hcpctl clean-up`",
+        NextAction::NameSite => "to name the lost management cluster, add --site ID",
         NextAction::GiveHub => "to name the hub, add --hub-context CONTEXT",
         NextAction::GiveRecipients => "to give the public keys, add --recipients-file FILE",
         NextAction::GiveIdentity => "to give the private key, add --identity-file FILE",
@@ -55,7 +62,9 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::NameRelease => "to name a release on the way, add --via VERSION=IMAGE",
         NextAction::NamePrefix => "to name the prefix, add --etcd-prefix /PREFIX",
         NextAction::ShowSecrets => "to show the values of Secrets, add --show-secrets",
-        NextAction::GiveEncryptionKey => "to give the key, add --key-file FILE",
+        NextAction::GiveEncryptionKey | NextAction::SupplyKey => {
+            "to give the key, add --key-file FILE"
+        }
         NextAction::GiveHostedCluster => {
             "to collect from the hosted cluster too, add --hosted, or its --hosted-kubeconfig FILE"
         }

@@ -1,5 +1,7 @@
 //! `hcpctl restore`, `hcpctl recover` and `hcpctl move`
 
+mod recover;
+
 use std::fmt;
 use std::path::PathBuf;
 use std::pin::pin;
@@ -9,11 +11,12 @@ use anyhow::{Context as _, Result};
 use hcp::etcd::backup::Moment;
 use hcp::events::Reason;
 use hcp::runbooks::{
-    Bundle, Delivery, MoveChoices, Plan, Planned, Progress, RecoverChoices, Request,
-    RestoreChoices, RunOptions, RunResult, SourceIsOff,
+    Bundle, Delivery, MoveChoices, Plan, Planned, Progress, Request, RestoreChoices, RunOptions,
+    RunResult,
 };
 use serde_json::json;
 
+pub(crate) use self::recover::Recover;
 use crate::cluster::{ClusterArg, Kube, Route};
 use crate::consent::Consent;
 use crate::destination::Destination;
@@ -33,6 +36,8 @@ const CONTINUE: &str = "if a step has begun, the cluster may be paused or down. 
 
 #[derive(clap::Args)]
 pub(crate) struct Restore {
+    #[command(flatten)]
+    cluster: ClusterArg,
     /// The backup [default: that of an unfinished run, or the newest]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
@@ -47,32 +52,16 @@ pub(crate) struct Restore {
 }
 
 #[derive(clap::Args)]
-pub(crate) struct Recover {
-    /// State that the old control plane cannot start again; nothing can check this
-    #[arg(long, required = true)]
-    source_is_off: bool,
-    /// Go on without nodes that do not report; their machines stay paused
-    #[arg(long)]
-    leave_silent_nodes: bool,
-    /// The backup [default: that of an unfinished run, or the newest whole one]
-    #[arg(long, value_name = "ID")]
-    backup: Option<String>,
-    /// Point-in-time recovery to this recorded moment: latest, a revision, or a time such as 2026-01-31T03:00:00Z
-    #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
-    at: Option<Moment>,
-    #[command(flatten)]
-    shared: Shared,
-}
-
-#[derive(clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Move {
+    #[command(flatten)]
+    cluster: ClusterArg,
     #[command(flatten)]
     destination: Destination,
     /// Go back if the destination has not served this long after the API's stop, such as 10m
     #[arg(long, value_name = "DURATION", value_parser = duration, conflicts_with = "undo")]
     max_outage: Option<Duration>,
-    /// State that you lead the cluster's names and addresses to the destination yourself
+    /// State that you point the cluster's names and addresses at the destination yourself
     #[arg(long)]
     addresses_by_hand: bool,
     /// Do not restart the OVN pods of the hosted cluster
@@ -97,13 +86,24 @@ pub(crate) struct Move {
     #[arg(long, value_name = "POOL=NUMBER", value_parser = pool_size)]
     expect_nodes: Vec<(String, u32)>,
     #[command(flatten)]
+    arrival: Arrival,
+    #[command(flatten)]
     shared: Shared,
+}
+
+// The flags for the management cluster on which a cluster arrives.
+#[derive(clap::Args, Default)]
+struct Arrival {
+    /// Let etcd pull images that begin with OLD from NEW; can be repeated [default: as the operators' --registry-overrides do]
+    #[arg(long, value_name = "OLD=NEW", value_parser = image_mapping)]
+    map_image: Vec<(String, String)>,
+    /// Do not restart the shared external DNS; its cache can prolong the downtime by an hour
+    #[arg(long)]
+    skip_dns_restart: bool,
 }
 
 #[derive(clap::Args)]
 struct Shared {
-    #[command(flatten)]
-    cluster: ClusterArg,
     /// Take back an unfinished run
     #[arg(long)]
     undo: bool,
@@ -160,7 +160,7 @@ impl Restore {
     }
 
     async fn prepare(&self, kube: &Kube) -> Result<Prepared> {
-        let cluster = self.shared.cluster.id(kube)?.to_string();
+        let cluster = self.cluster.id(kube)?.to_string();
         let store = self.shared.store.open()?;
         let management = kube.connect().await?;
         // Only an undo takes a backup.
@@ -172,33 +172,10 @@ impl Restore {
         choices.at = self.at;
         choices.anew = self.anew;
         let request = hcp::restore(&management.client, &cluster, &store).choices(choices);
-        let planned = self.shared.plan(request).await?;
+        let planned = self.shared.plan(request, &Arrival::default()).await?;
         let events = Events::of_cluster(&management.client, &cluster);
         let place = management.to_string();
         Ok(Prepared { planned, runbook: Runbook::Restore, cluster, events, place })
-    }
-}
-
-impl Recover {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
-        self.shared.run(self.prepare(kube), output).await
-    }
-
-    async fn prepare(&self, kube: &Kube) -> Result<Prepared> {
-        let cluster = self.shared.cluster.id(kube)?.to_string();
-        // Without `pods/exec`, the run stores its fold.
-        let store =
-            if self.at.is_some() { self.shared.store.open() } else { self.shared.store.read() }?;
-        let management = kube.connect().await?;
-        let mut choices = RecoverChoices::default();
-        choices.backup.clone_from(&self.backup);
-        choices.at = self.at;
-        choices.leave_silent_nodes = self.leave_silent_nodes;
-        let request = hcp::recover(&management.client, &cluster, &store, SourceIsOff);
-        let planned = self.shared.plan(request.choices(choices)).await?;
-        let events = Events::of_cluster(&management.client, &cluster);
-        let place = management.to_string();
-        Ok(Prepared { planned, runbook: Runbook::Recovery, cluster, events, place })
     }
 }
 
@@ -208,7 +185,7 @@ impl Move {
     }
 
     async fn prepare(&self, kube: &Kube) -> Result<Prepared> {
-        let cluster = self.shared.cluster.id(kube)?.to_string();
+        let cluster = self.cluster.id(kube)?.to_string();
         let store = self.shared.store.open()?;
         let sides = self.destination.connect(kube).await?;
         compare_settings(&store, &cluster).await;
@@ -226,7 +203,7 @@ impl Move {
         if let Some(hub) = &sides.hub {
             request = request.hub(&hub.client);
         }
-        let planned = self.shared.plan(self.with_bundle(request)?).await?;
+        let planned = self.shared.plan(self.with_bundle(request)?, &self.arrival).await?;
         let events = Events::of_cluster(source, &cluster).or_on(destination);
         Ok(Prepared { planned, runbook: Runbook::Move, cluster, events, place: sides.place() })
     }
@@ -243,7 +220,7 @@ impl Move {
 }
 
 impl Shared {
-    async fn plan<C>(&self, request: Request<C>) -> Result<Planned> {
+    fn options(&self, arrival: &Arrival) -> Result<RunOptions> {
         let pem = self.ca_file.as_ref().map(std::fs::read_to_string).transpose();
         let mut options = RunOptions::default();
         options.store_ca = pem.context("cannot read --ca-file; check its path")?;
@@ -255,7 +232,13 @@ impl Shared {
             Way::ApiServer => Delivery::ApiServer,
             Way::PresignedUrl => Delivery::PresignedUrl,
         };
-        let request = request.options(options).undo(self.undo);
+        options.skip_dns_restart = arrival.skip_dns_restart;
+        options.image_mappings = arrival.map_image.iter().cloned().collect();
+        Ok(options)
+    }
+
+    async fn plan<C>(&self, request: Request<C>, arrival: &Arrival) -> Result<Planned> {
+        let request = request.options(self.options(arrival)?).undo(self.undo);
         Ok(match &self.once {
             Some(key) => request.once(key).plan().await?,
             None => request.plan().await?,
@@ -412,4 +395,10 @@ fn pool_size(text: &str) -> Result<(String, u32), &'static str> {
     let parts =
         text.split_once('=').and_then(|(pool, ready)| Some((pool.to_owned(), ready.parse().ok()?)));
     parts.ok_or("write a pool and a number, such as workers=2")
+}
+
+fn image_mapping(text: &str) -> Result<(String, String), &'static str> {
+    let parts = text.split_once('=').filter(|(old, new)| !old.is_empty() && !new.is_empty());
+    let parts = parts.map(|(old, new)| (old.to_owned(), new.to_owned()));
+    parts.ok_or("write two beginnings of an image, such as old.example/ocp=new.example/ocp")
 }

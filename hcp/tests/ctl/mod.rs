@@ -118,6 +118,8 @@ impl Ctl {
 
     fn start(&self, line: &str, is_interrupted: bool) -> Running {
         let released = env::var_os("HCPCTL_RELEASED").filter(|_| is_interrupted);
+        // No release has this command yet.
+        let released = released.filter(|_| !line.starts_with("recover --all"));
         let mut command = self.command(released.map_or_else(program, PathBuf::from));
         command.args(line.split_whitespace()).stdout(Stdio::piped()).stderr(Stdio::piped());
         Running(command.spawn().expect("build hcpctl, or give its absolute path in HCPCTL"))

@@ -17,6 +17,7 @@ mod ctl;
 mod errors;
 #[path = "../frozen/mod.rs"]
 mod frozen;
+mod interrupted;
 mod move_cluster;
 #[path = "../../../hcp-core/tests/played_operator/mod.rs"]
 mod played_operator;

@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::age_keys::{reading, writing};
 use crate::ctl::Ctl;
+use crate::runtime::standby;
 use crate::two_sides::{PATIENCE, World};
 use crate::{forget_the_dead, keys, released};
 
@@ -53,7 +54,7 @@ async fn back_up_on_schedule(world: &World, store: &BackupStore) {
 }
 
 /// Stops the source. Afterwards, one computer dies, and another one joins.
-async fn lose_source(world: &World) {
+pub(crate) async fn lose_source(world: &World) {
     let paused = Patch::Merge(json!({ "spec": { "pausedUntil": "true" } }));
     world
         .source
@@ -96,6 +97,8 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
         released::a_recovery_is_planned_from_the_whole_backup(&destination).boxed_local().await;
         world.old.client("etcd-0").await.unwrap().put("before", "value", None).await.unwrap();
         back_up_on_schedule(&world, &keyless).boxed_local().await;
+        standby::serve_finds_what_an_administrator_finds(&world, &ctl).boxed_local().await;
+        standby::only_a_key_that_is_at_hand_counts(&world).boxed_local().await;
         lose_source(&world).await;
 
         for wrong in
@@ -117,8 +120,13 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
         let planned = ctl.ends(&format!("{RECOVER} --dry-run"), 0).await;
         planned.assert_snapshot("recovery-plan").assert_shown("docs/RECOVER.md", "hcpctl recover");
         planned.assert_steps_listed("docs/RECOVER.md");
+        ctl.interrupt_at(&format!("{RECOVER} --yes --map-image etcd=mirror/etcd"), "[2/8]").await;
+        let set = world.destination.objects("apps/v1", "StatefulSet").get("etcd").await.unwrap();
+        assert_eq!(set.data["spec"]["template"]["spec"]["containers"][0]["image"], "mirror/etcd");
         killed_at(&world, &store, |progress| progress.number == 3).await;
         killed_at(&world, &store, |progress| progress.number == 7).await;
+        let all = format!("{} --yes", RECOVER.replace(PROD, "--all"));
+        ctl.interrupt_at(&all, "clusters/prod: [7/8]").await;
         assert!(
             plan(&world, &store)
                 .await
@@ -131,7 +139,9 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
         ctl.ends(&format!("{RECOVER} --undo --dry-run"), 1)
             .await
             .assert_snapshot("recovery-has-no-undo");
-        ctl.json(&format!("{RECOVER} --leave-silent-nodes --yes")).await
+        let recovered = ctl.json(&format!("{RECOVER} --leave-silent-nodes --yes")).await;
+        assert_eq!(ctl.ends(&all, 0).await.out, "all clusters are here already\n");
+        recovered
     };
     let (recovered, _) = world.with_operators(test.boxed_local()).await;
     assert_eq!(recovered["adopted"], json!(["computer-0"]));

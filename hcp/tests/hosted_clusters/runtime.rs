@@ -13,6 +13,7 @@ mod private_cluster;
 mod released;
 mod runbook_pause;
 mod sample;
+pub(crate) mod standby;
 mod webdriver;
 
 use std::error::Error;

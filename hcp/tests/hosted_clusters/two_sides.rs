@@ -36,8 +36,13 @@ const HAS_BEEN_AVAILABLE: &str = "hypershift.openshift.io/HasBeenAvailable";
 const CLUSTER_NAME: &str = "cluster.x-k8s.io/cluster-name";
 const FINALIZER: &str = "machine.example/finalizer";
 /// Objects in the namespace of the control plane: the group, the kind, and a finalizer of an operator in this namespace.
-const OTHERS: [(&str, &str, Option<&str>); 2] = [
+const OTHERS: [(&str, &str, Option<&str>); 3] = [
     ("cluster.x-k8s.io", "MachineHealthCheck", None),
+    (
+        "hypershift.openshift.io",
+        "AzurePrivateLinkService",
+        Some("hypershift.openshift.io/azure-private-link-service"),
+    ),
     (
         "hypershift.openshift.io",
         "AWSEndpointService",

@@ -53,7 +53,7 @@ impl Source {
             "store": { "url": "store", "compression": true, "recipients": [RECIPIENT] },
             "backups": [{
                 "selector": {}, "schedule": "every 8000h", "whole": true, "continuous": "24h",
-                "whole_after_changes": "30s",
+                "continuous_period": "3s", "whole_after_changes": "1m",
             }],
         });
         ctl.write("config.yaml", &config.to_string());
@@ -155,8 +155,8 @@ pub(crate) async fn change(bed: &Bed, source: Rc<Source>) {
     })
     .await;
     side.wait_settled().await.unwrap();
-    // `serve` gets one period to notice the last change, and one for the whole backup.
-    let backed_up = Instant::now() + Duration::from_secs(60);
+    // `serve` may have to wait for the next period, and then for its next look.
+    let backed_up = Instant::now() + Duration::from_secs(100);
 
     // A terminating API server shares the port, and would write with the old key.
     let pods = side.objects(CONTROL_PLANE, "v1", "Pod");

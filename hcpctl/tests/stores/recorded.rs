@@ -131,6 +131,16 @@ fn a_moment_is_exported_without_a_write() {
 }
 
 #[test]
+fn a_moment_is_drilled() {
+    let store = Store::empty();
+    copy(FROZEN.as_ref(), store.directory.path());
+    let etcd = hcp_testkit::EtcdAssets::find().unwrap().etcd;
+    let mut drill = store.backup(&format!("drill clusters/prod --at 6 {IDENTITY} {TRUSTED}"));
+    let printed = ends(drill.arg("--programs").arg(etcd.parent().unwrap()), 0).0;
+    assert!(printed.contains("revision 6,") && printed.contains("accepts writes"), "{printed}");
+}
+
+#[test]
 fn the_printed_time_of_a_fold_selects_the_same_revision() {
     let store = Store::empty();
     copy(FROZEN.as_ref(), store.directory.path());

@@ -110,7 +110,11 @@ fn one_cause_gives_one_alert_with_two_replicas() {
     let cases = cases.chain(single_cases()).map(|(problems, alerts)| {
         case(&["x", "y"].map(|pod| series(pod, &problems)).concat(), &alerts)
     });
-    let cases: Vec<_> = cases.chain([case(&[], ":HcpDown")]).collect();
+    let verdicts = [("a", 0), ("b", 1)].map(|(cluster, is_ready)| {
+        json!({ "series": format!("hcp_recovery_ready{{cluster='{cluster}'}}"), "values": format!("{is_ready}+0x70") })
+    });
+    let standby = case(&[series("x", ""), verdicts.into()].concat(), "a:HcpClusterNotRecoverable");
+    let cases: Vec<_> = cases.chain([case(&[], ":HcpDown"), standby]).collect();
     let (rules, directory) =
         (serde_saphyr::from_str::<Value>(RULES).unwrap(), tempfile::tempdir().unwrap());
     for (name, content) in [

@@ -1,0 +1,79 @@
+//! The checks of a standby site, beside a source that still runs.
+
+use hcp::runbooks::back_up_cluster;
+use hcp::runtime::{Config, Runtime};
+use serde_json::json;
+
+use super::deploy::deployed;
+use super::http::{Served, get, shows};
+use crate::ctl::Ctl;
+use crate::two_sides::World;
+
+/// A key, and the name that HyperShift gives it.
+const KEY: [&str; 2] = ["a-newer-key-of-thirty-two-bytes!", "key-3957146609"];
+
+/// The played cluster has Machines without Nodes, so it is not ready.
+pub(crate) async fn serve_finds_what_an_administrator_finds(world: &World, ctl: &Ctl) {
+    let check = "recover --all --dry-run --identity-file key.txt";
+    let mut table = ctl.ends(check, 1).await;
+    // The padding depends on the number of digits.
+    while table.out.contains(" s    ") {
+        table.out = table.out.replace(" s    ", " s   ");
+    }
+    table.assert_snapshot("readiness");
+    assert!(
+        ctl.ends(&format!("{check} --except clusters/prd"), 1).await.err.contains("clusters/prd")
+    );
+
+    let [store, identity] = ["store", "key.txt"].map(|name| ctl.directory().join(name));
+    let config = json!({ "store": { "url": store, "identity_file": identity }, "standby": { "schedule": "every 6h" } });
+    let client = deployed(&world.destination.env, &["standby"]).await;
+    let config = Config::from_yaml(&config.to_string()).unwrap();
+    let served = Served::start(Runtime::from_config(client, &config).unwrap()).await;
+    let page = shows(served.port, &["Not checked: image pulls"]).await;
+    assert!(
+        page.contains("no ready Node for Machine computer-0") && !page.contains("forbidden"),
+        "{page}"
+    );
+    assert!(
+        get(served.port, "/metrics")
+            .await
+            .contains("hcp_recovery_ready{cluster=\"clusters/prod\"} 0")
+    );
+    served.stop().await;
+}
+
+pub(crate) async fn only_a_key_that_is_at_hand_counts(world: &World) {
+    let ctl = Ctl::new(world.destination.env.kubeconfig());
+    let mut etcd = world.old.client("etcd-0").await.unwrap();
+    let values =
+        [("new", format!("aescbc:v1:{}", KEY[1])), ("external", "kms:v2:vault".to_owned())];
+    for (name, mark) in &values {
+        etcd.put(*name, format!("k8s:enc:{mark}:data"), None).await.unwrap();
+    }
+    let source = world.source.env.client();
+    let backup = back_up_cluster(&source, "clusters/prod", &ctl.encrypted_store()).await.unwrap();
+    assert_eq!((backup.encryption_keys.len(), backup.unsaved_keys.len()), (2, 1));
+    for (name, _) in values {
+        etcd.delete(name, None).await.unwrap();
+    }
+
+    let plan = "recover clusters/prod --source-is-off --dry-run --identity-file key.txt";
+    let refused = ctl.ends(&format!("{plan} --saved-key {}", KEY[1]), 1).await;
+    assert!(refused.err.contains("add --key-file"));
+    ctl.write("newer", KEY[0]);
+    let release = "example.com/release:4.18.7-x86_64";
+    let planned = ctl.json(&format!("{plan} --key-file newer --release {release}")).await;
+    for (id, value) in [
+        ("keys-replaced", json!([KEY[1]])),
+        ("external-key", json!("vault")),
+        // The pool keeps its release, so that no machine is replaced.
+        (
+            "images",
+            json!(["etcd", release, "quay.io/openshift-release-dev/ocp-release:4.18.1-x86_64"]),
+        ),
+    ] {
+        let notice = json!({ "id": id, "value": value });
+        assert!(planned["notices"].as_array().unwrap().contains(&notice), "{notice}");
+    }
+}
