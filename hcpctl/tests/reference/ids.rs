@@ -89,7 +89,7 @@ fn comments(source: &str, name: &str) -> Meanings {
     let indent = &head[1];
     let body = source[head.get(0).unwrap().end()..].split(&format!("\n{indent}}}")).next().unwrap();
     let variant =
-        format!(r"(?m)((?:^{indent}    ///.*\n)+)(?:^{indent}    #.*\n)*^{indent}    (\w+)");
+        format!(r"(?m)((?:^{indent}    ///.*\n)+)(?:^{indent}    [# )].*\n)*^{indent}    (\w+)");
     let variants: Vec<_> = Regex::new(&variant).unwrap().captures_iter(body).collect();
     let ends = variants.iter().skip(1).map(|next| next.get(0).unwrap().start()).chain([body.len()]);
     let own_id = Regex::new(r#"=\s+"([a-z0-9-]+)""#).unwrap();
