@@ -35,7 +35,7 @@ enum Fault {
     Compaction,
     Backup,
     Restore,
-    /// A restore, after which a compaction leaves the recorder nothing to compare.
+    /// A restore, after which a compaction leaves the recorder only equal values to compare.
     HiddenRestore,
     NewCluster,
     ClockBack,
@@ -145,13 +145,13 @@ impl Run {
             .config_mut(|delays| delays.wait_put_per_call = Duration::from_millis(milliseconds));
     }
 
-    /// Replaces the last revisions. Both histories have the same deletion at the stored revision.
-    async fn restore(&mut self) {
+    /// Replaces the last revisions. Both histories have the same change at the stored revision.
+    async fn restore(&mut self, ending: Option<u32>) {
         let lost = self.random.usize(1..9);
         let fork = self.world.borrow().history.len();
         let diverge = |run: &mut Self| {
             (0..lost).for_each(|_| run.write());
-            for value in [Some(0), None] {
+            for value in [Some(0), ending] {
                 run.world.send_modify(|world| world.write(b'L', value));
             }
         };
@@ -168,9 +168,9 @@ impl Run {
     async fn strike(&mut self, fault: Fault) {
         let seconds = self.random.u64(3..45);
         match fault {
-            Fault::Restore => self.restore().await,
+            Fault::Restore => self.restore(None).await,
             Fault::HiddenRestore => {
-                self.restore().await;
+                self.restore(Some(1)).await;
                 self.compact(1);
             }
             Fault::NewCluster => self.world.send_modify(|world| {
@@ -288,7 +288,8 @@ impl Run {
 async fn each_fold_equals_the_ledger_or_is_refused_within_a_fault() {
     let (mut refused, mut passed, mut findings) = (0, 0, Vec::new());
     let scratch = tempfile::tempdir().unwrap();
-    for seed in 0..hcp_testkit::repeats(25, 5_000) {
+    // In the first one, a compaction after a restore leaves only an equal deletion.
+    for seed in [2_679].into_iter().chain(0..hcp_testkit::repeats(25, 5_000)) {
         let mut run = Run::new(seed);
         run.store.scratch = scratch.path().to_owned();
         let faults = [(); 3].map(|()| run.random.choice(Fault::ALL).unwrap());

@@ -90,6 +90,8 @@ impl Start {
             return Err(End::Broken(Gap::DataLost));
         }
         let (mut trail, mut pending) = (Trail::new(mark), Vec::new());
+        // A deletion has only its key, so two histories can easily end with the same ones.
+        let mut has_evidence = self.marks.first() == Some(&mark);
         while trail.end().0 < end {
             // An old etcd forgets the deletions at the revision of a compaction.
             let answer = match timeout(SILENCE, watch.next()).await {
@@ -102,6 +104,7 @@ impl Start {
                     pending.push(revision);
                 } else if revision.number == trail.end().0 + 1 {
                     trail.push(&revision.changes);
+                    has_evidence |= revision.changes.iter().any(|change| !change.is_deletion);
                 } else {
                     return Err(End::Broken(Gap::Compacted));
                 }
@@ -109,6 +112,8 @@ impl Start {
         }
         if trail.end() != self.cursor.mark {
             return Err(End::Broken(Gap::OtherHistory));
+        } else if !has_evidence {
+            return Err(End::Broken(Gap::Compacted));
         }
         Ok(Resumed { watch, trail, pending })
     }
