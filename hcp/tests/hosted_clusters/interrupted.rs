@@ -22,12 +22,20 @@ async fn undo_and_resume(ctl: &Ctl, line: &str, step: &'static str, after_undo: 
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
-async fn a_restore_and_a_move_are_undone_and_resumed() {
+async fn a_restore_is_undone_and_resumed() {
     let Some(world) = World::new().boxed_local().await else { return };
     let ctl = world.ctl();
     let put =
         async |key| world.old.client("etcd-0").await.unwrap().put(key, "", None).await.unwrap();
-    let has = async |key: &str| keys(&world.old).await.contains(&key.to_owned());
+    // A client writes all the time, so the members can differ in their newest keys.
+    let has = async |key: &str| {
+        let mut counts = Vec::new();
+        for pod in ["etcd-0", "etcd-1", "etcd-2"] {
+            counts.push(world.old.client(pod).await.unwrap().get(key, None).await.unwrap().count());
+        }
+        assert_eq!(counts, [counts[0]; 3]);
+        counts[0] == 1
+    };
     let test = async {
         world.is_ready().await;
         world.old.client("etcd-0").await.unwrap().put("compact_rev_key", "", None).await.unwrap();
@@ -47,13 +55,24 @@ async fn a_restore_and_a_move_are_undone_and_resumed() {
         // Members that download their data need the fold in the store.
         ctl.ends(&format!("{restore} --at {revision} --delivery presigned-url"), 0).await;
         assert!(has("recorded").await);
+    };
+    world.with_operators(test.boxed_local()).await;
+}
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
+async fn a_move_is_undone_and_resumed() {
+    let Some(world) = World::new().boxed_local().await else { return };
+    let ctl = world.ctl();
+    let test = async {
+        world.is_ready().await;
         let moving = "move clusters/prod --context old --to-context new --ca-file ca.crt --yes";
         undo_and_resume(&ctl, moving, "[7/13]", async || assert!(world.source.serves().await))
             .await;
     };
-    world.with_operators(test.boxed_local()).await;
-    assert!(keys(&world.new).await.contains(&"recorded".to_owned()));
+    let ((), written) = world.with_operators(test.boxed_local()).await;
+    let arrived = keys(&world.new).await;
+    assert!(!written.is_empty() && written.iter().all(|key| arrived.contains(key)));
 }
 
 #[tokio::test(flavor = "multi_thread")]
