@@ -235,7 +235,9 @@ impl Backups {
                 let _ = self.problem.send_replace(Some(Arc::new(error)));
                 #[cfg(feature = "metrics")]
                 self.metrics.iter().for_each(OfCluster::failed);
-                RETRY
+                let extra = self.versions.as_ref().filter(|_| self.is_extra());
+                let pause = extra.and_then(|versions| versions.retry_after(SystemClock.now()));
+                pause.unwrap_or(RETRY).min(RETRY)
             }
         }
     }

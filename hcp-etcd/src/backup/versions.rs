@@ -36,6 +36,12 @@ impl Versions {
         (self.stored_at < start && Some((self.current)()?) != self.stored).then_some(start)
     }
 
+    /// Returns the time until the next period, if an extra backup is still due. The change itself
+    /// can make the first attempt fail: an upgrade restarts etcd.
+    pub(super) fn retry_after(&self, now: Timestamp) -> Option<Duration> {
+        self.due(now).map(|_| self.periods.next(now).duration_since(now).unsigned_abs())
+    }
+
     pub(super) async fn until_due(&self) {
         loop {
             sleep(POLL).await;
@@ -66,6 +72,7 @@ mod tests {
                 stored_at: at(10),
             };
             assert_eq!(versions.due(at(now)), expected.map(at), "{current:?} {now}");
+            assert_eq!(versions.retry_after(at(now)), expected.map(|_| Duration::from_secs(500)));
         }
     }
 }
