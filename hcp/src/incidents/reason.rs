@@ -89,6 +89,8 @@ pub enum Reason {
     AddressDown,
     /// A check has failed, so the cluster may have a problem that is not shown.
     NotChecked,
+    /// A cluster of the store could not be recovered at this standby site.
+    NotRecoverable,
 }
 
 /// A row of the table: the name, the severity, the usual next action, and the alert.
@@ -142,6 +144,7 @@ impl Reason {
         Self::SlowDeletion,
         Self::InvalidObject,
         Self::TaskFailed,
+        Self::NotRecoverable,
         Self::WatchStale,
         Self::EtcdUnknown,
         Self::NotChecked,
@@ -181,6 +184,7 @@ impl Reason {
             Self::SlowDeletion        => ("slow-deletion",        Warning,  Do::InspectCluster,Some("HcpClusterNeedsAttention")),
             Self::InvalidObject       => ("invalid-object",       Warning,  Do::CollectDump,   Some("HcpTaskFailing")),
             Self::TaskFailed          => ("task-failed",          Warning,  Do::RunDoctor,     Some("HcpTaskFailing")),
+            Self::NotRecoverable      => ("not-recoverable",      Warning,  Do::ListBackups,   Some("HcpClusterNotRecoverable")),
             Self::WatchStale          => ("watch-stale",          Unknown,  Do::RunDoctor,     Some("HcpDataStale")),
             Self::EtcdUnknown         => ("etcd-unknown",         Unknown,  Do::InspectEtcd,   Some("HcpEtcdUnguarded")),
             Self::NotChecked          => ("not-checked",          Unknown,  Do::RunDoctor,     Some("HcpCheckFailing")),

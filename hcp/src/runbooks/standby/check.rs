@@ -103,6 +103,7 @@ impl Standby {
         if let Some(whole) = &newest.whole {
             let span = newest.span.filter(|span| {
                 span.from > whole.time
+                    || (span.breaks_off && span.last_revision >= whole.revision)
                     || (span.until > whole.time && span.last_revision > whole.revision)
             });
             found.start.at = (span.is_some() && begun.is_none()).then_some(Moment::Latest);

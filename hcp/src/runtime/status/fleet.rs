@@ -65,6 +65,12 @@ impl FleetObservation {
     ) -> Self {
         let mut problems = failures;
         problems.extend(around.operators.problem());
+        let recoveries = around.standby.iter().flat_map(|standby| &standby.clusters);
+        problems.extend(recoveries.filter(|found| !found.is_ready).map(|found| {
+            let obstacle = found.findings.first().map_or("", String::as_str);
+            let text = format!("{} is not ready for a recovery here: {obstacle}", found.cluster);
+            Problem::finding(Scope::Whole, text).because(Reason::NotRecoverable)
+        }));
         let has = |reason| problems.iter().any(|problem| problem.reason == reason);
         let freshness = if has(Reason::ApiDown) {
             Freshness::ApiDown

@@ -50,7 +50,8 @@ const CASES: &[(&str, &str)] = &[
 
 /// Returns a case for each reason alone, with the alert that its table names.
 fn single_cases() -> impl Iterator<Item = (String, String)> {
-    Reason::ALL.iter().map(|reason| {
+    // That alert takes its cluster from another metric, so it has a case of its own.
+    Reason::ALL.iter().filter(|reason| **reason != Reason::NotRecoverable).map(|reason| {
         let is_of_process = matches!(
             reason,
             Reason::ApiDown
@@ -113,7 +114,10 @@ fn one_cause_gives_one_alert_with_two_replicas() {
     let verdicts = [("a", 0), ("b", 1)].map(|(cluster, is_ready)| {
         json!({ "series": format!("hcp_recovery_ready{{cluster='{cluster}'}}"), "values": format!("{is_ready}+0x70") })
     });
-    let standby = case(&[series("x", ""), verdicts.into()].concat(), "a:HcpClusterNotRecoverable");
+    let standby = case(
+        &[series("x", ":not-recoverable"), verdicts.into()].concat(),
+        "a:HcpClusterNotRecoverable",
+    );
     let cases: Vec<_> = cases.chain([case(&[], ":HcpDown"), standby]).collect();
     let (rules, directory) =
         (serde_saphyr::from_str::<Value>(RULES).unwrap(), tempfile::tempdir().unwrap());

@@ -40,7 +40,21 @@ pub(crate) async fn serve_finds_what_an_administrator_finds(world: &World, ctl: 
             .await
             .contains("hcp_recovery_ready{cluster=\"clusters/prod\"} 0")
     );
+    assert!(page.contains("not-recoverable") && !page.contains("Hosted clusters · ok"), "{page}");
     served.stop().await;
+    a_missing_first_segment_is_named(ctl, check).await;
+}
+
+async fn a_missing_first_segment_is_named(ctl: &Ctl, check: &str) {
+    let base = ctl.encrypted_store().list("clusters/prod").await.unwrap().remove(0);
+    let (time, second) = (base.time.strftime("%Y%m%dT%H%M%S%.3fZ").to_string(), base.revision + 2);
+    let changes = ctl.directory().join("store/clusters/prod/changes");
+    let id = base.openshift_id.as_deref().unwrap_or("none");
+    let chain = changes.join(format!("{time}-{}-{id}", base.cluster_id));
+    std::fs::create_dir_all(&chain).unwrap();
+    std::fs::write(chain.join(format!("{second:019}-{second:019}-{time}.segments")), "x").unwrap();
+    assert!(ctl.ends(check, 1).await.out.contains(&format!("revision {} is missing", second - 1)));
+    std::fs::remove_dir_all(changes).unwrap();
 }
 
 pub(crate) async fn only_a_key_that_is_at_hand_counts(world: &World) {
