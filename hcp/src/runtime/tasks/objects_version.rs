@@ -52,7 +52,15 @@ mod tests {
             of(&cluster, &[Arc::new(pool)])
         };
         let mut before = json!([recorded["healthy HostedCluster"], recorded["healthy NodePool"]]);
-        before[0]["spec"] = json!({ "release": { "image": "older" } });
+        // The recorded objects lack these required fields.
+        before[0]["spec"] = json!({
+            "release": { "image": "older" }, "platform": { "type": "None" },
+            "pullSecret": { "name": "pull" }, "services": [],
+        });
+        before[1]["spec"] = json!({
+            "release": { "image": "older" }, "platform": { "type": "None" },
+            "clusterName": "prod", "management": { "upgradeType": "InPlace" },
+        });
         let key = json!({ "type": "aescbc", "aescbc": { "activeKey": { "name": "newer" } } });
         for (object, field, value, changes) in [
             ("/0/spec", "secretEncryption", key, true),
