@@ -69,7 +69,7 @@ pub(super) struct Start {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ReadinessState {
-    /// Nothing is known to be in the way.
+    /// The check found no obstacle.
     Ready,
     /// The recovery would begin, and then wait for a person, or replace nodes.
     NeedsHelp,

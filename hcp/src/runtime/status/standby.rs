@@ -3,7 +3,7 @@
 use hcp_core::jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// Whether the clusters of the store could be recovered on this management cluster.
+/// The recovery readiness of all stored clusters on this management cluster.
 #[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StandbyStatus {
@@ -15,13 +15,13 @@ pub struct StandbyStatus {
     pub not_checked: Vec<String>,
 }
 
-/// Whether one cluster could be recovered.
+/// The recovery readiness of one cluster.
 #[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecoveryStatus {
     /// The name, such as `clusters/prod`.
     pub cluster: String,
-    /// `true` if nothing is known to be in the way.
+    /// `true` if the check found no obstacle.
     pub is_ready: bool,
     /// The age of its newest data at the time of the check.
     pub data_lost_seconds: Option<u64>,
