@@ -125,6 +125,11 @@ pub enum Cause {
     },
     /// A machine on bare metal has no host, because no free Agent fits.
     NoHost,
+    /// A pod has come to the node during its drain, so each evicted copy may come back.
+    PodReturns {
+        /// The namespace and the name.
+        pod: String,
+    },
 }
 
 impl Rule for Cause {
@@ -155,6 +160,7 @@ impl Rule for Cause {
             Self::UpdateFailed { .. } => "update-failed",
             Self::Unexplained { .. } => "unexplained",
             Self::NoHost => "no-host",
+            Self::PodReturns { .. } => "pod-returns",
         }
     }
 
@@ -199,6 +205,9 @@ impl Rule for Cause {
             }
             Self::PodCompleting { .. } => {
                 "wait, or remove the label cluster.x-k8s.io/drain from the pod"
+            }
+            Self::PodReturns { .. } => {
+                "change the pod's template, so that it does not tolerate the taint node.kubernetes.io/unschedulable"
             }
             Self::Drain { .. } => {
                 "look at the pods of the node, their budgets, and webhooks that refuse evictions"
@@ -255,6 +264,9 @@ impl fmt::Display for Cause {
                 format!("pod {pod} has not ended{}", listed("finalizers", finalizers))
             }
             Self::PodCompleting { pod } => format!("the drain waits for pod {pod} to complete"),
+            Self::PodReturns { pod } => {
+                format!("pod {pod} tolerates the cordon, and has come to the node during its drain")
+            }
             Self::Drain { message } => format!("the node is being drained: {message}"),
             Self::Volumes { volumes, message } => {
                 format!("volumes are still attached: {message}{}", listed("volumes", volumes))

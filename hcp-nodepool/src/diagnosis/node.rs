@@ -11,6 +11,8 @@ use crate::capi;
 use crate::drain::{self, DRAIN_LABEL, Step};
 use crate::node::{daemon, is_cordoned, is_ready, ready};
 
+const CORDON: &str = "node.kubernetes.io/unschedulable";
+
 /// Returns the holds of a machine with this node. `reported` is the hold that Cluster API knows.
 pub(super) fn holds(
     reported: Option<Hold>,
@@ -31,7 +33,7 @@ pub(super) fn holds(
             // For an update in place, HyperShift drains the node itself, and ignores the label.
             let reads_label =
                 machine.metadata.deletion_timestamp.is_some() && capi::reads_drain_label(machine);
-            let causes = blockers(node, reads_label, seen, now);
+            let causes = blockers(node, reads_label, hold.since, seen, now);
             if !causes.is_empty() {
                 return causes.into_iter().map(|cause| Hold::new(cause, hold.since)).collect();
             }
@@ -62,8 +64,7 @@ fn update(node: &Node) -> Option<Hold> {
         Cause::Updating
     };
     let mut taints = node.spec.iter().flat_map(|spec| &spec.taints).flatten();
-    let cordon =
-        taints.find(|taint| taint.key == "node.kubernetes.io/unschedulable" && is_cordoned(node));
+    let cordon = taints.find(|taint| taint.key == CORDON && is_cordoned(node));
     Some(Hold::new(cause, cordon.and_then(|taint| Some(taint.time_added.as_ref()?.0))))
 }
 
@@ -76,7 +77,13 @@ fn outage(node: &Node) -> Option<Hold> {
     ))
 }
 
-fn blockers(node: &Node, reads_label: bool, seen: &Observation, now: Timestamp) -> Vec<Cause> {
+fn blockers(
+    node: &Node,
+    reads_label: bool,
+    since: Option<Timestamp>,
+    seen: &Observation,
+    now: Timestamp,
+) -> Vec<Cause> {
     let responds = ready(node).is_none_or(|ready| ready.status != "Unknown");
     let is_here =
         |pod: &&Pod| pod.spec.as_ref().is_some_and(|spec| spec.node_name == node.metadata.name);
@@ -88,7 +95,9 @@ fn blockers(node: &Node, reads_label: bool, seen: &Observation, now: Timestamp) 
         }
         let step = drain::plan([&object], &seen.budgets, responds, now, None, now).pods.pop()?;
         let pod = format!("{}/{}", step.namespace, step.name);
+        let returns = has_returned(&object, since) && object.finalizers().is_empty();
         match step.step {
+            Step::Evict | Step::Terminating if returns => Some(Cause::PodReturns { pod }),
             Step::Blocked(budgets) => Some(Cause::Budget { pod, budgets }),
             Step::Terminating => {
                 Some(Cause::PodTerminating { pod, finalizers: object.finalizers().to_vec() })
@@ -98,4 +107,15 @@ fn blockers(node: &Node, reads_label: bool, seen: &Observation, now: Timestamp) 
         }
     };
     seen.pods.iter().filter(is_here).filter_map(cause).collect()
+}
+
+fn has_returned(pod: &Pod, drained_since: Option<Timestamp>) -> bool {
+    // An empty key or effect matches all taints.
+    let covers = |field: Option<&str>, wanted| ["", wanted].contains(&field.unwrap_or_default());
+    let mut tolerations = pod.spec.iter().flat_map(|spec| &spec.tolerations).flatten();
+    pod.creation_timestamp().zip(drained_since).is_some_and(|(created, since)| created.0 > since)
+        && tolerations.any(|toleration| {
+            covers(toleration.key.as_deref(), CORDON)
+                && covers(toleration.effect.as_deref(), "NoSchedule")
+        })
 }

@@ -22,6 +22,24 @@
   change: {Pod: {metadata: {deletionTimestamp: "2026-12-28T21:27:00Z", finalizers: [example.com/backup]}}}
 - {pool: budget, cause: pod-completing, older: budget, alone: drain, change: {Pod: {metadata: {labels: {cluster.x-k8s.io/drain: wait-completed}}}}}
 - {pool: budget, cause: drain, older: budget, alone: drain, change: {Pod: {metadata: {labels: {cluster.x-k8s.io/drain: skip}}}}}
+- pool: budget
+  cause: pod-returns
+  alone: drain
+  change:
+    PodDisruptionBudget: {status: {disruptionsAllowed: 1}}
+    Pod: {metadata: {creationTimestamp: "2027-01-01T00:00:00Z"}, spec: {tolerations: [{operator: Exists}]}}
+- pool: budget
+  cause: drain
+  alone: drain
+  change:
+    PodDisruptionBudget: {status: {disruptionsAllowed: 1}}
+    Pod: {metadata: {creationTimestamp: "2027-01-01T00:00:00Z"}, spec: {tolerations: [{operator: Exists, effect: NoExecute}]}}
+- pool: budget
+  cause: drain
+  alone: drain
+  change:
+    PodDisruptionBudget: {status: {disruptionsAllowed: 1}}
+    Pod: {metadata: {creationTimestamp: "2026-01-01T00:00:00Z"}, spec: {tolerations: [{operator: Exists}]}}
 # The provider for Agent gives a machine its finalizer at once, and its providerID with a host.
 - pool: quota
   cause: no-host
