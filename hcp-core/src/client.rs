@@ -24,7 +24,7 @@ const ANSWER: Duration = Duration::from_secs(60);
 
 /// Returns a client whose requests fail if the answer is not complete in time. A `kube::Client` waits for ever.
 ///
-/// Watches and logs only have to begin in time. The client also does what [`with_readable_times`] does.
+/// Watches, logs and `/metrics` only have to begin in time. The client also does what [`with_readable_times`] does.
 #[must_use]
 pub fn with_time_limit(client: &Client, limit: Duration) -> Client {
     let server = client.clone();
@@ -56,12 +56,12 @@ async fn send(
     request: Request<Body>,
 ) -> Result<Response<UnsyncBoxBody<Bytes, BoxError>>, BoxError> {
     let is_watch = request.uri().query().is_some_and(|query| query.contains("watch=true"));
-    let is_log = request.uri().path().ends_with("/log");
+    let is_text = request.uri().path().ends_with("/log") || request.uri().path() == "/metrics";
     let limit = request.extensions().get().map_or(usize::MAX, |PageLimit(bytes)| *bytes);
     let (head, body) = server.send(request).await?.into_parts();
     let body = if is_watch {
         edit_times::of_watch(body).boxed_unsync()
-    } else if is_log {
+    } else if is_text {
         body.map_err(BoxError::from).boxed_unsync()
     } else {
         let answer = Limited::new(body, limit).collect().await?.to_bytes();
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_watches_and_logs_may_last() {
+    async fn only_streams_may_last() {
         let server =
             service_fn(|_: Request<Body>| async { Ok::<_, BoxError>(Response::new(Endless)) });
         let server = Client::new(server, "default");
@@ -106,6 +106,7 @@ mod tests {
         let limited = with_time_limit(&server, ANSWER);
         for (url, lasts) in [
             ("/api/v1/pods", false),
+            ("/metrics", true),
             ("/api/v1/pods?watch=true", true),
             ("/api/v1/namespaces/clusters/pods/etcd-0/log?follow=true", true),
         ] {

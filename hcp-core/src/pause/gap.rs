@@ -85,7 +85,7 @@ crate::rules! {
         /// The `Cluster` of Cluster API is not paused, so machines are still created and deleted.
         ClusterActive = "pause-cluster-active",
             "the Cluster of Cluster API is not paused",
-            "wait; for an operator before 4.18, set the operator in the expectation";
+            "wait; an operator before 4.18 never pauses it, so give that operator's version";
         /// Cluster API still manages the machines of a node pool.
         MachinesActive {
             /// The node pool.

@@ -16,9 +16,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Does the same as [`wait_paused`], and also stops the machine provider of Agent and `KubeVirt`.
 ///
-/// The operator starts the provider again when the pause ends, so [`unpause`](super::unpause) needs
-/// no more permissions. If the client must not stop the provider, or if its pod outlasts the
-/// timeout, [`PauseProof::provider_runs`] says so.
+/// The operator restarts the provider when the pause ends, so [`unpause`](super::unpause) needs no
+/// extra permission. [`PauseProof::provider_runs`] reports a provider that still runs, either
+/// because the client lacks the permission to stop it, or because its pod outlasts the timeout.
 ///
 /// # Errors
 ///
