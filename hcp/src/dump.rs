@@ -2,6 +2,7 @@
 
 mod archive;
 mod collect;
+pub(crate) mod completeness;
 mod index;
 mod known;
 mod outline;
@@ -309,6 +310,7 @@ impl Dump {
             OptionFuture::from(hosted.as_ref().map(Source::collect_hosted)),
         )
         .await;
+        output.write_completeness(true).map_err(failed)?;
         let essentials = [
             format!("namespaces/{control_plane}"),
             format!("namespaces/{namespace}/hypershift.openshift.io/hostedclusters.yaml"),

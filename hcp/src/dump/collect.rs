@@ -348,7 +348,7 @@ impl Source {
                     } else {
                         ""
                     };
-                    self.add_gap(&url, &(reason(&*error) + risk));
+                    self.add_failure(&url, &*error, risk);
                     return all;
                 }
             }
@@ -508,7 +508,7 @@ impl Source {
     async fn read_json(&self, url: &str) -> Value {
         let body = self.read(url, &ListParams::default()).await;
         body.and_then(|body| Ok(serde_json::from_slice(&body)?)).unwrap_or_else(|error| {
-            self.add_gap(url, &reason(&*error));
+            self.add_failure(url, &*error, "");
             Value::Null
         })
     }
@@ -532,6 +532,14 @@ impl Source {
 
     fn place(&self, names: &[&str]) -> String {
         self.directory.clone() + &place(names)
+    }
+
+    fn add_failure(&self, url: &str, error: &(dyn Error + Send + Sync + 'static), risk: &str) {
+        let why = reason(error);
+        if !matches!(error.downcast_ref(), Some(kube::Error::Api(status)) if status.code == 403) {
+            self.output.add_failure(self.directory.clone() + url.trim_start_matches('/'), &why);
+        }
+        self.add_gap(url, &(why + risk));
     }
 
     fn add_gap(&self, what: &str, why: &str) {

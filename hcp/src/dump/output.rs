@@ -9,6 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hcp_core::jiff::Timestamp;
 
+use super::completeness::{self, Completeness};
 use super::index::{Finding, Page, Table, Verdict};
 use super::{Gap, Report, redact};
 
@@ -31,6 +32,7 @@ struct State {
     findings: Vec<Finding>,
     counts: BTreeMap<Table, usize>,
     gaps: Vec<Gap>,
+    failed: BTreeMap<String, String>,
 }
 
 impl Output {
@@ -42,8 +44,24 @@ impl Output {
         DirBuilder::new().mode(0o700).create(root)?;
         let start = Timestamp::try_from(root.metadata()?.modified()?).map_err(io::Error::other)?;
         writeln!(open(&root.join("timestamp"))?, "{}", start.strftime("%F %T +0000 UTC"))?;
-        let state = Mutex::new(State { files: 1, ..State::default() });
-        Ok(Self { root: root.to_owned(), size, state })
+        let state = Mutex::new(State { files: 2, ..State::default() });
+        let output = Self { root: root.to_owned(), size, state };
+        output.write_completeness(false)?;
+        Ok(output)
+    }
+
+    /// Replaces the file, even if the dump has reached its limit.
+    pub(super) fn write_completeness(&self, finished: bool) -> io::Result<()> {
+        let failed = self.state().failed.clone();
+        let content = Completeness { format: completeness::FORMAT, finished, failed };
+        let mut file = open(&self.root.join(completeness::FILE))?;
+        file.set_len(0)?;
+        writeln!(file, "{}", serde_json::to_string_pretty(&content)?)
+    }
+
+    /// Remembers a request for objects that has failed.
+    pub(super) fn add_failure(&self, path: String, why: &str) {
+        self.state().failed.insert(path, redact::text(why).into_owned());
     }
 
     /// Appends to a file, which begins with `header`. Creates the file if necessary.
@@ -96,7 +114,8 @@ impl Output {
         essentials: &[String],
         verdict: Option<&Verdict>,
     ) -> io::Result<Report> {
-        let State { bytes, files, findings, counts, mut gaps } = std::mem::take(&mut *self.state());
+        let State { bytes, files, findings, counts, mut gaps, .. } =
+            std::mem::take(&mut *self.state());
         gaps.extend(counts.iter().filter(|(_, count)| **count > FINDINGS).map(|(table, count)| {
             Gap {
                 what: format!("index.html, {table:?}"),

@@ -19,7 +19,7 @@ use crate::runtime::files::etcd;
 /// The time for the probe, besides that of the collection.
 const PROBE: Duration = Duration::from_secs(60);
 
-/// Returns `None` if the files have no `HostedCluster`.
+/// Returns `None` if the files cannot be read, or have no `HostedCluster`.
 pub(super) async fn judge(
     source: &Source,
     cluster: &ClusterName,
@@ -31,8 +31,16 @@ pub(super) async fn judge(
     {
         source.output.add_gap(etcd::FILE, &why);
     }
+    let own = directory.join("namespaces").join(cluster.namespace());
+    // The collection has named this gap already.
+    if !own.join("hypershift.openshift.io/hostedclusters.yaml").exists() {
+        return None;
+    }
     let directory = directory.to_owned();
-    let fleet = spawn_blocking(|| DumpFiles::read(directory)).await.ok()?.ok()?.judge();
+    let read = spawn_blocking(|| DumpFiles::read(directory).map_err(|error| error.source)).await;
+    let files = read.unwrap_or_else(|panic| Err(panic.into()));
+    let fleet =
+        files.map_err(|error| source.output.add_gap("status.txt", &causes(&error))).ok()?.judge();
     let status = fleet.clusters.first()?;
     let others = fleet.problems.iter().map(ToString::to_string);
     let text = [status.to_string()].into_iter().chain(others).collect::<Vec<_>>().join("\n");

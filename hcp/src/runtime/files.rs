@@ -46,9 +46,9 @@ pub struct DumpFilesError {
 impl DumpFiles {
     /// Reads a folder, a `.tar`, a `.tar.gz`, or one file with YAML or JSON. This blocks.
     ///
-    /// Nothing is unpacked to disk, and links and inner archives are not followed. The limits are
-    /// 64 GiB for an unpacked archive, two million entries, 128 MiB for a file with objects, and
-    /// 1 GiB for all of these.
+    /// Nothing is unpacked to disk, and links and inner archives are not followed. An archive may
+    /// have two million entries, and 64 GiB after decompression. A file with objects may have
+    /// 128 MiB, and all such files together 1 GiB.
     ///
     /// # Errors
     /// [`DumpFilesError`] if the path cannot be read, exceeds a limit, or has no cluster.

@@ -248,4 +248,5 @@ async fn missing_parts_are_named() {
         "{report}"
     );
     assert!(files.contains_key("namespaces/clusters-prod/core/secrets.yaml"));
+    assert!(files["completeness.json"].contains(r#"prod/configmaps": "a fault of the test"#));
 }

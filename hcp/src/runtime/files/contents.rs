@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::etcd;
 use crate::causes::causes;
+use crate::dump::completeness::{self, Completeness};
 use crate::incidents::words::{items, name_of, text, time};
 use crate::runtime::status::{Seen, StatusNotice};
 
@@ -23,6 +24,10 @@ const RESOURCES: &str = "apiservices certificatesigningrequests clusteroperators
     endpoints endpointslices events hostedclusters hostedcontrolplanes ingresscontrollers leases \
     mutatingwebhookconfigurations nodepools nodes persistentvolumeclaims poddisruptionbudgets pods \
     services validatingwebhookconfigurations";
+/// The API groups of these resources.
+const GROUPS: &str = "admissionregistration.k8s.io apiregistration.k8s.io apps certificates.k8s.io \
+    config.openshift.io coordination.k8s.io discovery.k8s.io hypershift.openshift.io \
+    operator.openshift.io policy";
 
 #[derive(Default)]
 pub(super) struct Contents {
@@ -31,7 +36,7 @@ pub(super) struct Contents {
     pub(super) hosted: BTreeMap<String, Side>,
     /// The diagnoses of etcd, by the namespace of the control plane.
     pub(super) etcd: BTreeMap<String, etcd::Saved>,
-    /// A line for each file that cannot be read.
+    /// A line for each file that cannot be read, and each list that the dump could not collect.
     pub(super) unreadable: Vec<String>,
     times: Vec<Timestamp>,
     bytes: usize,
@@ -45,7 +50,7 @@ impl Contents {
     pub(super) fn add(&mut self, name: &str, file: &mut dyn Read) -> io::Result<()> {
         let parts: Vec<_> = name.split('/').collect();
         let last = parts.last().copied().unwrap_or_default();
-        let is_own = ["timestamp", "index.html", etcd::FILE].contains(&last);
+        let is_own = ["timestamp", "index.html", etcd::FILE, completeness::FILE].contains(&last);
         if !(is_own || name.is_empty() || has_objects(&parts)) {
             return Ok(());
         }
@@ -66,11 +71,24 @@ impl Contents {
             (_, etcd::FILE) => etcd::Saved::parse(&bytes)
                 .map(|saved| self.etcd.insert(saved.namespace.clone(), saved))
                 .err(),
+            (_, completeness::FILE) => self.add_failures(&bytes).err(),
             _ => self.side(&parts).add(last, bytes).err().map(|error| causes(&error)),
         };
         let name = if name.is_empty() { "the file" } else { name };
         self.unreadable.extend(problem.map(|problem| format!("{name}: {problem}")));
         Ok(())
+    }
+
+    /// A list that was cut short looks whole, and may lack the very pod that fails.
+    fn add_failures(&mut self, bytes: &[u8]) -> Result<(), String> {
+        let found: Completeness =
+            serde_json::from_slice(bytes).map_err(|error| error.to_string())?;
+        if found.format != completeness::FORMAT {
+            return Err("its format is unknown; update this program".to_owned());
+        }
+        let needed = found.failed.iter().filter(|(path, _)| is_needed_request(path));
+        self.unreadable.extend(needed.map(|(path, why)| format!("{path}: {why}")));
+        if found.finished { Ok(()) } else { Err("the dump was interrupted".to_owned()) }
     }
 
     fn side(&mut self, parts: &[&str]) -> &mut Side {
@@ -197,9 +215,24 @@ fn has_objects(parts: &[&str]) -> bool {
         Some(_) => return false,
     };
     let resource = resource.split('.').next().unwrap_or_default();
+    (namespace, resource) == ("openshift-ingress", "secrets") || is_needed(group, resource)
+}
+
+fn is_needed_request(path: &str) -> bool {
+    let parts = path.split('/').skip_while(|part| part.starts_with("hostedcluster-"));
+    match parts.collect::<Vec<_>>()[..] {
+        ["api", group, .., resource] | ["apis", group, _, .., resource] => {
+            !group.ends_with("metrics.k8s.io") && is_needed(group, resource)
+        }
+        // The discovery of an aggregated API often fails, and no status needs its objects.
+        ["apis", group, _] => is_needed(group, "") || GROUPS.split(' ').any(|own| own == group),
+        _ => true,
+    }
+}
+
+fn is_needed(group: &str, resource: &str) -> bool {
     group.ends_with("cluster.x-k8s.io")
         || group.starts_with("capi-provider.")
-        || (namespace, resource) == ("openshift-ingress", "secrets")
         || RESOURCES.split(' ').any(|wanted| wanted == resource)
 }
 

@@ -90,3 +90,45 @@ fn format_1_of_the_diagnosis_opens_and_shows_what_no_object_does() {
         assert_eq!(reasons(&fleet), expected);
     }
 }
+
+#[test]
+fn a_dump_that_lacks_a_part_of_a_needed_list_is_never_ok() {
+    let stored = include_str!("../../../tests/data/formats/completeness-1.json");
+    let pods = "api/v1/namespaces/clusters-prod/pods";
+    for (request, finished, expected) in [
+        (pods, "true", Severity::Unknown),
+        ("hostedcluster-prod/apis", "true", Severity::Unknown),
+        ("hostedcluster-prod/apis/config.openshift.io/v1", "true", Severity::Unknown),
+        ("apis/cluster.x-k8s.io/v1beta1/namespaces/a/machines", "true", Severity::Unknown),
+        ("apis/metrics.k8s.io/v1beta1", "true", Severity::Ok),
+        ("apis/metrics.k8s.io/v1beta1/pods", "true", Severity::Ok),
+        ("api/v1/configmaps", "true", Severity::Ok),
+        ("api/v1/configmaps", "false", Severity::Unknown),
+    ] {
+        let text = stored.replace(pods, request).replace("true", finished);
+        let fleet = judged(&tar_of(&[("completeness.json", &text)])).unwrap();
+        assert_eq!(fleet.clusters[0].severity, expected, "{text}");
+    }
+}
+
+#[test]
+fn a_webhook_is_judged_unless_the_dump_has_left_out_the_endpoint_slices() {
+    let service = json!({ "namespace": "guard", "name": "check" });
+    let rule = json!({ "apiGroups": [""], "operations": ["CREATE"], "resources": ["pods"] });
+    let webhook = json!({
+        "name": "check.example.com", "failurePolicy": "Fail", "rules": [rule],
+        "clientConfig": { "service": service },
+    });
+    for (other, expected) in [("Lease", vec![Reason::Webhook]), ("Endpoints", vec![])] {
+        let list = json!({ "kind": "List", "items": [
+            { "kind": "ValidatingWebhookConfiguration", "metadata": { "name": "a" }, "webhooks": [webhook] },
+            { "kind": "Namespace", "metadata": { "name": "guard" } },
+            { "kind": "Service", "metadata": service },
+            { "kind": other, "metadata": service },
+        ] });
+        let file = ("hostedcluster-prod/namespaces/guard/guard.yaml", &*list.to_string());
+        let fleet = judged(&tar_of(&[file])).unwrap();
+        let is_named = fleet.clusters[0].not_checked.iter().any(|gap| gap.part == Part::Webhooks);
+        assert_eq!((is_named, reasons(&fleet)), (expected.is_empty(), expected));
+    }
+}
