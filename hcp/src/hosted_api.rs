@@ -30,6 +30,9 @@ pub struct HostedApiError {
     failures: String,
     /// The words of the management cluster about the first missing permission.
     pub(crate) refusal: Option<String>,
+    /// `true` if a server has answered with 429 or 503, as one does that starts or stops.
+    #[cfg_attr(not(feature = "runtime"), expect(dead_code, reason = "only the status retries"))]
+    pub(crate) is_busy: bool,
 }
 
 impl HostedApiError {
@@ -92,18 +95,21 @@ pub(crate) fn connect<'a>(
     };
     Box::pin(async move {
         let mut failures = String::new();
-        let mut refusal = None;
+        let (mut refusal, mut is_busy) = (None, false);
         for way in ways {
             let tried = timeout(CONNECT_TIMEOUT, way.connect(management, cluster)).await;
             match tried.unwrap_or_else(|_| Err("no answer".into())) {
                 Ok(hosted) => return Ok(hosted),
                 Err(error) => {
                     refusal = refusal.or_else(|| is_refusal(&*error).then(|| causes(&*error)));
+                    if let Some(kube::Error::Api(status)) = error.downcast_ref() {
+                        is_busy |= matches!(status.code, 429 | 503);
+                    }
                     let _ = write!(failures, "; {way}: {}", causes(&*error));
                 }
             }
         }
-        Err(HostedApiError { cluster: cluster.clone(), failures, refusal })
+        Err(HostedApiError { cluster: cluster.clone(), failures, refusal, is_busy })
     })
 }
 

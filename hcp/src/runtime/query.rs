@@ -22,9 +22,7 @@ use super::cluster::{Cluster, cluster_of, id};
 use super::config::StoreConfig;
 use super::read::details::{self, Inspection};
 use super::read::objects::{Kind, scope_of, slim};
-use super::read::{
-    etcd_setup, events, free_space, monitor, nodes, operators, own_certificates, usage,
-};
+use super::read::{etcd, events, free_space, nodes, operators, own_certificates, usage};
 use super::status::command::KnownStore;
 use super::status::fleet::{NotablePods, Surroundings};
 use super::status::problem::{Problem, Scope};
@@ -295,11 +293,8 @@ async fn probe(
         .await?
         .with_access(access);
     let members = etcd.client()?;
-    let monitor = monitor::monitor(client, &etcd, |_| members.clone());
-    let (mut report, setup) =
-        tokio::join!(monitor.report().boxed(), etcd_setup::read(client, &etcd, &members).boxed());
     let limit = if is_alone { MEASUREMENT } else { FLEET_MEASUREMENT };
-    members.measure_performance(&mut report.diagnosis, limit).boxed().await;
+    let (report, setup) = etcd::probe(client, &etcd, &members, limit).await;
     if measures_usage && is_alone {
         seen.etcd_usage = Seen::of(usage::read(&members, &report).boxed().await);
     }

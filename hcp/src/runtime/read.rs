@@ -4,10 +4,12 @@
 
 mod address;
 pub(crate) mod details;
+pub(crate) mod etcd;
 pub(crate) mod etcd_setup;
 pub(crate) mod events;
 pub(crate) mod free_space;
 mod handshake;
+pub(crate) mod hosted;
 mod inside;
 pub(crate) mod monitor;
 pub(crate) mod nodes;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::FutureExt as _;
 use hcp_core::ClusterName;
 use hcp_etcd::kube::{Access, HostedEtcd};
 use hcp_etcd::recovery::Plan;
@@ -14,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::runtime::Error;
 use crate::runtime::query::MEASUREMENT;
-use crate::runtime::read::{etcd_setup, monitor};
+use crate::runtime::read::etcd;
 use crate::runtime::status::{ClusterObservation, EtcdSetup, Seen};
 
 pub(crate) const FILE: &str = "etcd-diagnosis.json";
@@ -44,10 +43,8 @@ pub(crate) async fn probe(client: &Client, cluster: &ClusterName) -> Result<Valu
     let etcd = HostedEtcd::of_cluster(client, &namespace, cluster.name()).await?;
     let etcd = etcd.with_access(Access::Auto);
     let members = etcd.client()?;
-    let monitor = monitor::monitor(client, &etcd, |_| members.clone());
-    let (Report { observation, mut diagnosis, plan, problem, .. }, setup) =
-        tokio::join!(monitor.report().boxed(), etcd_setup::read(client, &etcd, &members).boxed());
-    members.measure_performance(&mut diagnosis, MEASUREMENT).boxed().await;
+    let (Report { observation, diagnosis, plan, problem, .. }, setup) =
+        etcd::probe(client, &etcd, &members, MEASUREMENT).await;
     let setup = setup.get().map(|setup| {
         let EtcdSetup { quota, capacities, nodes, .. } = (**setup).clone();
         Setup { quota, capacities, nodes }

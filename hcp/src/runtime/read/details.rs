@@ -13,9 +13,9 @@ use hcp_etcd::{Clock as _, SystemClock};
 use hcp_nodepool::diagnosis::Diagnosis;
 use kube::Client;
 use serde_json::json;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
-use super::{address, events, inside, pools, remnants, secrets, user_view};
+use super::{address, events, hosted, inside, pools, remnants, secrets, user_view};
 use crate::causes::causes;
 use crate::incidents::Reason;
 use crate::runtime::Error;
@@ -23,9 +23,6 @@ use crate::runtime::cluster::Cluster;
 use crate::runtime::status::observation::Details;
 use crate::runtime::status::user_view::expected_nodes;
 use crate::runtime::status::{ClusterObservation, ProblemStatus, Seen, operands};
-
-/// The number of further attempts if an API server asks for one.
-const RETRIES: usize = 3;
 
 /// The way to the details of one cluster.
 pub(crate) struct Inspection {
@@ -35,7 +32,7 @@ pub(crate) struct Inspection {
     pub(crate) tries_address: bool,
     /// `false` for the page, which shows the result of the last scheduled check.
     pub(crate) reads_user_view: bool,
-    /// The time for one request. No part takes more than three times as long.
+    /// The time limit of one request. Each part has a small multiple of it.
     pub(crate) step: Duration,
 }
 
@@ -54,7 +51,7 @@ impl Inspection {
             let (listing, actions, diagnoses, ()) = tokio::join!(
                 listing.boxed(),
                 self.within(2, actions),
-                self.add_inside_patiently(&client, &cluster, seen).boxed(),
+                self.add_inside(&client, &cluster, seen).boxed(),
                 self.add_outside(&client, &cluster, &mut outside).boxed(),
             );
             seen.secrets = outside.secrets;
@@ -63,25 +60,6 @@ impl Inspection {
             seen.address = outside.address;
             seen.reports.details = Some(Arc::new(Details { listing, diagnoses, actions }));
         })
-    }
-
-    /// In a rollout, a connection can meet a replica that starts or stops. A new one finds another.
-    async fn add_inside_patiently(
-        &self,
-        client: &Client,
-        cluster: &Cluster,
-        seen: &mut ClusterObservation,
-    ) -> BTreeMap<String, Diagnosis> {
-        let mut found = self.add_inside(client, cluster, seen).boxed().await;
-        for _ in 0..RETRIES {
-            let gaps = seen.judge(SystemClock.now()).not_checked;
-            if !gaps.iter().any(|gap| gap.error.contains("please try again")) {
-                break;
-            }
-            sleep(self.step / 10).await;
-            found = self.add_inside(client, cluster, seen).boxed().await;
-        }
-        found
     }
 
     /// Reads the parts that need the hosted API. Returns the diagnoses of the pools that wait.
@@ -101,7 +79,7 @@ impl Inspection {
         } else if known.problems.iter().any(is_down) {
             Seen::Failed("the API of the cluster is down".to_owned())
         } else {
-            pools::connect(client, &cluster.id, self.access, self.step).await
+            hosted::connect(client, &cluster.id, self.access, self.step).await
         };
         if self.reads_user_view || matches!(hosted, Seen::Forbidden(_)) {
             seen.user_view = hosted.map(|_| Arc::default());

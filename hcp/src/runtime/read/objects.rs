@@ -34,7 +34,8 @@ pub(crate) fn slim<K: Kind>(object: DeserializeGuard<K>) -> Result<K, String> {
     if let Some(annotations) = &mut object.meta_mut().annotations {
         annotations.remove("kubectl.kubernetes.io/last-applied-configuration");
     }
-    Ok(object)
+    // The lists of a copy have no spare capacity.
+    Ok(object.clone())
 }
 
 pub(crate) fn scope_of<K: Kind>(object: &K) -> Scope {

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use hcp_core::api::NodePool;
-use hcp_core::{ClusterName, with_time_limit};
 use hcp_etcd::kube::Access;
 use hcp_etcd::{Clock as _, SystemClock};
 use hcp_nodepool::diagnosis::{Diagnosis, Observation, Part, Unchecked, diagnose};
@@ -15,8 +14,8 @@ use kube::core::DeserializeGuard;
 use kube::{Client, ResourceExt as _};
 use tokio::time::timeout;
 
+use super::hosted::connect;
 use crate::causes::causes;
-use crate::connect_hosted;
 use crate::dump::redact;
 use crate::pool_diagnosis::redacted;
 use crate::runtime::Error;
@@ -49,28 +48,6 @@ impl PoolStatus {
     /// A pool that cannot grow has no condition that says so.
     pub(crate) const fn is_settled(&self) -> bool {
         self.is_up_to_date && self.ready == self.wanted
-    }
-}
-
-/// Returns a client of a hosted cluster whose requests have this time limit, as the connection has.
-pub(crate) async fn connect(
-    management: &Client,
-    cluster: &str,
-    access: Access,
-    limit: Duration,
-) -> Seen<Client> {
-    let cluster: ClusterName = match cluster.parse() {
-        Ok(cluster) => cluster,
-        Err(error) => return Seen::of_error(&error),
-    };
-    match timeout(limit, connect_hosted(management, &cluster, access)).await {
-        Ok(Ok(hosted)) => Seen::Read(with_time_limit(&hosted, limit)),
-        Ok(Err(error)) => {
-            error.refusal.clone().map_or_else(|| Seen::of_error(&error), Seen::Forbidden)
-        }
-        Err(_) => {
-            Seen::Failed(format!("the API server of {cluster} does not answer within {limit:?}"))
-        }
     }
 }
 

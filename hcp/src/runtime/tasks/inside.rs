@@ -21,7 +21,7 @@ use crate::kubeconfig::INTERNAL;
 use crate::runtime::Error;
 use crate::runtime::cluster::{Cluster, id};
 use crate::runtime::config::Config;
-use crate::runtime::read::{pools, user_view};
+use crate::runtime::read::{hosted, user_view};
 use crate::runtime::status::problem::Scope;
 use crate::runtime::status::{Omission, Seen, UserView};
 
@@ -99,7 +99,7 @@ impl Checker {
             }
             Err(error) => return Seen::of_error(&error),
         }
-        let hosted = match pools::connect(&self.client, &id, self.access, STEP).await {
+        let hosted = match hosted::connect(&self.client, &id, self.access, STEP).await {
             Seen::Read(hosted) => hosted,
             // The Service needs no other permission, so it has failed, too.
             Seen::Forbidden(_) if self.access != Access::PortForward => {
