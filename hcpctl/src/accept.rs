@@ -122,3 +122,23 @@ fn choose(status: &ClusterStatus, wanted: &str) -> Result<(Vec<String>, String)>
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use hcp::runtime::DumpFiles;
+
+    use super::*;
+
+    #[test]
+    fn earlier_acceptances_keep_their_time_unless_all_are_renewed() {
+        let mut status =
+            DumpFiles::read("../examples/data/preflight.yaml").unwrap().judge().clusters.remove(0);
+        let problem =
+            json!({ "reason": "webhook", "severity": "warning", "message": "", "ids": ["a", "b"] });
+        status.problems = vec![serde_json::from_value(problem).unwrap()];
+        for (accepted, expected) in [("a", &["b"][..]), ("b", &["a", "b"])] {
+            status.acceptances.insert(accepted.to_owned(), Acceptance::new(SystemClock.now(), "x"));
+            assert_eq!(choose(&status, "webhook").unwrap().0, expected);
+        }
+    }
+}

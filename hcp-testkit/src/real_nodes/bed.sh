@@ -443,6 +443,8 @@ sandbox_image = "localhost/busybox:1"
 restrict_oom_score_adj = true
 disable_apparmor = true
 cni = {bin_dir = "$dir/programs/usr/lib/cni", conf_dir = "$PWD/cni"}
+[plugins."io.containerd.grpc.v1.cri".registry.mirrors."$hub:5000"]
+endpoint = ["http://$hub:5000"]
 END
   cat >kubelet.yaml <<END
 apiVersion: kubelet.config.k8s.io/v1beta1

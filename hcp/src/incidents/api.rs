@@ -47,7 +47,7 @@ pub fn judge_readiness(namespace: &str, answer: &str) -> Option<Incident> {
     let lines = [format!("readiness checks of the API server fail: {}", some_of(&failed))];
     let object = api_server(namespace, "kube-apiserver");
     (!failed.is_empty() && !is_replaced)
-        .then(|| Incident::new(Reason::ApiNotReady, object, &lines, Topic::Other))
+        .then(|| Incident::new(Reason::ApiNotReady, object, &lines, Topic::Other).with(failed))
 }
 
 /// Reports the aggregated APIs that are unavailable, as one incident. Without nodes, only those of

@@ -181,7 +181,8 @@ fn of_ending(
     } else {
         Reason::CertificateEnding
     };
-    Some(Incident::new(reason, object, &lines, Topic::Certificate { is_paused }).then(action))
+    let found = Incident::new(reason, object, &lines, Topic::Certificate { is_paused });
+    Some(found.with(others.iter().map(|other| &other.place.name)).then(action))
 }
 
 fn of_outdated(pairs: &[(&Certificate, &Certificate)], now: Timestamp) -> Option<Incident> {
@@ -206,7 +207,8 @@ fn of_outdated(pairs: &[(&Certificate, &Certificate)], now: Timestamp) -> Option
         Reason::CertificateOutdated
     };
     let topic = Topic::Certificate { is_paused: false };
-    Some(Incident::new(reason, old.place.clone(), &lines, topic).then(NextAction::RestartPod))
+    let found = Incident::new(reason, old.place.clone(), &lines, topic);
+    Some(found.with(pairs.iter().map(|(old, _)| &old.place.name)).then(NextAction::RestartPod))
 }
 
 fn is_critical(certificate: &Certificate, now: Timestamp) -> bool {

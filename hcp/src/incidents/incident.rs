@@ -23,6 +23,8 @@ pub struct Incident {
     /// The cause, if other clusters can have the same one, such as `Node worker-3`.
     pub shared_cause: Option<String>,
     pub(crate) topic: Topic,
+    /// The names of all that fails besides `object`. An acceptance must cover each of them.
+    pub(crate) extent: Vec<String>,
 }
 
 /// The name of a Kubernetes object. `Display` prints `Pod clusters-prod/etcd-0, container etcd`.
@@ -88,7 +90,14 @@ impl Incident {
             next_action: reason.next_action(),
             shared_cause: None,
             topic,
+            extent: Vec::new(),
         }
+    }
+
+    /// Adds to the extent.
+    pub(super) fn with(mut self, names: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.extent.extend(names.into_iter().map(Into::into));
+        self
     }
 
     /// Sets another action than the usual one of the reason.

@@ -40,5 +40,7 @@ pub fn judge(namespace: &str, stalled: &[StalledController]) -> Option<Incident>
     let lines = stalled.iter().map(|StalledController { name, since }| {
         format!("{name} has had no leader since {since:.0}, so no new pod starts")
     });
-    Some(Incident::new(Reason::ControllerStalled, object, &lines.collect::<Vec<_>>(), Topic::Other))
+    let lines: Vec<_> = lines.collect();
+    let found = Incident::new(Reason::ControllerStalled, object, &lines, Topic::Other);
+    Some(found.with(stalled.iter().map(|controller| controller.name)))
 }

@@ -95,6 +95,7 @@ impl HostedNodes {
         let object = ObjectName::inside("Node", name);
         Some(
             Incident::new(Reason::NodePool, object, &lines, Topic::HostedNodes)
+                .with(late.iter().map(|(name, _)| name))
                 .then(NextAction::InspectObject),
         )
     }
@@ -109,14 +110,16 @@ pub fn judge(cluster: &HostedCluster, nodes: &HostedNodes, now: Timestamp) -> Op
         *count > 1 && nodes.faults.iter().filter(|(_, fault)| fault.is_silent).count() == *count;
     let failing =
         nodes.failing(now).map(|found| if is_cut_off { cut_off(cluster, found) } else { found });
-    failing.or_else(|| {
+    let lack = (count < expected).then(|| format!("{}-missing", expected - count));
+    let found = failing.or_else(|| {
         let (namespace, name) =
             cluster.metadata.namespace.as_ref().zip(cluster.metadata.name.as_ref())?;
         let object = ObjectName::new("HostedCluster", namespace, name);
         let lines = [format!("the cluster has {count} Nodes, but its pools report {expected}")];
         let missing = Incident::new(Reason::NodePool, object, &lines, Topic::HostedNodes);
         (count < expected).then(|| missing.then(NextAction::CollectDump))
-    })
+    });
+    Some(found?.with(lack))
 }
 
 /// Nodes seldom die together. More often they have lost what they all depend on.

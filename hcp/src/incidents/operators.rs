@@ -74,7 +74,11 @@ pub(crate) fn failing(
         lines.push(format!("these fail too: {}", some_of(others.iter().map(|(name, _)| name))));
     }
     let object = ObjectName::inside("ClusterOperator", root);
-    Some(Incident::new(Reason::ClusterOperator, object, &lines, Topic::Operators))
+    let down = failing.iter().filter(|(_, (fault, _))| *fault == Fault::Down);
+    let found = Incident::new(Reason::ClusterOperator, object, &lines, Topic::Operators)
+        .with(failing.iter().map(|(name, _)| *name))
+        .with(down.map(|(name, _)| format!("{name}.down")));
+    Some(found)
 }
 
 fn fault(

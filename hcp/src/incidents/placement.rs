@@ -86,4 +86,5 @@ fn incident(node: &str, place: &str, crowd: &[&str]) -> Incident {
         "look at the nodes' labels and taints, and at the zones of the members' volumes".to_owned(),
     ];
     Incident::new(Reason::EtcdPlacement, ObjectName::global("Node", node), &lines, Topic::Other)
+        .with(crowd.iter().copied())
 }

@@ -13,13 +13,12 @@ use hcp_core::conditions::{ConditionStatus, find};
 use hcp_core::jiff::{SignedDuration, Timestamp};
 
 pub(crate) use self::root::Dependencies;
-use self::root::Root;
 use self::state::Phase;
 pub use self::state::PodState;
 use self::trouble::{Kind, Trouble};
 use super::evidence::{Warning, Warnings};
 use super::placement::Nodes;
-use super::words::{control_plane_of, some_of};
+use super::words::{control_plane_of, is_refused_pull, some_of};
 use super::{Incident, ObjectName, Reason, Topic};
 use crate::NextAction;
 
@@ -55,7 +54,7 @@ const NEEDED: [(&str, &str); 16] = [
 enum Cause<'a> {
     Object(ObjectName),
     NoRoom,
-    Registry,
+    Registry { host: &'a str, refuses_credentials: bool },
     Component(&'a str),
 }
 
@@ -93,7 +92,7 @@ pub(crate) fn of_namespace(
     now: Timestamp,
 ) -> Vec<Incident> {
     let all: Vec<_> = pods.iter().filter_map(|pod| Trouble::of(pod, around.nodes, now)).collect();
-    let causes: Vec<_> = all.iter().map(|own| cause_of(own, around.root(own, &all))).collect();
+    let causes: Vec<_> = all.iter().map(|own| cause_of(around, own, &all)).collect();
     let mut groups = BTreeMap::<_, Vec<_>>::new();
     for (cause, trouble) in causes.into_iter().zip(all) {
         groups.entry(cause).or_default().push(trouble);
@@ -122,11 +121,15 @@ pub(crate) fn of_namespace(
     incidents.collect()
 }
 
-fn cause_of<'a>(trouble: &Trouble<'a>, root: Option<Root>) -> Cause<'a> {
-    match (root, trouble.kind) {
+fn cause_of<'a>(around: Dependencies<'_>, trouble: &Trouble<'a>, all: &[Trouble<'_>]) -> Cause<'a> {
+    match (around.root(trouble, all), trouble.kind) {
         (Some(root), _) => Cause::Object(root.object),
         (_, Kind::Unschedulable) => Cause::NoRoom,
-        (_, Kind::CannotPull) => Cause::Registry,
+        (_, Kind::CannotPull) => {
+            let (image, evidence) = around.failed_pull(trouble).unwrap_or_default();
+            let host = image.split_once('/').map_or("", |(host, _)| host);
+            Cause::Registry { host, refuses_credentials: is_refused_pull(&evidence) }
+        }
         _ => Cause::Component(&trouble.pod.component),
     }
 }

@@ -111,7 +111,9 @@ pub fn judge(namespace: &str, members: &[MemberSpace]) -> Option<Incident> {
     }
     let obstacle = if has_room { "" } else { ", but the claim has no room for its second file" };
     lines.push(format!("a defragmentation would free {}{obstacle}", size(free)));
-    Some(Incident::new(reason, object, &lines, Topic::Space).then(action))
+    let filling = members.iter().filter(|member| member.share() >= FILLING);
+    let found = Incident::new(reason, object, &lines, Topic::Space);
+    Some(found.with(filling.map(|space| &space.member)).then(action))
 }
 
 /// Reports members that have stopped with a full disk. Their data are intact.
@@ -122,10 +124,10 @@ pub fn judge_stopped(namespace: &str, members: &[&str]) -> Option<Incident> {
     let lines = [
         format!("full volumes have stopped {}", some_of(members)),
         format!(
-            "expand {}; etcd then starts with its data, and needs no restore",
+            "expand {}; a full volume keeps its data, and by itself needs no restore",
             some_of(&claims)
         ),
     ];
     let found = Incident::new(Reason::EtcdNearlyFull, object, &lines, Topic::FullVolume);
-    Some(found.then(NextAction::ExpandClaim))
+    Some(found.with(claims).then(NextAction::ExpandClaim))
 }

@@ -125,7 +125,8 @@ pub fn judge(namespace: &str, increase: &Traffic, unavailable: &[FailedApi]) -> 
         )];
         let object = ObjectName::inside("PriorityLevelConfiguration", level);
         let incident = Incident::new(Reason::RequestsFailing, object, &lines, Topic::Other);
-        found.push(incident.then(NextAction::InspectObject));
+        let levels = rejected.iter().filter(|(_, count)| **count >= LEAST);
+        found.push(incident.with(levels.map(|(level, _)| level)).then(NextAction::InspectObject));
     }
     let failing = |lines: &[String], topic| {
         Incident::new(

@@ -25,7 +25,7 @@ use crate::NextAction;
 #[derive(Debug)]
 #[expect(clippy::exhaustive_enums, reason = "a run has ended, or it has not")]
 pub enum Planned {
-    /// The run or its undo can begin or continue.
+    /// The run or its undo can begin or resume.
     Ready(Box<Plan>),
     /// The run of this key has ended, or the cluster has moved already.
     /// **Check [`RunResult::is_undone`]:** somebody may have taken the run back.
@@ -164,7 +164,7 @@ impl Plan {
         &self.next
     }
 
-    /// Runs the steps. After a stop or a kill, plan and run again to continue.
+    /// Runs the steps. After a stop or a kill, plan and run again to resume.
     pub fn run(self, progress: impl FnMut(&Progress<'_>) + Send + 'static) -> Running {
         Running { work: (self.start)(Box::new(progress)), lease: self.lease }
     }

@@ -81,7 +81,7 @@ impl Runs {
         Self { process, slots: Mutex::default() }
     }
 
-    /// Drops all work, and gives each Lease back, so that the next process continues at once. Call
+    /// Drops all work, and gives each Lease back, so that the next process resumes at once. Call
     /// this after your controller has shut down. **A cluster may be paused or down until then.**
     ///
     /// # Errors

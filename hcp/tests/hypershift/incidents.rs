@@ -89,7 +89,13 @@ pub(crate) async fn none(bed: &Bed, ctl: &Ctl) {
         let prod = status(bed, minutes).await;
         assert_eq!((prod.severity, prod.problems.len()), (Severity::Ok, 0), "{prod}");
         // The bed has no statistics of volumes, and no pod, router or election inside the cluster.
-        let lacking = [Part::EtcdVolumes, Part::Tunnel, Part::IngressCertificate, Part::Leaders];
+        let lacking = [
+            Part::EtcdVolumes,
+            Part::Tunnel,
+            Part::IngressCertificate,
+            Part::Leaders,
+            Part::Logins,
+        ];
         let mut gaps = prod.not_checked.iter().filter(|gap| !lacking.contains(&gap.part));
         assert!(gaps.all(|gap| gap.cause == Omission::NotAsked), "{prod}");
     }

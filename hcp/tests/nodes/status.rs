@@ -46,6 +46,9 @@ async fn pods_that_cannot_start(bed: &Bed) {
     let registry = TcpListener::bind((hub.host().unwrap(), 0)).await.unwrap();
     let image = format!("{}/release:1", registry.local_addr().unwrap());
     let _registry = JoinSet::from_iter([hang_up(registry)]);
+    let strict = TcpListener::bind((hub.host().unwrap(), 5000)).await.unwrap();
+    let private = format!("{}/private:1", strict.local_addr().unwrap());
+    let _strict = JoinSet::from_iter([refuse_credentials(strict)]);
     let claim = |name: &str| json!({ "name": "v", "persistentVolumeClaim": { "claimName": name } });
     let usual = RealControlPlane::ETCD_IMAGE;
     let local = json!({
@@ -65,16 +68,19 @@ async fn pods_that_cannot_start(bed: &Bed) {
             pod("diskless", usual, &claim("diskless")),
             pod("driverless", usual, &claim("driverless")),
             pod("keyless", usual, &json!({ "name": "v", "secret": { "secretName": "key" } })),
+            pod("refused", &private, &json!({ "name": "v", "emptyDir": {} })),
             pod("imageless", &image, &json!({ "name": "v", "emptyDir": {} })),
         ],
     ];
     let list = json!({ "apiVersion": "v1", "kind": "List", "items": objects.concat() });
     bed.nodes.apply(&list.to_string()).await.unwrap();
+    let secret = bed.kubectl("get hostedcluster -A -o jsonpath={..spec.pullSecret.name}").await;
     for (object, words) in [
         ("StorageClass classless", "event ProvisioningFailed"),
         ("PersistentVolumeClaim clusters-prod/diskless", "/gone"),
         ("CSIDriver gone.example.com", "event FailedMount"),
         ("Secret clusters-prod/key", "event FailedMount"),
+        (&format!("Secret clusters/{secret}"), "401 Unauthorized"),
         ("Pod clusters-prod/imageless, container main", "event Failed: Failed to pull"),
     ] {
         names(bed, object, words).await;
@@ -114,6 +120,14 @@ async fn a_volume_fills_up(bed: &Bed, member: &str) {
 async fn hang_up(listener: TcpListener) {
     while let Ok((mut client, _)) = listener.accept().await {
         let _ = (client.read_u8().await, client.shutdown().await);
+    }
+}
+
+async fn refuse_credentials(listener: TcpListener) {
+    let answer = b"HTTP/1.1 401 Unauthorized\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
+    while let Ok((mut client, _)) = listener.accept().await {
+        let _ =
+            (client.read_buf(&mut Vec::with_capacity(4096)).await, client.write_all(answer).await);
     }
 }
 

@@ -57,15 +57,18 @@ impl Dependencies<'_> {
         }
     }
 
-    /// Returns the registry that does not answer, or else the image. Credentials are not shared.
-    pub(super) fn source_of_image(&self, trouble: &Trouble<'_>) -> Option<String> {
-        let event = self.warning(trouble).map_or("", |warning| &warning.message);
-        let evidence = format!("{} {event}", trouble.text);
-        if trouble.kind != Kind::CannotPull || is_refused_pull(&evidence) {
-            return None;
-        }
+    /// Returns the image that cannot be pulled, and the words of the kubelet.
+    pub(super) fn failed_pull<'t>(&self, trouble: &Trouble<'t>) -> Option<(&'t str, String)> {
         let mut containers = trouble.pod.containers.iter();
         let image = &containers.find(|found| Some(&*found.name) == trouble.container)?.image;
+        let event = self.warning(trouble).map_or("", |warning| &warning.message);
+        (trouble.kind == Kind::CannotPull).then(|| (&**image, format!("{} {event}", trouble.text)))
+    }
+
+    /// Returns the registry that does not answer, or else the image. Credentials are not shared.
+    pub(super) fn source_of_image(&self, trouble: &Trouble<'_>) -> Option<String> {
+        let (image, evidence) =
+            self.failed_pull(trouble).filter(|(_, evidence)| !is_refused_pull(evidence))?;
         let outages =
             ["dial tcp", ": EOF", "x509", "Bad Gateway", "Service Unavailable", "toomanyrequests"];
         Some(if outages.iter().any(|words| evidence.contains(words)) {

@@ -19,7 +19,7 @@ use crate::runbooks::{
 
 impl MoveCluster {
     /// Plans to move `cluster`, such as `clusters/prod`. Changes nothing. If a process was killed
-    /// during a move, the plan continues it.
+    /// during a move, the plan resumes it.
     ///
     /// # Errors
     /// [`RunbookError`] with all reasons why the move must not begin. A move that has finished is
@@ -92,7 +92,7 @@ impl MoveCluster {
     }
 
     /// Also saves the objects of the cluster with the backup of the source, for a person who must rebuild the cluster later. The move
-    /// itself copies the objects directly. That backup is step 2, so call this again when you continue a move before
+    /// itself copies the objects directly. That backup is step 2, so call this again when you resume a move before
     /// step 3. Later, it has no effect.
     #[must_use]
     #[deprecated(
@@ -147,7 +147,7 @@ impl MoveCluster {
         self
     }
 
-    /// Returns `true` if the plan continues an unfinished move or undo.
+    /// Returns `true` if the plan resumes an unfinished move or undo.
     #[must_use]
     pub const fn is_continued(&self) -> bool {
         self.shell.is_continued
@@ -172,7 +172,7 @@ impl MoveCluster {
 
     /// Moves the cluster. After the last step, this waits until the old namespace is gone, and reports no progress meanwhile.
     ///
-    /// If the process is killed or the future is dropped, plan and run again to continue. If a step cannot be finished, repair
+    /// If the process is killed or the future is dropped, plan and run again to resume. If a step cannot be finished, repair
     /// what the error names and do the same, or call [`undo`](Self::undo).
     ///
     /// # Errors

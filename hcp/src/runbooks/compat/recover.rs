@@ -18,7 +18,7 @@ use crate::runbooks::{
 
 impl RecoverCluster {
     /// Plans to rebuild `cluster`, by default from its newest whole backup. Changes nothing. If a
-    /// process was killed during a recovery, the plan continues it. The store needs an `age` identity.
+    /// process was killed during a recovery, the plan resumes it. The store needs an `age` identity.
     ///
     /// # Errors
     /// [`Stopped`] with each obstacle. After a finished recovery, that is `cluster-exists`.
@@ -74,7 +74,7 @@ impl RecoverCluster {
         self
     }
 
-    /// Returns `true` if the plan continues an unfinished recovery or undo.
+    /// Returns `true` if the plan resumes an unfinished recovery or undo.
     #[must_use]
     pub const fn is_continued(&self) -> bool {
         self.shell.is_continued
@@ -94,7 +94,7 @@ impl RecoverCluster {
         driver::undo_steps(self).await
     }
 
-    /// Rebuilds the cluster. If the process is killed, plan and run again to continue. After
+    /// Rebuilds the cluster. If the process is killed, plan and run again to resume. After
     /// [`leaving_silent_nodes`](Self::leaving_silent_nodes), check [`Recovered::has_no_node`].
     ///
     /// # Errors

@@ -22,7 +22,7 @@ impl RestoreInPlace {
     /// was backed up again, name the backup.
     ///
     /// `cluster` is the namespace and the name of the `HostedCluster`, such as `clusters/prod`. The store must know the
-    /// cluster by the same name, as in [`BackupStore::take`] and [`BackupStore::list`]. If a process was killed during a restore, the plan continues it.
+    /// cluster by the same name, as in [`BackupStore::take`] and [`BackupStore::list`]. If a process was killed during a restore, the plan resumes it.
     ///
     /// # Errors
     /// [`RunbookError`] with the reason why the restore must not begin.
@@ -53,7 +53,7 @@ impl RestoreInPlace {
     }
 
     /// Plans a new restore in place of one that can neither be finished nor undone, for example because somebody has deleted the
-    /// volumes. **The new restore cannot be undone.** If its process is killed after it has reported progress, continue it with
+    /// volumes. **The new restore cannot be undone.** If its process is killed after it has reported progress, resume it with
     /// [`plan`](Self::plan). Before that, `plan` still finds the earlier restore.
     ///
     /// # Errors
@@ -116,7 +116,7 @@ impl RestoreInPlace {
         self
     }
 
-    /// Returns `true` if the plan continues an unfinished restore.
+    /// Returns `true` if the plan resumes an unfinished restore.
     ///
     /// After a finished restore, the next plan is for a new one, which loses all writes since. A program that starts again by
     /// itself, such as a Job, needs [`restore`](crate::runbooks::restore()) with a key.
@@ -142,7 +142,7 @@ impl RestoreInPlace {
 
     /// Restores the backup.
     ///
-    /// If the process is killed or the future is dropped, plan and run again to continue. If a step cannot be finished, repair
+    /// If the process is killed or the future is dropped, plan and run again to resume. If a step cannot be finished, repair
     /// what the error names and do the same, or call [`undo`](Self::undo).
     ///
     /// # Errors

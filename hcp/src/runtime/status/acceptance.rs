@@ -20,7 +20,7 @@ const FORMAT: u32 = 1;
 /// The decision to live with a problem of one cluster. Annotations of the `HostedCluster` keep it.
 ///
 /// A problem is accepted while all its [`ids`](ProblemStatus::ids) are. So it counts again as soon
-/// as it has a new effect.
+/// as it spreads, or has a new effect.
 #[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Acceptance {

@@ -20,7 +20,7 @@ pub(crate) fn of_etcd(
     let diagnosis = &report.diagnosis;
     if diagnosis.cluster != ClusterState::Healthy || report.plan.is_refusal() {
         // A full volume has its own remedy.
-        let advice = if is_in_runbook || with_full_disk(report).is_empty() {
+        let advice = if is_in_runbook || !lacks_only_space(report) {
             etcd_advice(diagnosis.cluster, &report.plan, rival, is_in_runbook)
         } else {
             String::new()
@@ -67,6 +67,17 @@ pub(super) fn with_full_disk(report: &Report) -> Vec<&str> {
         (process.last_exit.as_ref()?.cause == ExitCause::DiskFull).then(|| member.name.as_str())
     });
     full.collect()
+}
+
+/// Returns `true` if full volumes explain the state of all members.
+fn lacks_only_space(report: &Report) -> bool {
+    use MemberState::{Healthy, Lagging, NoLeader};
+    let (full, diagnosis) = (with_full_disk(report), &report.diagnosis);
+    let mut others =
+        diagnosis.members.iter().filter(|member| !full.contains(&member.name.as_str()));
+    !full.is_empty()
+        && !matches!(diagnosis.cluster, ClusterState::HistoryLost | ClusterState::Split)
+        && others.all(|member| matches!(member.state, Healthy | Lagging { .. } | NoLeader { .. }))
 }
 
 /// Describes a member that this process could not probe. The diagnosis then proves nothing.

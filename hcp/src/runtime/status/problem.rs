@@ -22,6 +22,8 @@ pub(crate) struct Problem {
     /// The object at the root, and the thing to do with it.
     pub(super) root: Option<(ObjectName, NextAction)>,
     pub(super) shared_cause: Option<String>,
+    /// The names of all that fails besides the root. Each gets an id.
+    pub(super) extent: Vec<String>,
     /// The problems that this one explains.
     pub(super) effects: Vec<Self>,
 }
@@ -96,14 +98,16 @@ impl Problem {
             text: text.into(),
             root: None,
             shared_cause: None,
+            extent: Vec::new(),
             effects: Vec::new(),
         }
     }
 
     pub(crate) fn incident(incident: Incident) -> Self {
-        let Incident { reason, object, message, next_action, shared_cause, topic } = incident;
+        let Incident { reason, object, message, next_action, shared_cause, topic, extent } =
+            incident;
         let found = Self::finding(Scope::Whole, message).because(reason).at(object, next_action);
-        Self { kind: ProblemKind::Incident(topic), shared_cause, ..found }
+        Self { kind: ProblemKind::Incident(topic), shared_cause, extent, ..found }
     }
 
     /// Returns a problem unless the pool is settled, or proceeds.
@@ -117,6 +121,7 @@ impl Problem {
         };
         Some(Self {
             kind,
+            extent: diagnosis.holds.iter().map(|hold| hold.cause.id().to_owned()).collect(),
             ..Self::finding(Scope::NodePool(name.to_owned()), diagnosis.to_string())
         })
     }
@@ -205,11 +210,11 @@ impl Problem {
             let is_of_webhook =
                 matches!(problem.kind, ProblemKind::Incident(Topic::WebhookCalls(_)));
             let reason = if is_of_webhook { Reason::Webhook } else { problem.reason };
-            for subject in problem.subjects() {
+            let extent = problem.extent.iter().map(String::as_str);
+            for subject in problem.subjects().into_iter().chain(extent) {
                 let parts = [reason.name(), pool, subject];
                 let parts: Vec<_> = parts.into_iter().filter(|part| !part.is_empty()).collect();
-                let id: String = plain(&parts.join("."), "").chars().take(63).collect();
-                let id = id.trim_end_matches(['-', '_', '.']).to_owned();
+                let id = annotation_name(&parts.join("."));
                 if !ids.contains(&id) {
                     ids.push(id);
                 }
@@ -255,6 +260,18 @@ impl Problem {
     pub(crate) fn includes(&self, other: &Self) -> bool {
         self.scope == other.scope && self.text.contains(&other.text)
     }
+}
+
+/// Shortens a name to 63 characters. It then ends with a checksum, because the nodes of a pool
+/// differ only at the end of their names.
+fn annotation_name(text: &str) -> String {
+    let name = plain(text, "");
+    if name.len() <= 63 {
+        return name.trim_end_matches(['-', '_', '.']).to_owned();
+    }
+    let mut checksum = flate2::Crc::new();
+    checksum.update(text.as_bytes());
+    format!("{name:.54}-{:08x}", checksum.sum())
 }
 
 /// Replaces the characters that an annotation's key or a metric's label cannot have.

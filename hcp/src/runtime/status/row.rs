@@ -159,11 +159,14 @@ impl Row {
                 continue;
             };
             let text = format!("0 of {wanted} nodes are ready");
-            let empty = Problem::finding(Scope::NodePool(name), text);
-            if self.is_deleted || self.problems.iter().any(|known| known.scope == empty.scope) {
+            let mut empty = Problem::finding(Scope::NodePool(name), text);
+            empty.extent.push("no-nodes".to_owned());
+            if self.is_deleted {
                 continue;
             }
-            if view.excuses_empty(pool) || pool.metadata.deletion_timestamp.is_some() {
+            if let Some(known) = self.problems.iter_mut().find(|known| known.scope == empty.scope) {
+                known.extent.append(&mut empty.extent);
+            } else if view.excuses_empty(pool) || pool.metadata.deletion_timestamp.is_some() {
                 self.awaits_nodes = true;
                 self.status.notices.push(StatusNotice::new("no-nodes-yet", &empty.to_string()));
             } else {

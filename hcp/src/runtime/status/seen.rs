@@ -104,6 +104,8 @@ pub enum Part {
     Machines,
     /// The leaders of the controller manager and the scheduler.
     Leaders,
+    /// Logins, and the routes of applications.
+    Logins,
 }
 
 /// The reason why a check is missing.
@@ -198,6 +200,7 @@ impl Part {
             Self::Operators => ("operators", "the operators of HyperShift"),
             Self::NodePools => ("node-pools", "node pools"),
             Self::Leaders => ("leaders", "the leaders of controllers"),
+            Self::Logins => ("logins", "logins and routes"),
             Self::Machines => ("machines", "machines"),
         }
     }

@@ -1,5 +1,6 @@
 //! One cause gives one problem, and what was not checked is named.
 
+mod members;
 mod quiet;
 mod roots;
 

@@ -78,6 +78,8 @@ impl UserView {
             self.ingress.gap(Part::IngressCertificate),
             self.stalled.gap(Part::Leaders),
             self.nodes.gap(Part::HostedNodes),
+            // A login writes a token, and a route must be tried from the network of its users.
+            Seen::<()>::Absent("only a user can try them".to_owned()).gap(Part::Logins),
         ];
         all.into_iter().flatten()
     }

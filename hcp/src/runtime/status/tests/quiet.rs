@@ -1,6 +1,7 @@
 //! No alarm without an action, and no `ok` that a user would dispute.
 
 use super::*;
+use crate::incidents::nodes::HostedNodes;
 use crate::incidents::traffic::Traffic;
 use crate::runtime::Config;
 
@@ -138,4 +139,56 @@ fn an_accepted_webhook_covers_its_own_refusals_and_no_others() {
     moved[0].service.1 = "another".to_owned();
     (seen.user_view, seen.webhooks) = (Seen::NotAsked, Seen::Read(moved));
     assert_eq!(problems(&seen).len(), 1);
+}
+
+#[test]
+fn an_accepted_problem_counts_again_when_it_spreads() {
+    fn view(seen: &mut ClusterObservation, change: impl FnOnce(&mut UserView)) {
+        let mut view = UserView::default();
+        change(&mut view);
+        seen.user_view = Seen::Read(Arc::new(view));
+    }
+    // Each sets up a fault with the size 1 or 2.
+    let faults: [fn(&mut ClusterObservation, usize); 6] = [
+        |seen, size| {
+            let mut pool = (*pool_with("AllNodesHealthy", "not ready", 60)).clone();
+            pool.status.as_mut().unwrap().replicas = Some((size == 1).into());
+            seen.pools = vec![Arc::new(pool)];
+        },
+        |seen, size| {
+            let mut nodes = HostedNodes::default();
+            for number in 0..size {
+                nodes.add(&json!({
+                    "metadata": { "name": format!("{number:060}") },
+                    "status": { "conditions": [{ "type": "Ready", "status": "False" }] },
+                }));
+            }
+            view(seen, |view| view.nodes = Seen::Read(nodes));
+        },
+        |seen, size| view(seen, |view| view.nodes = Seen::Read(HostedNodes::expecting(size))),
+        |seen, size| {
+            let answer = ["[-]kms-providers failed", "[-]etcd failed"][..size].join("\n");
+            view(seen, |view| view.readiness = Seen::Read(answer));
+        },
+        |seen, size| {
+            let all = ["dns", "console"].map(|name| operator(name, "Degraded=True", 60));
+            seen.operators = Seen::Read(all[..size].to_vec());
+        },
+        |seen, size| {
+            let state = ["Degraded=True", "Available=False"][size - 1];
+            seen.operators = Seen::Read(vec![operator("dns", state, 60)]);
+        },
+    ];
+    for fault in faults {
+        let status = |ids: &[String], size| {
+            let mut patch = Acceptance::new(minutes_ago(-60), "known").patch(ids);
+            let annotations = patch["metadata"]["annotations"].take();
+            let mut seen = observed(|prod| prod["metadata"]["annotations"] = annotations);
+            fault(&mut seen, size);
+            seen.judge(now())
+        };
+        let ids = status(&[], 1).problems.remove(0).ids;
+        assert!(ids.iter().all(|id| id.len() <= 63), "{ids:?}");
+        assert_eq!([1, 2].map(|size| status(&ids, size).problems.len()), [0, 1], "{ids:?}");
+    }
 }

@@ -162,3 +162,31 @@ fn a_cluster_operator_quotes_its_failing_pods() {
         "{found}"
     );
 }
+
+#[test]
+fn an_unreachable_load_balancer_is_not_blamed_on_the_api_servers() {
+    let seen = observed(|prod| {
+        set_condition(prod, "Available", "False", "timeout");
+        let all = prod["status"]["conditions"].as_array_mut().unwrap();
+        all.last_mut().unwrap()["reason"] = "KASLoadBalancerNotReachable".into();
+    });
+    assert_eq!(problems(&seen), ["unavailable: hcpctl status clusters/prod --address"]);
+}
+
+#[test]
+fn failed_pulls_are_one_problem_only_with_the_same_registry_and_cause() {
+    for (image, error, count) in [
+        ("a.test/other", "EOF", 1),
+        ("b.test/other", "EOF", 2),
+        ("a.test/other", "Unauthorized", 2),
+    ] {
+        let pods = [("oauth", "a.test/oauth", "EOF"), ("router", image, error)];
+        let pods = pods.map(|(name, image, error)| {
+            let mut container = waiting("ErrImagePull");
+            container["image"] = image.into();
+            container["state"]["waiting"]["message"] = format!("failed to pull: {error}").into();
+            pod(name, 60, container)
+        });
+        assert_eq!(problems(&with_pods(observed(|_| ()), &pods)).len(), count, "{image} {error}");
+    }
+}
