@@ -3,6 +3,7 @@
 mod dump;
 mod events;
 mod metrics;
+mod samples;
 mod scale;
 mod upgrade;
 
@@ -45,6 +46,7 @@ struct Watched {
 async fn commands_work_on_a_real_api_server() {
     let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
     let site = Site::new(&env).await;
+    samples::start(&site);
     Box::pin(scale::to_zero_and_back(&site)).await;
     Box::pin(events::are_written_or_missed_aloud(&site)).await;
     Box::pin(events::of_backups_and_unknown_names(&site)).await;

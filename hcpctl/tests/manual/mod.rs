@@ -6,10 +6,11 @@ mod sessions;
 use std::fs;
 use std::path::Path;
 
+use hcp::core::input::Input;
 use hcp_testkit::manual::Page;
 
 /// Returns the Markdown files in the root of the repository, and in its folders.
-fn pages() -> Vec<Page> {
+pub(crate) fn pages() -> Vec<Page> {
     let entries = |folder: &Path| fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let folders = entries(Path::new("..")).filter(|path| path.is_dir());
     let mut files: Vec<_> = folders.chain(["..".into()]).flat_map(|path| entries(&path)).collect();
@@ -45,4 +46,17 @@ fn the_index_leads_to_each_page() {
         let Some(name) = page.path.strip_prefix("docs/") else { continue };
         assert!(index.links.iter().any(|link| link.text == name), "{}", page.path);
     }
+}
+
+#[test]
+fn the_samples_of_an_upgrade_are_valid() {
+    let page = Page::read("docs/UPGRADE.md").unwrap();
+    let sample = |key| &page.blocks.iter().find(|block| block.code.starts_with(key)).unwrap().code;
+    let waves = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&waves, sample("waves:")).unwrap();
+    hcp::upgrade::Waves::read(waves.path()).unwrap();
+    let job =
+        Input::from_bytes("job", format!("kind: Job\n{}", sample("spec:")).into_bytes()).unwrap();
+    let mut job = job.objects().next().unwrap().unwrap().to_json().unwrap();
+    serde_json::from_value::<hcp::upgrade::Upgrade>(job["spec"]["upgrade"].take()).unwrap();
 }

@@ -87,7 +87,7 @@ fn snapshot(path: &str) -> Vec<u8> {
     fs::read(Path::new("..").join(path)).unwrap()
 }
 
-fn public_key() -> String {
+pub(crate) fn public_key() -> String {
     let file = Path::new("..").join(IDENTITY.split(' ').nth(1).unwrap());
     let shown = format!("{:?}", hcp::etcd::backup::Identities::read(file).unwrap());
     shown.split(['[', ']']).nth(1).unwrap().to_owned()
