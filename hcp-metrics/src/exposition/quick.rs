@@ -9,6 +9,8 @@
 //! from its start. The quick lexer therefore never reports an error.
 #![expect(clippy::inline_always, reason = "see `scan`")]
 
+mod siblings;
+
 use std::ops::Range;
 
 use fearless_simd::Simd;
@@ -196,40 +198,6 @@ impl Quick {
         text.get(self.start..)?.get(..self.block + self.labels.last()?.value)
     }
 
-    /// Skips lines from `start` on that have the metric name and the label names of the previous line, and at most `limit` bytes.
-    /// Returns their end and their number. Their labels cannot be read afterwards.
-    #[inline(always)]
-    pub(super) fn skip_siblings<S: Simd>(
-        &self,
-        simd: S,
-        text: &[u8],
-        mut start: usize,
-        limit: usize,
-    ) -> (usize, u64) {
-        let mut count = 0;
-        while let Some(end) = self.sibling(simd, text, start)
-            && end - 1 - start <= limit
-        {
-            (start, count) = (end, count + 1);
-        }
-        (start, count)
-    }
-
-    #[inline(always)]
-    fn sibling<S: Simd>(&self, simd: S, text: &[u8], start: usize) -> Option<usize> {
-        if self.labels.is_empty() || !is_equal(simd, (text, self.start), (text, start), self.block)
-        {
-            return None;
-        }
-        // The end does not depend on the checks below, so the processor can already begin with the next line.
-        let end = start + self.block + scan::line_length(simd, text.get(start + self.block..)?)?;
-        let mut rest = text.get(start + self.block..)?;
-        for label in &self.labels {
-            rest = &rest[label.recurs(simd, rest)? + 1..];
-        }
-        skip_sample(simd, text, text.len() - rest.strip_prefix(b"} ")?.len()).and(Some(end))
-    }
-
     /// Moves on to an [`Alike`] line that begins at `start`, so that its labels can be read.
     pub(super) fn follow(&mut self, start: usize, line: Alike) -> Option<&Self> {
         let last = self.labels.last_mut()?;
@@ -250,7 +218,7 @@ impl Quick {
         let before = self.start + self.block;
         let is_likely = !likely.is_empty()
             && !self.is_quoted()
-            && matches!(text[start..].strip_prefix(likely), Some([b'{' | b' ', ..]));
+            && matches!(text[start..].split_at_checked(likely.len()), Some((name, [b'{' | b' ', ..])) if is_same(name, likely));
         let (same_name, common) = if is_likely {
             (self.name, self.block) = (0..likely.len(), likely.len());
             (false, 0)
@@ -583,8 +551,9 @@ pub(super) fn metadata<S: Simd>(
     likely: &[u8],
 ) -> Option<QuickMetadata> {
     let (keyword, rest) = text.get(start..)?.split_first_chunk::<7>()?;
-    let is_likely =
-        !likely.is_empty() && rest.get(likely.len()) == Some(&b' ') && rest.starts_with(likely);
+    let is_likely = !likely.is_empty()
+        && rest.get(likely.len()) == Some(&b' ')
+        && is_same(&rest[..likely.len()], likely);
     let name = if is_likely { likely.len() } else { skip_name(simd, rest, 0, Class::MetricName)? };
     let rest = rest[name..].strip_prefix(b" ")?;
     let (kind, length) = if keyword == b"# HELP " {

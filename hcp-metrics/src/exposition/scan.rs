@@ -139,13 +139,15 @@ pub(super) fn skip<S: Simd>(simd: S, text: &[u8], mut at: usize, class: Class) -
     }
 }
 
-/// Returns the length of the first line with its newline, if the line ends within a whole block.
+/// Returns the length of the first line with its newline, if the line ends within a whole block. It must be ASCII, without backslashes
+/// and control characters.
 #[inline(always)]
-pub(super) fn line_length<S: Simd>(simd: S, text: &[u8]) -> Option<usize> {
+pub(super) fn plain_line_length<S: Simd>(simd: S, text: &[u8]) -> Option<usize> {
     for (index, block) in text.as_chunks().0.iter().enumerate() {
-        let newlines = Block::new(simd, block).find(b'\n');
-        if newlines != 0 {
-            return Some(index * WIDTH + newlines.trailing_zeros() as usize + 1);
+        let stops = Block::new(simd, block).outside(Class::PlainUntil(b'\\'));
+        if stops != 0 {
+            let at = stops.trailing_zeros() as usize;
+            return (block[at] == b'\n').then_some(index * WIDTH + at + 1);
         }
     }
     None

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use super::quote::Quoted;
 use super::table::{Span, Table};
-use super::{LabelsView, NameScheme};
+use super::{LabelsView, NameScheme, is_same};
 
 /// The labels of one series, sorted by the bytes of their names. The label `__name__` holds the metric name.
 ///
@@ -272,15 +272,19 @@ impl Labels {
     pub(crate) fn rebuild(
         &mut self,
         names: &str,
-        labels: impl Iterator<Item = (Range<usize>, Range<usize>)>,
+        labels: impl Iterator<Item = (Range<usize>, Range<usize>)> + Clone,
     ) {
         let base = self.append(names).start;
-        self.table.clear();
-        for (name, value) in labels.filter(|(_, value)| !value.is_empty()) {
-            let span = Span::new(&(base + name.start..base + name.end), &value);
-            self.table.push(&names[name], span);
-        }
+        self.table.replace((base, names.as_bytes()), labels);
         self.reclaim();
+    }
+
+    /// Returns `true` if the labels have exactly these names.
+    pub(crate) fn has_names(&self, names: &[Box<[u8]>]) -> bool {
+        let text = self.text.as_bytes();
+        let mut pairs = self.spans().iter().zip(names);
+        self.len() == names.len()
+            && pairs.all(|(span, name)| text.get(span.name()).is_some_and(|own| is_same(own, name)))
     }
 
     fn unsettle(&mut self) {

@@ -73,6 +73,28 @@ impl Table {
         self.marks.push(mark(name.as_bytes()));
     }
 
+    /// Replaces all labels. The places of their names are counted from `base` in the text, where `names` stands.
+    #[inline]
+    pub(super) fn replace(
+        &mut self,
+        (base, names): (usize, &[u8]),
+        labels: impl Iterator<Item = (Range<usize>, Range<usize>)> + Clone,
+    ) {
+        self.clear();
+        // Without a filter, the vectors check their capacity only once.
+        self.marks.extend(labels.clone().map(|(name, _)| mark(&names[name])));
+        let mut has_empty = false;
+        self.spans.extend(labels.map(|(name, value)| {
+            has_empty |= value.is_empty();
+            Span::new(&(base + name.start..base + name.end), &value)
+        }));
+        if has_empty {
+            let mut spans = self.spans.iter();
+            self.marks.retain(|_| spans.next().is_some_and(|span| span.value_len > 0));
+            self.spans.retain(|span| span.value_len > 0);
+        }
+    }
+
     pub(super) fn insert(&mut self, at: usize, name: &str, span: Span) {
         self.spans.insert(at, span);
         self.marks.insert(at, mark(name.as_bytes()));
@@ -111,19 +133,16 @@ impl Table {
     /// Returns the index of the label `name`.
     pub(super) fn find(&self, text: &str, name: &str) -> Option<usize> {
         let (wanted, text) = (mark(name.as_bytes()), text.as_bytes());
-        let same = |at: usize| {
-            self.marks[at] == wanted && text.get(self.spans[at].name()) == Some(name.as_bytes())
+        // This loop has no early exit, so that it becomes one comparison of vectors.
+        let has_mark = |marks: &[u16; 8]| {
+            marks.iter().fold(0, |any, mark| any | u8::from(*mark == wanted)) != 0
         };
-        let (blocks, rest) = self.marks.as_chunks::<8>();
-        for (block, marks) in blocks.iter().enumerate() {
-            // This loop has no early exit, so that it becomes one comparison of vectors.
-            if marks.iter().fold(0, |any, mark| any | u8::from(*mark == wanted)) != 0
-                && let Some(at) = (block * 8..block * 8 + 8).find(|at| same(*at))
-            {
-                return Some(at);
-            }
-        }
-        (self.marks.len() - rest.len()..self.marks.len()).find(|at| same(*at))
+        let blocks = self.marks.as_chunks().0.iter();
+        let start = 8 * blocks.take_while(|marks| !has_mark(marks)).count();
+        let marked = (start..).zip(&self.marks[start..]).filter(|(_, mark)| **mark == wanted);
+        marked
+            .map(|(at, _)| at)
+            .find(|at| text.get(self.spans[*at].name()) == Some(name.as_bytes()))
     }
 
     /// Deletes the labels that are marked as removed. The marks are wrong until [`Self::sort`] is called.

@@ -24,8 +24,8 @@
 //! Prometheus adds `job` and `instance` after this filter. The layer logs one warning if a rule
 //! reads them, or if nothing is kept. See [`FilterOptions::with_target_labels`].
 //!
-//! The layer holds the kept samples of a response in memory, but never the whole response. It needs
-//! no particular runtime.
+//! The layer holds the kept samples of a response in memory, and never copies the whole response.
+//! It needs no particular runtime.
 
 mod error;
 mod exchange;

@@ -23,7 +23,7 @@ pub(super) struct Kept {
     encoded: Vec<u8>,
     /// The samples that are not encoded yet. Short pieces would compress badly.
     pending: Vec<u8>,
-    /// The number of bytes that were given to the encoder.
+    /// The number of bytes before `pending`, without compression.
     length: usize,
     limit: usize,
 }
@@ -45,10 +45,10 @@ where
         if let Some(gunzip) = &mut gunzip {
             gunzip.feed(data);
             kept.add_packed(&mut filter, gunzip).await?;
+        } else if kept.length == 0 && data.len() > PIECE && data.is_unique() {
+            kept.add_in_place(&mut filter, data.into()).await?;
         } else {
-            for piece in data.chunks(PIECE) {
-                kept.add(&mut filter, piece).await?;
-            }
+            kept.add_plain(&mut filter, &data).await?;
         }
     }
     if let Some(gunzip) = &mut gunzip {
@@ -90,11 +90,52 @@ impl Kept {
         Ok(())
     }
 
-    fn encode(&mut self) -> Result<(), LayerError> {
-        self.length += self.pending.len();
-        if self.length > self.limit {
+    /// Writes the first kept samples over the text that has been read. Most servers send their
+    /// text in one buffer, and a second one would cost memory and page faults.
+    async fn add_in_place(
+        &mut self,
+        filter: &mut AnyFilter,
+        mut text: Vec<u8>,
+    ) -> Result<(), LayerError> {
+        for start in (0..text.len()).step_by(PIECE) {
+            let end = text.len().min(start + PIECE);
+            filter.push(&text[start..end], &mut self.pending)?;
+            self.check_limit()?;
+            // Rules can make lines longer.
+            let fitting = self.pending.len().min(end - self.length);
+            text[self.length..][..fitting].copy_from_slice(&self.pending[..fitting]);
+            self.pending.drain(..fitting);
+            self.length += fitting;
+            if self.pending.len() > PIECE {
+                let rest = text.split_off(end);
+                self.encoded = text;
+                return self.add_plain(filter, &rest).await;
+            }
+            yield_now().await;
+        }
+        text.truncate(self.length);
+        text.shrink_to(2 * self.length);
+        self.encoded = text;
+        Ok(())
+    }
+
+    async fn add_plain(&mut self, filter: &mut AnyFilter, text: &[u8]) -> Result<(), LayerError> {
+        for piece in text.chunks(PIECE) {
+            self.add(filter, piece).await?;
+        }
+        Ok(())
+    }
+
+    const fn check_limit(&self) -> Result<(), LayerError> {
+        if self.length + self.pending.len() > self.limit {
             return Err(LayerError::TooLarge(self.limit));
         }
+        Ok(())
+    }
+
+    fn encode(&mut self) -> Result<(), LayerError> {
+        self.check_limit()?;
+        self.length += self.pending.len();
         let encoded = self.encoder.encode(mem::take(&mut self.pending).into())?;
         self.encoded.extend_from_slice(&encoded);
         Ok(())
@@ -118,4 +159,33 @@ async fn yield_now() {
         Poll::Pending
     })
     .await;
+}
+
+#[cfg(test)]
+mod tests {
+    use http_body_util::Full;
+
+    use super::*;
+    use crate::exposition::{FilterOptions, filter};
+    use crate::relabel::{Action, Rule, Rules};
+    use crate::transfer::accept::ContentType;
+
+    #[tokio::test]
+    async fn a_large_buffer_is_filtered_in_place_whether_its_text_shrinks_or_grows() {
+        let lines: Vec<_> =
+            (0..30_000).map(|n| format!("m{}{{n=\"{n}\"}} 1\n", n / 1000)).collect();
+        let copy = Rule::new(Action::Replace).with_source_labels(["n"]).with_target_label("copy");
+        for rule in [Rule::drop_names("m1.*"), copy.clone().with_regex("(.*00)"), copy] {
+            let (rules, options) = (Rules::compile(&[rule]).unwrap(), FilterOptions::default());
+            let (expected, _) = filter(&rules, &options, lines.concat().as_bytes()).unwrap();
+            for limit in [expected.len(), expected.len() - 1] {
+                let any =
+                    AnyFilter::new(ContentType::TEXT.protocol, rules.clone(), options.clone());
+                let kept =
+                    read(Full::new(lines.concat().into()), any, Kept::new(false, limit)).await;
+                let is_right = kept.ok().map(|(kept, _)| kept == expected);
+                assert_eq!(is_right, (limit == expected.len()).then_some(true));
+            }
+        }
+    }
 }

@@ -8,6 +8,7 @@ use std::ops::Range;
 use regex_syntax::hir::{Class, ClassUnicode, Hir, HirKind, Look, Repetition};
 
 use super::template::Groups;
+use crate::label::is_same;
 
 /// The maximum height of a tree that is analysed here. The analysis is recursive, so higher trees are left to the engine.
 const HIGHEST: usize = 100;
@@ -86,10 +87,9 @@ impl Matcher {
     /// Returns `true` if `value` matches, or `None` if only the engine can decide.
     pub(super) fn test(&self, value: &str) -> Option<bool> {
         match &self.test {
-            Test::Literals(literals) if value.is_empty() => {
-                Some(literals.iter().any(|literal| literal.is_empty()))
+            Test::Literals(literals) => {
+                Some(literals.iter().any(|literal| is_same(literal.as_bytes(), value.as_bytes())))
             }
-            Test::Literals(literals) => Some(literals.iter().any(|literal| **literal == *value)),
             Test::Gap { prefix, bytes, least, suffix } => {
                 Some(is_gap(value.as_bytes(), prefix, bytes.as_deref(), *least, suffix))
             }

@@ -7,6 +7,8 @@ use std::hash::BuildHasher;
 
 use hashbrown::{DefaultHashBuilder, HashTable};
 
+use crate::label::is_same;
+
 /// The expansions of one step by value, with limited memory.
 #[derive(Debug, Default)]
 pub(super) struct Recall {
@@ -56,7 +58,8 @@ impl Recall {
     /// Returns the expansion of `value`. If it is not known, `expand` must fill an empty expansion.
     pub(super) fn of(&mut self, value: &str, expand: impl FnOnce(&mut Expansion)) -> Recalled<'_> {
         let hash = self.hasher.hash_one(value.as_bytes());
-        let same = |known: &Known| self.text.get(known.start..known.value) == Some(value);
+        let text = self.text.as_bytes();
+        let same = |known: &Known| is_same(&text[known.start..known.value], value.as_bytes());
         if let Some(known) = self.known.find(hash, same) {
             return known.recalled(&self.text);
         }

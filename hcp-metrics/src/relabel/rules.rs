@@ -287,7 +287,7 @@ impl Applier {
     fn change(&mut self, from: usize, labels: &mut Labels) -> Verdict {
         let (steps, Memory { programs, scratch, values, .. }) =
             (self.rules.steps(), &mut self.memory);
-        let Some(program) = programs.get(steps, labels.len(), |at| labels.name(at).bytes()) else {
+        let Some(program) = programs.of_labels(steps, labels) else {
             return self.step_by_step(from, labels);
         };
         match (Runner { program, steps, scratch }).run_on(labels, values) {
@@ -352,7 +352,7 @@ mod tests {
         let sources =
             prop::collection::vec(prop::sample::select(&["__name__", "a", "b"][..]), 0..4);
         let regex = prop::sample::select(
-            &["", "x.*", ".*;x", "x;y", "(x|y)(;(x|y))*", "a", "x)|(y", "[^x]*"][..],
+            &["", "x.*", ".*;x", "x;y", "(x|y)(;(x|y))*", "a", "x)|(y", "[^x]*", "x(.*)"][..],
         );
         let separator = prop::sample::select(&[";", "", "x"][..]);
         let name_regex =

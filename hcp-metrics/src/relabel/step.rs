@@ -236,6 +236,13 @@ impl Step {
         Some(out)
     }
 
+    /// Returns the place of the result in a matching value, if the step only cuts out one group. The result then needs no copy.
+    #[inline]
+    pub(super) fn part(&self, value: &str) -> Option<Range<usize>> {
+        let group = self.replacement.as_group().filter(|_| self.action == Action::Replace)?;
+        self.matcher.groups(value)?.group(group)
+    }
+
     /// Returns the joined values of the sources.
     fn value<'v>(&self, labels: &'v Labels, joined: &'v mut String) -> &'v str {
         self.join(self.sources.iter().map(|source| labels.slice(labels.locate(source))), joined)
@@ -255,7 +262,11 @@ impl Step {
         joined.clear();
         joined.push_str(first);
         for value in values {
-            joined.push_str(&self.separator);
+            match *self.separator.as_bytes() {
+                // The usual separator needs no call of `memcpy`.
+                [byte @ ..0x80] => joined.push(byte.into()),
+                _ => joined.push_str(&self.separator),
+            }
             joined.push_str(value);
         }
         joined

@@ -60,6 +60,11 @@ impl Template {
         }
     }
 
+    /// Returns the group if the template is only a reference to it.
+    pub(super) fn as_group(&self) -> Option<usize> {
+        if let [Piece::Group(group)] = *self.0 { Some(group) } else { None }
+    }
+
     /// Appends the template to `out`. References are replaced by the groups of `value`.
     pub(super) fn expand(&self, value: &str, groups: &impl Groups, out: &mut String) {
         for piece in &self.0 {

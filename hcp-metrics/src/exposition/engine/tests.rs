@@ -28,6 +28,8 @@ const RULES: &[&str] = &[
     r#"{"source_labels": ["a"], "target_label": "__name__"}"#,
     r#"{"source_labels": ["__name__"], "target_label": "b"}"#,
     r#"{"source_labels": ["a"], "regex": "(x)", "target_label": "${1}y"}"#,
+    r#"{"source_labels": ["a"], "regex": "x(.*)", "target_label": "a"}"#,
+    r#"{"source_labels": ["le"], "regex": "(.+)0", "target_label": "le"}"#,
 ];
 
 /// Returns lines with the same label names, and sometimes metadata before them.
@@ -106,6 +108,25 @@ fn histogram() -> impl Strategy<Value = String> {
             text.concat()
         },
     )
+}
+
+#[test]
+fn damage_at_any_place_of_a_pair_of_siblings_is_read_as_the_exact_lexer_does() {
+    let lines: Vec<_> = (0..20).map(|n| format!("g{{a=\"{n:02}\",b=\"x\"}} 1\n")).collect();
+    let rules = Rules::compile(&[]).unwrap();
+    let options = FilterOptions::default().with_on_malformed(OnMalformed::Skip);
+    for place in 4 * lines[0].len()..6 * lines[0].len() {
+        for byte in *b"\n\"\\,} a1\0\xff" {
+            let mut text = lines.concat().into_bytes();
+            text[place] = byte;
+            let [quick, exact] = [Some(Level::new()), None].map(|level| {
+                let mut engine = Engine { level, ..Engine::new(rules.clone(), options.clone()) };
+                let mut out = Vec::new();
+                (engine.lines(&text, true, &mut out), out, engine.counts, engine.line)
+            });
+            assert_eq!(quick, exact, "{}", text.escape_ascii());
+        }
+    }
 }
 
 proptest! {

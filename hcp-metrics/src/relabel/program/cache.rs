@@ -6,7 +6,7 @@ use hashbrown::{DefaultHashBuilder, HashTable};
 
 use super::Program;
 use super::compile::MOST_SLOTS;
-use crate::label::is_same;
+use crate::label::{Labels, is_same};
 use crate::relabel::Step;
 
 /// The maximum memory in bytes, because names come from outside.
@@ -67,6 +67,15 @@ impl Programs {
         };
         self.current = Some(index);
         self.again()
+    }
+
+    /// Does the same for the names of these labels. They are usually those of the last call.
+    #[inline]
+    pub(crate) fn of_labels(&mut self, steps: &[Step], labels: &Labels) -> Option<&Program> {
+        if self.current.is_some_and(|index| labels.has_names(&self.entries[index].names)) {
+            return self.again();
+        }
+        self.get(steps, labels.len(), |at| labels.name(at).bytes())
     }
 
     /// Returns the same as the last call of [`Self::get`].

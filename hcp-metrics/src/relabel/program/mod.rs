@@ -83,6 +83,11 @@ impl Runner<'_> {
                         if step.drops_value(value, || of(&target) == value) {
                             return Some(index);
                         }
+                    } else if let ([source], Some(part)) = (&**sources, step.part(value)) {
+                        if step.matches(value) {
+                            let start = values[*source].start;
+                            values[target] = start + part.start..start + part.end;
+                        }
                     } else if let Some(result) = step.result(value, out, engines) {
                         values[target] = text.len()..text.len() + result.len();
                         text.push_str(result);
