@@ -58,7 +58,7 @@ pub(crate) fn rows(peers: &Peers, report: &mut Report, chart: &mut Chart) -> Res
     prometheus3(&mut sink, &apiserver, Tally { kept: 77_072, dropped: 4_635 })?;
     newline_scan(&mut sink, &apiserver)?;
     target_labels(&mut sink, &apiserver)?;
-    full_path(&mut sink, &etcd, Tally { kept: 1_028, dropped: 388 }, [Some(15.0), None])?;
+    full_path(&mut sink, &etcd, Tally { kept: 1_028, dropped: 388 }, [Some(16.0), None])?;
     changing(&mut sink)?;
     protobuf(&mut sink, &apiserver)?;
     whole_scrape(&mut sink, &apiserver)?;
@@ -172,7 +172,7 @@ fn changing(sink: &mut Sink<'_>) -> Result<(), Failure> {
     let sets: Vec<Labels> = pairs.iter().map(|set| set.iter().cloned().collect()).collect();
     let files = sink.peers.labels(DISCOVERY_RULES, &pairs)?;
     let opponents = [
-        against(VICTORIA, "vm-relabel", "raw", Some(4.0)),
+        against(VICTORIA, "vm-relabel", "raw", Some(6.0)),
         against(PROMETHEUS, "prometheus-built", "raw", None),
     ];
     let name = "rules that change labels, Kubernetes discovery";

@@ -6,6 +6,7 @@ mod compare;
 mod core;
 mod curves;
 mod dialogue;
+mod layer;
 mod memory;
 mod ours;
 mod peers;
@@ -43,6 +44,7 @@ fn main() -> Result<(), Failure> {
     );
     report.rows.extend(system::rows(&prometheus)?);
     compare::rows(&peers, &mut report, &mut chart)?;
+    report.rows.push(layer::row()?);
     report.rows.extend(proxy::many_targets(&peers)?);
     report.rows.extend(memory::rows()?);
     report.rows.extend(curves::rows()?);

@@ -44,7 +44,7 @@ const SETS: [Set; 3] = [
         name: "three families",
         rules: include_str!("../../../rules/three-families.yaml"),
         kept: 1_267,
-        goal: Some(7.5),
+        goal: Some(9.0),
     },
     Set {
         name: "derived from kube-prometheus",
