@@ -51,8 +51,8 @@ impl Run {
                 run.command.env_remove(&name);
             }
         }
-        // Incremental compilation makes the first build slower, and needs gigabytes.
-        if variable("CARGO_INCREMENTAL").is_none() {
+        // Incremental compilation only pays from the second build on, and needs gigabytes.
+        if variable("CI").is_some() && variable("CARGO_INCREMENTAL").is_none() {
             run.command.env("CARGO_INCREMENTAL", "0");
         }
         run
