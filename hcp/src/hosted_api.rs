@@ -31,7 +31,6 @@ pub struct HostedApiError {
     /// The words of the management cluster about the first missing permission.
     pub(crate) refusal: Option<String>,
     /// `true` if a server has answered with 429 or 503, as one does that starts or stops.
-    #[cfg_attr(not(feature = "runtime"), expect(dead_code, reason = "only the status retries"))]
     pub(crate) is_busy: bool,
 }
 

@@ -18,6 +18,12 @@ const NAMES: usize = 200;
 /// Stands for all requests to nodes and pods. The tunnel has a check of its own.
 const TUNNEL: &str = "(tunnel)";
 
+const START: &str = "process_start_time_seconds ";
+const REQUESTS: &str = "apiserver_request_total";
+const REJECTED: &str = "apiserver_flowcontrol_rejected_requests_total";
+const WEBHOOKS: &str = "apiserver_admission_webhook_rejection_count";
+const IGNORED: &str = "apiserver_admission_webhook_fail_open_count";
+
 /// The request counters of one API server, or their increase.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {
@@ -37,7 +43,7 @@ pub struct Traffic {
 impl Traffic {
     /// Adds a line of the server's `/metrics`.
     pub fn add(&mut self, line: &str) {
-        if let Some(time) = line.strip_prefix("process_start_time_seconds ") {
+        if let Some(time) = line.strip_prefix(START) {
             self.process = quote(time);
         }
         let Some((metric, rest)) = line.split_once('{') else { return };
@@ -53,7 +59,7 @@ impl Traffic {
         };
         let resource;
         let (counts, name) = match metric {
-            "apiserver_request_total" => {
+            REQUESTS => {
                 self.all = self.all.saturating_add(count());
                 // Probes of a replica that starts or stops have no resource.
                 if !label("code").starts_with('5') || label("resource").is_empty() {
@@ -66,20 +72,28 @@ impl Traffic {
                 };
                 (&mut self.failed, resource.as_str())
             }
-            "apiserver_flowcontrol_rejected_requests_total" => {
-                (&mut self.rejected, label("priority_level"))
-            }
-            "apiserver_admission_webhook_rejection_count"
-                if label("error_type") == "calling_webhook_error" =>
-            {
+            REJECTED => (&mut self.rejected, label("priority_level")),
+            WEBHOOKS if label("error_type") == "calling_webhook_error" => {
                 (&mut self.webhooks, label("name"))
             }
-            "apiserver_admission_webhook_fail_open_count" => (&mut self.ignored, label("name")),
+            IGNORED => (&mut self.ignored, label("name")),
             _ => return,
         };
         let name = if counts.len() < NAMES || counts.contains_key(name) { name } else { "others" };
         let sum = counts.entry(quote(name)).or_default();
         *sum = sum.saturating_add(count());
+    }
+
+    /// Adds the whole lines of a text, and returns their length. Nearly all are of other metrics.
+    #[cfg(feature = "runtime")]
+    pub(crate) fn add_lines(&mut self, text: &[u8]) -> usize {
+        memchr::memchr_iter(b'\n', text).fold(0, |start, end| {
+            let (line, names) = (&text[start..end], [START, REQUESTS, REJECTED, WEBHOOKS, IGNORED]);
+            if names.iter().any(|name| line.starts_with(name.as_bytes())) {
+                self.add(&String::from_utf8_lossy(line));
+            }
+            end + 1
+        })
     }
 
     /// Returns `true` if any request was rejected or has failed.

@@ -27,7 +27,7 @@ use crate::runtime::status::{Seen, UserView};
 const SAMPLE: Duration = Duration::from_secs(3);
 /// The limits for the metrics and for one of their lines, in bytes.
 const METRICS_BYTES: u64 = 256 << 20;
-const LINE_BYTES: u64 = 64 << 10;
+const LINE_BYTES: usize = 64 << 10;
 /// The namespaces with a pod of the platform on each node. No log of an application is read.
 const PLATFORM_PODS: [&str; 2] = ["kube-system", "openshift-dns"];
 pub(crate) const INGRESS: &str = "openshift-ingress";
@@ -87,10 +87,14 @@ async fn traffic(hosted: &Client) -> Result<Seen<Traffic>, Error> {
 async fn counters(hosted: &Client) -> Result<Traffic, Error> {
     let text = hosted.request_stream(http::Request::get("/metrics").body(Vec::new())?).await?;
     let mut text = pin!(text.take(METRICS_BYTES));
-    let (mut found, mut line) = (Traffic::default(), String::new());
-    while text.as_mut().take(LINE_BYTES).read_line(&mut line).await? > 0 {
-        found.add(&line);
-        line.clear();
+    let (mut found, mut pending) = (Traffic::default(), Vec::new());
+    while let piece @ [_, ..] = text.fill_buf().await? {
+        let length = piece.len();
+        pending.extend_from_slice(piece);
+        text.consume_unpin(length);
+        let used = found.add_lines(&pending);
+        // The counters that matter have short lines.
+        pending.drain(..if pending.len() - used > LINE_BYTES { pending.len() } else { used });
     }
     if text.limit() == 0 { Err("the metrics are too large".into()) } else { Ok(found) }
 }
