@@ -365,7 +365,7 @@ impl PlayedNodes {
     where
         K: Clone + DeserializeOwned + Serialize + fmt::Debug,
     {
-        let object = serde_json::from_slice(object.to_string().as_bytes()).expect("an object");
+        let object = serde_json::from_str(&object.to_string()).expect("an object");
         api.create(&PostParams::default(), &object)
             .await
             .map(drop)

@@ -134,7 +134,9 @@ impl<'a, K: Resource + Clone + DeserializeOwned> Pages<'a, K> {
         if json.len() < PAGE_BYTES / 4 {
             self.objects = (self.objects * 2).min(PAGE_OBJECTS);
         }
-        let page: Page<K> = serde_json::from_slice(&json).map_err(|it| culprit::<K>(&json, it))?;
+        // kube parses a `str`, too. Each other kind of input would compile the type's parser again.
+        let json = String::from_utf8(json).map_err(Error::FromUtf8)?;
+        let page: Page<K> = serde_json::from_str(&json).map_err(|it| culprit::<K>(&json, it))?;
         which.continue_token = page.metadata.continue_.filter(|token| !token.is_empty());
         self.next = which.continue_token.is_some().then_some(which);
         Ok(Some(page.items.unwrap_or_default()))
@@ -159,11 +161,13 @@ impl<'a, K: Resource + Clone + DeserializeOwned> Pages<'a, K> {
 }
 
 /// Finds the object of a page that does not fit its type.
-fn culprit<K: DeserializeOwned>(json: &[u8], error: serde_json::Error) -> Error {
-    let page = serde_json::from_slice::<Page<Value>>(json).ok();
+fn culprit<K: DeserializeOwned>(json: &str, error: serde_json::Error) -> Error {
+    let page = serde_json::from_str::<Page<Value>>(json).ok();
     let mut items = page.and_then(|page| page.items).into_iter().flatten();
     let found = items.find_map(|item| {
-        let problem = without_value(&K::deserialize(&item).err()?.to_string());
+        let error = serde_json::from_str::<K>(&item.to_string()).err()?;
+        let position = format!(" at line 1 column {}", error.column());
+        let problem = without_value(error.to_string().trim_end_matches(&position));
         let meta = &item["metadata"];
         let object = name(meta["namespace"].as_str(), meta["name"].as_str());
         Some(ListError::Unreadable { object, problem })

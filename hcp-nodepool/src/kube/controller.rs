@@ -569,7 +569,7 @@ fn outline(metadata: &ObjectMeta, cluster: &str, conditions: &Value) -> Option<N
     });
     let status = json!({ "conditions": conditions.as_array().unwrap_or(&Vec::new()) });
     let pool = json!({ "metadata": metadata, "spec": spec, "status": status });
-    serde_json::from_slice(pool.to_string().as_bytes()).ok()
+    serde_json::from_str(&pool.to_string()).ok()
 }
 
 /// The time until the next pass if nothing changes before. The longer pods block a drain, the less often the API server is asked.

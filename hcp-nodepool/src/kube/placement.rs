@@ -75,7 +75,7 @@ mod tests {
 
     fn patched<T: serde::de::DeserializeOwned>(mut object: Value, patch: &Value) -> T {
         json_patch::merge(&mut object, patch);
-        serde_json::from_slice(object.to_string().as_bytes()).unwrap()
+        serde_json::from_str(&object.to_string()).unwrap()
     }
 
     #[test]

@@ -15,7 +15,7 @@ fn cluster(role: &str, value: &str) -> Observed {
         json!({ "metadata": { "name": number.to_string(), "labels": labels }, "status": { "conditions": [ready] } })
     });
     let text = json!(nodes.collect::<Vec<_>>()).to_string();
-    let nodes: Vec<_> = serde_json::from_slice(text.as_bytes()).expect("nodes");
+    let nodes: Vec<_> = serde_json::from_str(&text).expect("nodes");
     Observed::from_nodes("os", &nodes, |_| true)
 }
 

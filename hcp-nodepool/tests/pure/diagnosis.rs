@@ -31,7 +31,7 @@ impl Row {
             if let Some(patch) = self.change.get(kind) {
                 json_patch::merge(&mut object, patch);
             }
-            serde_json::from_slice(object.to_string().as_bytes()).expect("an object")
+            serde_json::from_str(&object.to_string()).expect("an object")
         };
         objects.iter().filter(|object| object["kind"] == kind).cloned().map(read).collect()
     }
@@ -51,7 +51,7 @@ impl Row {
         seen.nodes = self.read(objects, "Node");
         seen.pods = self.read(objects, "Pod");
         seen.budgets = self.read(objects, "PodDisruptionBudget");
-        (serde_json::from_slice(pool.to_string().as_bytes()).expect("a pool"), seen)
+        (serde_json::from_str(&pool.to_string()).expect("a pool"), seen)
     }
 }
 

@@ -184,7 +184,7 @@ mod tests {
     const FORMAT_2: &str = include_str!("../../../tests/data/node-rollout-2.json");
 
     fn map(text: &str) -> ConfigMap {
-        serde_json::from_slice(text.as_bytes()).unwrap()
+        serde_json::from_str(text).unwrap()
     }
 
     #[test]

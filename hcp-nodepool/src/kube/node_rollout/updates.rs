@@ -190,7 +190,7 @@ impl Updates {
     /// Forgets the vanished nodes that would need no update any more.
     pub(super) fn forget_called_off(&mut self, nodes: &Nodes, is_outdated: IsOutdated<'_>) {
         let is_wanted = |copy: &Value| {
-            let node = serde_json::from_slice(copy.to_string().as_bytes());
+            let node = serde_json::from_str(&copy.to_string());
             node.map_or(true, |node| is_outdated(&node))
         };
         self.0.retain(|name, update| {

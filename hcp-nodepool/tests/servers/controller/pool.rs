@@ -157,7 +157,7 @@ impl Pool {
 
 /// Reads an object as kube does. The compiler then takes the code from the library, and this file compiles in half the time.
 pub(crate) fn typed<K: DeserializeOwned>(object: &Value) -> serde_json::Result<K> {
-    serde_json::from_slice(&serde_json::to_vec(object)?)
+    serde_json::from_str(&serde_json::to_string(object)?)
 }
 
 /// The namespace with the machines of a pool.

@@ -6,7 +6,7 @@ use hcp_core::{Finding, JsonPath, Rule};
 use hcp_nodepool::PoolTuning;
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Client, Error};
-use serde_json::{Value, from_value};
+use serde_json::{Value, from_str, from_value};
 
 use super::read::{Resource, core, is_not_found, name};
 use crate::check::pools::object_name;
@@ -57,7 +57,8 @@ pub(super) async fn check_sriov(checks: &mut Checks, hosted: &Client) -> Result<
     let namespace = sriov::NAMESPACE;
     let subscriptions = all(SUBSCRIPTIONS, hosted, namespace).await?;
     let versions = all(VERSIONS, hosted, namespace).await?;
-    let pods = PODS.list(hosted, Some(namespace), |pod| Some(from_value::<Pod>(pod))).await?;
+    let pods =
+        PODS.list(hosted, Some(namespace), |pod| Some(from_str::<Pod>(&pod.to_string()))).await?;
     let pods = pods.into_iter().collect::<Result<Vec<_>, _>>().map_err(Error::SerdeError)?;
     let has_config = SRIOV_CONFIGS.get(hosted, namespace, "default").await?.is_some();
 

@@ -23,11 +23,11 @@ pub(super) async fn volumes(at: Connection<'_>) -> Result<Vec<MemberVolume>, Fau
             && let Some(name) = claim.data["spec"]["volumeName"].as_str()
             && let Some(volume) = volumes.get(name).await?
         {
-            let affinity = volume.data["spec"]["nodeAffinity"]["required"].clone();
+            let affinity = &volume.data["spec"]["nodeAffinity"]["required"];
             found.push(MemberVolume {
                 member: format!("etcd-{ordinal}"),
                 name: name.to_owned(),
-                affinity: serde_json::from_value(affinity).map_err(Fault::etcd)?,
+                affinity: serde_json::from_str(&affinity.to_string()).map_err(Fault::etcd)?,
             });
         }
     }

@@ -125,7 +125,8 @@ fn holds(rule: &NodeSelectorRequirement, value: Option<&String>) -> bool {
 
 impl Demands {
     pub(crate) fn read(template: &Value) -> Self {
-        let spec = PodSpec::deserialize(&template["spec"]).unwrap_or_default();
+        let spec =
+            serde_json::from_str::<PodSpec>(&template["spec"].to_string()).unwrap_or_default();
         let affinity = spec.affinity.unwrap_or_default();
         let apart = affinity.pod_anti_affinity.unwrap_or_default();
         let apart = apart.required_during_scheduling_ignored_during_execution.unwrap_or_default();
