@@ -22,8 +22,9 @@ const ROUNDS: &[&[&str]] = &[
     &["hcp-etcd/compression", "hcp/objects"],
     &["hcp-etcd/azure", "hcp/upgrade"],
     &["hcp-etcd/gcs", "hcp-metrics/layer", "hcp/fake"],
-    &["hcp-etcd/signatures"],
+    &["hcp-etcd/signatures", "hcp-metrics/schemars"],
     &["hcp/incidents"],
+    &["hcp/rustls-tls"],
     &["hcp/check"],
     &["hcp/usage"],
     &["hcp-etcd/schemars", "hcp/schemars"],
@@ -32,13 +33,20 @@ const ROUNDS: &[&[&str]] = &[
 /// The crates on which a pure core must not depend.
 const FORBIDDEN: &[&str] = &["tokio", "hyper", "kube", "tonic", "etcd-client"];
 
-/// Checks the dependencies of every pure core.
+/// Checks the dependencies of every pure core, and that [`try_features`] knows each feature.
 pub(crate) fn prove() -> Result<()> {
+    has_round_for_each_feature()?;
     CRATES.iter().try_for_each(|(package, pure_features)| inspect_tree(package, pure_features))
 }
 
 /// Lints the crates without features, and with each of their features alone.
 pub(crate) fn try_features() -> Result<()> {
+    // One run names the faults of all rounds.
+    let results: Vec<_> = ROUNDS.iter().map(|round| lint(round)).collect();
+    results.into_iter().collect()
+}
+
+fn has_round_for_each_feature() -> Result<()> {
     let metadata = metadata::read()?;
     for (package, _) in CRATES {
         for feature in metadata.features(package)? {
@@ -49,7 +57,7 @@ pub(crate) fn try_features() -> Result<()> {
             }
         }
     }
-    ROUNDS.iter().try_for_each(|round| lint(round))
+    Ok(())
 }
 
 fn inspect_tree(package: &str, features: &str) -> Result<()> {
