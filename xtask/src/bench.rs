@@ -81,6 +81,8 @@ pub(crate) fn run(name: &str) -> Result<()> {
         Against::Kubernetes => program.with_assets(&tools.everything()?),
         Against::HyperShift => program.args(["--features", name]).with_assets(&tools.everything()?),
         Against::Peers => program
+            // The loops of the peers in Rust are compiled in this package.
+            .args(["--config", "profile.release.package.hcp-benches.opt-level=3"])
             .args([ONLY_METRICS, "--", "--peers"])
             .args([tools.need_peers()?])
             .args(["--prometheus"])
