@@ -92,6 +92,7 @@ mod preview;
 pub mod rollout;
 pub mod scale;
 pub mod simulate;
+mod taints;
 mod tuning;
 
 pub use config::{ConfigError, ManifestRule, Manifests, check_config, hypershift_hash};

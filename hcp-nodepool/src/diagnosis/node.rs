@@ -10,8 +10,7 @@ use super::report::Hold;
 use crate::capi;
 use crate::drain::{self, DRAIN_LABEL, Step};
 use crate::node::{daemon, is_cordoned, is_ready, ready};
-
-const CORDON: &str = "node.kubernetes.io/unschedulable";
+use crate::taints::{CORDON, tolerates_cordon};
 
 /// Returns the holds of a machine with this node. `reported` is the hold that Cluster API knows.
 pub(super) fn holds(
@@ -110,12 +109,6 @@ fn blockers(
 }
 
 fn has_returned(pod: &Pod, drained_since: Option<Timestamp>) -> bool {
-    // An empty key or effect matches all taints.
-    let covers = |field: Option<&str>, wanted| ["", wanted].contains(&field.unwrap_or_default());
-    let mut tolerations = pod.spec.iter().flat_map(|spec| &spec.tolerations).flatten();
     pod.creation_timestamp().zip(drained_since).is_some_and(|(created, since)| created.0 > since)
-        && tolerations.any(|toleration| {
-            covers(toleration.key.as_deref(), CORDON)
-                && covers(toleration.effect.as_deref(), "NoSchedule")
-        })
+        && tolerates_cordon(pod)
 }

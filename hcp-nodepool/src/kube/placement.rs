@@ -2,26 +2,22 @@
 
 use ::kube::ResourceExt as _;
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Node, Pod, Taint};
+use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{FieldsV1, ManagedFieldsEntry};
 use serde_json::json;
 
 use crate::drain::DRAIN_LABEL;
 use crate::node::{is_cordoned, is_ready};
+use crate::taints::{tolerates, tolerates_cordon};
 
 /// Returns `true` if a controller has put the pod onto a cordoned node, and would do so again after
 /// an eviction. `newest` is the creation time of the newest pod that the drain found at its start.
 pub(super) fn has_returned(pod: &Pod, newest: Option<Timestamp>) -> bool {
-    let cordon = Taint {
-        key: "node.kubernetes.io/unschedulable".to_owned(),
-        effect: "NoSchedule".to_owned(),
-        ..Taint::default()
-    };
     newest.zip(pod.creation_timestamp()).is_some_and(|(newest, created)| created.0 > newest)
         && !pod.owner_references().is_empty()
         && !pod.labels().contains_key(DRAIN_LABEL)
         // Any other pod has come while somebody had lifted the cordon.
-        && (tolerates(pod, &cordon) || pin(pod).is_some())
+        && (tolerates_cordon(pod) || pin(pod).is_some())
 }
 
 /// Returns the managed field that shows that the pod was created with `nodeName`. A binding by the
@@ -53,18 +49,6 @@ pub(super) fn may_move_to(pod: &Pod, node: &Node) -> bool {
         && !is_cordoned(node)
         && wanted.all(|(label, value)| node.labels().get(label) == Some(value))
         && taints.all(|taint| taint.effect == "PreferNoSchedule" || tolerates(pod, taint))
-}
-
-/// Source: Kubernetes, `Toleration.ToleratesTaint`.
-fn tolerates(pod: &Pod, taint: &Taint) -> bool {
-    let fits = |given: Option<&str>, own: &str| ["", own].contains(&given.unwrap_or_default());
-    pod.spec.iter().flat_map(|spec| &spec.tolerations).flatten().any(|toleration| {
-        let [given, own] = [&toleration.value, &taint.value].map(Option::as_deref);
-        fits(toleration.effect.as_deref(), &taint.effect)
-            && fits(toleration.key.as_deref(), &taint.key)
-            && (toleration.operator.as_deref() == Some("Exists")
-                || given.unwrap_or_default() == own.unwrap_or_default())
-    })
 }
 
 #[cfg(test)]

@@ -40,6 +40,12 @@
   change:
     PodDisruptionBudget: {status: {disruptionsAllowed: 1}}
     Pod: {metadata: {creationTimestamp: "2026-01-01T00:00:00Z"}, spec: {tolerations: [{operator: Exists}]}}
+- pool: budget
+  cause: drain
+  alone: drain
+  change:
+    PodDisruptionBudget: {status: {disruptionsAllowed: 1}}
+    Pod: {metadata: {creationTimestamp: "2027-01-01T00:00:00Z"}, spec: {tolerations: [{key: node.kubernetes.io/unschedulable, value: "true"}]}}
 # The provider for Agent gives a machine its finalizer at once, and its providerID with a host.
 - pool: quota
   cause: no-host
