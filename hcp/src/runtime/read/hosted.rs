@@ -30,6 +30,8 @@ struct Replicas {
     connect: Connect,
     pause: Duration,
     current: Mutex<Option<Client>>,
+    /// A port-forward ends with its client, and another read may still receive a body through it.
+    replaced: Mutex<Vec<Client>>,
 }
 
 /// Returns a client of a hosted cluster. The time limit applies to the connection and to each request.
@@ -47,7 +49,7 @@ pub(crate) async fn connect(
         let (management, name) = target.clone();
         async move { connect_hosted(&management, &name, access).await }.boxed()
     });
-    let replicas = Replicas { connect, pause: limit / 10, current: Mutex::default() };
+    let replicas = Replicas::new(connect, limit / 10);
     match timeout(limit, replicas.current()).await {
         Ok(Ok(_)) => Seen::Read(with_time_limit(&replicas.into_client(), limit)),
         Ok(Err(error)) => {
@@ -60,6 +62,10 @@ pub(crate) async fn connect(
 }
 
 impl Replicas {
+    fn new(connect: Connect, pause: Duration) -> Self {
+        Self { connect, pause, current: Mutex::default(), replaced: Mutex::default() }
+    }
+
     fn into_client(self) -> Client {
         let shared = Arc::new(self);
         let send = move |request| Arc::clone(&shared).send(request).boxed();
@@ -89,7 +95,8 @@ impl Replicas {
             if !answer.headers().contains_key(RETRY_AFTER) || retries.next().is_none() {
                 return Ok(answer);
             }
-            *self.current.lock().await = None;
+            let old = self.current.lock().await.take();
+            self.replaced.lock().await.extend(old);
             sleep(self.pause).await;
             body = Body::empty();
         }
@@ -101,6 +108,43 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     use super::*;
+
+    /// Returns a client whose server is busy. It holds `alive` as a real one holds its port-forward.
+    fn busy(alive: Arc<()>) -> Client {
+        let server = tower::service_fn(move |_| {
+            let _held = Arc::clone(&alive);
+            async { Response::builder().status(503).header(RETRY_AFTER, 5).body(Body::empty()) }
+        });
+        Client::new(server, "default")
+    }
+
+    #[tokio::test]
+    async fn a_retry_leaves_the_earlier_connections_open_for_other_reads() {
+        let alive = Arc::new(());
+        let count = Arc::downgrade(&alive);
+        let connect = Box::new(move || std::future::ready(Ok(busy(Arc::clone(&alive)))).boxed());
+        let client = Replicas::new(connect, Duration::from_millis(1)).into_client();
+        client.send(Request::new(Body::empty())).await.unwrap();
+        assert_eq!(count.strong_count() - 1, 1 + RETRIES);
+    }
+
+    #[tokio::test]
+    async fn only_a_busy_server_gets_further_attempts_to_connect() {
+        for (code, expected) in [(503, 1 + RETRIES), (429, 1 + RETRIES), (403, 1)] {
+            let attempts = Arc::new(AtomicUsize::new(0));
+            let count = Arc::clone(&attempts);
+            let connect = Box::new(move || {
+                count.fetch_add(1, Ordering::Relaxed);
+                let server = tower::service_fn(move |_| async move {
+                    Response::builder().status(code).body(Body::empty())
+                });
+                let (management, name) = (Client::new(server, "default"), "a/b".parse().unwrap());
+                async move { connect_hosted(&management, &name, Access::PortForward).await }.boxed()
+            });
+            assert!(Replicas::new(connect, Duration::ZERO).current().await.is_err());
+            assert_eq!(attempts.load(Ordering::Relaxed), expected, "{code}");
+        }
+    }
 
     #[tokio::test]
     async fn a_read_moves_on_to_another_replica_if_the_server_asks_for_a_retry() {
@@ -120,7 +164,7 @@ mod tests {
                 });
                 async move { Ok(Client::new(replica, "default")) }.boxed()
             });
-            let replicas = Replicas { connect, pause: Duration::ZERO, current: Mutex::default() };
+            let replicas = Replicas::new(connect, Duration::ZERO);
             let request = Request::builder().method(method).body(Body::empty()).unwrap();
             let answer = replicas.into_client().send(request).await.unwrap();
             assert_eq!(answer.status().as_u16(), expected, "{method} {header} {stopping}");
