@@ -3,7 +3,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use futures_util::{AsyncBufReadExt as _, AsyncReadExt as _};
+use futures_util::{AsyncBufRead, AsyncBufReadExt as _, AsyncReadExt as _};
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::{Pod, Secret};
@@ -86,6 +86,10 @@ async fn traffic(hosted: &Client) -> Result<Seen<Traffic>, Error> {
 
 async fn counters(hosted: &Client) -> Result<Traffic, Error> {
     let text = hosted.request_stream(http::Request::get("/metrics").body(Vec::new())?).await?;
+    read_counters(text).await
+}
+
+async fn read_counters(text: impl AsyncBufRead) -> Result<Traffic, Error> {
     let mut text = pin!(text.take(METRICS_BYTES));
     let (mut found, mut pending) = (Traffic::default(), Vec::new());
     while let piece @ [_, ..] = text.fill_buf().await? {
@@ -96,7 +100,14 @@ async fn counters(hosted: &Client) -> Result<Traffic, Error> {
         // The counters that matter have short lines.
         pending.drain(..if pending.len() - used > LINE_BYTES { pending.len() } else { used });
     }
-    if text.limit() == 0 { Err("the metrics are too large".into()) } else { Ok(found) }
+    if text.limit() == 0 {
+        return Err("the metrics are too large".into());
+    }
+    if pending.is_empty() {
+        Ok(found)
+    } else {
+        Err("the metrics end in the middle of a line".into())
+    }
 }
 
 async fn failed_apis(hosted: &Client) -> Result<Seen<Vec<FailedApi>>, Error> {
@@ -194,4 +205,25 @@ async fn tunnel(
         }
     }
     Ok(result)
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::io::BufReader;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn counters_are_read_in_pieces_of_any_size_and_a_cut_line_is_an_error() {
+        let text =
+            "other 1\napiserver_request_total{code=\"503\",resource=\"pods\",verb=\"GET\"} 25\n";
+        let whole = read_counters(text.as_bytes()).await.unwrap();
+        assert!(whole.has_errors());
+        for size in 1..text.len() {
+            let pieces = BufReader::with_capacity(size, text.as_bytes());
+            assert_eq!(read_counters(pieces).await.unwrap(), whole, "{size}");
+        }
+        let cut = read_counters(text.trim_end().as_bytes()).await.unwrap_err();
+        assert_eq!(cut.to_string(), "the metrics end in the middle of a line");
+    }
 }
