@@ -8,6 +8,8 @@ use super::words::{condition, items, name_of, quote_condition, some_of, text, ti
 use super::{Incident, ObjectName, Reason, Topic, certificates};
 use crate::NextAction;
 
+/// The highest number of ids for missing nodes. A pool's status may claim any number of nodes.
+const MISSING_IDS: usize = 500;
 /// The time for a node to start, and the same for one that was cordoned for an update.
 const GRACE: SignedDuration = SignedDuration::from_mins(10);
 const UPDATE_GRACE: SignedDuration = SignedDuration::from_hours(1);
@@ -110,7 +112,9 @@ pub fn judge(cluster: &HostedCluster, nodes: &HostedNodes, now: Timestamp) -> Op
         *count > 1 && nodes.faults.iter().filter(|(_, fault)| fault.is_silent).count() == *count;
     let failing =
         nodes.failing(now).map(|found| if is_cut_off { cut_off(cluster, found) } else { found });
-    let lack = (count < expected).then(|| format!("{}-missing", expected - count));
+    // Each missing node has an id, so that an acceptance still holds when some of them return.
+    let lack =
+        (1..=expected.saturating_sub(*count).min(MISSING_IDS)).map(|nth| format!("{nth}-missing"));
     let found = failing.or_else(|| {
         let (namespace, name) =
             cluster.metadata.namespace.as_ref().zip(cluster.metadata.name.as_ref())?;

@@ -190,5 +190,9 @@ fn an_accepted_problem_counts_again_when_it_spreads() {
         let ids = status(&[], 1).problems.remove(0).ids;
         assert!(ids.iter().all(|id| id.len() <= 63), "{ids:?}");
         assert_eq!([1, 2].map(|size| status(&ids, size).problems.len()), [0, 1], "{ids:?}");
+        // An improvement raises no new alert.
+        let ids: Vec<_> =
+            status(&[], 2).problems.into_iter().flat_map(|problem| problem.ids).collect();
+        assert_eq!(status(&ids, 1).problems, [], "{ids:?}");
     }
 }
