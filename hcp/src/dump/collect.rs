@@ -536,8 +536,10 @@ impl Source {
 
     fn add_failure(&self, url: &str, error: &(dyn Error + Send + Sync + 'static), risk: &str) {
         let why = reason(error);
-        if !matches!(error.downcast_ref(), Some(kube::Error::Api(status)) if status.code == 403) {
-            self.output.add_failure(self.directory.clone() + url.trim_start_matches('/'), &why);
+        let path = self.directory.clone() + url.trim_start_matches('/');
+        match error.downcast_ref() {
+            Some(kube::Error::Api(status)) if status.code == 403 => self.output.add_forbidden(path),
+            _ => self.output.add_failure(path, &why),
         }
         self.add_gap(url, &(why + risk));
     }

@@ -1,6 +1,6 @@
 //! [`Completeness`]: tells the readers of a dump which lists of objects are cut short or missing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -15,4 +15,7 @@ pub(crate) struct Completeness {
     /// The error of each failed request, by its path, such as `hostedcluster-prod/api/v1/nodes`.
     /// A missing permission does not count.
     pub(crate) failed: BTreeMap<String, String>,
+    /// The paths of the requests for which a permission was missing.
+    #[serde(default)]
+    pub(crate) forbidden: BTreeSet<String>,
 }

@@ -1,6 +1,6 @@
 //! The directory of a dump, and the list of its findings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
@@ -33,6 +33,7 @@ struct State {
     counts: BTreeMap<Table, usize>,
     gaps: Vec<Gap>,
     failed: BTreeMap<String, String>,
+    forbidden: BTreeSet<String>,
 }
 
 impl Output {
@@ -53,7 +54,8 @@ impl Output {
     /// Replaces the file, even if the dump has reached its limit.
     pub(super) fn write_completeness(&self, finished: bool) -> io::Result<()> {
         let failed = self.state().failed.clone();
-        let content = Completeness { format: completeness::FORMAT, finished, failed };
+        let forbidden = self.state().forbidden.clone();
+        let content = Completeness { format: completeness::FORMAT, finished, failed, forbidden };
         let mut file = open(&self.root.join(completeness::FILE))?;
         file.set_len(0)?;
         writeln!(file, "{}", serde_json::to_string_pretty(&content)?)
@@ -62,6 +64,11 @@ impl Output {
     /// Remembers a request for objects that has failed.
     pub(super) fn add_failure(&self, path: String, why: &str) {
         self.state().failed.insert(path, redact::text(why).into_owned());
+    }
+
+    /// Remembers a request for objects that was not permitted.
+    pub(super) fn add_forbidden(&self, path: String) {
+        self.state().forbidden.insert(path);
     }
 
     /// Appends to a file, which begins with `header`. Creates the file if necessary.

@@ -46,9 +46,9 @@ pub struct DumpFilesError {
 impl DumpFiles {
     /// Reads a folder, a `.tar`, a `.tar.gz`, or one file with YAML or JSON. This blocks.
     ///
-    /// Nothing is unpacked to disk, and links and inner archives are not followed. An archive may
-    /// have two million entries, and 64 GiB after decompression. A file with objects may have
-    /// 128 MiB, and all such files together 1 GiB.
+    /// Nothing is unpacked to disk, and links and inner archives are not followed. The limits are
+    /// two million entries, 64 GiB after decompression, 128 MiB for each file with objects, and
+    /// 1 GiB for all such files.
     ///
     /// # Errors
     /// [`DumpFilesError`] if the path cannot be read, exceeds a limit, or has no cluster.
@@ -60,6 +60,7 @@ impl DumpFiles {
             let (time, notice) = contents.time()?;
             let mut observation = management::observe(&contents, time);
             observation.notices.push(notice);
+            observation.notices.extend(contents.forbidden());
             Ok(Self { time, observation })
         };
         read().map_err(|source| DumpFilesError { path: path.to_owned(), source })

@@ -203,6 +203,8 @@ async fn missing_parts_are_named() {
     let forbidden = r#"api/v1/namespaces/clusters-prod/secrets: secrets is forbidden: User "nobody" cannot list"#;
     assert!(gaps(&report).iter().any(|gap| gap.starts_with(forbidden)), "{report}");
     assert!(files["index.html"].contains("User &quot;nobody&quot; cannot list"));
+    let requests: serde_json::Value = files["completeness.json"].parse().unwrap();
+    assert!(requests["forbidden"].to_string().contains("clusters-prod/pods"), "{requests}");
 
     let (report, _) = dump(Dump::new(env.client(), "clusters/prdo")).await;
     assert!(gaps(&report)[0].starts_with("hostedcluster-prdo: there is no client"), "{report}");
@@ -249,4 +251,18 @@ async fn missing_parts_are_named() {
     );
     assert!(files.contains_key("namespaces/clusters-prod/core/secrets.yaml"));
     assert!(files["completeness.json"].contains(r#"prod/configmaps": "a fault of the test"#));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_status_that_exceeds_the_size_limit_is_named() {
+    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    sample::create(&env, SAMPLE).await.unwrap();
+    let new = || Dump::new(with_logs(&env.client(), LOG), "clusters/prod");
+    let (_, mut files) = dump(new()).await;
+    files.retain(|name, _| !["index.html", "timestamp", "completeness.json"].contains(&&**name));
+    let size = files.values().map(String::len).sum::<usize>() - files["status.txt"].len() / 2;
+    let mut small = new();
+    small.size = size as u64;
+    let (report, _) = dump(small).await;
+    assert!(report.gaps.iter().any(|gap| gap.what == "status.txt"), "{report}");
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::etcd;
 use crate::causes::causes;
 use crate::dump::completeness::{self, Completeness};
-use crate::incidents::words::{items, name_of, text, time};
+use crate::incidents::words::{items, name_of, some_of, text, time};
 use crate::runtime::status::{Seen, StatusNotice};
 
 pub(super) const LACKING: &str = "not in the files";
@@ -38,6 +38,8 @@ pub(super) struct Contents {
     pub(super) etcd: BTreeMap<String, etcd::Saved>,
     /// A line for each file that cannot be read, and each list that the dump could not collect.
     pub(super) unreadable: Vec<String>,
+    /// The needed lists that the dump was not permitted to read.
+    forbidden: Vec<String>,
     times: Vec<Timestamp>,
     bytes: usize,
 }
@@ -88,7 +90,17 @@ impl Contents {
         }
         let needed = found.failed.iter().filter(|(path, _)| is_needed_request(path));
         self.unreadable.extend(needed.map(|(path, why)| format!("{path}: {why}")));
+        self.forbidden.extend(found.forbidden.into_iter().filter(|path| is_needed_request(path)));
         if found.finished { Ok(()) } else { Err("the dump was interrupted".to_owned()) }
+    }
+
+    /// Names the forbidden lists. In the files, each of them looks like a kind without objects.
+    pub(super) fn forbidden(&self) -> Option<StatusNotice> {
+        let text = format!(
+            "not checked, because the dump had no permission: {}",
+            some_of(&self.forbidden)
+        );
+        (!self.forbidden.is_empty()).then(|| StatusNotice::new("dump", &text))
     }
 
     fn side(&mut self, parts: &[&str]) -> &mut Side {

@@ -112,6 +112,22 @@ fn a_dump_that_lacks_a_part_of_a_needed_list_is_never_ok() {
 }
 
 #[test]
+fn a_needed_list_that_was_forbidden_is_named() {
+    let webhooks =
+        "hostedcluster-prod/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations";
+    for (path, is_named) in [(webhooks, true), ("api/v1/configmaps", false)] {
+        let text = json!({ "format": 1, "finished": true, "failed": {}, "forbidden": [path] });
+        let fleet = judged(&tar_of(&[("completeness.json", &text.to_string())])).unwrap();
+        assert_eq!(
+            fleet.notices.iter().any(|notice| notice.message.contains(path)),
+            is_named,
+            "{:?}",
+            fleet.notices
+        );
+    }
+}
+
+#[test]
 fn a_webhook_is_judged_unless_the_dump_has_left_out_the_endpoint_slices() {
     let service = json!({ "namespace": "guard", "name": "check" });
     let rule = json!({ "apiGroups": [""], "operations": ["CREATE"], "resources": ["pods"] });
