@@ -32,8 +32,12 @@ pub(super) fn of(cluster: &HostedCluster, pools: &[Arc<NodePool>]) -> String {
     let pools: BTreeMap<_, _> = pools.iter().map(of_pool).collect();
     let (spec, status) = (&cluster.spec, cluster.status.as_ref());
     let rotation = status.and_then(|status| status.other.get("secretEncryption")?.get("activeKey"));
-    let mut all =
-        json!([spec.secret_encryption, rotation, spec.release, spec.control_plane_release, pools]);
+    // A backup can come between a change of the spec and the operator's reaction. A digest names no
+    // version, so a recovery relies on the saved history.
+    let installed = status.and_then(|status| status.version.as_ref()?.history.as_ref()?.first());
+    let installed = installed.map(|newest| (&newest.version, &newest.state));
+    let release = json!([spec.release, spec.control_plane_release, installed]);
+    let mut all = json!([spec.secret_encryption, rotation, release, pools]);
     all.sort_all_objects();
     Sha256Digest::from(<[u8; 32]>::from(Sha256::digest(all.to_string()))).to_string()
 }
@@ -57,6 +61,10 @@ mod tests {
             "release": { "image": "older" }, "platform": { "type": "None" },
             "pullSecret": { "name": "pull" }, "services": [],
         });
+        before[0]["status"]["version"] = json!({
+            "desired": {}, "observedGeneration": 1,
+            "history": [{ "version": "4.21.5", "state": "Completed" }],
+        });
         before[1]["spec"] = json!({
             "release": { "image": "older" }, "platform": { "type": "None" },
             "clusterName": "prod", "management": { "upgradeType": "InPlace" },
@@ -65,6 +73,8 @@ mod tests {
         for (object, field, value, changes) in [
             ("/0/spec", "secretEncryption", key, true),
             ("/0/spec/release", "image", json!("newer"), true),
+            ("/0/status/version/history/0", "version", json!("4.99.0"), true),
+            ("/0/status/version/history/0", "state", json!("Partial"), true),
             ("/1/status", "replicas", json!(99), true),
             ("/0/spec", "pausedUntil", json!("true"), false),
         ] {
