@@ -144,6 +144,23 @@ impl Backup {
         self.attachment.is_some()
     }
 
+    /// Returns a copy whose [`unsaved_keys`](Self::unsaved_keys) omit the keys in the cluster's
+    /// newest attachment, which is never pruned. A recorder's own backups have no attachment.
+    #[must_use]
+    pub fn with_keys_in(&self, backups: &[Self]) -> Self {
+        let own = backups.iter().filter(|other| {
+            other.openshift_id == self.openshift_id
+                && other.folded.is_none()
+                && other.has_attachment()
+        });
+        let newest = own.max_by_key(|other| other.time).and_then(|whole| whole.attachment.as_ref());
+        let mut backup = self.clone();
+        backup
+            .unsaved_keys
+            .retain(|key| newest.is_none_or(|attached| !attached.saved_keys.contains(&key.name)));
+        backup
+    }
+
     /// Returns `true` if both have the same attachment. A fold inherits that of an earlier backup.
     #[must_use]
     pub fn has_attachment_of(&self, other: &Self) -> bool {

@@ -269,7 +269,7 @@ impl Backups {
         };
         let own: Vec<_> =
             found.backups.iter().filter(|backup| !is_outdated(backup)).filter(counts).collect();
-        let newest = own.first().copied().cloned();
+        let newest = own.first().map(|newest| newest.with_keys_in(&found.backups));
         if let Some(versions) = &mut self.versions {
             versions.note(&own);
             // The scheduled backup comes first.

@@ -259,7 +259,9 @@ impl StatusQuery {
         if let Some(store) = self.store.as_ref().filter(|_| cluster.has_etcd) {
             let problem = match details::backups(store, &cluster, REQUEST_TIMEOUT).await {
                 Ok(listing) => {
-                    seen.reports.backups = Some(listing.backups.iter().take(1).cloned().collect());
+                    let newest =
+                        listing.backups.first().map(|newest| newest.with_keys_in(&listing.backups));
+                    seen.reports.backups = Some(newest.into_iter().collect());
                     seen.reports.unread_backups = listing.unread;
                     backups::flaws(&listing)
                 }

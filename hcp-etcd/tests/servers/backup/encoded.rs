@@ -222,6 +222,28 @@ async fn a_changed_attachment_gets_one_extra_backup_also_after_a_restart() {
 }
 
 #[tokio::test]
+async fn a_key_in_the_newest_attachment_counts_as_saved_for_a_later_backup() {
+    let (cluster, client) = single().await;
+    let store = BackupStore::directory(cluster.dir().join("backups")).unwrap();
+    let store = store.with_recipients(new_key().1.recipients());
+    let mut etcd = cluster.client(0).await.unwrap();
+    let whole = store.take_with(PROD, &client, attachment()).await.unwrap();
+    for (key, unsaved) in [("key1", 0), ("key2", 1)] {
+        let secret = format!("k8s:enc:aescbc:v1:{key}:...");
+        etcd.put("/registry/secrets/a/b", secret, None).await.unwrap();
+        let mut plain = store.take(PROD, &client).await.unwrap();
+        let backups = Backups::new(store.clone(), PROD, client.clone());
+        let newest = backups.subscribe();
+        assert!(Turns::of(backups).next().await.is_none());
+        let newest = newest.borrow().clone().unwrap();
+        assert_eq!((newest.id(), newest.unsaved_keys.len()), (plain.id(), unsaved));
+
+        plain.openshift_id = Some("another cluster".to_owned());
+        assert_eq!(plain.with_keys_in(std::slice::from_ref(&whole)).unsaved_keys.len(), 1);
+    }
+}
+
+#[tokio::test]
 async fn the_newest_good_attachment_is_never_pruned() {
     let (cluster, client) = single().await;
     let store = BackupStore::directory(cluster.dir().join("backups"))
