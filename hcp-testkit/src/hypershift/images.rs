@@ -6,7 +6,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{
-    ConfigMapVolumeSource, Container, EnvVar, Pod, SecretVolumeSource, Volume, VolumeMount,
+    Affinity, ConfigMapVolumeSource, Container, EnvVar, Pod, SecretVolumeSource, Volume,
+    VolumeMount,
 };
 use kube::api::ObjectMeta;
 
@@ -151,18 +152,27 @@ impl RealImages {
     }
 
     fn api_arguments(&self, release: Release) -> Vec<String> {
-        let Tenant { name, namespace, .. } = self.tenant;
-        let member =
-            |ordinal| format!("https://etcd-{ordinal}.etcd-discovery.{namespace}.svc:2379");
+        let name = self.tenant.name;
         let mut arguments = words(API_SERVER_ARGUMENTS);
         arguments.push(format!("--service-account-issuer=https://oidc.lab.test/{name}"));
-        arguments.push(format!("--etcd-servers={}", [0, 1, 2].map(member).join(",")));
         arguments.push(format!("--bind-address={}", self.api_address()));
         if release.minor() >= 17 {
             let folder = format!("/etc/{PRIVATE_CERTIFICATE}");
             arguments.push(format!("--tls-sni-cert-key={folder}/tls.crt,{folder}/tls.key"));
         }
         arguments
+    }
+
+    /// Returns the flag that names the members, in place of their Service. `/metrics` asks one of
+    /// them at random, and would wait 20 seconds for a member that does not exist.
+    fn etcd_servers(&self, affinity: Option<&Affinity>) -> String {
+        // HyperShift spreads only the pods of a highly available control plane.
+        let is_spread = affinity.is_some_and(|affinity| affinity.pod_anti_affinity.is_some());
+        let namespace = self.tenant.namespace;
+        let members: Vec<_> = (0..if is_spread { 3 } else { 1 })
+            .map(|ordinal| format!("https://etcd-{ordinal}.etcd-discovery.{namespace}.svc:2379"))
+            .collect();
+        format!("--etcd-servers={}", members.join(","))
     }
 
     /// Returns the variables that lead a program to this machine's servers. They replace those of the pod.
@@ -228,6 +238,7 @@ impl Images for RealImages {
         spec.containers.retain(|container| container.name == name);
         if let (Program::ApiServer, [server]) = (program, &mut *spec.containers) {
             spec.volumes = Some(plain_api_server(server));
+            server.args = Some(vec![self.etcd_servers(spec.affinity.as_ref())]);
         }
         let inits = spec.init_containers.get_or_insert_default();
         inits.retain(|container| program == Program::Etcd && container.name != "ensure-dns");
