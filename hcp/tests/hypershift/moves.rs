@@ -19,9 +19,9 @@ pub(crate) async fn undo_late(bed: &Bed, destination: &ManagementCluster) {
     let dies = Notify::new();
     let run = plan(bed, destination).await.run(|progress| {
         eprintln!("{progress}");
-        if progress.number == 12
-            && progress.missing.is_some_and(|missing| missing.contains("heartbeat"))
-        {
+        // The run may have heard all nodes while it waited for their pools.
+        let waits = ["heartbeat-missing", "network-restarts"];
+        if progress.number == 12 && progress.reason.is_some_and(|wait| waits.contains(&wait.id)) {
             dies.notify_one();
         }
     });
