@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use hcp_core::jiff::SignedDuration;
 use serde_json::{from_value, json};
 
 use super::process::Exit;
@@ -13,9 +14,9 @@ use crate::runbooks::error::Fault;
 use crate::runbooks::location::Side;
 use crate::runbooks::reason::{Refusal, Remedy, Risk, Wait};
 use crate::runbooks::rules::fitness::Needs;
-use crate::runbooks::rules::workloads::etcd_can_restart;
+use crate::runbooks::rules::workloads::{etcd_can_restart, stop};
 use crate::runbooks::view::etcd::Health;
-use crate::runbooks::view::workloads::{API_SERVER, DEPLOYMENT, Workload, Workloads};
+use crate::runbooks::view::workloads::{API_SERVER, DEPLOYMENT, PodView, Workload, Workloads};
 
 /// Returns the id of the reason, or nothing if the rule is met.
 fn verdict(
@@ -27,6 +28,23 @@ fn verdict(
     rule(world.views.site(Side::Only, world.now))
         .err()
         .map_or("", |next| Exit::Stopped(next).reasons()[0].id)
+}
+
+#[test]
+fn ending_pods_are_counted_until_a_person_needs_their_names() {
+    let world = World::new();
+    for (seconds, expected) in [(0, "a, b, c, d and 2 more must"), (60, "a, b, c, d, e, f must")] {
+        let deleted = Some(world.now - SignedDuration::from_secs(seconds));
+        let pod = |name: char| PodView { name: name.into(), deleted, ..PodView::default() };
+        let ending = [Workload {
+            pods: ('a'..='f').map(pod).collect(),
+            observed_generation: 1,
+            ..workload(DEPLOYMENT, "operator", 0)
+        }];
+        let next = stop(world.views.site(Side::Only, world.now), ending.iter()).unwrap_err();
+        let said = Exit::Stopped(next).reasons()[0].to_string();
+        assert!(said.starts_with(expected), "{said}");
+    }
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::placement;
 use crate::runbooks::decision::{Decision, Site, all_of, refuse_each, wait};
-use crate::runbooks::effect::{Effect, Scale, joined};
+use crate::runbooks::effect::{Effect, Scale, joined, some_of};
 use crate::runbooks::reason::{Refusal, Wait};
 use crate::runbooks::view::workloads::{ETCD, PodView, SERVERS, STATEFUL_SET, Script, Workload};
 
@@ -22,7 +22,7 @@ pub(crate) fn stop<'a>(
     if running.is_empty() {
         return Ok(());
     }
-    let pods = joined(running.iter().map(|pod| &pod.name));
+    let names = running.iter().map(|pod| &pod.name);
     let mut deletions = running.iter().filter_map(|pod| pod.deleted);
     if deletions.clone().any(|deleted| site.now.duration_since(deleted).as_secs() > 10)
         && let Some((node, pods)) = placement::silent_nodes(site, &running)?.pop()
@@ -30,9 +30,9 @@ pub(crate) fn stop<'a>(
         return wait(Wait::NodeMustBeOff { side: site.side, node, pods });
     }
     if deletions.any(|deleted| site.now.duration_since(deleted).as_mins() > 0) {
-        return wait(Wait::PodsDoNotEnd { side: site.side, pods });
+        return wait(Wait::PodsDoNotEnd { side: site.side, pods: joined(names) });
     }
-    wait(Wait::PodsMustEnd { side: site.side, pods })
+    wait(Wait::PodsMustEnd { side: site.side, pods: some_of(names) })
 }
 
 /// Stops everything in a control plane except for etcd.
