@@ -90,6 +90,8 @@ struct Schedule<'a, S> {
     faults_left: u8,
     /// The number of effects before the next fault.
     countdown: u32,
+    /// The first fault and its effect, if they are not left to chance.
+    aim: Option<(Point, Fault)>,
     meddler: Option<Meddler<S>>,
     has_meddled: bool,
     has_restarted_source: bool,
@@ -117,13 +119,15 @@ impl<S: Modelled> Schedule<'_, S> {
             self.log.push(format!("meddling at {:?}", point(state, effect).1));
         }
         self.countdown = self.countdown.saturating_sub(1);
-        if self.countdown > 0 || self.faults_left == 0 {
+        let is_due = self.aim.map_or(self.countdown == 0, |(at, _)| at == point(state, effect));
+        if !is_due || self.faults_left == 0 {
             return false;
         }
         self.faults_left -= 1;
         let span = if world.rng.bool() { 12 } else { 48 };
         self.countdown = world.rng.u32(1..span);
-        let fault = FAULTS[world.rng.usize(..6).min(3)];
+        let random = FAULTS[world.rng.usize(..6).min(3)];
+        let fault = self.aim.take().map_or(random, |(_, fault)| fault);
         self.struck.insert((point(state, effect), fault));
         self.log.push(format!("{fault:?} at {:?}: {effect}", point(state, effect).1));
         match fault {
@@ -207,6 +211,7 @@ fn scenario<S: Modelled>(
     start: &Run<S>,
     direction: Direction,
     seed: u64,
+    aim: Option<(Point, Fault)>,
     meddler: Option<Meddler<S>>,
     struck: &mut HashSet<(Point, Fault)>,
 ) -> Result<(), (Broken, String)> {
@@ -220,6 +225,7 @@ fn scenario<S: Modelled>(
         direction: if start.state.is_undo() { Direction::Undo } else { direction },
         faults_left,
         countdown,
+        aim,
         meddler,
         has_meddled: false,
         has_restarted_source: false,
@@ -258,7 +264,7 @@ fn assert_promises<S: Modelled>(planned: &Run<S>, scenarios: u64, meddler: Optio
     let mut failures: Vec<_> = (0..scenarios)
         .zip(starts.iter().cycle())
         .filter_map(|(seed, start)| {
-            Some(scenario(start, Direction::Run, seed, meddler, &mut struck).err()?.1)
+            Some(scenario(start, Direction::Run, seed, None, meddler, &mut struck).err()?.1)
         })
         .collect();
     failures.sort_by_key(String::len);
@@ -275,12 +281,13 @@ fn assert_promises<S: Modelled>(planned: &Run<S>, scenarios: u64, meddler: Optio
             let result = start.clone().process(direction, &mut |_, state, effect| {
                 for fault in FAULTS {
                     let point = point(state, effect);
-                    // A rare pair gets more scenarios, which begin near it.
+                    // A pair that chance has missed gets a scenario that waits for it.
                     for seed in SCENARIOS..2 * SCENARIOS {
                         if struck.contains(&(point, fault)) {
                             break;
                         }
-                        scenario(start, direction, seed, meddler, &mut struck).unwrap();
+                        let aim = Some((point, fault));
+                        scenario(start, direction, seed, aim, meddler, &mut struck).unwrap();
                     }
                     assert!(
                         struck.contains(&(point, fault)),
@@ -349,7 +356,8 @@ fn the_model_fails_without_any_one_of_these_guards() {
             start.options.without = Some(guard);
         }
         let mut failures = (0..SCENARIOS).zip(starts.iter().cycle()).filter_map(|(seed, start)| {
-            scenario(start, Direction::Run, seed, Some(meddle_with_move), &mut HashSet::new()).err()
+            scenario(start, Direction::Run, seed, None, Some(meddle_with_move), &mut HashSet::new())
+                .err()
         });
         let failure = failures.find(|(broken, _)| *broken == promise);
         println!(
