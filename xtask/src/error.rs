@@ -14,6 +14,11 @@ pub(crate) struct Error {
 pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
 impl Error {
+    /// Returns the place and the cause, for a list that has one remedy for all its errors.
+    pub(crate) fn without_remedy(&self) -> String {
+        format!("{}: {}", self.place, self.cause)
+    }
+
     /// Creates an error. `place` is the file, program or command. `remedy` says what to type or change.
     pub(crate) fn new(
         place: impl Into<String>,

@@ -82,7 +82,7 @@ pub(crate) fn run(extent: Extent, assets: &Folders, notes: &Notes) -> Result<()>
     let programs = of(extent).into_iter().map(|(name, args)| {
         (format!("example {name}"), Run::new(folder.join(name)).args(args).with_assets(assets))
     });
-    let failed = lanes::run(programs, notes);
+    let failed = lanes::run(programs, None, notes);
     if failed.is_empty() {
         return Ok(());
     }

@@ -4,28 +4,41 @@ use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::thread;
 
+use crate::error::{Error, Result};
+use crate::results::Results;
 use crate::run::Run;
-use crate::summary::Notes;
+use crate::summary::{Notes, Verdict};
 
 /// The number of programs that run at the same time.
 const LANES: usize = 3;
 
+/// The results in which each program is recorded, and the name of its stage there.
+pub(crate) type Record<'a> = (&'a Results, &'a str);
+
 /// Runs programs, each with a name. Prints the output of each program when it ends, and returns the failures.
-pub(crate) fn run(programs: impl IntoIterator<Item = (String, Run)>, notes: &Notes) -> Vec<String> {
+///
+/// With a `record`, a resumed run skips the programs that have passed.
+pub(crate) fn run(
+    programs: impl IntoIterator<Item = (String, Run)>,
+    record: Option<Record<'_>>,
+    notes: &Notes,
+) -> Vec<String> {
     let waiting = Mutex::new(programs.into_iter().collect::<VecDeque<_>>());
     let failed = Mutex::new(Vec::new());
     let next = || waiting.lock().ok()?.pop_front();
     let lane = || {
         while let Some((name, program)) = next() {
-            let ended = program.listen();
-            println!(
-                "\n     Ran {name} in {:.1} s\n{}",
-                ended.took.wall.as_secs_f64(),
-                ended.output
-            );
-            notes.ran(&name, &ended);
-            if let (Some(why), Ok(mut failed)) = (ended.failure, failed.lock()) {
-                failed.push(format!("{name}: {why}"));
+            let work = || run_one(&name, program, notes);
+            let result = match record {
+                Some((results, stage)) => results.resume(&format!("{stage}: {name}"), work),
+                None => work(),
+            };
+            match (result, failed.lock()) {
+                (Err(error), Ok(mut failed)) => failed.push(error.without_remedy()),
+                (Ok(Verdict::PassedBefore), _) => {
+                    notes.leave_out(format!("{name} (has passed on this commit)"));
+                }
+                _ => {}
             }
         }
     };
@@ -33,9 +46,17 @@ pub(crate) fn run(programs: impl IntoIterator<Item = (String, Run)>, notes: &Not
     failed.into_inner().unwrap_or_default()
 }
 
+fn run_one(name: &str, program: Run, notes: &Notes) -> Result<Verdict> {
+    let ended = program.listen();
+    println!("\n     Ran {name} in {:.1} s\n{}", ended.took.wall.as_secs_f64(), ended.output);
+    notes.ran(name, &ended);
+    ended.failure.map_or(Ok(Verdict::Passed), |why| Err(Error::new(name, why, "see its output")))
+}
+
 #[cfg(test)]
 mod tests {
     use super::{Notes, run};
+    use crate::results::tests::Repository;
     use crate::run::Run;
 
     #[test]
@@ -43,8 +64,21 @@ mod tests {
         let program = |code: &str| {
             (format!("exit {code}"), Run::new("sh").args(["-c", &format!("exit {code}")]))
         };
-        let mut failed = run(["0", "3", "0", "4", "0"].map(program), &Notes::default());
+        let mut failed = run(["0", "3", "0", "4", "0"].map(program), None, &Notes::default());
         failed.sort();
         assert_eq!(failed, ["exit 3: exit status: 3", "exit 4: exit status: 4"]);
+    }
+
+    #[test]
+    fn a_resumed_stage_repeats_only_the_programs_that_have_not_passed() {
+        let repository = Repository::new("lanes");
+        let results = repository.results(true);
+        let failures = |stage, [a, b]: [&str; 2]| {
+            let programs = [("a".to_owned(), Run::new(a)), ("b".to_owned(), Run::new(b))];
+            run(programs, Some((&results, stage)), &Notes::default())
+        };
+        assert_eq!(failures("test", ["true", "false"]), ["b: exit status: 1"]);
+        assert_eq!(failures("test", ["false", "false"]), ["b: exit status: 1"]);
+        assert_eq!(failures("other", ["false", "true"]), ["a: exit status: 1"]);
     }
 }

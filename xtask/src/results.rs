@@ -1,4 +1,4 @@
-//! [`Results`]: the last result of each stage and journey, with its commit. `--resume` reads them.
+//! [`Results`]: the last result of each stage, journey and long test program, with its commit. `--resume` reads them.
 
 use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
@@ -139,13 +139,13 @@ impl Results {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
 
-    struct Repository(PathBuf);
+    pub(crate) struct Repository(PathBuf);
 
     impl Repository {
-        fn new(name: &str) -> Self {
+        pub(crate) fn new(name: &str) -> Self {
             let folder = std::env::temp_dir().join(format!("xtask-{name}-{}", std::process::id()));
             fs::create_dir_all(&folder).unwrap();
             fs::write(folder.join(".gitignore"), "/target").unwrap();
@@ -165,7 +165,7 @@ mod tests {
             self.git("-c user.name=a -c user.email=a@example.com commit --allow-empty -m a");
         }
 
-        fn results(&self, resumes: bool) -> Results {
+        pub(crate) fn results(&self, resumes: bool) -> Results {
             Results::open(self.0.clone(), resumes).unwrap()
         }
 

@@ -375,7 +375,11 @@ fn test(context: &Context) -> Result<Verdict> {
     });
     let missing: Vec<_> =
         context.tools.missing()?.iter().map(|name| (*name).to_owned()).chain(servers).collect();
-    context.programs()?.run(context.share(), &assets, &context.notes)?;
+    // A program also passes if it has skipped tests for a missing server, and must then run again.
+    let is_whole = context.scope.extent == Extent::All && missing.is_empty();
+    let stage = format!("test --all{}", settings());
+    let record = is_whole.then_some((&context.results, stage.as_str()));
+    context.programs()?.run(context.share(), &assets, record, &context.notes)?;
     if missing.is_empty() {
         return Ok(Verdict::Passed);
     }

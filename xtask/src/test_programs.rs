@@ -7,6 +7,7 @@ use cargo_metadata::Message;
 use crate::changes::Changes;
 use crate::error::{Error, Result};
 use crate::extent::Extent;
+use crate::lanes::Record;
 use crate::program_names::{ETCD_SERVERS, FAULTS, HOSTED_CLUSTERS, HYPERSHIFT, NODES};
 use crate::rotation::{ROTATIONS, Share};
 use crate::run::{Run, shown};
@@ -160,7 +161,13 @@ impl Programs {
 
     /// Runs every program without a stage of its own. [`ETCD_SERVERS`] runs alone, because its
     /// probes time out beside many API servers.
-    pub(crate) fn run(&self, share: Option<Share>, assets: &Folders, notes: &Notes) -> Result<()> {
+    pub(crate) fn run(
+        &self,
+        share: Option<Share>,
+        assets: &Folders,
+        record: Option<Record<'_>>,
+        notes: &Notes,
+    ) -> Result<()> {
         let programs =
             self.built.iter().filter(|program| program.name != FAULTS && !program.needs_nodes());
         let (mut etcd, mut others) = (Vec::new(), Vec::new());
@@ -169,7 +176,7 @@ impl Programs {
             let group = if program.name == ETCD_SERVERS { &mut etcd } else { &mut others };
             group.push((program.name.clone(), command.with_assets(assets)));
         }
-        run_in_lanes([etcd, others], notes)
+        run_in_lanes([etcd, others], record, notes)
     }
 
     /// Returns a name and a command for each test of the programs whose names have this suffix.
@@ -216,13 +223,18 @@ impl Programs {
             }
             commands.push((name, command));
         }
-        run_in_lanes([commands], notes)
+        run_in_lanes([commands], None, notes)
     }
 }
 
 /// Runs one group of programs after the other.
-fn run_in_lanes(groups: impl IntoIterator<Item = Vec<(String, Run)>>, notes: &Notes) -> Result<()> {
-    let failed: Vec<_> = groups.into_iter().flat_map(|group| lanes::run(group, notes)).collect();
+fn run_in_lanes(
+    groups: impl IntoIterator<Item = Vec<(String, Run)>>,
+    record: Option<Record<'_>>,
+    notes: &Notes,
+) -> Result<()> {
+    let failed: Vec<_> =
+        groups.into_iter().flat_map(|group| lanes::run(group, record, notes)).collect();
     if failed.is_empty() {
         return Ok(());
     }
