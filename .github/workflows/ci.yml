@@ -47,7 +47,7 @@ jobs:
         timeout-minutes: 90
       - if: env.NIGHTLY == 'true'
         run: |
-          .ci/prepare chromium-driver
+          .ci/prepare chromium-driver strace
           cargo xtask test --all
 
   upkeep:
