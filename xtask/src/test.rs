@@ -36,7 +36,7 @@ pub(crate) struct Selection {
     /// In the stages `nodes` and `hypershift`, run only the tests with this text in their name.
     #[arg(long, value_name = "TEXT", requires = "only")]
     pub(crate) journey: Option<String>,
-    /// Skip the stages, journeys and test programs of `--all` that have passed on this commit. Needs a clean checkout.
+    /// Skip the stages and journeys that have passed on this commit; with `--all`, also the test programs. Needs a clean checkout.
     #[arg(long, conflicts_with = "changed")]
     pub(crate) resume: bool,
     /// Run this share of the slow tests, instead of the one that the commit chooses.

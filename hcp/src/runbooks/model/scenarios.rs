@@ -90,7 +90,7 @@ struct Schedule<'a, S> {
     faults_left: u8,
     /// The number of effects before the next fault.
     countdown: u32,
-    /// The first fault and its effect, if they are not left to chance.
+    /// The first fault and its effect. With `None`, both are random.
     aim: Option<(Point, Fault)>,
     meddler: Option<Meddler<S>>,
     has_meddled: bool,
@@ -281,7 +281,7 @@ fn assert_promises<S: Modelled>(planned: &Run<S>, scenarios: u64, meddler: Optio
             let result = start.clone().process(direction, &mut |_, state, effect| {
                 for fault in FAULTS {
                     let point = point(state, effect);
-                    // A pair that chance has missed gets a scenario that waits for it.
+                    // If the random scenarios missed this pair, inject the fault at this effect.
                     for seed in SCENARIOS..2 * SCENARIOS {
                         if struck.contains(&(point, fault)) {
                             break;
