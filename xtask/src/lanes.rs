@@ -30,15 +30,13 @@ pub(crate) fn run(
         while let Some((name, program)) = next() {
             let work = || run_one(&name, program, notes);
             let result = match record {
-                Some((results, stage)) => results.resume(&format!("{stage}: {name}"), work),
-                None => work(),
-            };
-            match (result, failed.lock()) {
-                (Err(error), Ok(mut failed)) => failed.push(error.without_remedy()),
-                (Ok(Verdict::PassedBefore), _) => {
-                    notes.leave_out(format!("{name} (has passed on this commit)"));
+                Some((results, stage)) => {
+                    results.resume_part(&format!("{stage}: {name}"), notes, work)
                 }
-                _ => {}
+                None => work().map(drop),
+            };
+            if let (Err(error), Ok(mut failed)) = (result, failed.lock()) {
+                failed.push(error.without_remedy());
             }
         }
     };

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use crate::error::{Error, Result};
 use crate::run::{Run, shown};
-use crate::summary::Verdict;
+use crate::summary::{Notes, Verdict};
 
 /// One JSON array for each line: name, commit, result. The last line with a name counts.
 const FILE: &str = "target/test-results.jsonl";
@@ -73,6 +73,19 @@ impl Results {
             return Ok(Verdict::PassedBefore);
         }
         self.record(name, work)
+    }
+
+    /// As [`Self::resume`], for one program or journey of a stage. The summary names a skipped one.
+    pub(crate) fn resume_part(
+        &self,
+        name: &str,
+        notes: &Notes,
+        work: impl FnOnce() -> Result<Verdict>,
+    ) -> Result<()> {
+        if matches!(self.resume(name, work)?, Verdict::PassedBefore) {
+            notes.leave_out(format!("{name} (has passed on this commit)"));
+        }
+        Ok(())
     }
 
     /// Does the work, and records its result.

@@ -122,10 +122,9 @@ impl Scope {
 
     /// Returns the name of a stage's result. It has the options that change what the stage runs,
     /// so that a smaller run never counts as a larger one.
-    fn result_name(&self, stage: &Stage) -> String {
-        let name = stage.name;
+    fn result_name(&self, name: &str, track: Track) -> String {
         let option = match (name, &self.journey, self.share) {
-            _ if stage.track != Track::Servers => String::new(),
+            _ if track != Track::Servers => String::new(),
             _ if self.changes.is_some() => " --changed".to_owned(),
             ("nodes" | "hypershift", Some(text), _) => format!(" --journey {text}"),
             ("nodes", ..) if !self.has_long_journeys() => " (short)".to_owned(),
@@ -135,7 +134,7 @@ impl Scope {
             ("test", _, Some(Share(share))) => format!(" --share {share}"),
             _ => String::new(),
         };
-        let settings = if stage.track == Track::Servers { settings() } else { String::new() };
+        let settings = if track == Track::Servers { settings() } else { String::new() };
         format!("{name}{option}{settings}")
     }
 }
@@ -161,7 +160,7 @@ impl Context {
         stage: &Stage,
         work: impl FnOnce() -> Result<Verdict>,
     ) -> Result<Verdict> {
-        let name = self.scope.result_name(stage);
+        let name = self.scope.result_name(stage.name, stage.track);
         match stage.name {
             // Later stages need the first two. The other two resume by journey.
             "setup" | "build" | "nodes" | "hypershift" => self.results.record(&name, work),
@@ -201,12 +200,9 @@ impl Context {
         let mut failed = Vec::new();
         for (name, command) in journeys {
             let run = || self.run_journey(&name, command.with_assets(assets));
-            match self.results.resume(&format!("{name}{}", settings()), run) {
-                Ok(Verdict::PassedBefore) => {
-                    self.notes.leave_out(format!("{name} (has passed on this commit)"));
-                }
-                Ok(_) => {}
-                Err(error) => failed.push(error.to_string()),
+            let recorded_as = format!("{name}{}", settings());
+            if let Err(error) = self.results.resume_part(&recorded_as, &self.notes, run) {
+                failed.push(error.to_string());
             }
         }
         if failed.is_empty() {
@@ -377,7 +373,7 @@ fn test(context: &Context) -> Result<Verdict> {
         context.tools.missing()?.iter().map(|name| (*name).to_owned()).chain(servers).collect();
     // A program also passes if it has skipped tests for a missing server, and must then run again.
     let is_whole = context.scope.extent == Extent::All && missing.is_empty();
-    let stage = format!("test --all{}", settings());
+    let stage = context.scope.result_name("test", Track::Servers);
     let record = is_whole.then_some((&context.results, stage.as_str()));
     context.programs()?.run(context.share(), &assets, record, &context.notes)?;
     if missing.is_empty() {
@@ -467,7 +463,7 @@ mod tests {
             (Scope { journey: Some("a".to_owned()), ..named() }, "nodes --journey a"),
         ] {
             let stage = STAGES.iter().find(|stage| name.starts_with(stage.name)).unwrap();
-            assert_eq!(scope.result_name(stage).replace(&settings(), ""), name);
+            assert_eq!(scope.result_name(stage.name, stage.track).replace(&settings(), ""), name);
         }
     }
 }
