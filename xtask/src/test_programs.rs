@@ -258,7 +258,10 @@ fn programs(messages: &str) -> Vec<Program> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Extent, Notes, Program, Programs, programs};
+    use std::path::Path;
+
+    use super::{Extent, NODES, Notes, Program, Programs, WITH_LONG_TESTS, programs};
+    use crate::run::{Run, root};
 
     #[test]
     fn each_test_gets_a_command_that_runs_it_alone() {
@@ -269,6 +272,22 @@ mod tests {
         let other = "xtask/src: test_programs::tests::only_test_programs_are_run";
         let (_, command) = tests.into_iter().find(|(name, _)| name == other).unwrap();
         assert!(command.capture().unwrap().contains("ok. 1 passed"));
+    }
+
+    #[test]
+    fn all_starts_every_long_test() {
+        let search =
+            ["-rlE", "--include=*.rs", "--exclude-dir=target", r#"^ *#\[ignore = .*--all"#];
+        let files = Run::new("grep").dir(&root()).args(search).capture().unwrap();
+        // The modules of `hcpctl/tests/files.rs` are in the folders beside it.
+        let folders = WITH_LONG_TESTS.map(|name| name.trim_end_matches("/files.rs"));
+        for file in files.lines() {
+            let is_listed = folders.iter().any(|folder| Path::new(file).starts_with(folder));
+            assert!(
+                is_listed || file.contains(NODES),
+                "add the program of {file} to WITH_LONG_TESTS"
+            );
+        }
     }
 
     #[test]
