@@ -164,10 +164,43 @@ pub async fn look(client: Client) -> Result {
 pub async fn any_etcd(tls: hcp::etcd::Tls) -> Result {
     use hcp::etcd::{Client, ClientOptions};
 
-    let client =
-        Client::discover(["10.0.0.10:2379"], ClientOptions::default().with_tls(tls)).await?;
-    println!("{}", client.diagnose().await);
+    let endpoints = ["10.0.0.10:2379", "10.0.0.11:2379", "10.0.0.12:2379"];
+    let client = Client::discover(endpoints, ClientOptions::default().with_tls(tls)).await?;
+    let diagnosis = client.diagnose().await;
+    println!("{diagnosis}");
     println!("{}", BackupStore::directory("backups")?.take("main", &client).await?);
+    if diagnosis.cluster != hcp_etcd::ClusterState::Healthy {
+        return Err("the backup is stored, but etcd needs attention".into());
+    }
+    Ok(())
+}
+
+pub async fn export_survivor(store: BackupStore) -> Result {
+    let backup = store.import("main", "survivor.db".as_ref(), &Default::default()).await?;
+    // Without a survivor, choose from `store.list("main").await?` instead.
+    println!("{}", store.drill(&backup).await?);
+    let mut file = tokio::fs::File::options()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open("snapshot.db")
+        .await?;
+    store.copy_to(&backup, &mut file).await?;
+    Ok(())
+}
+
+pub fn restore_one_host(this_member: &str, stopped_at: &str) -> Result {
+    use hcp_etcd::snapshot::{RestoreMember, RestoreOptions, restore_with};
+
+    let members = [
+        RestoreMember::new("etcd-0", "https://10.0.0.10:2380", "/var/lib/etcd")?,
+        RestoreMember::new("etcd-1", "https://10.0.0.11:2380", "/var/lib/etcd")?,
+        RestoreMember::new("etcd-2", "https://10.0.0.12:2380", "/var/lib/etcd")?,
+    ];
+    let mut options = RestoreOptions::default();
+    options.only = Some(this_member.to_owned().try_into()?);
+    options.began = Some(stopped_at.parse()?); // such as "2026-12-29T12:40:00Z"
+    println!("{}", restore_with("snapshot.db".as_ref(), &members, &options)?);
     Ok(())
 }
 
