@@ -276,8 +276,7 @@ mod tests {
 
     #[test]
     fn all_starts_every_long_test() {
-        let search =
-            ["-rlE", "--include=*.rs", "--exclude-dir=target", r#"^ *#\[ignore = .*--all"#];
+        let search = ["-rlE", "--include=*.rs", "--exclude-dir=target", r"^ *#\[ignore = .*--all"];
         let files = Run::new("grep").dir(&root()).args(search).capture().unwrap();
         // The modules of `hcpctl/tests/files.rs` are in the folders beside it.
         let folders = WITH_LONG_TESTS.map(|name| name.trim_end_matches("/files.rs"));
