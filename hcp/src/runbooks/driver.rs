@@ -27,6 +27,8 @@ use super::steps::{Direction, Progress, RunState, Steps};
 use crate::NextAction;
 use crate::causes::causes;
 
+const LOG_TARGET: &str = "hcp::runbooks::driver";
+
 /// The part of a plan that all runbooks have.
 pub(super) struct Shell<S> {
     pub(super) connections: Connections,
@@ -173,7 +175,7 @@ pub(super) fn drive<'a, R: Runbook>(
         }
         let shell = runbook.shell();
         let cluster = &shell.connections.location.target;
-        let span = info_span!("runbook", runbook = R::State::RUNBOOK, hosted_cluster = %cluster, run = shell.state.run());
+        let span = info_span!(target: LOG_TARGET, "runbook", runbook = R::State::RUNBOOK, hosted_cluster = %cluster, run = shell.state.run());
         let ended = work(&runbook, direction, &mut progress).boxed().instrument(span.clone()).await;
         let ended = match ended {
             Err(fault) => result_of_other_process(shell, direction, fault).await,
@@ -182,7 +184,7 @@ pub(super) fn drive<'a, R: Runbook>(
         ended.map_err(|fault| {
             let stopped = R::explain(shell.describe(fault));
             let reasons = joined(stopped.reasons.iter().map(|reason| reason.id));
-            warn!(parent: &span, reasons, error = causes(&stopped), "stopped");
+            warn!(target: LOG_TARGET, parent: &span, reasons, error = causes(&stopped), "stopped");
             stopped
         })
     }

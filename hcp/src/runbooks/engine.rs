@@ -24,6 +24,8 @@ use super::steps::{Progress, Row};
 use super::timing::{STALL_TIMEOUT, STEP_TIMEOUT};
 use crate::causes::causes;
 
+const LOG_TARGET: &str = "hcp::runbooks::engine";
+
 /// The rounds of effects in one attempt. More mean that somebody works against the run.
 const MAX_ROUNDS: usize = 50;
 
@@ -81,13 +83,13 @@ async fn act(
         let outcome = failures.see(side, apply::apply(connections.to(side, run), &effect).await);
         match &outcome {
             Seen::Known(Outcome::Changed | Outcome::BackedUp(_) | Outcome::TailSent(_)) => {
-                info!(%side, change = %effect, "changed");
+                info!(target: LOG_TARGET, %side, change = %effect, "changed");
                 if !effect.keeps_views() {
                     views.sites[side.index()] = SiteView::default();
                 }
             }
             Seen::Unreachable(failure) => {
-                warn!(%side, change = %effect, error = failure.text, "a change has failed, and may be partly made");
+                warn!(target: LOG_TARGET, %side, change = %effect, error = failure.text, "a change has failed, and may be partly made");
             }
             Seen::Known(Outcome::Unchanged | Outcome::Declined(_))
             | Seen::Unread
@@ -113,8 +115,7 @@ pub(crate) async fn run_steps<'f, S: Stored>(
     let mut runner = Runner { location, progress, slowest: Duration::ZERO };
     while let Some(row) = journal.state.row() {
         let state = &journal.state;
-        let span =
-            info_span!("step", step = row.name, number = state.done() + 1, undo = state.is_undo());
+        let span = info_span!(target: LOG_TARGET, "step", step = row.name, number = state.done() + 1, undo = state.is_undo());
         runner.step(journal, row, &attempt).instrument(span).await?;
     }
     Ok(())
@@ -184,7 +185,7 @@ impl Runner<'_> {
         };
         journal.state.finish_step(event);
         journal.save().await?;
-        info!("done");
+        info!(target: LOG_TARGET, "done");
         (self.progress)(&waits.done);
         Ok(())
     }
@@ -219,7 +220,7 @@ impl Runner<'_> {
         }
         if is_news {
             let reason = wait.describe(self.location);
-            debug!(reason = reason.id, place = reason.place, "waiting");
+            debug!(target: LOG_TARGET, reason = reason.id, place = reason.place, "waiting");
             (self.progress)(&Progress {
                 missing: Some(&reason.to_string()),
                 reason: Some(&reason),

@@ -27,6 +27,8 @@ use super::location::JOURNAL_LEASE;
 use super::process::Process;
 use super::reason::Refusal;
 
+const LOG_TARGET: &str = "hcp::runbooks::journal";
+
 /// The annotation with the record.
 const RECORD: &str = "hcp/runbook";
 /// The time after which a process that has stopped writing the Lease counts as dead.
@@ -118,7 +120,7 @@ impl Claim {
         let begun = Instant::now();
         let first = version(lease.as_ref());
         if let Some(holder) = other(lease.as_ref()) {
-            tracing::info!(holder, "waiting up to 30 seconds for the Lease of an earlier process");
+            tracing::info!(target: LOG_TARGET, holder, "waiting up to 30 seconds for the Lease of an earlier process");
         }
         while let Some(holder) = other(lease.as_ref()) {
             // A process that lives writes the Lease. The clocks of two machines do not matter.

@@ -48,6 +48,8 @@ use super::steps::{Direction, RunState as _};
 use super::view::object::Namespace;
 use crate::NextAction;
 
+const LOG_TARGET: &str = "hcp::runbooks::move_cluster";
+
 const UNSEEN_ARRIVAL: &str =
     "the downtime counts only until the API was ready, because no node was seen to arrive";
 
@@ -219,7 +221,7 @@ impl Runbook for MoveCluster {
         result.outage_seconds = state.downtime.longest;
         result.notes.extend(state.downtime.since.map(|_| UNSEEN_ARRIVAL.to_owned()));
         let note = if state.is_undo() { state.went_back_for } else { state.network_left };
-        result.notes.extend(note.inspect(|note| tracing::warn!("{note}")));
+        result.notes.extend(note.inspect(|note| tracing::warn!(target: LOG_TARGET, "{note}")));
         ready(Ok(result)).boxed()
     }
 

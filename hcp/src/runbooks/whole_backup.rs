@@ -12,6 +12,8 @@ use super::location::{Location, Side};
 use super::rules::contents;
 use crate::BackupGap;
 
+const LOG_TARGET: &str = "hcp::runbooks::whole_backup";
+
 /// Takes a backup from which [`RecoverCluster`](super::RecoverCluster) can rebuild `cluster`, such as `clusters/prod`.
 ///
 /// The objects include Secrets, so the store must have `age` recipients. It needs no private key.
@@ -69,7 +71,7 @@ async fn attachment(connections: &Connections) -> Result<Attachment, Fault> {
     .await?;
     // A role from before hosts were saved must not stop the backups.
     for gap in gaps.iter().filter(|gap| matches!(gap, BackupGap::Hosts { .. })) {
-        tracing::warn!(hosted_cluster = %connections.location.target, "{gap}");
+        tracing::warn!(target: LOG_TARGET, hosted_cluster = %connections.location.target, "{gap}");
     }
     capture::attachment(connections.to(Side::Only, ""), &ids).await
 }

@@ -14,6 +14,8 @@ use tower::BoxError;
 
 use super::error::UpgradeError;
 
+const LOG_TARGET: &str = "hcp::upgrade::graphs";
+
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 /// The highest size of an answer, in bytes. Real ones have a few megabytes at most.
 const SIZE_LIMIT: usize = 64 << 20;
@@ -145,7 +147,7 @@ fn common_service<'a>(clusters: &[Cluster<'a>]) -> &'a str {
     let named = readable.map(|cluster| cluster.spec.update_service.as_deref());
     let mut services: BTreeSet<_> = named.map(|url| url.filter(|url| !url.is_empty())).collect();
     if services.len() > 1 {
-        tracing::warn!("the clusters differ in spec.updateService, so Red Hat's service is used");
+        tracing::warn!(target: LOG_TARGET, "the clusters differ in spec.updateService, so Red Hat's service is used");
         services.clear();
     }
     services.pop_first().flatten().unwrap_or(GraphSource::RED_HAT)

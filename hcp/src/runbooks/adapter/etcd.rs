@@ -15,6 +15,8 @@ use crate::runbooks::timing::REQUEST_TIMEOUT;
 use crate::runbooks::view::etcd::{Etcd, Repairs};
 use crate::runbooks::view::heartbeats::NODE_LEASES;
 
+const LOG_TARGET: &str = "hcp::runbooks::adapter::etcd";
+
 pub(super) async fn view(at: Connection<'_>, depth: Depth) -> Result<Etcd, Fault> {
     Ok(examine(at, depth).await?.0)
 }
@@ -62,7 +64,7 @@ pub(super) async fn back_up(at: Connection<'_>) -> Result<Outcome, Fault> {
 pub(super) async fn send_tail(at: Connection<'_>, base: &Backup) -> Result<Outcome, Fault> {
     let source = at.other().etcd().await.map_err(|fault| fault.on(at.side.other()))?;
     let tail = hcp_etcd::backup::send_tail(base, &source, &at.etcd().await?).await?;
-    tracing::info!(keys = tail.keys, "the destination has the last writes");
+    tracing::info!(target: LOG_TARGET, keys = tail.keys, "the destination has the last writes");
     Ok(Outcome::TailSent(Handover { source: tail.original, destination: tail.restored }))
 }
 

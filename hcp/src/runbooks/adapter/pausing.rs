@@ -15,6 +15,8 @@ use crate::runbooks::reason::{Refusal, Wait};
 use crate::runbooks::view::object::HYPERSHIFT;
 use crate::runbooks::view::roots::Reconciliation;
 
+const LOG_TARGET: &str = "hcp::runbooks::adapter::pausing";
+
 pub(super) async fn reconciliation(at: Connection<'_>) -> Result<Reconciliation, Fault> {
     let observed = pause::observe(at.client, &at.all.location.target).await?;
     Ok(Reconciliation {
@@ -122,6 +124,6 @@ const fn outcome(written: &[String]) -> Outcome {
 /// Logs the writes here, because the engine learns only of the wait that usually follows them.
 fn report(at: Connection<'_>, verb: &str, written: &[String]) {
     for object in written {
-        tracing::info!(side = %at.side, change = %format_args!("{verb} {object}"), "changed");
+        tracing::info!(target: LOG_TARGET, side = %at.side, change = %format_args!("{verb} {object}"), "changed");
     }
 }

@@ -19,6 +19,8 @@ use crate::runbooks::timing::POLL_INTERVAL;
 use crate::runbooks::view::object::items;
 use crate::runbooks::view::workloads::RESTORE;
 
+const LOG_TARGET: &str = "hcp::runbooks::adapter::send";
+
 /// A link to the incomplete file. It leads nowhere unless the script waits.
 const INBOX: &str = "/etc/restore-scratch/inbox";
 /// The size of the hash at the end of a snapshot, with which `etcdutl` checks all other bytes.
@@ -50,7 +52,7 @@ async fn to_container(container: Container<'_>, backup: &Backup) -> Result<bool,
     let Some(arrived) = arrived.parse::<u64>().ok().filter(|arrived| *arrived < backup.size) else {
         return Ok(false);
     };
-    tracing::info!(pod = container.pod, arrived, size = backup.size, "sending the backup");
+    tracing::info!(target: LOG_TARGET, pod = container.pod, arrived, size = backup.size, "sending the backup");
     let body = backup.size.saturating_sub(TRAILER);
     let arrived = arrived.min(body);
     let (mut writer, mut reader) = duplex(BUFFER);

@@ -14,6 +14,8 @@ use crate::runbooks::effect::Scale;
 use crate::runbooks::error::Fault;
 use crate::runbooks::view::workloads::{DEPLOYMENT, STOPPED_AT, STOPPED_REPLICAS};
 
+const LOG_TARGET: &str = "hcp::runbooks::adapter::stop";
+
 pub(super) async fn scale_all(at: Connection<'_>, workloads: &[Scale]) -> Result<(), Fault> {
     let requests: Vec<_> = workloads.iter().map(|workload| scale(at, workload)).collect();
     try_join_all(requests).await.map(drop)
@@ -68,7 +70,7 @@ async fn retire_replica_sets(at: Connection<'_>, pods: &[String]) -> Result<Vec<
     let retire = |name: String| async move {
         let deleted = sets.delete(&name, &DeleteParams::orphan()).await;
         // The stop works without this permission. It then also has to kill the replacements.
-        let warn = |error: &kube::Error| tracing::warn!(name, %error, "a ReplicaSet stays");
+        let warn = |error: &kube::Error| tracing::warn!(target: LOG_TARGET, name, %error, "a ReplicaSet stays");
         deleted.inspect_err(warn).ok().map(|_| name)
     };
     let requests: Vec<_> = names.into_iter().map(retire).collect();
