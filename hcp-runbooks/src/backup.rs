@@ -10,6 +10,7 @@ use crate::Error;
 /// Takes a verified snapshot of the etcd of a hosted cluster, and puts it into a store.
 ///
 /// ```no_run
+/// # use hcp_runbooks as hcp;
 /// # async fn example(client: hcp::kube::Client) -> Result<(), Box<dyn std::error::Error>> {
 /// use hcp::etcd::{backup::BackupStore, kube::Access};
 ///

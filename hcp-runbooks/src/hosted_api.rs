@@ -28,10 +28,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 pub struct HostedApiError {
     cluster: ClusterName,
     failures: String,
-    /// The words of the management cluster about the first missing permission.
-    pub(crate) refusal: Option<String>,
-    /// `true` if a server has answered with 429 or 503, as one does that starts or stops.
-    pub(crate) is_busy: bool,
+    refusal: Option<String>,
+    is_busy: bool,
 }
 
 impl HostedApiError {
@@ -40,6 +38,18 @@ impl HostedApiError {
     pub const fn is_forbidden(&self) -> bool {
         self.refusal.is_some()
     }
+}
+
+/// Returns the message of the management cluster about the first missing permission.
+#[must_use]
+pub fn refusal(error: &HostedApiError) -> Option<String> {
+    error.refusal.clone()
+}
+
+/// Returns `true` if a server has answered with 429 or 503, as during its start or its stop.
+#[must_use]
+pub const fn is_busy(error: &HostedApiError) -> bool {
+    error.is_busy
 }
 
 #[derive(Clone, Copy)]
@@ -53,6 +63,7 @@ enum Way {
 /// written. A kubeconfig that names programs or files is refused.
 ///
 /// ```no_run
+/// # use hcp_runbooks as hcp;
 /// # async fn example(management: hcp::kube::Client) -> Result<(), Box<dyn std::error::Error>> {
 /// use hcp::etcd::kube::Access;
 ///
@@ -82,7 +93,8 @@ pub fn connect_hosted<'a>(
 }
 
 /// Also returns the Secret with the kubeconfig, whose certificate HyperShift renews.
-pub(crate) fn connect<'a>(
+#[must_use]
+pub fn connect<'a>(
     management: &'a Client,
     cluster: &'a ClusterName,
     access: Access,

@@ -17,6 +17,7 @@ use crate::proxy::config_with_proxy;
 /// A kubeconfig and a context in it. The default chooses them as `kubectl` does.
 ///
 /// ```no_run
+/// # use hcp_runbooks as hcp;
 /// # async fn example() -> Result<(), hcp::LoginError> {
 /// let (client, server) = hcp::Login::default().connect().await?;
 /// # Ok(()) }

@@ -1,6 +1,7 @@
 //! Reads the Kubernetes objects in a backup, without etcd and without an API server.
 //!
 //! ```no_run
+//! # use hcp_runbooks as hcp;
 //! use hcp::objects::{Objects, Selector};
 //!
 //! let backup = Objects::open("backup.db")?;

@@ -1,6 +1,7 @@
 //! Finds missing permissions before they are needed.
 //!
 //! ```no_run
+//! # use hcp_runbooks as hcp;
 //! # async fn example(client: hcp::kube::Client) -> hcp::kube::Result<()> {
 //! for request in hcp::permissions::Task::RepairEtcd.denied(&client).await? {
 //!     println!("you must not {request}");

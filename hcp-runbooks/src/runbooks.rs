@@ -3,6 +3,7 @@
 //! In a controller, a run takes turns. Its key makes it happen once:
 //!
 //! ```no_run
+//! # use hcp_runbooks as hcp;
 //! # use std::time::Duration;
 //! # async fn example(client: hcp::kube::Client, store: hcp::etcd::backup::BackupStore, runs: hcp::runbooks::Runs, uid: String) -> Result<(), hcp::Error> {
 //! let turn = hcp::restore(&client, "clusters/prod", &store)
@@ -16,6 +17,7 @@
 //! A program for people shows the plan first:
 //!
 //! ```no_run
+//! # use hcp_runbooks as hcp;
 //! # async fn example(client: hcp::kube::Client, store: hcp::etcd::backup::BackupStore) -> Result<(), hcp::Error> {
 //! use hcp::runbooks::Planned;
 //!

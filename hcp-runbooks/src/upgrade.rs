@@ -1,6 +1,7 @@
 //! Upgrades hosted clusters and their node pools, in waves.
 //!
 //! ```no_run
+//! # use hcp_runbooks as hcp;
 //! # async fn example(client: hcp::kube::Client) -> Result<(), Box<dyn std::error::Error>> {
 //! use hcp::upgrade::{GraphSource, Upgrade, Upgrader, Waves};
 //!

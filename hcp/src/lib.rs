@@ -92,21 +92,18 @@ pub mod dump;
 pub mod events;
 #[cfg(feature = "incidents")]
 pub mod incidents;
-#[cfg(feature = "objects")]
-pub mod objects;
-#[cfg(feature = "runbooks")]
-pub mod permissions;
+#[cfg(feature = "runtime")]
+pub mod runtime;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 pub mod scaling;
+#[cfg(feature = "usage")]
+pub mod usage;
 
-#[cfg(feature = "runbooks")]
-pub use backup::back_up_etcd;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-pub use backup_gap::BackupGap;
-#[cfg(feature = "runbooks")]
-pub use error::Error;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-pub use gitops::GitOps;
+#[cfg(any(feature = "dump", feature = "runtime"))]
+mod html;
+#[cfg(feature = "runtime")]
+mod scraping;
+
 pub use hcp_core as core;
 #[cfg(feature = "etcd")]
 pub use hcp_etcd as etcd;
@@ -114,74 +111,37 @@ pub use hcp_etcd as etcd;
 pub use hcp_metrics as metrics;
 #[cfg(feature = "nodepool")]
 pub use hcp_nodepool as nodepool;
+pub use hcp_runbooks::NextAction;
+#[cfg(feature = "objects")]
+pub use hcp_runbooks::objects;
+#[cfg(feature = "upgrade")]
+pub use hcp_runbooks::upgrade;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
-pub use hosted_api::{HostedApiError, connect_hosted};
+pub use hcp_runbooks::{BackupGap, GitOps, HostedApiError, connect_hosted};
+#[cfg(feature = "runbooks")]
+pub use hcp_runbooks::{
+    Error, Login, LoginError, back_up_etcd, move_cluster, permissions, recover, restore, runbooks,
+};
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 pub use k8s_openapi;
 #[cfg(any(feature = "dump", feature = "runbooks", feature = "runtime"))]
 pub use kube;
-#[cfg(feature = "runbooks")]
-pub use login::{Login, LoginError};
-pub use next_action::NextAction;
-#[cfg(feature = "runbooks")]
-pub use runbooks::{move_cluster, recover, restore};
 #[cfg(feature = "schemars")]
 pub use schemars;
 #[cfg(feature = "runtime")]
 pub use {prometheus_client, tokio, tokio_util};
-#[cfg(feature = "runbooks")]
-pub mod runbooks;
-#[cfg(feature = "runtime")]
-pub mod runtime;
-#[cfg(feature = "upgrade")]
-pub mod upgrade;
-#[cfg(feature = "usage")]
-pub mod usage;
 
-#[cfg(feature = "runbooks")]
-mod backup;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-mod backup_gap;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-mod causes;
-#[cfg(feature = "runbooks")]
-mod conditions;
-#[cfg(feature = "runbooks")]
-mod error;
-#[cfg(any(feature = "objects", feature = "runtime"))]
-mod etcd_key;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-mod gitops;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-mod hosted_api;
-#[cfg(any(feature = "dump", feature = "runtime"))]
-mod html;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-mod kubeconfig;
-#[cfg(feature = "runbooks")]
-mod login;
-mod next_action;
+#[cfg(any(feature = "runtime", all(feature = "dump", feature = "runbooks")))]
+use hcp_runbooks::internal::causes;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
-mod pool_diagnosis;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-mod proxy;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-mod quantity;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-mod run_id;
+use hcp_runbooks::internal::pool_diagnosis;
 #[cfg(feature = "runtime")]
-mod scraping;
-#[cfg(any(feature = "runtime", feature = "upgrade"))]
-mod selector;
-#[cfg(feature = "rustls-tls")]
-mod self_signed;
-#[cfg(any(feature = "runbooks", feature = "runtime"))]
-mod table;
+use hcp_runbooks::internal::{etcd_key, hosted_api, kubeconfig, quantity, run_id, selector, table};
 
 #[cfg(all(doctest, feature = "fake"))]
 #[doc = include_str!("../README.md")]
 struct Readme;
 
-#[cfg(all(test, any(feature = "dump", feature = "runbooks")))]
-#[path = "../tests/recorded/mod.rs"]
+#[cfg(all(test, feature = "dump"))]
+#[path = "../../hcp-runbooks/tests/recorded/mod.rs"]
 mod recorded;

@@ -12,7 +12,6 @@ mod monitor;
 mod read;
 mod targets;
 #[cfg(test)]
-#[cfg(feature = "fake")] // for `json-patch`
 mod tests;
 
 use std::collections::BTreeMap;

@@ -6,7 +6,8 @@ use crate::error::{Error, Result};
 use crate::run::{root, shown};
 
 /// The library crates.
-pub(crate) const CRATES: [&str; 5] = ["hcp-core", "hcp-etcd", "hcp-metrics", "hcp-nodepool", "hcp"];
+pub(crate) const CRATES: [&str; 6] =
+    ["hcp-core", "hcp-etcd", "hcp-metrics", "hcp-nodepool", "hcp-runbooks", "hcp"];
 
 /// The workspace's own packages.
 #[derive(Debug)]

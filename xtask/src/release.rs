@@ -131,7 +131,7 @@ impl Release {
             } else if line == format!("## {version} ({OPEN})") {
                 format!("## {next} ({OPEN})\n\n## {version}, commit {commit}")
             } else if line.starts_with("version = ") || line.contains("{ path = \"hcp") {
-                line.replace(&format!("\"{version}\""), &format!("\"{next}\""))
+                line.replace(&format!("{version}\""), &format!("{next}\""))
             } else {
                 line.replace("| unreleased |", &format!("| {commit} |"))
             }
@@ -166,13 +166,13 @@ mod tests {
     fn a_release_closes_one_version_and_opens_the_next() {
         let before = "| 0.1.9 | not released yet |\n| journal | 3 | unreleased | x |\n\
             ## 0.1.9 (not released yet)\nversion = \"0.1.9\"\n\
-            hcp = { path = \"hcp\", version = \"0.1.9\" }\nother = { version = \"0.1.9\" }\n";
+            hcp = { path = \"hcp\", version = \"=0.1.9\" }\nother = { version = \"0.1.9\" }\n";
         let after = Release::new("abc".to_owned(), before).unwrap().rewrite(before);
         assert_eq!(
             after,
             "| 0.1.9 | abc |\n| 0.1.10 | not released yet |\n| journal | 3 | abc | x |\n\
             ## 0.1.10 (not released yet)\n\n## 0.1.9, commit abc\nversion = \"0.1.10\"\n\
-            hcp = { path = \"hcp\", version = \"0.1.10\" }\nother = { version = \"0.1.9\" }\n"
+            hcp = { path = \"hcp\", version = \"=0.1.10\" }\nother = { version = \"0.1.9\" }\n"
         );
         assert!(Release::new("abc".to_owned(), &after).is_err(), "a commit is released once");
     }

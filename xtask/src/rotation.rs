@@ -36,7 +36,7 @@ pub(crate) const ROTATIONS: [Rotation; 2] = [
         never: &["runtime::browser::", "runtime::dead_node::", "runtime::neighbours::gigabytes_"],
     },
     Rotation {
-        program: "hcp/src",
+        program: "hcp-runbooks/src",
         slow: &[
             "runbooks::model::scenarios::a_move_keeps_hosts_and_hub_",
             "runbooks::model::scenarios::a_move_of_an_older_version_",

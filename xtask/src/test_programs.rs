@@ -24,7 +24,7 @@ const WITH_LONG_TESTS: [&str; 5] = [
     "hcpctl/tests/files.rs",
 ];
 /// The programs that take minutes. They start first, and the other programs with servers last.
-const LONG: [&str; 3] = [HOSTED_CLUSTERS, "hcp/src", "hcp-nodepool/tests/servers"];
+const LONG: [&str; 3] = [HOSTED_CLUSTERS, "hcp-runbooks/src", "hcp-nodepool/tests/servers"];
 /// The ends of the names of programs in which all tests need servers.
 const WITH_SERVERS: [&str; 5] = ["/servers", "/hosted_clusters", NODES, FAULTS, HYPERSHIFT];
 /// The unit tests of `hcp-etcd` that run etcd's programs. Unit tests that need an API server leave a quick run by themselves.

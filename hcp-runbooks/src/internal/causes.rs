@@ -5,12 +5,12 @@ use std::error::Error;
 use kube::client::UpgradeConnectionError;
 
 /// Returns the message of an error and of its causes, without repetitions.
-pub(crate) fn causes(error: &(dyn Error + 'static)) -> String {
+pub fn causes(error: &(dyn Error + 'static)) -> String {
     causes_with(error, |status| status.message.clone())
 }
 
 /// Does the same as [`causes`], with other words for the answer of an API server.
-pub(crate) fn causes_with(
+pub fn causes_with(
     error: &(dyn Error + 'static),
     words: impl Fn(&kube::core::Status) -> String,
 ) -> String {
@@ -35,7 +35,7 @@ pub(crate) fn causes_with(
 }
 
 /// Returns `true` if an API server has refused a request for a missing permission.
-pub(crate) fn is_refusal(error: &(dyn Error + 'static)) -> bool {
+pub fn is_refusal(error: &(dyn Error + 'static)) -> bool {
     std::iter::successors(Some(error), |&error| error.source()).any(|error| {
         let boxed = error.downcast_ref::<Box<kube::Error>>().map(|error| &**error);
         match boxed.or_else(|| error.downcast_ref()) {

@@ -18,10 +18,7 @@ const RENAMED: [(&str, &str); 10] = [
 ];
 
 /// Returns the resource, the namespace and the name, or `None` if the key is not that of an object.
-pub(crate) fn parts<'a>(
-    prefix: Option<&str>,
-    key: &'a str,
-) -> Option<(String, Option<&'a str>, &'a str)> {
+pub fn parts<'a>(prefix: Option<&str>, key: &'a str) -> Option<(String, Option<&'a str>, &'a str)> {
     split_path(below(prefix, key)?)
 }
 

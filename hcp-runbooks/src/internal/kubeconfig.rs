@@ -8,7 +8,7 @@ use kube::config::{Config, Kubeconfig};
 use crate::proxy::config_with_proxy;
 
 /// The Secret in the control-plane namespace whose kubeconfig names the Service `kube-apiserver`.
-pub(crate) const INTERNAL: &str = "service-network-admin-kubeconfig";
+pub const INTERNAL: &str = "service-network-admin-kubeconfig";
 
 pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 

@@ -3,10 +3,10 @@
 use hcp_nodepool::diagnosis::Diagnosis;
 use serde_json::{Value, json};
 
-use crate::dump::redact;
+use crate::internal::redact;
 
 /// Providers and daemons may repeat a URL with a password, or a token, in their messages.
-pub(crate) fn redacted(diagnosis: Diagnosis) -> Diagnosis {
+pub fn redacted(diagnosis: Diagnosis) -> Diagnosis {
     let mut fields = json!(diagnosis);
     for (list, field) in [("holds", "message"), ("unchecked", "why")] {
         for item in fields[list].as_array_mut().into_iter().flatten() {

@@ -1,7 +1,7 @@
 //! Quantities of Kubernetes, as the API server writes them: a whole number, and perhaps a suffix.
 
 /// Returns the value of a quantity such as `8Gi`, rounded down.
-pub(crate) fn bytes(quantity: &str) -> Option<u64> {
+pub fn bytes(quantity: &str) -> Option<u64> {
     (thousandths(quantity)? / 1000).try_into().ok()
 }
 

@@ -1,20 +1,4 @@
-//! Removes secrets from objects, texts and logs.
-//!
-//! Three things give a secret away: the type of the object (`Secret`), the name of a field (`password`), and the form of a text
-//! (private keys, tokens, signed URLs, passwords in URLs). When in doubt, the value is removed.
-//!
-//! A [`Dump`](super::Dump) also reads the `Secret`s of the cluster first, and removes their passwords and tokens from all other objects and
-//! from the logs. The dump reads fields of up to 192 KiB, and takes values of 8 to 4,096 bytes that have the name of a secret.
-//! It also takes whole fields of 20 to 128 characters of base64 that mix digits with upper and lower case. Short words are left out.
-//! Any other secret stays if its form is not known here, for example in a sentence, a script or a rare file format.
-//! So give a dump only to people whom you trust.
-//!
-//! ```
-//! use hcp::dump::redact;
-//!
-//! let text = redact::text("cannot reach https://admin:hunter2@db:5432/prod");
-//! assert_eq!(text, "cannot reach https://<redacted>@db:5432/prod");
-//! ```
+//! Removes secrets from objects, texts and logs. `hcp::dump::redact` is the public part.
 
 use std::borrow::Cow;
 use std::sync::LazyLock;
@@ -28,7 +12,7 @@ use regex::{Captures, Regex};
 use serde_json::{Map, Value};
 
 /// The text in place of a secret.
-pub(super) const REDACTED: &str = "<redacted>";
+pub const REDACTED: &str = "<redacted>";
 /// The same in base64, for fields that other tools decode.
 const REDACTED_BASE64: &str = "PHJlZGFjdGVkPg==";
 /// The annotation in which `kubectl apply` repeats the whole object.
@@ -365,7 +349,7 @@ fn replace<'a>(
 
 /// Returns the secrets in a configuration file: values with the name of a secret, passwords in URLs, and the tokens with which the URLs
 /// of webhooks end.
-pub(super) fn settings<'a>(file: &'a str) -> impl Iterator<Item = &'a str> {
+pub fn settings<'a>(file: &'a str) -> impl Iterator<Item = &'a str> {
     static URL: LazyLock<[Regex; 2]> = LazyLock::new(|| {
         [r"://[^\s/:]*:(?<value>\S+)@", r#"https?://[^\s"']+/(?<value>[\w-]{10,})(?:[\s"'?]|$)"#]
             .map(regex)
@@ -446,7 +430,7 @@ impl LogRedactor {
 }
 
 /// Returns `true` if a field, a variable or a flag with this name contains a secret.
-pub(super) fn is_secret_name(name: &str) -> bool {
+pub fn is_secret_name(name: &str) -> bool {
     let name = name.trim_end_matches(".txt");
     // Keys such as `password-admin` follow the rules of variables.
     let variable = name.replace(['-', '.'], "_");
@@ -464,7 +448,7 @@ fn is_reference(name: &str) -> bool {
 }
 
 /// Returns `true` for a long text without spaces that mixes digits with upper and lower case, as generated secrets do.
-pub(super) fn is_random(text: &str) -> bool {
+pub fn is_random(text: &str) -> bool {
     (20..=128).contains(&text.len())
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=_-".contains(&byte))
         && text.bytes().any(|byte| byte.is_ascii_digit())

@@ -11,10 +11,10 @@ pub fn is_runbook(owner: &hcp_core::pause::PauseOwner) -> bool {
 }
 
 /// Returns the id of the run if this owner of a pause is a runbook.
-pub(crate) fn run_of(owner: &str) -> Option<&str> {
+pub fn run_of(owner: &str) -> Option<&str> {
     let run = owner.strip_prefix(OWNER_PREFIX)?;
     (run.len() == 8 && run.bytes().all(|digit| digit.is_ascii_hexdigit())).then_some(run)
 }
 
 /// The annotation with the run that has created an object.
-pub(crate) const RUN: &str = "hcp/run";
+pub const RUN: &str = "hcp/run";

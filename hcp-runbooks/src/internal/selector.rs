@@ -24,7 +24,7 @@ struct Requirement {
     values: Option<Vec<String>>,
 }
 
-pub(crate) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Selector, D::Error> {
+pub fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Selector, D::Error> {
     let Written { match_labels, match_expressions } = not_null(from)?;
     let listed = match_expressions.iter().filter(|wanted| wanted.operator == "In");
     let listed = listed.flat_map(|wanted| &wanted.values).flatten();

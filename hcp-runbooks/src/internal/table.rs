@@ -5,7 +5,7 @@ use std::fmt::{self, Formatter};
 use hcp_core::Printable;
 
 /// Writes an empty line and a table, unless there are no items.
-pub(crate) fn table<T, const N: usize>(
+pub fn table<T, const N: usize>(
     f: &mut Formatter<'_>,
     head: [&str; N],
     items: impl IntoIterator<Item = T>,

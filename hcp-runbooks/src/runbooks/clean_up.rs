@@ -23,6 +23,7 @@ use super::steps::{Progress, Steps};
 /// controllers see no node, and would replace the machines.
 ///
 /// ```no_run
+/// # use hcp_runbooks as hcp;
 /// # async fn example(old: hcp::kube::Client, new: hcp::kube::Client) -> Result<(), hcp::runbooks::Stopped> {
 /// let plan = hcp::runbooks::CleanUp::plan(&old, &new, None, "clusters/prod").await?;
 /// println!("{plan}");

@@ -28,6 +28,7 @@ use super::view::workloads::ETCD;
 /// sleep. Only [`Once::turn`](super::Once::turn) knows the model; a `plan` does not.
 ///
 /// ```
+/// # use hcp_runbooks as hcp;
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// use std::time::Duration;

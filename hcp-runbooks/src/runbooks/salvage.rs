@@ -19,6 +19,7 @@ use super::view::survivors::{MemberData, Survivors};
 /// Saves the data of one member, running or not, when etcd has lost its quorum. No member is changed.
 ///
 /// ```no_run
+/// # use hcp_runbooks as hcp;
 /// # async fn example(client: hcp::kube::Client, store: hcp::etcd::backup::BackupStore) -> Result<(), Box<dyn std::error::Error>> {
 /// use hcp::runbooks::{Planned, RestoreChoices, Salvage};
 ///

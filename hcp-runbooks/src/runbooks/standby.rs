@@ -19,6 +19,7 @@ use crate::objects::Keys;
 /// management cluster, and recovers them when their own one is lost.
 ///
 /// ```no_run
+/// # use hcp_runbooks as hcp;
 /// # async fn example(client: hcp::kube::Client, store: hcp::etcd::backup::BackupStore) -> Result<(), hcp::Error> {
 /// use hcp::runbooks::{Runs, SourceIsOff, Standby};
 ///

@@ -12,7 +12,7 @@ use kube::ResourceExt as _;
 use serde::Serialize;
 
 use super::plan::rollout_line;
-use crate::dump::redact;
+use crate::internal::redact;
 
 /// The version of a cluster, and the progress of the last upgrade that a run began.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -4,7 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::{Deserialize, Serialize};
 
 use super::plan::{ClusterPlan, Standing, UpgradePlan};
-use crate::dump::redact;
+use crate::internal::redact;
 
 /// With these limits, the status of any fleet stays far below the size limit of an object.
 const MAX_CLUSTERS: usize = 100;

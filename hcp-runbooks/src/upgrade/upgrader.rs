@@ -83,6 +83,7 @@ impl Upgrader {
     /// Does what is due, and returns after about `time` at most. Call it from `reconcile`.
     ///
     /// ```no_run
+    /// # use hcp_runbooks as hcp;
     /// # use std::time::Duration;
     /// # use hcp::upgrade::{GraphSource, Transfers, Upgrade, Upgrader};
     /// # async fn example(

@@ -354,8 +354,10 @@ mod tests {
 
     #[test]
     fn an_api_server_that_a_runbook_has_left_stopped_is_a_problem() {
-        let mut stored: Value =
-            serde_json::from_str(include_str!("../../tests/data/released/objects.json")).unwrap();
+        let mut stored: Value = serde_json::from_str(include_str!(
+            "../../../hcp-runbooks/tests/data/released/objects.json"
+        ))
+        .unwrap();
         let server = &mut stored["stopped server"];
         assert_eq!(states(server), ["stopped by a restore or a move"]);
         server["spec"]["replicas"] = 3.into();

@@ -47,7 +47,7 @@ fn write_keys(site: &Site<'_>) {
     let file = |name: &str| site.env.dir().join(format!("sample-{name}"));
     let serving = site.env.pki().server_cert("sample", "sample").unwrap();
     for (name, source) in [
-        ("key.txt", "../hcp/tests/data/released/bundle/test-identity.txt".into()),
+        ("key.txt", "../hcp-runbooks/tests/data/released/bundle/test-identity.txt".into()),
         ("signing.key", "../hcp-etcd/tests/data/released/store-signed/test.key".into()),
         ("tls.crt", serving.cert),
         ("tls.key", serving.key),

@@ -40,7 +40,7 @@ fn released_ids_are_kept() {
 
 /// Returns the ids of each type.
 pub(crate) fn kinds() -> Vec<(&'static str, Vec<String>)> {
-    let runbooks = fs::read_to_string("../hcp/tests/data/reason-ids.txt").unwrap();
+    let runbooks = fs::read_to_string("../hcp-runbooks/tests/data/reason-ids.txt").unwrap();
     let source = source_in(Path::new("../hcp/src"));
     let events = EVENTS
         .iter()

@@ -23,7 +23,7 @@ use tempfile::TempDir;
 use crate::{ends, hcpctl, json};
 
 const SNAPSHOT: &str = "hcp-etcd/tests/data/small.db";
-const IDENTITY: &str = "--identity-file hcp/tests/data/released/bundle/test-identity.txt";
+const IDENTITY: &str = "--identity-file hcp-runbooks/tests/data/released/bundle/test-identity.txt";
 const SIGNING: &str = "--signing-key-file hcp-etcd/tests/data/released/store-signed/test.key";
 const TRUSTED: &str = "--trusted-keys-file hcp-etcd/tests/data/released/store-signed/test.pub";
 

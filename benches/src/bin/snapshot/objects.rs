@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::measure::Failure;
 
 /// Custom resources with the statuses that real operators have written.
-const RECORDED: &str = include_str!("../../../../hcp/tests/data/recorded.yaml");
+const RECORDED: &str = include_str!("../../../../hcp-runbooks/tests/data/recorded.yaml");
 /// The sizes of Secrets in bytes.
 const SECRET: Range<usize> = 500..4_000;
 

@@ -17,6 +17,7 @@ use kube::client::Body;
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
+use crate::hosted_api::{is_busy, refusal};
 use crate::runtime::Error;
 use crate::runtime::status::Seen;
 use crate::{HostedApiError, connect_hosted};
@@ -52,9 +53,7 @@ pub(crate) async fn connect(
     let replicas = Replicas::new(connect, limit / 10);
     match timeout(limit, replicas.current()).await {
         Ok(Ok(_)) => Seen::Read(with_time_limit(&replicas.into_client(), limit)),
-        Ok(Err(error)) => {
-            error.refusal.clone().map_or_else(|| Seen::of_error(&error), Seen::Forbidden)
-        }
+        Ok(Err(error)) => refusal(&error).map_or_else(|| Seen::of_error(&error), Seen::Forbidden),
         Err(_) => {
             Seen::Failed(format!("the API server of {cluster} does not answer within {limit:?}"))
         }
@@ -80,7 +79,9 @@ impl Replicas {
                 return Ok(client.clone());
             }
             match (self.connect)().await {
-                Err(error) if error.is_busy && retries.next().is_some() => sleep(self.pause).await,
+                Err(error) if is_busy(&error) && retries.next().is_some() => {
+                    sleep(self.pause).await;
+                }
                 other => *current = Some(other?),
             }
         }

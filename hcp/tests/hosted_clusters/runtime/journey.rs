@@ -150,7 +150,9 @@ async fn the_role_for_whole_backups_is_enough() {
     let client = deployed(&world.source.env, &["backups", "whole-backups"]).await;
     let directory = tempfile::tempdir().unwrap();
     let identity: hcp::etcd::backup::Identities =
-        include_str!("../../data/released/bundle/test-identity.txt").parse().unwrap();
+        include_str!("../../../../hcp-runbooks/tests/data/released/bundle/test-identity.txt")
+            .parse()
+            .unwrap();
     let store = hcp::runtime::StoreConfig::new(directory.path().to_str().unwrap())
         .open()
         .unwrap()

@@ -142,7 +142,9 @@ async fn gigabytes_of_nodes_and_secrets_stop_no_backup() {
     });
     let directory = tempfile::tempdir().unwrap();
     let key: Identities =
-        include_str!("../../data/released/bundle/test-identity.txt").parse().unwrap();
+        include_str!("../../../../hcp-runbooks/tests/data/released/bundle/test-identity.txt")
+            .parse()
+            .unwrap();
     let store = BackupStore::directory(&directory).unwrap().with_recipients(key.recipients());
     let runtime = Runtime::new(client)
         .with_whole_backups(store.clone(), Schedule::every(Duration::from_secs(60)))

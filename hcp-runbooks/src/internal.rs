@@ -1,0 +1,26 @@
+//! Helpers that this crate shares with `hcp`. They are no public API, and can change in any version.
+#![allow(clippy::must_use_candidate, reason = "only our own crates call these functions")]
+
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+pub mod causes;
+#[cfg(any(feature = "objects", feature = "runtime"))]
+pub mod etcd_key;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+pub mod kubeconfig;
+#[cfg(any(feature = "runtime", feature = "upgrade"))]
+pub mod pool_diagnosis;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+pub mod quantity;
+#[cfg(feature = "dump")]
+pub mod redact;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+pub mod run_id;
+#[cfg(any(feature = "runtime", feature = "upgrade"))]
+pub mod selector;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+pub mod table;
+
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
+pub mod hosted_api {
+    pub use crate::hosted_api::{connect, is_busy, refusal};
+}
