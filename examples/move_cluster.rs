@@ -33,8 +33,7 @@ async fn main() -> Result {
         .with_recipients(recipient.parse()?)
         .with_identities(std::fs::read_to_string(identity)?.parse()?);
     let (source, destination) = (client(source).await?, client(destination).await?);
-    let mut choices = MoveChoices::default();
-    choices.max_outage_seconds = Some(600);
+    let choices = MoveChoices::default().with_max_outage_seconds(600);
     let request = hcp::move_cluster(&source, &destination, cluster, &store).choices(choices);
     if let Planned::Ready(plan) = request.plan().await? {
         println!("{plan}");
@@ -54,8 +53,7 @@ async fn alone() -> Result {
     eprintln!("This run uses sample data. See --help.");
     let world = TwoSides::new().await.ok_or("kube-apiserver and etcd are not there")?;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
-    let mut options = RunOptions::default();
-    options.store_ca = Some(std::fs::read_to_string(world.s3.ca())?);
+    let options = RunOptions::default().with_store_ca(std::fs::read_to_string(world.s3.ca())?);
     let request = hcp::move_cluster(&source, &destination, "clusters/prod", &world.store);
     let moved = async {
         world.is_ready().await;

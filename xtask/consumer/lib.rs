@@ -57,8 +57,7 @@ pub async fn scale_to_zero(client: Client) -> Result {
 pub async fn salvage(client: Client, store: BackupStore) -> Result {
     let salvage = Salvage::plan(&client, "clusters/prod", &store).await?;
     println!("{salvage}"); // the revision of each member and of the newest backup, and what each loses
-    let mut choices = RestoreChoices::default();
-    choices.backup = Some(salvage.save("etcd-0").await?.id().to_owned());
+    let choices = RestoreChoices::default().with_backup(salvage.save("etcd-0").await?.id());
     let request = hcp::restore(&client, "clusters/prod", &store).choices(choices);
     if let Planned::Ready(plan) = request.plan().await? {
         println!("{plan}"); // `plan.warnings()` has the warnings as values

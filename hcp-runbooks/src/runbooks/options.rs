@@ -1,5 +1,7 @@
 //! The options of runbooks. Each type fits into the spec of a custom resource.
 
+mod setters;
+
 use std::collections::BTreeMap;
 
 use hcp_etcd::backup::Moment;

@@ -25,8 +25,7 @@ use super::view::survivors::{MemberData, Survivors};
 ///
 /// let salvage = Salvage::plan(&client, "clusters/prod", &store).await?;
 /// println!("{salvage}"); // the revision of each member and of the newest backup
-/// let mut choices = RestoreChoices::default();
-/// choices.backup = Some(salvage.save("etcd-0").await?.id().to_owned());
+/// let choices = RestoreChoices::default().with_backup(salvage.save("etcd-0").await?.id());
 /// let request = hcp::restore(&client, "clusters/prod", &store).choices(choices);
 /// if let Planned::Ready(plan) = request.plan().await? {
 ///     plan.run(|_| ()).await?;

@@ -65,8 +65,7 @@ async fn measure(
     let servers = [source.hosted_client().await?, source.hosted_client_at(destination).await?];
 
     let writer = Writer::start(servers.clone()).await;
-    let mut choices = RestoreChoices::default();
-    choices.backup = Some(backup.id().to_owned());
+    let choices = RestoreChoices::default().with_backup(backup.id());
     run(hcp::restore(&from, CLUSTER, store).choices(choices).plan().await?).await?;
     let restore = writer.longest_gap().await.as_secs_f64();
     println!("The longest gap was {restore:.1} s.");
