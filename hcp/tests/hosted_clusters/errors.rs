@@ -8,7 +8,6 @@ use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::HostedEtcd;
 use hcp::nodepool::kube::ControllerError;
 use hcp::permissions::Task;
-use hcp::runbooks::RestoreInPlace;
 use hcp_testkit::{Harm, KubeEnv, KubeFault, S3Server, faulty_client};
 use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
@@ -40,7 +39,7 @@ async fn errors_of_the_api_server_are_classified() {
         assert_fails!(HostedEtcd::of_namespace(client, "clusters-prod"), expected);
         let pods = Api::<Pod>::namespaced(client.clone(), "clusters");
         assert_fails!(pods.get("a").map_err(ControllerError::api("get a pod")), expected);
-        assert_fails!(RestoreInPlace::try_plan(client, PROD, &store, None), expected);
+        assert_fails!(hcp::restore(client, PROD, &store).plan(), expected);
     }
     assert_eq!(Task::RepairEtcd.denied(&guest).await.unwrap()[0].to_string(), "delete pods");
     assert_eq!(Task::Administer.denied(&env.client()).await.unwrap(), []);

@@ -4,16 +4,13 @@
 //! Ignored tests run with `--all`. The tables in `hcp-runbooks/src/runbooks/model/` have their decisions, and other
 //! journeys have their usual effects.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-#![expect(
-    deprecated,
-    reason = "these journeys also keep the released ways into the runbooks working"
-)]
 
 #[path = "../age_keys/mod.rs"]
 mod age_keys;
 mod commands;
 #[path = "../ctl/mod.rs"]
 mod ctl;
+mod deprecated;
 mod errors;
 #[path = "../frozen/mod.rs"]
 mod frozen;
@@ -23,6 +20,8 @@ mod move_cluster;
 mod recorded;
 mod recover_cluster;
 mod released;
+#[path = "../requests/mod.rs"]
+mod requests;
 mod restore_in_place;
 mod runtime;
 #[path = "../frozen/series.rs"]

@@ -9,7 +9,9 @@ use std::sync::atomic::Ordering;
 use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::LeaseLogbook;
 use hcp::etcd::recovery::{LogbookStore as _, hands_off};
-use hcp::runbooks::{Bundle, MoveCluster, MovePlan, Progress, RunbookError};
+use hcp::runbooks::{
+    Bundle, Delivery, MoveChoices, Planned, Request, RunOptions, RunResult, Stopped,
+};
 use hcp_testkit::played::{Specs, paused_until};
 use hcp_testkit::{
     Harm, HostedEtcd, KubeFault, eventually, faulty_client, find_asset, killed_after_write,
@@ -25,6 +27,7 @@ use kube::api::{
 use kube::{Client, ResourceExt};
 use serde_json::{Value, from_value, json};
 
+use crate::requests::RequestExt as _;
 use crate::two_sides::{NAMESPACE, PATIENCE, Side, World};
 use crate::{change_record, forget_the_dead, keys};
 
@@ -32,7 +35,17 @@ const SEND_TAIL: &str = "send the last writes to the destination";
 
 const MOVE: &str = "move clusters/prod --context old --to-context new --ca-file ca.crt";
 
-type Listener<'a> = Box<dyn FnMut(&Progress<'_>) + Send + 'a>;
+fn give_up_source() -> MoveChoices {
+    MoveChoices::default().with_give_up_source(true)
+}
+
+fn give_up_destination() -> MoveChoices {
+    MoveChoices::default().with_give_up_destination(true)
+}
+
+fn abandon_undo() -> MoveChoices {
+    MoveChoices::default().with_abandon_undo(true)
+}
 
 /// Returns `true` if the health check may delete machines.
 async fn checks_machines(side: &Side) -> bool {
@@ -103,30 +116,20 @@ fn stranger() -> Value {
 
 impl World {
     /// Runs a move until this step has begun or ended, and kills it then.
-    async fn killed_at(&self, step: &str, is_done: bool) {
-        self.killed_in(MoveCluster::run, step, is_done).await;
+    async fn killed_at(&self, step: &'static str, is_done: bool) {
+        self.killed_in(self.request(), step, is_done).await;
     }
 
-    /// Does the same with `run` or `undo`.
-    async fn killed_in<'a, F: Future<Output = Result<(), RunbookError>>>(
-        &self,
-        way: fn(MoveCluster, Listener<'a>) -> F,
-        step: &'a str,
-        is_done: bool,
-    ) {
-        let (source, destination) = (self.source.env.client(), self.destination.env.client());
-        let plan = self.plan(&source, &destination).await.unwrap();
+    /// Does the same with any request, such as an undo.
+    async fn killed_in(&self, request: Request<MoveChoices>, step: &'static str, is_done: bool) {
         let (dies, death) = tokio::sync::oneshot::channel();
         let mut dies = Some(dies);
-        let run = way(
-            plan,
-            Box::new(move |progress| {
-                eprintln!("{progress}");
-                if progress.step == step && progress.missing.is_none() == is_done {
-                    dies.take().into_iter().for_each(|dies| dies.send(()).unwrap());
-                }
-            }),
-        );
+        let run = request.run(move |progress| {
+            eprintln!("{progress}");
+            if progress.step == step && progress.missing.is_none() == is_done {
+                dies.take().into_iter().for_each(|dies| dies.send(()).unwrap());
+            }
+        });
         tokio::select! {
             ended = run => panic!("{ended:?}"),
             _ = death => {}
@@ -139,7 +142,7 @@ impl World {
         let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
         let (waits, mut waiting) = tokio::sync::mpsc::unbounded_channel();
         tokio::select! {
-            ended = plan.unwrap().run(|it| waits.send(it.to_string()).unwrap()) => panic!("{ended:?}"),
+            ended = plan.unwrap().run(move |it| waits.send(it.to_string()).unwrap()) => panic!("{ended:?}"),
             () = async { while !waiting.recv().await.unwrap().contains(problem) {} } => {}
         }
         forget_the_dead(&self.source.env).await;
@@ -191,14 +194,9 @@ impl World {
     }
 
     /// Checks that `run` or `undo` waits for the broken Deployment, and ends when that is gone.
-    async fn waits_for_broken<F: Future<Output = Result<(), RunbookError>>>(
-        side: &Side,
-        problem: &str,
-        plan: MoveCluster,
-        way: fn(MoveCluster, Listener<'static>) -> F,
-    ) {
+    async fn waits_for_broken(side: &Side, problem: &str, request: Request<MoveChoices>) {
         let (waits, mut waiting) = tokio::sync::mpsc::unbounded_channel();
-        let run = way(plan, Box::new(move |progress| drop(waits.send(progress.to_string()))));
+        let run = request.run(move |progress| drop(waits.send(progress.to_string())));
         let repair = async {
             while !waiting.recv().await.unwrap().contains(problem) {}
             let deployments = side.objects("apps/v1", "Deployment");
@@ -212,23 +210,23 @@ impl World {
         let (source, destination) = (self.source.env.client(), self.destination.env.client());
         let directory = tempfile::tempdir().unwrap();
         let unfit = BackupStore::directory(directory.path()).unwrap();
-        let plan = MoveCluster::plan(&source, &destination, "clusters/prod", &unfit).await.unwrap();
-        plan.with_delivery(hcp::runbooks::Delivery::PresignedUrl).undo(|_| {}).await.unwrap_err();
+        let by_url = RunOptions::default().with_delivery(Delivery::PresignedUrl);
+        let request = hcp::move_cluster(&source, &destination, "clusters/prod", &unfit);
+        request.options(by_url).undo(true).run(|_| {}).await.unwrap_err();
         let claims = self.source.objects("v1", "PersistentVolumeClaim");
         let resize = async |size: &str| {
             let size = Patch::Merge(json!({ "status": { "capacity": { "storage": size } } }));
             claims.patch_status("data-etcd-1", &PatchParams::default(), &size).await.unwrap();
         };
         resize("10Mi").await;
-        let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        let refused = self.undo().await;
         assert!(refused.unwrap_err().to_string().contains("data-etcd-1 has 10 MB"));
         resize("8Gi").await;
         let kind = ApiResource::erase::<Deployment>(&());
         let operators = Api::namespaced_with(source.clone(), "hypershift", &kind);
         Self::add_broken(&operators, "operator").await;
-        for choose in [std::convert::identity, MoveCluster::giving_up_destination] {
-            let refused =
-                choose(self.plan(&source, &destination).await.unwrap()).undo(|_| {}).await;
+        for choices in [MoveChoices::default(), give_up_destination()] {
+            let refused = self.undo_request().choices(choices).run(|_| {}).await;
             assert!(
                 refused.unwrap_err().to_string().contains("operator on the source has no ready")
             );
@@ -254,17 +252,17 @@ impl World {
                 .unwrap();
         };
         set_release("False").await;
-        let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        let refused = self.undo().await;
         assert!(refused.unwrap_err().to_string().contains("no operator starts"));
         set_release("True").await;
         let clusters = self.destination.operator.api("HostedCluster");
         // The paused source does not learn a new key from its spec.
         use_key(&[&self.source, &self.destination], "new").await;
-        let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        let refused = self.undo().await;
         assert!(refused.unwrap_err().to_string().contains("secretEncryption has changed"));
         use_key(&[&self.source, &self.destination], "key").await;
         overwrite(&self.destination, "key", "rotated").await;
-        let refused = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        let refused = self.undo().await;
         assert!(refused.unwrap_err().to_string().contains("clusters/key on the destination"));
         overwrite(&self.destination, "key", "key").await;
         assert!(self.destination.serves().await);
@@ -283,26 +281,26 @@ impl World {
         let deployments = self.destination.objects("apps/v1", "Deployment");
         deployments.delete("kube-apiserver", &DeleteParams::default()).await.unwrap();
         // The way back takes a second backup if it cannot read the first one.
-        self.killed_in(MoveCluster::undo, "back up the destination's etcd", true).await;
+        self.killed_in(self.undo_request(), "back up the destination's etcd", true).await;
         change_record(&self.source.env, |record| record["step"] = "stop-destination".into()).await;
         // An impatient person starts the old API server while its etcd waits for the data. That gives the source no writes to keep.
-        self.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
+        self.killed_in(self.undo_request(), "give the backup to etcd on the source", true).await;
         let one = Patch::Merge(json!({ "spec": { "replicas": 1 } }));
         let deployments = self.source.objects("apps/v1", "Deployment");
         deployments.patch("kube-apiserver", &PatchParams::default(), &one).await.unwrap();
-        let plan = self.plan(&source, &destination).await.unwrap();
-        let refused = plan.giving_up_destination().undo(|_| {}).await.unwrap_err().to_string();
+        let give_up = self.undo_request().choices(give_up_destination());
+        let refused = give_up.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("already gets the data"), "{refused}");
         self.undo_without_waiting().await.unwrap();
     }
 
     /// Kills an undo that gives up the destination. Its choice must not hide a takeover, nor a key that only the destination has.
     async fn keeps_the_key_of_the_destination(&self) {
-        let (source, destination) = (self.source.env.client(), self.destination.env.client());
-        let undo = async || self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        let destination = self.destination.env.client();
+        let undo = async || self.undo().await;
         let clusters = self.destination.operator.api("HostedCluster");
         use_key(&[&self.destination], "new").await;
-        let give_up = |plan: MoveCluster, listener| plan.giving_up_destination().undo(listener);
+        let give_up = self.undo_request().choices(give_up_destination());
         self.killed_in(give_up, "stop the control plane on the destination, except for etcd", true)
             .await;
 
@@ -328,7 +326,7 @@ impl World {
 
         change_record(&self.source.env, |record| record["step"] = "stop-destination".into()).await;
         assert!(undo().await.unwrap_err().to_string().contains("secretEncryption has changed"));
-        let abandon = |plan: MoveCluster, listener| plan.abandoning_undo().run(listener);
+        let abandon = self.request().choices(abandon_undo());
         self.killed_in(abandon, "start the control plane on the destination", true).await;
         let spec = clusters.get("prod").await.unwrap().data["spec"].take();
         assert_eq!(spec["secretEncryption"]["aescbc"]["activeKey"]["name"], "new");
@@ -351,8 +349,7 @@ impl World {
     async fn stays_paused_without_its_key(&self) {
         let step = "copy Secrets, ConfigMaps and the definition of etcd to the destination";
         self.killed_at(step, true).await;
-        let (source, destination) = (self.source.env.client(), self.destination.env.client());
-        let undo = async || self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        let undo = async || self.undo().await;
         let keys = self.source.objects("v1", "Secret");
         let mut key = keys.get("sa-signing-key").await.unwrap();
         keys.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();
@@ -373,8 +370,7 @@ impl World {
         } });
         let sets = self.destination.objects("apps/v1", "StatefulSet");
         sets.create(&PostParams::default(), &from_value(set).unwrap()).await.unwrap();
-        let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
-        let refused = plan.unwrap().undo(|_| {}).await.unwrap_err().to_string();
+        let refused = self.undo().await.unwrap_err().to_string();
         assert!(refused.contains("cache deletes its volumes"), "{refused}");
         self.destination.operator.api("HostedCluster").get("prod").await.unwrap();
         sets.delete("cache", &DeleteParams::default()).await.unwrap();
@@ -439,23 +435,23 @@ impl World {
         self.killed_at("pause the cluster", true).await;
         change_record(&self.source.env, |record| record["step"] = "pause".into()).await;
         overwrite(&self.source, "key", "wrong").await;
-        for refused in [plan().await.run(|_| {}).await, plan().await.undo(|_| {}).await] {
+        for refused in [plan().await.run(|_| {}).await, self.undo().await] {
             assert!(refused.unwrap_err().to_string().contains("clusters/key on the source"));
         }
         overwrite(&self.source, "key", "key").await;
     }
 
     /// Undoes a move. Checks that repairs wait for the nodes, and skips that time.
-    async fn undo_without_waiting(&self) -> Result<(), RunbookError> {
-        self.undo_with(|plan| plan).await
+    async fn undo_without_waiting(&self) -> Result<RunResult, Stopped> {
+        self.undo_with(MoveChoices::default()).await
     }
 
-    async fn undo_with(&self, choose: fn(MoveCluster) -> MoveCluster) -> Result<(), RunbookError> {
-        let (source, destination) = (self.source.env.client(), self.destination.env.client());
-        let unpaused = tokio::sync::Notify::new();
-        let undoing = choose(self.plan(&source, &destination).await.unwrap()).undo(|progress| {
+    async fn undo_with(&self, choices: MoveChoices) -> Result<RunResult, Stopped> {
+        let unpaused = Arc::new(tokio::sync::Notify::new());
+        let notifier = Arc::clone(&unpaused);
+        let undoing = self.undo_request().choices(choices).run(move |progress| {
             if progress.missing == Some("the nodes need two minutes to report") {
-                unpaused.notify_one();
+                notifier.notify_one();
             }
         });
         tokio::select! {
@@ -469,7 +465,7 @@ impl World {
             record["work"]["unpaused"] = "2026-01-01T00:00:00Z".into();
         })
         .await;
-        let ended = self.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        let ended = self.undo().await;
         assert!(checks_machines(&self.source).await);
         ended
     }
@@ -540,10 +536,11 @@ impl World {
     async fn goes_on_without_a_node(&self) {
         set_pause(&self.destination.machines(), "computer-1", "alice".into()).await;
         self.waits_with("1 of 2 nodes").await;
-        let plan = self.plan(&self.source.env.client(), &self.destination.env.client()).await;
-        let refused = plan.unwrap().expecting_nodes("worker", 1).run(|_| {}).await;
+        let one_node_of =
+            |pool| self.request().choices(MoveChoices::default().with_expected_nodes(pool, 1));
+        let refused = one_node_of("worker").run(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("has no NodePool worker;"));
-        let fewer = |plan: MoveCluster, listener| plan.expecting_nodes("workers", 1).run(listener);
+        let fewer = one_node_of("workers");
         self.killed_in(fewer, "let the destination look after the machines", true).await;
         set_pause(&self.destination.machines(), "computer-1", Value::Null).await;
     }
@@ -567,11 +564,12 @@ impl World {
             None
         });
         let plan = self.plan(&self.source.env.client(), &destination).await.unwrap();
-        let mut last = String::new();
+        let (reports, last) = tokio::sync::watch::channel(String::new());
         tokio::select! {
-            ended = plan.run(|progress| last = progress.to_string()) => panic!("{ended:?}"),
+            ended = plan.run(move |progress| reports.send(progress.to_string()).unwrap()) => panic!("{ended:?}"),
             () = async { for _ in 0..4 { looks.recv().await; } } => {}
         }
+        let last = last.borrow().clone();
         assert!(last.contains("waiting for a heartbeat"), "{last}");
         assert!(services.get_opt("again").await.unwrap().is_none(), "DNS cannot follow");
         forget_the_dead(&self.source.env).await;
@@ -591,8 +589,7 @@ impl World {
         let pools = self.source.operator.api("NodePool");
         pools.delete("workers", &DeleteParams::default()).await.unwrap();
         let (source, destination) = (self.source.env.client(), self.destination.env.client());
-        let refused =
-            self.plan(&source, &destination).await.unwrap().undo(|_| {}).await.unwrap_err();
+        let refused = self.undo().await.unwrap_err();
         assert!(refused.to_string().contains("deleted NodePool workers"), "{refused}");
         let held = Patch::Merge(
             json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } }),
@@ -694,6 +691,7 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let mut killed = 0;
     let test = async {
         world.is_ready().await;
+        crate::deprecated::a_move_is_begun_and_undone(&world).await;
         // Neither the pods of the destination nor its kubelet can be reached. The API must stay up.
         drop(world.new.hide_pods().await.unwrap());
         let refused = ctl.ends(&format!("{MOVE} --yes"), 1).await.err;
@@ -712,8 +710,8 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
             // Every attempt gets at least one write further, on one of the two sides. A move has many more writes than these.
             let writes = 3 + killed % 4;
             let run = async |source: &Client, destination: &Client| {
-                let plan = world.plan(source, destination).await.unwrap();
-                plan.with_bundle(bundle.clone()).run(|progress| println!("{progress}")).await
+                let request = world.request_with(source, destination).bundle(bundle.clone());
+                request.ready().await.unwrap().run(|progress| println!("{progress}")).await
             };
             let ended = if killed % 2 == 0 {
                 killed_after_write(&source, writes, async |source| run(&source, &destination).await)
@@ -735,8 +733,9 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let (ended, written) = world.with_operators(test).await;
     ended.unwrap();
     assert!(killed > 5, "killed {killed} times");
-    let again = MoveCluster::try_plan(&source, &destination, "clusters/prod", &world.store).await;
-    assert!(matches!(again, Ok(MovePlan::Finished)), "{again:?}");
+    let again = world.request().plan().await;
+    assert!(matches!(again, Ok(Planned::Ended(_))), "{again:?}");
+    crate::deprecated::a_finished_move_is_recognised(&world).await;
     ctl.ends(&format!("{MOVE} --yes"), 0).await.assert_snapshot("move-has-finished");
     assert!(checks_machines(&world.destination).await);
     let keys = keys(&world.new).await;
@@ -781,9 +780,9 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
     let Some(world) = Box::pin(World::new()).await else { return };
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let undo = async || {
-        let plan = world.plan(&source, &destination).await.unwrap();
+        let plan = world.undo_request().ready().await.unwrap();
         println!("{plan}");
-        plan.undo(|progress| println!("{progress}")).await.unwrap();
+        plan.run(|progress| println!("{progress}")).await.unwrap();
     };
     let test = async {
         world.is_ready().await;
@@ -810,10 +809,10 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
         // The destination dies. The cluster works on the source again, though nobody repairs the destination.
         world.killed_at(SEND_TAIL, true).await;
         let (dead, _) = faulty_client(&destination, |_| Some(KubeFault::Before(Harm::Hang)));
-        let plan = world.plan(&source, &dead).await.unwrap();
+        let plan = world.request_with(&source, &dead).undo(true).ready().await.unwrap();
         let (works, working) = tokio::sync::oneshot::channel();
         let mut works = Some(works);
-        let undoing = plan.undo(move |progress| {
+        let undoing = plan.run(move |progress| {
             println!("{progress}");
             if progress.step == "unpause the cluster" {
                 works.take().into_iter().for_each(|works| works.send(()).unwrap());
@@ -829,8 +828,7 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
             .unwrap();
         // Before the destination is back, somebody creates a cluster of the same name there.
         world.destination.operator.create("HostedCluster", stranger()).await.unwrap();
-        let plan = world.plan(&source, &destination).await.unwrap();
-        let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
+        let refused = world.undo().await.unwrap_err().to_string();
         assert!(refused.contains("another clusters/prod"), "{refused}");
         clusters.delete("prod", &DeleteParams::default()).await.unwrap();
         undo().await;
@@ -942,17 +940,17 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
         world.killed_at("start the control plane on the destination", true).await;
         put(&world.new, "first").await;
         // The way back has stopped etcd on the source, and its backup is gone. The source still has its own data.
-        world.killed_in(MoveCluster::undo, "stop etcd on the source", true).await;
+        world.killed_in(world.undo_request(), "stop etcd on the source", true).await;
         change_record(&world.source.env, |record| {
             record["work"]["returned"]["file"] = "gone.db".into();
         })
         .await;
         // The destination cannot give a new backup, so the undo must not forget the old one.
         let (dead, _) = faulty_client(&destination, |_| Some(KubeFault::Before(Harm::Status(500))));
-        let refused = world.plan(&source, &dead).await.unwrap().undo(|_| {}).await.unwrap_err();
+        let refused = world.request_with(&source, &dead).undo(true).run(|_| {}).await.unwrap_err();
         assert!(refused.to_string().contains("cannot take a new backup"), "{refused}");
         assert!(plan().await.to_string().contains("stop etcd on the source (done)"));
-        world.undo_with(MoveCluster::giving_up_destination).await.unwrap();
+        world.undo_with(give_up_destination()).await.unwrap();
         world.is_ready().await;
 
         world.killed_at("start the control plane on the destination", true).await;
@@ -977,18 +975,18 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
         world.waits_with("openshift-apiserver has no").await;
         let sets = world.destination.objects("apps/v1", "StatefulSet");
         sets.delete("etcd", &DeleteParams::default()).await.unwrap();
-        let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
+        let refused = world.undo().await.unwrap_err().to_string();
         assert!(refused.contains("its volumes have the newest writes"), "{refused}");
         pause(&world.source, Value::Null).await;
         eventually("the API", PATIENCE, async || world.source.serves().await.then_some(()))
             .await
             .unwrap();
         put(&world.old, "late").await;
-        for refused in [plan().await.run(|_| {}).await, plan().await.undo(|_| {}).await] {
+        for refused in [plan().await.run(|_| {}).await, world.undo().await] {
             let refused = refused.unwrap_err().to_string();
             assert!(refused.contains("both sides may have new writes"), "{refused}");
         }
-        world.undo_with(MoveCluster::giving_up_destination).await.unwrap();
+        world.undo_with(give_up_destination()).await.unwrap();
     };
     world.with_operators(test).await;
     assert!(keys(&world.old).await.contains(&"late".to_owned()));
@@ -1081,7 +1079,7 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         break_routes(&world.destination).await;
         wipe(&world.new, &destination).await;
         let plan = async || world.plan(&source, &destination).await.unwrap();
-        let undo = async || plan().await.undo(|step| println!("{step}")).await;
+        let undo = async || world.undo().await;
         let refused = plan().await.run(|step| println!("{step}")).await.unwrap_err().to_string();
         assert!(refused.contains("has lost its data"), "{refused}");
         delete_plane(&world.destination).await;
@@ -1099,8 +1097,7 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         let machines = world.destination.machines();
         machines.create(&PostParams::default(), &from_value(machine).unwrap()).await.unwrap();
         machines.delete("new", &DeleteParams::default()).await.unwrap();
-        let refused =
-            world.undo_with(MoveCluster::giving_up_destination).await.unwrap_err().to_string();
+        let refused = world.undo_with(give_up_destination()).await.unwrap_err().to_string();
         assert!(refused.contains("knows Machine clusters-prod/new"), "{refused}");
         let services = world.destination.objects("v1", "Service");
         assert!(services.get_opt("kube-apiserver").await.unwrap().is_none(), "DNS cannot go back");
@@ -1125,7 +1122,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         world.keeps_injected_objects().await;
         let replaced = Patch::Merge(json!({ "data": { "key": "bmV3" } }));
         keys.patch("sa-signing-key", &PatchParams::default(), &replaced).await.unwrap();
-        let refused = world.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        let refused = world.undo().await;
         assert!(refused.unwrap_err().to_string().contains("has a new key on the source"));
         lose_key().await.unwrap();
         world.old.fail_starts("etcd-2", true).await.unwrap();
@@ -1149,22 +1146,20 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         let old = json!({ "apiVersion": "cluster.x-k8s.io/v1beta1", "kind": "Machine", "metadata": metadata });
         machines.create(&create, &from_value(old).unwrap()).await.unwrap();
         machines.delete("old", &DeleteParams::default()).await.unwrap();
-        let refused = world.plan(&source, &destination).await.unwrap().undo(|_| {}).await;
+        let refused = world.undo().await;
         assert!(refused.unwrap_err().to_string().contains("deleted Machine old"));
         let free = Patch::Merge(json!({ "metadata": { "finalizers": null } }));
         machines.patch("old", &PatchParams::default(), &free).await.unwrap();
 
         // Somebody writes other data into a copy.
         overwrite(&world.destination, "ssh-key", "renewed").await;
-        let refused =
-            world.plan(&source, &destination).await.unwrap().abandoning_undo().run(|_| {}).await;
+        let refused = world.request().choices(abandon_undo()).run(|_| {}).await;
         assert!(refused.unwrap_err().to_string().contains("another Secret clusters/ssh-key"));
         lose_key().await.unwrap();
         // A part that worked before the move does not start again.
         World::add_broken_deployment(&world.source).await;
         change_record(&world.source.env, |it| it["work"]["working"] = json!(["broken"])).await;
-        let undo = world.plan(&source, &destination).await.unwrap();
-        World::waits_for_broken(&world.source, "broken has no ready pod", undo, MoveCluster::undo)
+        World::waits_for_broken(&world.source, "broken has no ready pod", world.undo_request())
             .await;
         assert_eq!(key().await, "b2xk");
         // The only copy of the new value is still there.
@@ -1192,8 +1187,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         mark(json!(ours)).await;
 
         wipe(&world.old, &source).await;
-        let plan = world.plan(&source, &destination).await.unwrap();
-        let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
+        let refused = world.undo().await.unwrap_err().to_string();
         assert!(refused.contains("resume the move"), "{refused}");
 
         // The same loss just before the last writes are sent must not reach the destination.
@@ -1203,16 +1197,14 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         assert!(refused.contains("lost data during this move"), "{refused}");
         // Nor may the way back start the control plane on the empty etcd.
         change_record(&world.source.env, |record| record["work"]["tail"] = Value::Null).await;
-        let plan = world.plan(&source, &destination).await.unwrap();
-        let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
+        let refused = world.undo().await.unwrap_err().to_string();
         assert!(refused.contains("has lost its data during this run"), "{refused}");
         // The same holds if the undo began while etcd was down.
         change_record(&world.source.env, |it| {
             (it["undo"], it["step"]) = (true.into(), "start-source".into());
         })
         .await;
-        let plan = world.plan(&source, &destination).await.unwrap();
-        let refused = plan.undo(|_| {}).await.unwrap_err().to_string();
+        let refused = world.undo().await.unwrap_err().to_string();
         assert!(refused.contains("has lost its data during this run"), "{refused}");
     };
     world.with_operators(test).await;
@@ -1232,7 +1224,7 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         let leases = Api::<Lease>::namespaced(destination.clone(), NAMESPACE);
         let mut lease = leases.get("hcp-runbook").await.unwrap();
         leases.delete("hcp-runbook", &DeleteParams::default()).await.unwrap();
-        for refused in [plan().await.run(|_| {}).await, plan().await.undo(|_| {}).await] {
+        for refused in [plan().await.run(|_| {}).await, world.undo().await] {
             assert!(refused.unwrap_err().to_string().contains("over on the destination"));
         }
         lease.metadata.resource_version = None;
@@ -1243,32 +1235,32 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         // Step 12 may have released the health check just before the undo.
         let checks = world.destination.objects("cluster.x-k8s.io/v1beta1", "MachineHealthCheck");
         set_pause(&checks, "prod", Value::Null).await;
-        world.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
+        world.killed_in(world.undo_request(), "give the backup to etcd on the source", true).await;
         // This undo has left etcd on the source down. That must not stop the next one.
-        let abandon = |plan: MoveCluster, listener| plan.abandoning_undo().run(listener);
+        let abandon = world.request().choices(abandon_undo());
         world.killed_in(abandon, "start the control plane on the destination", true).await;
         assert!(!checks_machines(&world.destination).await);
         let own = world.destination.objects("apps/v1", "Deployment").get("own").await.unwrap();
         assert_eq!(own.data["spec"]["replicas"], 1, "no operator starts this Deployment again");
-        world.killed_in(MoveCluster::undo, "give the backup to etcd on the source", true).await;
+        world.killed_in(world.undo_request(), "give the backup to etcd on the source", true).await;
         // A person cleans up the source, whose controllers would end the computers.
         world.source.machines().delete("computer-0", &DeleteParams::default()).await.unwrap();
-        let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
+        let refused = world.undo().await.unwrap_err().to_string();
         assert!(refused.contains("deleted Machine computer-0"), "{refused}");
         let forced = Patch::Merge(json!({ "metadata": { "finalizers": null } }));
         for api in [world.source.infrastructure(), world.source.machines()] {
             api.patch("computer-0", &PatchParams::default(), &forced).await.unwrap();
         }
-        let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
+        let refused = world.undo().await.unwrap_err().to_string();
         assert!(refused.contains("deleted Machine computer-0"), "{refused}");
         delete_plane(&world.source).await;
-        let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
+        let refused = world.undo().await.unwrap_err().to_string();
         assert!(refused.contains("deleted HostedControlPlane prod"), "{refused}");
         let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } });
         let clusters = world.source.operator.api("HostedCluster");
         clusters.patch("prod", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();
         clusters.delete("prod", &DeleteParams::default()).await.unwrap();
-        let refused = plan().await.undo(|_| {}).await.unwrap_err().to_string();
+        let refused = world.undo().await.unwrap_err().to_string();
         assert!(refused.contains("deleted HostedCluster prod"), "{refused}");
         let refused = plan().await.run(|_| {}).await.unwrap_err().to_string();
         assert!(refused.contains("::abandon_undo"), "{refused}");
@@ -1278,8 +1270,8 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/component-finalizer"] } });
         let deployments = world.source.objects("apps/v1", "Deployment");
         deployments.patch("broken", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();
-        let run = plan().await.abandoning_undo();
-        World::waits_for_broken(&world.source, "broken is missing", run, MoveCluster::run).await;
+        let run = world.request().choices(abandon_undo());
+        World::waits_for_broken(&world.source, "broken is missing", run).await;
     };
     let ((), written) = world.with_operators(test).await;
     let keys = keys(&world.new).await;
@@ -1357,12 +1349,12 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
 
         put(&world.new, "first").await;
         put(&world.old, "given up").await;
-        for refused in [plan().await.run(|_| {}).await, plan().await.undo(|_| {}).await] {
+        for refused in [plan().await.run(|_| {}).await, world.undo().await] {
             let refused = refused.unwrap_err().to_string();
             assert!(refused.contains("both sides may have new writes"), "{refused}");
         }
         // A tool removes the annotations of the namespace, when the copy of the cluster is gone already.
-        let undo = |plan: MoveCluster, listener| plan.giving_up_source().undo(listener);
+        let undo = world.undo_request().choices(give_up_source());
         world
             .killed_in(undo, "stop the control plane on the destination, except for etcd", true)
             .await;
@@ -1371,14 +1363,15 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
         namespaces.patch(NAMESPACE, &PatchParams::default(), &unmarked).await.unwrap();
         // The destination gets a write after its backup, while the source gets that backup.
         let (sender, mut steps) = tokio::sync::mpsc::unbounded_channel();
-        let undo = plan().await.giving_up_source().undo(move |it| _ = sender.send(it.step));
+        let undo =
+            world.undo_request().choices(give_up_source()).run(move |it| _ = sender.send(it.step));
         let write = async {
             while steps.recv().await.unwrap() != "start etcd on the source" {}
             put(&world.new, "late").await;
         };
         let refused = tokio::join!(undo, write).0.unwrap_err().to_string();
         assert!(refused.contains("have changed during the undo"), "{refused}");
-        world.undo_with(MoveCluster::giving_up_source).await.unwrap();
+        world.undo_with(give_up_source()).await.unwrap();
     };
     let ((), written) = world.with_operators(test).await;
     let keys = keys(&world.old).await;

@@ -2,17 +2,19 @@
 
 use futures_util::FutureExt as _;
 use hcp::etcd::backup::{Backup, BackupStore, Schedule};
-use hcp::runbooks::{Progress, RecoverCluster, RunPhase, Runs, SourceIsOff, Stopped};
+use hcp::runbooks::{
+    Plan, Progress, RecoverChoices, Request, RunPhase, Runs, SourceIsOff, Stopped,
+};
 use hcp::runtime::Runtime;
 use hcp_testkit::eventually;
 use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
-use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use crate::age_keys::{reading, writing};
 use crate::ctl::Ctl;
+use crate::requests::RequestExt as _;
 use crate::runtime::standby;
 use crate::two_sides::{PATIENCE, World};
 use crate::{forget_the_dead, keys, released};
@@ -23,22 +25,27 @@ const RECOVER: &str = "recover clusters/prod --source-is-off --identity-file key
 const OTHER_IDENTITY: &str =
     "AGE-SECRET-KEY-1FNCYDGQCR0FYXKF565YUF3GD3SNLR7QWTSDYQKLK868HGMLQ9AKSJKFMMG";
 
-async fn plan(world: &World, store: &BackupStore) -> Result<RecoverCluster, Stopped> {
-    RecoverCluster::plan(&world.destination.env.client(), PROD, store, None, SourceIsOff).await
+fn request(world: &World, store: &BackupStore) -> Request<RecoverChoices> {
+    hcp::recover(&world.destination.env.client(), PROD, store, SourceIsOff)
+}
+
+async fn plan(world: &World, store: &BackupStore) -> Result<Plan, Stopped> {
+    request(world, store).ready().await
 }
 
 /// Runs a process until it reports such progress.
 async fn killed_at(world: &World, store: &BackupStore, is_last: fn(&Progress<'_>) -> bool) {
-    let dies = Notify::new();
-    let run = plan(world, store).await.unwrap().run(|progress| {
+    let dies = CancellationToken::new();
+    let killer = dies.clone();
+    let run = plan(world, store).await.unwrap().run(move |progress| {
         eprintln!("{progress}");
         if is_last(progress) {
-            dies.notify_one();
+            killer.cancel();
         }
     });
     tokio::select! {
         ended = run => unreachable!("{ended:?}"),
-        () = dies.notified() => forget_the_dead(&world.destination.env).await,
+        () = dies.cancelled() => forget_the_dead(&world.destination.env).await,
     }
 }
 
@@ -109,10 +116,9 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
         }
         if hcp_testkit::is_full_run() {
             killed_at(&world, &store, |progress| progress.number == 2).await;
-            plan(&world, &store)
-                .await
-                .unwrap()
-                .undo(|progress| eprintln!("{progress}"))
+            request(&world, &store)
+                .undo(true)
+                .run(|progress| eprintln!("{progress}"))
                 .await
                 .unwrap();
             assert!(!plan(&world, &store).await.unwrap().is_continued());
@@ -125,13 +131,13 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
         assert_eq!(set.data["spec"]["template"]["spec"]["containers"][0]["image"], "mirror/etcd");
         killed_at(&world, &store, |progress| progress.number == 3).await;
         killed_at(&world, &store, |progress| progress.number == 7).await;
+        crate::deprecated::a_recovery_that_serves_is_resumed(&world.destination.env, &store).await;
         let all = format!("{} --yes", RECOVER.replace(PROD, "--all"));
         ctl.interrupt_at(&all, "clusters/prod: [7/8]").await;
         assert!(
-            plan(&world, &store)
-                .await
-                .unwrap()
-                .undo(|_| ())
+            request(&world, &store)
+                .undo(true)
+                .run(|_| ())
                 .await
                 .unwrap_err()
                 .has("recovery-serves")
@@ -194,7 +200,7 @@ async fn the_last_backup_of_a_move_rebuilds_the_cluster_without_the_pause_of_the
             ["computer-0", "computer-1"].map(str::to_owned).into();
         plan(&world, &store).await.unwrap().run(|progress| eprintln!("{progress}")).await.unwrap()
     };
-    let (recovered, _) = world.with_operators(test.boxed_local()).await;
+    let recovered = world.with_operators(test.boxed_local()).await.0.recovered.unwrap();
     assert_eq!((recovered.adopted.len(), recovered.paused_pools), (2, Vec::new()));
     assert_eq!(world.cloud.lock().unwrap().log, ["started computer-0", "started computer-1"]);
 }

@@ -6,13 +6,14 @@ use std::path::Path;
 use hcp::core::api::HostedCluster;
 use hcp::core::upgrade::UpgradeRecord;
 use hcp::etcd::backup::{BackupStore, ImportedKind};
-use hcp::runbooks::{RecoverCluster, SourceIsOff};
+use hcp::runbooks::SourceIsOff;
 use hcp_testkit::played::Specs;
 use k8s_openapi::api::batch::v1::Job;
 use kube::Client;
 use serde_json::{Value, from_value, json};
 
 use crate::age_keys::reading;
+use crate::requests::RequestExt as _;
 
 const FOLDER: &str = "tests/data/released";
 
@@ -73,7 +74,7 @@ async fn a_whole_backup_has_its_objects_in_format_1() {
 /// Needs a management cluster that lacks `clusters/prod`. Changes nothing.
 pub(crate) async fn a_recovery_is_planned_from_the_whole_backup(destination: &Client) {
     let store = store();
-    let plan = RecoverCluster::plan(destination, "clusters/prod", &store, None, SourceIsOff).await;
+    let plan = hcp::recover(destination, "clusters/prod", &store, SourceIsOff).ready().await;
     let plan = json!(plan.unwrap()).to_string();
     assert!(plan.contains("20261229T122048.326Z-05d4d02a03f4637c"), "{plan}");
 }

@@ -8,12 +8,13 @@ mod prepared;
 use std::time::Duration;
 
 use etcd_client::{AlarmAction, AlarmType};
-use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, select_biased};
 use hcp::etcd::backup::{Backup, BackupStore};
 use hcp::etcd::kube::HostedEtcd as Found;
 use hcp::etcd::recovery::{LogbookStore as _, hands_off};
-use hcp::runbooks::{Progress, RestoreInPlace, RunbookError};
+use hcp::runbooks::{
+    Plan, Progress, Request, RestoreChoices, RunOptions, RunResult, Running, Stopped,
+};
 use hcp_core::jiff::Timestamp;
 use hcp_testkit::played::{PlayedOperator, Specs, definitions, paused_until};
 use hcp_testkit::{HostedEtcd, KubeEnv, S3Server, eventually, killed_after_write};
@@ -27,7 +28,8 @@ use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
-use crate::{change_record, forget_the_dead, keys};
+use crate::requests::RequestExt as _;
+use crate::{change_record, deprecated, forget_the_dead, keys};
 
 const PROD: &str = "clusters/prod";
 const NAMESPACE: &str = "clusters-prod";
@@ -106,9 +108,17 @@ impl World {
         self.store.take(PROD, &found.client().unwrap()).await.unwrap()
     }
 
-    async fn plan(&self, client: &Client) -> Result<RestoreInPlace, RunbookError> {
+    fn request(&self, client: &Client) -> Request<RestoreChoices> {
         let ca = std::fs::read_to_string(self.s3.ca()).unwrap();
-        Ok(RestoreInPlace::plan(client, PROD, &self.store, None).await?.with_ca(ca))
+        hcp::restore(client, PROD, &self.store).options(RunOptions::default().with_store_ca(ca))
+    }
+
+    async fn plan(&self, client: &Client) -> Result<Plan, Stopped> {
+        self.request(client).ready().await
+    }
+
+    async fn undo(&self) -> Result<RunResult, Stopped> {
+        self.request(&self.env.client()).undo(true).run(|progress| eprintln!("{progress}")).await
     }
 
     /// Runs `test` while the operators work and the pods of the API servers become ready.
@@ -211,10 +221,7 @@ impl World {
     }
 
     /// Runs a restore until the end of this step. Poll the result to go on, or drop it to kill the process.
-    async fn stalled_after_step(
-        &self,
-        step: &'static str,
-    ) -> BoxFuture<'static, Result<(), RunbookError>> {
+    async fn stalled_after_step(&self, step: &'static str) -> Running {
         let (dies, death) = tokio::sync::oneshot::channel();
         let mut dies = Some(dies);
         let plan = self.plan(&self.env.client()).await.unwrap();
@@ -244,6 +251,7 @@ async fn a_cluster_that_lost_two_members_gets_its_backup_back_though_the_process
 
     let (mut killed, mut has_refused) = (0, false);
     let restoring = async {
+        deprecated::a_restore_is_begun_and_undone(&world.env, &world.store).await;
         loop {
             // Every attempt gets at least one write further.
             let writes = 2 + killed * 5 % 7;
@@ -261,8 +269,7 @@ async fn a_cluster_that_lost_two_members_gets_its_backup_back_though_the_process
             let plan = world.plan(&world.env.client()).await.unwrap();
             if !has_refused && plan.to_string().contains("stop etcd (done)") {
                 // The two empty members would be a majority.
-                has_refused =
-                    plan.undo(|_| ()).await.unwrap_err().to_string().contains("no quorum");
+                has_refused = world.undo().await.unwrap_err().to_string().contains("no quorum");
             }
         }
     };
@@ -281,7 +288,7 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
 
     let test = async {
         let client = world.env.client();
-        let nothing = world.plan(&client).await.unwrap().undo(|_| ()).await;
+        let nothing = world.undo().await;
         assert!(nothing.unwrap_err().to_string().contains("nothing to undo"));
 
         // The process dies in its first step, and the store has no backup afterwards. The pause must not stay.
@@ -289,10 +296,11 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         change_record(&world.env, |record| record["step"] = "pause".into()).await;
         let directory = tempfile::tempdir().unwrap();
         let empty = BackupStore::directory(directory.path()).unwrap();
-        let plan = async || RestoreInPlace::plan(&client, PROD, &empty, None).await.unwrap();
+        let request = || hcp::restore(&client, PROD, &empty);
+        let plan = async || request().ready().await.unwrap();
         assert!(plan().await.is_continued());
         assert!(plan().await.run(|_| ()).await.unwrap_err().to_string().contains("has no backup"));
-        plan().await.undo(|_| ()).await.unwrap();
+        request().undo(true).run(|_| ()).await.unwrap();
         let cluster = world.operator.api("HostedCluster").get("prod").await.unwrap();
         assert_eq!(paused_until(&cluster), None);
 
@@ -300,7 +308,7 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         drop(world.stalled_after_step("forbid automatic repairs of etcd").await);
         let logbook = hcp::etcd::kube::LeaseLogbook::new(client.clone(), NAMESPACE);
         hands_off(&logbook, Some("do not touch")).await.unwrap();
-        world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap();
+        world.undo().await.unwrap();
         assert_eq!(logbook.load().await.unwrap().hands_off.as_deref(), Some("do not touch"));
         hands_off(&logbook, None).await.unwrap();
 
@@ -332,7 +340,7 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         drop(world.stalled_after_step("stop the API servers").await);
         hold(&["test.example/dead"]).await;
         pods.delete("etcd-2", &DeleteParams::default()).await.unwrap();
-        world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap();
+        world.undo().await.unwrap();
         hold(&[]).await;
 
         // The next process must replace a URL that does not work.
@@ -352,14 +360,13 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
             *last = (last.as_u64().unwrap() + 1).into();
         })
         .await;
-        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        let refused = world.undo().await.unwrap_err();
         assert!(refused.to_string().contains("lack the last writes"), "{refused}");
         change_record(&world.env, |it| {
             it["work"]["last_write"] = it["work"]["old"]["revision"].clone();
         })
         .await;
-        let plan = world.plan(&client).await.unwrap();
-        plan.undo(|progress| println!("{progress}")).await.unwrap();
+        world.undo().await.unwrap();
         let refused = world.plan(&client).await.unwrap_err().to_string();
         assert!(refused.contains("has gone back to older ones"), "{refused}");
     };
@@ -389,7 +396,7 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         deployments.patch("kube-apiserver", &PatchParams::default(), &three).await.unwrap();
         let serves = async || deployments.get("kube-apiserver").await.ok()?.status?.ready_replicas;
         eventually("the API", Duration::from_secs(60), serves).await.unwrap();
-        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        let refused = world.undo().await.unwrap_err();
         assert!(refused.to_string().contains("which is closed now"), "{refused}");
         assert_eq!(keys(&world.etcd).await, ["first"]);
         let other = deployments.get("openshift-apiserver").await.unwrap();
@@ -413,7 +420,7 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         sets.patch("etcd", &PatchParams::default(), &one).await.unwrap();
         let is_down = async || (sets.get("etcd").await.ok()?.status?.replicas == 1).then_some(());
         eventually("the end of the quorum", Duration::from_secs(60), is_down).await.unwrap();
-        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        let refused = world.undo().await.unwrap_err();
         assert!(refused.to_string().contains("cannot be backed up"), "{refused}");
         // Nor may the run put its old backup in place once more.
         change_record(&world.env, |it| {
@@ -428,7 +435,7 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         .await;
         sets.patch("etcd", &PatchParams::default(), &three).await.unwrap();
         world.etcd.wait_ready().await.unwrap();
-        world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap();
+        world.undo().await.unwrap();
         let backups = world.store.list(PROD).await.unwrap();
         assert_eq!(backups[1].keys, backups[2].keys + 1, "no backup has the second write");
     };
@@ -458,7 +465,7 @@ async fn a_volume_that_is_lost_meanwhile_does_not_end_a_restore_or_its_undoing()
 
         drop(world.stalled_after_step("start etcd").await);
         world.etcd.destroy_volume("etcd-2").await.unwrap();
-        world.plan(&client).await.unwrap().undo(|progress| println!("{progress}")).await.unwrap();
+        world.undo().await.unwrap();
     };
     world.with_operators(test.boxed_local()).await;
     let found = world.etcd.client("etcd-0").await.unwrap().get("before", None).await.unwrap();
@@ -493,10 +500,10 @@ async fn a_restore_is_undone_though_a_member_was_broken_before() {
             .await;
         };
         shift(1).await;
-        let refused = world.plan(&client).await.unwrap().undo(|_| {}).await.unwrap_err();
+        let refused = world.undo().await.unwrap_err();
         assert!(refused.to_string().contains("has lost its data"), "{refused}");
         shift(-1).await;
-        world.plan(&client).await.unwrap().undo(|progress| println!("{progress}")).await.unwrap();
+        world.undo().await.unwrap();
         assert_eq!(generation().await, before, "the API servers were stopped");
         world.is_as_before().await;
 
@@ -506,10 +513,10 @@ async fn a_restore_is_undone_though_a_member_was_broken_before() {
         let held = json!({ "metadata": { "finalizers": ["hypershift.openshift.io/finalizer"] } });
         pools.patch("workers", &PatchParams::default(), &Patch::Merge(held)).await.unwrap();
         pools.delete("workers", &DeleteParams::default()).await.unwrap();
-        world.plan(&client).await.unwrap().undo(|progress| println!("{progress}")).await.unwrap();
+        world.undo().await.unwrap();
         // Nor does this pool keep the next restore from beginning.
         drop(world.stalled_after_step("forbid automatic repairs of etcd").await);
-        world.plan(&client).await.unwrap().undo(|_| {}).await.unwrap();
+        world.undo().await.unwrap();
         world.is_as_before().await;
     };
     world.with_operators(test.boxed_local()).await;
@@ -535,14 +542,14 @@ async fn a_wrong_template_of_etcd_is_refused_and_its_repair_reaches_all_pods() {
         drop(world.stalled_after_step("stop etcd").await);
         set_count("wrong").await;
         let (sender, mut steps) = tokio::sync::mpsc::unbounded_channel();
-        let plan = world.plan(&client).await.unwrap();
+        let plan = world.request(&client).undo(true).ready().await.unwrap();
         let repair = async {
             while steps.recv().await.map(|it: String| it.matches("etcd failed").count()) != Some(3)
             {
             }
             set_count("10000").await;
         };
-        let undo = plan.undo(move |progress| {
+        let undo = plan.run(move |progress| {
             println!("{progress}");
             drop(sender.send(progress.to_string()));
         });
@@ -566,24 +573,8 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
     let client = world.env.client();
     let etcd = Found::of_namespace(&client, NAMESPACE).await.unwrap().client().unwrap();
     let foreign = world.store.take("clusters/other", &etcd).await.unwrap();
-    let refuses = async |backup: &Backup, why: &str| {
-        let plan = RestoreInPlace::plan(&client, PROD, &world.store, Some(backup)).await;
-        let refused = plan.unwrap_err().to_string();
-        assert!(refused.contains(why), "{refused}");
-    };
-    refuses(&foreign, "the backup is of clusters/other").await;
-    let mut namesake = world.back_up().await;
-    namesake.openshift_id = Some("c0ffee00-0000-4000-8000-000000000000".to_owned());
-    refuses(&namesake, "the backup is of clusters/prod (OpenShift id c0ffee00").await;
-    let mut large = world.back_up().await;
-    large.size = 8 << 30;
-    refuses(&large, "claim clusters-prod/data-etcd-0 has 8589 MB").await;
-    let mut unreadable = world.back_up().await;
-    let key = |name: &str| json!([{ "provider": "aescbc", "name": name }]);
-    unreadable.encryption_keys = serde_json::from_value(key("key-1")).unwrap();
-    refuses(&unreadable, "without the encryption key key-1").await;
-    unreadable.encryption_keys = serde_json::from_value(key("key-2")).unwrap();
-    RestoreInPlace::plan(&client, PROD, &world.store, Some(&unreadable)).await.unwrap();
+    let backup = world.back_up().await;
+    deprecated::a_restore_checks_the_given_manifest(&client, &world.store, &backup, &foreign).await;
 
     world.back_up().await;
     world.refuses_what_a_policy_denies().await;
@@ -652,11 +643,12 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
         let are_gone =
             async || claims.list(&ListParams::default()).await.ok()?.items.is_empty().then_some(());
         eventually("the end of the volumes", Duration::from_secs(60), are_gone).await.unwrap();
-        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        let refused = world.undo().await.unwrap_err();
         assert!(refused.to_string().contains("has lost its data"), "{refused}");
         world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
         let anew = async |client| {
-            RestoreInPlace::plan_anew(&client, PROD, &world.store, None).await.unwrap()
+            let anew = RestoreChoices::default().with_anew(true);
+            hcp::restore(&client, PROD, &world.store).choices(anew).ready().await.unwrap()
         };
         assert!(
             killed_after_write(&client, 2, async |client| anew(client).await.run(|_| ()).await)
@@ -664,13 +656,13 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
                 .is_none()
         );
         forget_the_dead(&world.env).await;
-        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        let refused = world.undo().await.unwrap_err();
         assert!(refused.to_string().contains("cannot be undone"), "{refused}");
         drop(world.stalled_after_step("start the API servers").await);
 
         // To the script, the directories with the old data are gone if their name is another one.
         change_record(&world.env, |record| record["work"]["attempts"] = 0.into()).await;
-        let refused = world.plan(&client).await.unwrap().undo(|_| ()).await.unwrap_err();
+        let refused = world.undo().await.unwrap_err();
         assert!(refused.to_string().contains("still has the restored data"), "{refused}");
         change_record(&world.env, |record| record["work"]["attempts"] = 1.into()).await;
         assert!(

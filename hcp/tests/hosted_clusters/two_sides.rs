@@ -2,10 +2,12 @@
 
 use std::ops::Deref;
 
-use hcp::runbooks::{MoveCluster, RunbookError};
+use hcp::runbooks::{MoveChoices, Plan, Request, RunOptions, RunResult, Stopped};
 use hcp_testkit::played::TwoSides;
 pub(crate) use hcp_testkit::played::{NAMESPACE, PATIENCE, Side};
 use kube::Client;
+
+use crate::requests::RequestExt as _;
 
 const PROD: &str = "clusters/prod";
 
@@ -16,13 +18,35 @@ impl World {
         TwoSides::new().await.map(Self)
     }
 
+    pub(crate) fn request_with(
+        &self,
+        source: &Client,
+        destination: &Client,
+    ) -> Request<MoveChoices> {
+        let ca = std::fs::read_to_string(self.s3.ca()).unwrap();
+        hcp::move_cluster(source, destination, PROD, &self.store)
+            .options(RunOptions::default().with_store_ca(ca))
+    }
+
+    /// Returns the move, with the clients of the administrators.
+    pub(crate) fn request(&self) -> Request<MoveChoices> {
+        self.request_with(&self.source.env.client(), &self.destination.env.client())
+    }
+
+    pub(crate) fn undo_request(&self) -> Request<MoveChoices> {
+        self.request().undo(true)
+    }
+
     pub(crate) async fn plan(
         &self,
         source: &Client,
         destination: &Client,
-    ) -> Result<MoveCluster, RunbookError> {
-        let ca = std::fs::read_to_string(self.s3.ca()).unwrap();
-        Ok(MoveCluster::plan(source, destination, PROD, &self.store).await?.with_ca(ca))
+    ) -> Result<Plan, Stopped> {
+        self.request_with(source, destination).ready().await
+    }
+
+    pub(crate) async fn undo(&self) -> Result<RunResult, Stopped> {
+        self.undo_request().run(|progress| eprintln!("{progress}")).await
     }
 }
 

@@ -1,13 +1,16 @@
 //! The worst days of a site without S3: two members are lost, then the management cluster, then the cluster is deleted.
 
 use hcp::etcd::backup::BackupStore;
-use hcp::runbooks::{RecoverCluster, RestoreInPlace, Salvage, SourceIsOff, back_up_cluster};
+use hcp::runbooks::{
+    RecoverChoices, Recovered, RestoreChoices, Salvage, SourceIsOff, back_up_cluster,
+};
 use hcp_testkit::hypershift::{CONTROL_PLANE, Cloud, ManagementCluster};
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, DeleteParams, PostParams};
 use serde_json::{from_value, json};
 
 use crate::bed::{HYPERSHIFT, PROD, until};
+use crate::requests::RequestExt as _;
 use crate::writer::Writer;
 
 pub(crate) async fn restore_from_survivor(management: &ManagementCluster, store: &BackupStore) {
@@ -25,7 +28,8 @@ pub(crate) async fn restore_from_survivor(management: &ManagementCluster, store:
     let salvage = Salvage::plan(&client, PROD, store).await.unwrap();
     eprintln!("{salvage}");
     let backup = salvage.save(&salvage.survivors().newest_member().unwrap().name).await.unwrap();
-    let plan = RestoreInPlace::plan(&client, PROD, store, Some(&backup)).await.unwrap();
+    let choices = RestoreChoices::default().with_backup(backup.id());
+    let plan = hcp::restore(&client, PROD, store).choices(choices).ready().await.unwrap();
     eprintln!("{plan}");
     management.etcd().fail_starts("etcd-0", false).await.unwrap();
     plan.run(|progress| eprintln!("{progress}")).await.unwrap();
@@ -59,8 +63,7 @@ pub(crate) async fn recover(
     secrets: &Api<Secret>,
 ) {
     let instances = cloud.log();
-    let recovered =
-        plan(destination, store).await.run(|progress| eprintln!("{progress}")).await.unwrap();
+    let recovered = run_recovery(destination, store, RecoverChoices::default()).await;
     eprintln!("{recovered}");
     assert_eq!((recovered.adopted.len(), recovered.silent.len()), (3, 0));
     destination.wait_settled().await.unwrap();
@@ -76,12 +79,8 @@ pub(crate) async fn recover_deleted(
     secrets: &Api<Secret>,
 ) {
     delete_cluster(management, cloud).await;
-    let recovered = plan(management, store)
-        .await
-        .leaving_silent_nodes()
-        .run(|progress| eprintln!("{progress}"))
-        .await
-        .unwrap();
+    let choices = RecoverChoices::default().with_leave_silent_nodes(true);
+    let recovered = run_recovery(management, store, choices).await;
     eprintln!("{recovered}");
     assert_eq!((recovered.silent.len(), cloud.log().len()), (3, 6));
     assert_eq!(secrets.get("old").await.unwrap().data.unwrap()["word"].0, b"open sesame");
@@ -113,10 +112,13 @@ pub(crate) async fn replace_machines(management: &ManagementCluster, cloud: &Clo
     management.wait_settled().await.unwrap();
 }
 
-async fn plan(destination: &ManagementCluster, store: &BackupStore) -> RecoverCluster {
-    let plan = RecoverCluster::plan(&destination.env().client(), PROD, store, None, SourceIsOff)
-        .await
-        .unwrap();
+async fn run_recovery(
+    destination: &ManagementCluster,
+    store: &BackupStore,
+    choices: RecoverChoices,
+) -> Recovered {
+    let request = hcp::recover(&destination.env().client(), PROD, store, SourceIsOff);
+    let plan = request.choices(choices).ready().await.unwrap();
     eprintln!("{plan}");
-    plan
+    plan.run(|progress| eprintln!("{progress}")).await.unwrap().recovered.unwrap()
 }

@@ -6,7 +6,7 @@ use hcp::dump::Dump;
 use hcp::etcd::backup::Backup;
 use hcp::etcd::kube::{Access, HostedEtcd, Repairer, VolumeKeeper};
 use hcp::etcd::recovery::{Depth, RecoveryPolicy};
-use hcp::runbooks::RestoreInPlace;
+use hcp::runbooks::RunOptions;
 use hcp_testkit::hypershift::{CONTROL_PLANE, condition};
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use serde_json::json;
@@ -14,6 +14,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::bed::{Bed, CHANGE_TIMEOUT, HYPERSHIFT, PROD, merge, until};
+use crate::requests::RequestExt as _;
 use crate::writer::Writer;
 
 pub(crate) async fn end_of_installation(bed: &Bed) {
@@ -148,22 +149,18 @@ pub(crate) async fn while_blocked(bed: &Bed, back_up_and_restore: impl AsyncFn(&
 
 /// Restores the newest backup. The plan must name the hindrance, and no pod of HyperShift's Job may run while the data change.
 async fn restore(bed: &Bed, hindrance: &str) {
-    let plan = RestoreInPlace::plan(&bed.client(), PROD, &bed.store, None)
-        .await
-        .unwrap()
-        .with_ca(bed.ca());
+    let options = RunOptions::default().with_store_ca(bed.ca());
+    let plan =
+        hcp::restore(&bed.client(), PROD, &bed.store).options(options).ready().await.unwrap();
     eprintln!("{plan}");
     assert!(plan.to_string().contains(hindrance));
-    let env = bed.management.env();
-    let run = plan.run(|progress| {
+    let mut list = bed.management.env().kubectl();
+    list.args(["get", "pods", "-A", "-oname", "-ljob-name=etcd-recovery"]);
+    list.arg("--field-selector=status.phase!=Failed,status.phase!=Succeeded");
+    let run = plan.run(move |progress| {
         eprintln!("{progress}");
         if (2..=7).contains(&progress.number) && progress.missing.is_none() {
-            let mut pods = env.kubectl();
-            pods.args(["get", "pods", "-A", "-oname", "-ljob-name=etcd-recovery"]);
-            let pods = pods
-                .arg("--field-selector=status.phase!=Failed,status.phase!=Succeeded")
-                .output()
-                .unwrap();
+            let pods = list.output().unwrap();
             assert!(pods.status.success() && pods.stdout.is_empty(), "{pods:?}");
         }
     });

@@ -2,10 +2,6 @@
 //!
 //! A client writes through the hosted API all the time, and no address of a pod can be reached.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-#![expect(
-    deprecated,
-    reason = "these journeys also keep the released ways into the runbooks working"
-)]
 
 #[path = "../age_keys/mod.rs"]
 mod age_keys;
@@ -27,6 +23,8 @@ mod moments;
 mod moves;
 mod on_premises;
 mod pools;
+#[path = "../requests/mod.rs"]
+mod requests;
 mod rescue;
 #[path = "../scraped/mod.rs"]
 mod scraped;

@@ -1,13 +1,14 @@
 //! Moves of a cluster with a Replace pool and an InPlace pool, between operators with `--registry-overrides`.
 
 use hcp::etcd::kube::VolumeKeeper;
-use hcp::runbooks::MoveCluster;
+use hcp::runbooks::{MoveChoices, Request, RunOptions};
 use hcp_testkit::hypershift::{CONTROL_PLANE, ManagementCluster};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
-use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
 
 use crate::bed::{Bed, HYPERSHIFT, PROD, until};
+use crate::requests::RequestExt as _;
 use crate::writer::Writer;
 
 /// The process dies in step 12, when the destination serves and has the machines.
@@ -16,21 +17,22 @@ pub(crate) async fn undo_late(bed: &Bed, destination: &ManagementCluster) {
     let new = bed.management.hosted_client_at(destination).await.unwrap();
     let writer = Writer::start(&[&old, &new]).await;
     let instances = bed.cloud.log();
-    let dies = Notify::new();
-    let run = plan(bed, destination).await.run(|progress| {
+    let dies = CancellationToken::new();
+    let killer = dies.clone();
+    let run = request(bed, destination).run(move |progress| {
         eprintln!("{progress}");
         // The run may have heard all nodes while it waited for their pools.
         let waits = ["heartbeat-missing", "network-restarts"];
         if progress.number == 12 && progress.reason.is_some_and(|wait| waits.contains(&wait.id)) {
-            dies.notify_one();
+            killer.cancel();
         }
     });
     tokio::select! {
         ended = run => unreachable!("the move has not waited for the nodes: {ended:?}"),
-        () = dies.notified() => {}
+        () = dies.cancelled() => {}
     }
     writer.wait_for_more().await;
-    plan(bed, destination).await.undo(|progress| eprintln!("{progress}")).await.unwrap();
+    request(bed, destination).undo(true).run(|progress| eprintln!("{progress}")).await.unwrap();
     assert_eq!(writer.lost_by(&old).await, [].into());
     assert_rolled_is_only_on(&bed.management, destination).await;
     assert_eq!(bed.cloud.log(), instances);
@@ -43,7 +45,7 @@ pub(crate) async fn finish(bed: &Bed, destination: &ManagementCluster) {
     let instances = bed.cloud.log();
     let keeper = VolumeKeeper::new(bed.client());
     keeper.reconcile().await.unwrap();
-    plan(bed, destination).await.run(|progress| eprintln!("{progress}")).await.unwrap();
+    request(bed, destination).run(|progress| eprintln!("{progress}")).await.unwrap();
     assert_eq!(writer.lost_by(&new).await, [].into());
     assert_rolled_is_only_on(destination, &bed.management).await;
     assert_eq!(bed.cloud.log(), instances);
@@ -57,10 +59,9 @@ pub(crate) async fn finish(bed: &Bed, destination: &ManagementCluster) {
     .await;
 }
 
-async fn plan(bed: &Bed, destination: &ManagementCluster) -> MoveCluster {
-    let plan =
-        MoveCluster::plan(&bed.client(), &destination.env().client(), PROD, &bed.store).await;
-    plan.unwrap().with_ca(bed.ca())
+fn request(bed: &Bed, destination: &ManagementCluster) -> Request<MoveChoices> {
+    hcp::move_cluster(&bed.client(), &destination.env().client(), PROD, &bed.store)
+        .options(RunOptions::default().with_store_ca(bed.ca()))
 }
 
 /// Also checks that a pool that has rolled to the mirror keeps its configuration.

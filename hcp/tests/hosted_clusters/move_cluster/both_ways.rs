@@ -2,12 +2,12 @@
 
 use std::fs;
 
-use hcp::runbooks::MoveCluster;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 
-use super::{MOVE, SEND_TAIL, World, checks_machines, put};
+use super::{MOVE, SEND_TAIL, World, abandon_undo, checks_machines, put};
 use crate::keys;
+use crate::requests::RequestExt as _;
 
 const START: &str = "start the control plane on the destination";
 
@@ -25,7 +25,7 @@ async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
     let test = async {
         world.is_ready().await;
         reports_two_obstacles_at_once(&world).await;
-        assert!(plan().await.undo_steps().await.unwrap_err().has("nothing-to-undo"));
+        assert!(world.undo_request().ready().await.unwrap_err().has("nothing-to-undo"));
         ctl.ends(&format!("{MOVE} --undo --dry-run"), 1).await.assert_snapshot("move-has-no-undo");
         let planned = ctl.ends(&format!("{MOVE} --max-outage 15m --dry-run"), 0).await;
         planned.assert_snapshot("move-plan").assert_shown("docs/MOVE.md", "hcpctl move");
@@ -35,19 +35,19 @@ async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
 
         // An API server without a pod writes after the last writes were sent.
         world.killed_at(SEND_TAIL, true).await;
-        assert_eq!(plan().await.undo_steps().await.unwrap().steps.len(), 3);
+        assert_eq!(world.undo_request().ready().await.unwrap().steps().steps.len(), 3);
         put(&world.old, "early").await;
-        let stopped = plan().await.try_run(|_| {}).await.unwrap_err();
+        let stopped = plan().await.run(|_| {}).await.unwrap_err();
         assert!(stopped.has("late-writes") && stopped.to_string().contains("early"), "{stopped}");
         let undone = ctl.ends(&format!("{MOVE} --undo --yes"), 0).await;
         undone.assert_shown("docs/MOVE.md", "hcpctl move");
 
         world.killed_at(START, true).await;
         put(&world.new, "first").await;
-        assert_eq!(plan().await.undo_steps().await.unwrap().steps.len(), 10);
-        world.killed_in(MoveCluster::undo, "back up the destination's etcd", true).await;
-        assert!(plan().await.try_run(|_| {}).await.unwrap_err().has("move-being-undone"));
-        world.killed_in(|plan, listener| plan.abandoning_undo().run(listener), START, true).await;
+        assert_eq!(world.undo_request().ready().await.unwrap().steps().steps.len(), 10);
+        world.killed_in(world.undo_request(), "back up the destination's etcd", true).await;
+        assert!(plan().await.run(|_| {}).await.unwrap_err().has("move-being-undone"));
+        world.killed_in(world.request().choices(abandon_undo()), START, true).await;
         assert!(!checks_machines(&world.destination).await);
         put(&world.new, "second").await;
         world.undo_without_waiting().await.unwrap();
@@ -63,7 +63,7 @@ async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
     let parts = [
         "hosted_cluster=clusters/prod",
         "number=7 undo=false",
-        "changed side=source",
+        "hcp::runbooks::engine: changed side=source",
         "kube-apiserver to 0",
     ];
     assert!(log.lines().any(|line| parts.iter().all(|part| line.contains(part))), "{log}");
@@ -82,13 +82,7 @@ async fn reports_two_obstacles_at_once(world: &World) {
             .unwrap();
     };
     pause("true".into()).await;
-    let planned = MoveCluster::try_plan(
-        &world.source.env.client(),
-        &world.reader().await,
-        "clusters/prod",
-        &world.store,
-    )
-    .await;
+    let planned = world.plan(&world.source.env.client(), &world.reader().await).await;
     let reasons = planned.unwrap_err().reasons;
     let found: Vec<_> = reasons.iter().map(|reason| (reason.id, reason.place.as_str())).collect();
     assert_eq!(

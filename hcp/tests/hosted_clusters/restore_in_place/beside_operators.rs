@@ -1,7 +1,7 @@
 //! A restore from a laptop, of a cluster in states that the real operators have shown.
 
 use futures_util::FutureExt as _;
-use hcp::runbooks::RestoreInPlace;
+use hcp::runbooks::RunOptions;
 use hcp_testkit::eventually;
 use hcp_testkit::played::paused_until;
 use k8s_openapi::api::batch::v1::Job;
@@ -12,6 +12,7 @@ use serde_json::{from_value, json};
 use super::{NAMESPACE, PROD, World};
 use crate::keys;
 use crate::recorded::recorded;
+use crate::requests::RequestExt as _;
 use crate::two_sides::PATIENCE;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -75,11 +76,12 @@ async fn a_broken_cluster_with_hidden_pods_is_restored_while_hypershift_repairs(
 impl World {
     async fn refuses_before_any_change(&self) {
         let client = self.env.client();
-        let without_ca = RestoreInPlace::plan(&client, PROD, &self.store, None).await.unwrap();
+        let without_ca = hcp::restore(&client, PROD, &self.store).ready().await.unwrap();
         let refused =
             without_ca.run(|progress| unreachable!("{progress}")).await.unwrap_err().to_string();
         assert!(refused.contains("::store_ca`") && !refused.contains("Signature"), "{refused}");
-        let with_path = self.plan(&client).await.unwrap().with_ca("/etc/ca.crt");
+        let with_path =
+            self.request(&client).options(RunOptions::default().with_store_ca("/etc/ca.crt"));
         let refused = with_path.run(|progress| unreachable!("{progress}")).await.unwrap_err();
         assert!(refused.to_string().contains("not the name of its file"), "{refused}");
         assert!(!self.plan(&client).await.unwrap().is_continued());

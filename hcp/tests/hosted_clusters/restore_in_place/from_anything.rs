@@ -2,13 +2,14 @@
 
 use futures_util::FutureExt as _;
 use hcp::etcd::backup::{Backup, BackupStore, ImportOptions};
-use hcp::runbooks::{Delivery, MemberData, RestoreInPlace, Salvage};
+use hcp::runbooks::{Delivery, MemberData, Plan, Request, RestoreChoices, RunOptions, Salvage};
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim};
 use kube::Api;
 
 use super::{NAMESPACE, PROD, World};
 use crate::ctl::Ctl;
 use crate::keys;
+use crate::requests::RequestExt as _;
 
 impl World {
     /// Returns the directory of a member's volume.
@@ -24,10 +25,13 @@ impl World {
         volume.spec.unwrap().host_path.unwrap().path.into()
     }
 
-    async fn plan_from(&self, backup: &Backup) -> RestoreInPlace {
-        let plan = RestoreInPlace::plan(&self.env.client(), PROD, &self.store, Some(backup))
-            .await
-            .unwrap();
+    fn request_for(&self, backup: &Backup) -> Request<RestoreChoices> {
+        let choices = RestoreChoices::default().with_backup(backup.id());
+        hcp::restore(&self.env.client(), PROD, &self.store).choices(choices)
+    }
+
+    async fn plan_from(&self, backup: &Backup) -> Plan {
+        let plan = self.request_for(backup).ready().await.unwrap();
         eprintln!("{plan}");
         plan
     }
@@ -90,10 +94,9 @@ async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
 
         let restore = format!("restore clusters/prod --backup {}", backup.id());
         ctl.ends(&format!("{restore} --dry-run"), 3).await.assert_snapshot("restore-lacks-the-key");
-        let by_url = world.plan_from(&backup).await.with_delivery(Delivery::PresignedUrl);
-        assert!(
-            by_url.try_run(|progress| unreachable!("{progress}")).await.unwrap_err().has("no-url")
-        );
+        let by_url = RunOptions::default().with_delivery(Delivery::PresignedUrl);
+        let by_url = world.request_for(&backup).options(by_url);
+        assert!(by_url.run(|progress| unreachable!("{progress}")).await.unwrap_err().has("no-url"));
         world.etcd.hold_volume("etcd-0", false).await.unwrap();
         for member in ["etcd-1", "etcd-2"] {
             world.etcd.fail_starts(member, false).await.unwrap();
