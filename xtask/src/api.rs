@@ -21,6 +21,8 @@ const IGNORED: [&str; 4] = ["Freeze for", "Unpin for", "UnwindSafe for", "Struct
 /// Methods of common traits. The line of their `impl` stands for them.
 const IMPLIED: [&str; 5] =
     ["::fmt(&self", "::clone(&self", "::eq(&self", "::serialize<", "::deserialize<"];
+/// The module that only `hcp` uses. No release freezes its items.
+const INTERNAL: &str = "hcp_runbooks::internal";
 
 /// Writes the present API to `target/api/`, and compares it with that of the release in `xtask/api/`.
 pub(crate) fn compare() -> Result<()> {
@@ -37,7 +39,8 @@ pub(crate) fn compare() -> Result<()> {
         let api = read(name)?;
         let mut present = lines(&api);
         present.extend(packages.features(name)?.iter().map(|feature| format!("feature {feature}")));
-        let text: String = present.iter().flat_map(|line| [line, "\n"]).collect();
+        let promised = present.iter().filter(|line| !line.contains(INTERNAL));
+        let text: String = promised.flat_map(|line| [line, "\n"]).collect();
         fs::write(folder.join(format!("{name}.txt")), text)
             .map_err(failed(&folder, "make it writable"))?;
         apis.push((name, api));

@@ -39,19 +39,37 @@ impl Paths {
 
     /// Returns the forms that a released line has in the crate to which its item has moved.
     pub(super) fn translate(&self, line: &str) -> Vec<String> {
+        let mut forms = self.in_other_crates(line);
+        let known = forms.iter().map(String::as_str).chain([line]);
+        let aliases: Vec<_> = known.flat_map(|form| self.with_aliases(form)).collect();
+        forms.extend(aliases);
+        forms
+    }
+
+    fn in_other_crates(&self, line: &str) -> Vec<String> {
+        // The line of an inherent `impl` has only the name of its type.
+        let is_inherent = line.starts_with("impl") && !line.contains(" for ");
         let mut forms = Vec::new();
         for (old, definition) in &self.foreign {
             for new in self.own.get(definition).into_iter().flatten() {
-                // The line of an inherent `impl` has only the name of its type.
-                if line.starts_with("impl") && !line.contains(" for ") {
-                    forms.extend(replace_path(line, name_of(old), name_of(new)));
-                } else {
+                if !is_inherent {
                     forms.extend(replace_path(line, old, new));
+                    continue;
                 }
+                forms.extend(replace_path(line, name_of(old), name_of(new)));
+                let module = format!("{new}::");
+                let members = self.own.values().flatten().filter(|path| path.starts_with(&module));
+                let names = members.map(|path| name_of(path));
+                forms.extend(names.filter_map(|name| replace_path(line, name, name)));
             }
         }
-        // rustdoc lists the methods and traits of a type under only one of its paths.
-        for aliases in self.own.values() {
+        forms
+    }
+
+    /// rustdoc lists the methods and traits of a type under only one of its paths.
+    fn with_aliases(&self, line: &str) -> Vec<String> {
+        let mut forms = Vec::new();
+        for aliases in self.own.values().filter(|aliases| aliases.len() > 1) {
             for old in aliases {
                 let others = aliases.iter().filter(|new| *new != old);
                 forms.extend(others.filter_map(|new| replace_path(line, old, new)));
@@ -91,12 +109,14 @@ mod tests {
         let paths = Paths {
             foreign: [
                 ("a::Store".into(), "b::private::Store".into()),
+                ("a::old".into(), "b::old".into()),
                 ("a::Client".into(), "kube::Client".into()),
             ]
             .into(),
             own: [
                 ("b::private::Store".into(), vec!["b::Store".into()]),
                 ("b::other::Store".into(), vec!["b::other::Store".into()]),
+                ("b::old".into(), vec!["b::old".into()]),
                 ("b::Kind".into(), vec!["b::Kind".into(), "b::old::Kind".into()]),
             ]
             .into(),
@@ -106,6 +126,11 @@ mod tests {
             ("pub a::Store::url: String", &["pub b::Store::url: String"]),
             ("impl Send for a::Store", &["impl Send for b::Store"]),
             ("impl Store", &["impl Store"]),
+            ("impl Kind", &["impl Kind"]),
+            (
+                "impl Send for a::old::Kind",
+                &["impl Send for b::old::Kind", "impl Send for b::Kind"],
+            ),
             ("impl Other", &[]),
             ("impl Send for b::old::Kind", &["impl Send for b::Kind"]),
             ("pub fn b::old::Kind::name()", &["pub fn b::Kind::name()"]),
