@@ -167,10 +167,9 @@ impl Restore {
         if self.shared.undo {
             compare_settings(&store, &cluster).await;
         }
-        let mut choices = RestoreChoices::default();
+        let mut choices = RestoreChoices::default().with_anew(self.anew);
         choices.backup.clone_from(&self.backup);
         choices.at = self.at;
-        choices.anew = self.anew;
         let request = hcp::restore(&management.client, &cluster, &store).choices(choices);
         let planned = self.shared.plan(request, &Arrival::default()).await?;
         let events = Events::of_cluster(&management.client, &cluster);
@@ -189,15 +188,15 @@ impl Move {
         let store = self.shared.store.open()?;
         let sides = self.destination.connect(kube).await?;
         compare_settings(&store, &cluster).await;
-        let mut choices = MoveChoices::default();
-        choices.give_up_source = self.give_up_source;
-        choices.give_up_destination = self.give_up_destination;
-        choices.abandon_undo = self.abandon_undo;
+        let mut choices = MoveChoices::default()
+            .with_give_up_source(self.give_up_source)
+            .with_give_up_destination(self.give_up_destination)
+            .with_abandon_undo(self.abandon_undo)
+            .with_addresses_by_hand(self.addresses_by_hand)
+            .with_skip_network_restart(self.skip_network_restart);
         choices.expected_nodes = self.expect_nodes.iter().cloned().collect();
         choices.max_outage_seconds =
             self.max_outage.map(|it| it.as_secs().try_into()).transpose()?;
-        choices.addresses_by_hand = self.addresses_by_hand;
-        choices.skip_network_restart = self.skip_network_restart;
         let (source, destination) = (&sides.source.client, &sides.destination.client);
         let mut request = hcp::move_cluster(source, destination, &cluster, &store).choices(choices);
         if let Some(hub) = &sides.hub {

@@ -88,10 +88,10 @@ impl Recover {
     async fn prepare(&self, cluster: &str, kube: &Kube) -> Result<Prepared> {
         let (cluster, store) = (kube.id(cluster)?.to_string(), self.store()?);
         let management = kube.connect().await?;
-        let mut choices = RecoverChoices::default();
+        let mut choices =
+            RecoverChoices::default().with_leave_silent_nodes(self.leave_silent_nodes);
         choices.backup.clone_from(&self.backup);
         choices.at = self.at;
-        choices.leave_silent_nodes = self.leave_silent_nodes;
         choices.release.clone_from(&self.release);
         let mut request = hcp::recover(&management.client, &cluster, &store, SourceIsOff);
         for file in &self.key_file {
