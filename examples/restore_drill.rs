@@ -46,7 +46,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
     // Somebody has saved the key in the meantime, so the drill accepts it.
     let store = store.with_saved_keys(["key1"]);
-    for backup in store.list("clusters/prod").await? {
+    for backup in store.listing("clusters/prod").await?.backups {
         println!("{}", store.drill(&backup).await?);
     }
     Ok(())

@@ -173,7 +173,7 @@ impl fmt::Display for NextAction {
             Self::InspectEtcd => "`Monitor::report`",
             Self::RepairEtcd => "`Monitor::run`",
             Self::TakeBackup => "`back_up_etcd`",
-            Self::ListBackups => "`BackupStore::list`",
+            Self::ListBackups => "`BackupStore::listing`",
             Self::Restore => "`restore`",
             Self::Unpause => "`unpause`",
             Self::InspectPool => "`PoolStatus::diagnose`",

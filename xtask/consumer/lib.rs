@@ -176,7 +176,7 @@ pub async fn any_etcd(tls: hcp::etcd::Tls) -> Result {
 
 pub async fn export_survivor(store: BackupStore) -> Result {
     let backup = store.import("main", "survivor.db".as_ref(), &Default::default()).await?;
-    // Without a survivor, choose from `store.list("main").await?` instead.
+    // Without a survivor, choose from `store.listing("main").await?.backups` instead.
     println!("{}", store.drill(&backup).await?);
     let mut file = tokio::fs::File::options()
         .write(true)

@@ -235,6 +235,7 @@ pub fn is_upgrading(arguments: &UpgradingArguments<'_>) -> Result<Option<&'stati
     note = "accepts every pair with `SkewPolicy::Kubernetes`; use `version::check_skew`, or \
             `SkewPolicy::allows` for the limit of an operator"
 )]
+#[doc(hidden)]
 pub fn validate_version_skew(
     policy: SkewPolicy,
     hosted_cluster: &Version,

@@ -18,6 +18,7 @@ pub struct Listing {
     pub flawed: Vec<Flawed>,
     /// The number of older manifests that a [recent listing](super::BackupStore::recent_listing) has
     /// not read.
+    #[doc(hidden)]
     pub unread: usize,
 }
 
@@ -87,6 +88,7 @@ impl Listing {
 impl Flawed {
     /// Returns `true` unless this entry is known to have older data than the backup, or is that backup.
     #[must_use]
+    #[doc(hidden)]
     pub fn may_be_newer_than(&self, backup: &Backup) -> bool {
         // The name of a manifest is the time at which it was due, or imported.
         let theirs = backup.manifest_path();

@@ -13,10 +13,9 @@
 //! let backup = store.take("clusters/prod", &client).await?;
 //! println!("{backup}");
 //!
-//! for backup in store.list("clusters/prod").await? {
-//!     println!("{backup}");
-//! }
-//! store.restore(&backup, &members).await?; // all members, one new cluster
+//! let listing = store.listing("clusters/prod").await?;
+//! let newest = listing.newest()?.ok_or("the cluster has no backup")?;
+//! store.restore(newest, &members).await?; // all members, one new cluster
 //! # Ok(())
 //! # }
 //! ```

@@ -65,6 +65,30 @@ const LEFT_OVER: Duration = Duration::from_secs(24 * 60 * 60);
 /// Each cluster has its own directory, such as `clusters/prod`. If two management clusters have a hosted cluster with
 /// the same name, the backups of both are there. So look at [`Backup::openshift_id`] before you restore one. An etcd
 /// without OpenShift does not have such an id, so give it a unique name.
+///
+/// # Tasks
+///
+/// | task | use |
+/// | --- | --- |
+/// | open a store from a URL | [`StoreConfig`](super::StoreConfig) |
+/// | open a directory or a bucket in code | [`directory`](Self::directory), [`s3`](Self::s3), and then the `with_…` methods |
+/// | test the permissions of a new store | [`try_out`](Self::try_out) |
+/// | take a backup | [`take`](Self::take); on a schedule, [`Backups`](super::Backups) |
+/// | add a snapshot file | [`import`](Self::import) |
+/// | list the backups | [`listing`](Self::listing) |
+/// | choose the newest backup | [`Listing::newest`](super::Listing::newest) |
+/// | find a backup by its id | [`get`](Self::get) |
+/// | verify the files of a backup | [`check`](Self::check) |
+/// | prove that etcd starts from a backup | [`drill`](Self::drill) |
+/// | restore a backup | [`restore`](Self::restore) |
+/// | download the snapshot | [`fetch`](Self::fetch) |
+/// | read keys without etcd | [`read`](Self::read) |
+/// | apply a retention | [`prune`](Self::prune) |
+/// | delete one backup | [`delete`](Self::delete) |
+/// | record the changes between backups | [`Recorder`](super::Recorder) |
+/// | list the recorded times | [`recorded`](Self::recorded) |
+/// | verify the files of a recording | [`verify_segments`](Self::verify_segments) |
+/// | make a backup of a recorded time | [`fold_locally`](Self::fold_locally); to keep it in the store, [`fold`](Self::fold) |
 #[derive(Clone)]
 pub struct BackupStore {
     pub(super) objects: Arc<dyn ObjectStore>,
@@ -188,6 +212,7 @@ impl BackupStore {
 
     /// Returns `true` if the store has `age` recipients. Only then can a backup have an attachment.
     #[must_use]
+    #[doc(hidden)]
     pub fn has_recipients(&self) -> bool {
         !self.codec.public_keys().is_empty()
     }

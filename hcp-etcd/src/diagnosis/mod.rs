@@ -287,6 +287,7 @@ impl Diagnosis {
     /// Returns a member that answers and has no leader, while the tunnels to most others fail. The
     /// state is unknown then, but the quorum is probably lost.
     #[must_use]
+    #[doc(hidden)]
     pub fn leaderless_survivor(&self) -> Option<&MemberDiagnosis> {
         let mut faults = self.members.iter().filter_map(MemberDiagnosis::hidden_by);
         let is_hidden = self.cluster == ClusterState::Unknown
@@ -446,6 +447,7 @@ impl MemberDiagnosis {
 
 impl MemberState {
     /// The names of all states.
+    #[doc(hidden)]
     pub const NAMES: [&str; 14] = [
         "healthy",
         "lagging",

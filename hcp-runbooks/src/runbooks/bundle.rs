@@ -31,6 +31,7 @@ use super::view::object::ObjectId;
 /// age --decrypt --identity key.txt objects.json.age | kubectl create -f -
 /// ```
 #[derive(Clone, Debug)]
+#[doc(hidden)]
 pub struct Bundle {
     pub(super) directory: PathBuf,
     recipient: String,

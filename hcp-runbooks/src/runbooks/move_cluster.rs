@@ -54,6 +54,7 @@ const UNSEEN_ARRIVAL: &str =
     "the downtime counts only until the API was ready, because no node was seen to arrive";
 
 /// A planned move. Use [`move_cluster`](super::move_cluster()) instead, which explains it.
+#[doc(hidden)]
 pub struct MoveCluster {
     pub(super) shell: Shell<MoveState>,
     pub(super) choices: MoveChoices,
@@ -69,6 +70,7 @@ pub struct MoveCluster {
 /// The result of [`MoveCluster::try_plan`].
 #[derive(Debug)]
 #[expect(clippy::exhaustive_enums, reason = "a move has finished, or it has not")]
+#[doc(hidden)]
 pub enum MovePlan {
     /// The move can begin or continue.
     Ready(Box<MoveCluster>),

@@ -45,6 +45,7 @@ use super::wanted::Wanted;
 pub struct SourceIsOff;
 
 /// A planned recovery. Use [`recover`](super::recover()) instead, which explains it.
+#[doc(hidden)]
 pub struct RecoverCluster {
     pub(super) shell: Shell<RecoverState>,
     pub(super) silent_nodes: SilentNodes,

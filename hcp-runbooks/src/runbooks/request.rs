@@ -155,6 +155,7 @@ impl Request<MoveChoices> {
 
     /// Also writes bundles; see [`MoveCluster::with_bundle`](super::MoveCluster::with_bundle).
     #[deprecated(since = "0.1.1", note = "give the store recipients, for whole backups")]
+    #[doc(hidden)]
     pub fn bundle(mut self, bundle: super::Bundle) -> Self {
         self.order.bundle = Some(bundle);
         self

@@ -40,6 +40,7 @@ use super::wanted::Wanted;
 use crate::NextAction;
 
 /// A planned restore. Use [`restore`](super::restore()) instead, which explains it.
+#[doc(hidden)]
 pub struct RestoreInPlace {
     pub(super) shell: Shell<RestoreState>,
     /// The generation of etcd's StatefulSet at the time of the plan.

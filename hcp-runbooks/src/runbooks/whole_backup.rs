@@ -14,7 +14,7 @@ use crate::BackupGap;
 
 const LOG_TARGET: &str = "hcp::runbooks::whole_backup";
 
-/// Takes a backup from which [`RecoverCluster`](super::RecoverCluster) can rebuild `cluster`, such as `clusters/prod`.
+/// Takes a backup from which [`recover`](crate::recover()) can rebuild `cluster`, such as `clusters/prod`.
 ///
 /// The objects include Secrets, so the store must have `age` recipients. It needs no private key.
 /// [`backup_gaps`] names what the backup lacks.

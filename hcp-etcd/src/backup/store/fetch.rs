@@ -27,6 +27,7 @@ impl BackupStore {
     ///
     /// # Errors
     /// [`BackupError`] if the backup is gone or damaged.
+    #[doc(hidden)]
     pub async fn verify(&self, backup: &Backup) -> Result<(), BackupError> {
         if let Some(attachment) = backup.attachment_file() {
             self.download(&attachment, &mut sink()).await?;
@@ -111,7 +112,7 @@ impl BackupStore {
     ///
     /// ```no_run
     /// # async fn example(store: hcp_etcd::backup::BackupStore, hour_ago: hcp_etcd::jiff::Timestamp) -> Result<(), Box<dyn std::error::Error>> {
-    /// let backups = store.list("clusters/prod").await?;
+    /// let backups = store.listing("clusters/prod").await?.backups;
     /// let then = backups.iter().find(|backup| backup.time <= hour_ago).ok_or("no backup is so old")?;
     /// for (key, value) in store.read(then, "/kubernetes.io/configmaps/default/settings").await? {
     ///     println!("{}\n{}", String::from_utf8_lossy(&key), String::from_utf8_lossy(&value));

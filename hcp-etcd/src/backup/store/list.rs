@@ -91,6 +91,7 @@ impl BackupStore {
     ///
     /// # Errors
     /// The same as for [`listing`](Self::listing).
+    #[doc(hidden)]
     pub async fn recent_listing(
         &self,
         cluster: &str,
@@ -115,6 +116,7 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::Manifest`] if a manifest is damaged, or belongs to another cluster. It may be that of the newest
     /// backup.
+    #[doc(hidden)]
     pub async fn list(&self, cluster: &str) -> Result<Vec<Backup>, BackupError> {
         let mut found = self.find(cluster).await?;
         found.backups.extend(self.unstored_backup(cluster).cloned());
@@ -152,6 +154,7 @@ impl BackupStore {
     ///
     /// # Errors
     /// [`BackupError`] if the store fails.
+    #[doc(hidden)]
     pub async fn list_newer_formats(&self, cluster: &str) -> Result<Vec<String>, BackupError> {
         let flawed = self.find(cluster).await?.flawed.into_iter();
         let newer = flawed.filter(|entry| matches!(entry.flaw, Flaw::NewerFormat { .. }));

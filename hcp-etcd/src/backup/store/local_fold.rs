@@ -29,11 +29,13 @@ pub struct LocalFold {
     /// The manifest. Its id depends only on the recorded history and the revision.
     pub backup: Backup,
     /// The input of [`BackupStore::fold_again`].
+    #[doc(hidden)]
     pub recipe: FoldRecipe,
 }
 
 /// The inputs of a [`LocalFold`]. They have no secrets, and stay valid while the recording goes on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(hidden)]
 pub struct FoldRecipe {
     chain: String,
     revision: u64,
@@ -79,6 +81,7 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::NotRecorded`] if its segments have expired, and the errors of
     /// [`fold`](Self::fold).
+    #[doc(hidden)]
     pub async fn fold_again(
         &self,
         cluster: &str,

@@ -51,6 +51,7 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::Store`] if the store cannot be read.
     #[deprecated(since = "0.1.2", note = "use `verify_segments`, which also names unproved seams")]
+    #[doc(hidden)]
     pub async fn check_segments(&self, cluster: &str) -> Result<Vec<BackupError>, BackupError> {
         Ok(self.verify_segments(cluster).await?.damage)
     }
