@@ -3,6 +3,7 @@
 use std::env;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::OnceLock;
 
 use crate::TestkitError;
 
@@ -27,6 +28,11 @@ impl EtcdAssets {
     /// # Errors
     /// [`TestkitError::AssetMissing`] if a program is missing, or has the wrong version.
     pub fn find() -> Result<Self, TestkitError> {
+        static FOUND: OnceLock<EtcdAssets> = OnceLock::new();
+        search_once(&FOUND, Self::search)
+    }
+
+    fn search() -> Result<Self, TestkitError> {
         let etcd = find_asset("etcd", |path| supported_version(path, "--version").map(drop))?;
         let server = supported_version(&etcd, "--version").map_err(TestkitError::Unexpected)?;
         let fits = |tool: &Path| {
@@ -41,6 +47,18 @@ impl EtcdAssets {
             etcd,
         })
     }
+}
+
+/// Remembers a successful search, because a search starts each program to read its version.
+pub(crate) fn search_once<T: Clone>(
+    found: &OnceLock<T>,
+    search: fn() -> Result<T, TestkitError>,
+) -> Result<T, TestkitError> {
+    if let Some(assets) = found.get() {
+        return Ok(assets.clone());
+    }
+    let assets = search()?;
+    Ok(found.get_or_init(|| assets).clone())
 }
 
 /// Returns the first program with this name that `check` accepts.

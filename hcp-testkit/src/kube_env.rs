@@ -5,6 +5,7 @@ mod assets;
 mod builder;
 mod crds;
 mod programs;
+mod shared;
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -21,6 +22,7 @@ use tempfile::TempDir;
 
 pub use assets::KubeAssets;
 pub use builder::KubeEnvBuilder;
+pub use shared::{KubeShare, SharedKubeEnv};
 
 use crate::ports::Ports;
 use crate::server_process::ServerProcess;

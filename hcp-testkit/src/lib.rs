@@ -104,7 +104,7 @@ pub use extent::{is_full_run, is_quick_run, leave_out, repeats};
 #[cfg(feature = "kube")]
 pub use hosted_etcd::{HostedEtcd, KubeletServer};
 #[cfg(feature = "kube")]
-pub use kube_env::{KubeAssets, KubeEnv, KubeEnvBuilder};
+pub use kube_env::{KubeAssets, KubeEnv, KubeEnvBuilder, KubeShare, SharedKubeEnv};
 #[cfg(feature = "kube")]
 pub use kube_faults::{
     Harm, KubeCall, KubeFault, KubeFaults, fast_clock_client, faulty_client, frozen_clock_client,

@@ -89,6 +89,9 @@ impl Program {
             .env("GOGC", "400")
             // Tests with servers often wait.
             .env("RUST_TEST_THREADS", if self.needs_servers() { "3" } else { "2" });
+        // With more threads, the many small servers spend their time on waking each other.
+        let is_small = !self.needs_nodes() && self.name != HYPERSHIFT;
+        let run = if is_small { run.env("GOMAXPROCS", "1") } else { run };
         let run = if extent == Extent::All && WITH_LONG_TESTS.contains(&self.name.as_str()) {
             run.args(["--include-ignored"])
         } else {

@@ -2,7 +2,6 @@
 
 #![cfg(feature = "kube")]
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-#![expect(clippy::print_stdout, reason = "a test that is not run says so")]
 
 use std::time::Duration;
 
@@ -10,9 +9,10 @@ use hcp_core::pause::{
     Pausable, PauseExpectation, PausePlan, PauseProof, PausedKind, Target, observe, pause,
     plan_pause, prove, stop_provider, unpause, upstream, wait_paused, wait_unpaused,
 };
-use hcp_testkit::KubeEnv;
-use hcp_testkit::played::{PlayedOperator, Specs, definitions};
+use hcp_testkit::played::{PlayedOperator, Specs};
+use hcp_testkit::{KubeEnv, KubeShare};
 use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 
@@ -29,33 +29,23 @@ fn the_futures_can_be_sent_to_another_thread() {
     });
 }
 
-/// A server with a hosted cluster of two pools; none where its binaries are missing.
-async fn real() -> Option<(KubeEnv, PlayedOperator)> {
-    real_with(&Specs::full()).await
-}
-
-async fn real_with(specs: &Specs) -> Option<(KubeEnv, PlayedOperator)> {
-    let env = match KubeEnv::builder().start().await {
-        Ok(env) => env,
-        Err(error) => {
-            assert!(std::env::var_os("CI").is_none(), "CI must have a kube-apiserver: {error}");
-            println!("NOT RUN: a pause against a real kube-apiserver: {error}");
-            return None;
-        }
-    };
-    env.install_crds(&definitions()).await.unwrap();
-    for namespace in [CLUSTER.0, "clusters-one"] {
-        env.create_namespace(namespace).await.unwrap();
+/// Creates a hosted cluster of two pools in the test's own namespace. `None` if Kubernetes is missing.
+async fn real(namespace: &str, specs: &Specs) -> Option<(KubeShare, PlayedOperator)> {
+    let env = crate::shared::SERVER.join().await.unwrap()?;
+    let namespaces = kube::Api::<Namespace>::all(env.client.clone());
+    for name in [namespace, &format!("{namespace}-{}", CLUSTER.1)] {
+        let object = serde_json::from_value(json!({ "metadata": { "name": name } })).unwrap();
+        namespaces.create(&kube::api::PostParams::default(), &object).await.unwrap();
     }
-    let operator = PlayedOperator::new(env.client(), CLUSTER.0, CLUSTER.1, now());
+    let operator = PlayedOperator::new(env.client.clone(), namespace, CLUSTER.1, now());
     operator.create_cluster(specs, &["a", "b"]).await.unwrap();
     operator.reconcile().await.unwrap();
     Some((env, operator))
 }
 
 /// The objects that are missing to the proof now.
-async fn missing(env: &KubeEnv) -> Vec<String> {
-    let observed = observe(&env.client(), &target()).await.unwrap();
+async fn missing(env: &KubeShare) -> Vec<String> {
+    let observed = observe(&env.client, &target()).await.unwrap();
     let missing = prove(&observed, &PauseExpectation::default(), now()).unwrap_err();
     missing.gaps.iter().map(|gap| gap.object.clone()).collect()
 }
@@ -68,8 +58,8 @@ async fn own(operator: &PlayedOperator, kind: &str, name: &str) -> Value {
 
 #[tokio::test]
 async fn each_level_is_named_until_its_operator_has_seen_the_pause() {
-    let Some((env, operator)) = real().await else { return };
-    let client = env.client();
+    let Some((env, operator)) = real(CLUSTER.0, &Specs::full()).await else { return };
+    let client = env.client.clone();
     let names = [("HostedCluster", "one"), ("NodePool", "a"), ("NodePool", "b")];
     let mut before = Vec::new();
     for (kind, name) in names {
@@ -107,7 +97,7 @@ async fn each_level_is_named_until_its_operator_has_seen_the_pause() {
 }
 
 async fn a_pause_that_the_operator_leaves_behind_is_an_error(
-    env: &KubeEnv,
+    env: &KubeShare,
     operator: &PlayedOperator,
 ) {
     let invalid = json!({ "status": { "conditions": [{
@@ -117,7 +107,7 @@ async fn a_pause_that_the_operator_leaves_behind_is_an_error(
     let clusters = operator.api("HostedCluster");
     clusters.patch_status("one", &PatchParams::default(), &Patch::Merge(invalid)).await.unwrap();
     let left = async || {
-        let observed = observe(&env.client(), &target()).await.unwrap();
+        let observed = observe(&env.client, &target()).await.unwrap();
         observed.still_paused(now()).unwrap()
     };
     assert!(left().await.contains("infra is still paused; remove this cause: ValidReleaseImage"));
@@ -125,14 +115,14 @@ async fn a_pause_that_the_operator_leaves_behind_is_an_error(
     assert!(left().await.starts_with("HostedControlPlane"));
     operator.control_plane(None).await.unwrap();
     assert!(left().await.starts_with("MachineDeployment"));
-    let mut without_pools = observe(&env.client(), &target()).await.unwrap();
+    let mut without_pools = observe(&env.client, &target()).await.unwrap();
     without_pools.node_pools.clear();
     for machines in &mut without_pools.machines {
         machines.node_pool = Some(format!("clusters/{}", machines.name));
     }
     assert!(without_pools.still_paused(now()).unwrap().contains("its pool is gone"));
     let (client, target, brief) =
-        (env.client(), target(), options().with_timeout(Duration::from_secs(1)));
+        (env.client.clone(), target(), options().with_timeout(Duration::from_secs(1)));
     wait_unpaused(&client, &target, &brief, now).await.unwrap_err();
     operator.node_pools().await.unwrap();
     wait_unpaused(&client, &target, &options(), now).await.unwrap();
@@ -163,10 +153,10 @@ async fn a_server_without_cluster_api_has_no_machines() {
 
 #[tokio::test]
 async fn a_proof_comes_by_watch_when_the_operators_act() {
-    let Some((env, operator)) = real().await else { return };
-    let client = env.client();
-    let paused = pause(&client, &target(), &request(), now).await.unwrap();
-    let target = target();
+    let Some((env, operator)) = real("watched", &Specs::full()).await else { return };
+    let client = env.client.clone();
+    let target = Target::new("watched", CLUSTER.1);
+    let paused = pause(&client, &target, &request(), now).await.unwrap();
     let expectation = paused.expectation().with_operator(operator_4_15());
     let options = options().with_resync(Duration::from_secs(600));
     let proof = tokio::select! {
@@ -178,7 +168,7 @@ async fn a_proof_comes_by_watch_when_the_operators_act() {
 
 #[tokio::test]
 async fn the_server_refuses_what_was_planned_for_another_version_and_what_its_crd_forbids() {
-    let Some((env, operator)) = real().await else { return };
+    let Some((env, operator)) = real("refused", &Specs::full()).await else { return };
     let api = operator.api("HostedCluster");
     let patch =
         async |patch: Value| api.patch("one", &PatchParams::default(), &Patch::Merge(patch)).await;
@@ -204,30 +194,28 @@ async fn the_provider_of_bare_metal_is_stopped_or_named() {
     let mut specs = Specs::full();
     specs.hosted_cluster["platform"] =
         json!({ "type": "Agent", "agent": { "agentNamespace": "hosts" } });
-    let Some((env, operator)) = real_with(&specs).await else { return };
-    let client = env.client();
+    let Some((env, operator)) = real("metal", &specs).await else { return };
+    let client = env.client.clone();
+    let target = Target::new("metal", CLUSTER.1);
     let labels = json!({ "app": "provider" });
     let pod = json!({ "metadata": { "labels": labels }, "spec": { "containers": [{ "name": "a", "image": "a" }] } });
     let provider = json!({
         "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": "capi-provider" },
         "spec": { "replicas": 1, "selector": { "matchLabels": labels }, "template": pod },
     });
-    let deployments = kube::Api::<Deployment>::namespaced(client.clone(), "clusters-one");
+    let deployments = kube::Api::<Deployment>::namespaced(client.clone(), "metal-one");
     deployments
         .patch("capi-provider", &PatchParams::apply("test"), &Patch::Apply(provider))
         .await
         .unwrap();
 
-    let expected = pause(&client, &target(), &request(), now).await.unwrap().expectation();
+    let expected = pause(&client, &target, &request(), now).await.unwrap().expectation();
     operator.reconcile().await.unwrap();
     assert!(
-        wait_paused(&client, &target(), &expected, &options(), now).await.unwrap().provider_runs()
+        wait_paused(&client, &target, &expected, &options(), now).await.unwrap().provider_runs()
     );
     assert!(
-        !stop_provider(&client, &target(), &expected, &options(), now)
-            .await
-            .unwrap()
-            .provider_runs()
+        !stop_provider(&client, &target, &expected, &options(), now).await.unwrap().provider_runs()
     );
     assert_eq!(deployments.get("capi-provider").await.unwrap().spec.unwrap().replicas, Some(0));
 }

@@ -10,5 +10,7 @@ mod pause_fixtures;
 mod pause_oracle;
 #[cfg(feature = "registry")]
 mod registry;
+#[cfg(feature = "kube")]
+mod shared;
 #[cfg(feature = "yaml")]
 mod yaml_oracle;

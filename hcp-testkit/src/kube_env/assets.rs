@@ -2,9 +2,10 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::OnceLock;
 
 use crate::TestkitError;
-use crate::assets::{find_asset, version_numbers};
+use crate::assets::{find_asset, search_once, version_numbers};
 
 /// The oldest Kubernetes that the tests support.
 const OLDEST: [u64; 3] = [1, 34, 0];
@@ -29,6 +30,11 @@ impl KubeAssets {
     /// # Errors
     /// [`TestkitError::AssetMissing`] with every rejected file and its problem.
     pub fn find() -> Result<Self, TestkitError> {
+        static FOUND: OnceLock<KubeAssets> = OnceLock::new();
+        search_once(&FOUND, Self::search)
+    }
+
+    fn search() -> Result<Self, TestkitError> {
         let kube_apiserver = find_asset("kube-apiserver", is_fit)?;
         let beside = |name| kube_apiserver.with_file_name(name);
         Ok(Self {
