@@ -1,4 +1,4 @@
-//! The extent of a test run. `cargo xtask test` sets `HCP_TEST_ALL` for `--all`, and `HCP_TEST_QUICK` for `--quick`.
+//! The extent of a test run. `cargo xtask test` sets `HCP_TEST_ALL` for `--all`, and `HCP_TEST_SHORT` without options.
 
 use std::io::Write as _;
 
@@ -8,10 +8,9 @@ pub fn is_full_run() -> bool {
     std::env::var_os("HCP_TEST_ALL").is_some()
 }
 
-/// Returns `true` if `HCP_TEST_QUICK` asks for a run without servers.
-#[must_use]
-pub fn is_quick_run() -> bool {
-    std::env::var_os("HCP_TEST_QUICK").is_some()
+/// Returns `true` if `HCP_TEST_SHORT` says that this run provides no Kubernetes.
+pub(crate) fn is_short_run() -> bool {
+    std::env::var_os("HCP_TEST_SHORT").is_some()
 }
 
 /// Chooses a number of seeds or cases: `full` in a [full run](is_full_run), and `default` otherwise.

@@ -22,7 +22,7 @@ pub(crate) enum Command {
     Assets,
     /// Repair and restore real etcd members on loopback.
     Demo,
-    /// Run the stages of CI.
+    /// Run the tests that need no Kubernetes, formatting and clippy.
     Test(Selection),
     /// Run a benchmark, and write target/bench/NAME.json.
     Bench {
@@ -112,6 +112,7 @@ mod tests {
             ("test --share 1 --all", "cannot be used with"),
             ("test --share 0", "invalid value '0'"),
             ("test --journey moves", "--only <STAGE>"),
+            ("test --rest --all", "cannot be used with"),
             ("test --quick --all", "cannot be used with"),
         ] {
             let error = read(line).expect_err(line);

@@ -7,7 +7,9 @@ use cargo_metadata::Message;
 use cargo_metadata::diagnostic::DiagnosticLevel;
 
 use crate::error::{Error, Result};
+use crate::extent::Extent;
 use crate::run::{Run, root};
+use crate::{examples, short_run};
 
 /// The variable with a shell pattern for the names of programs that are linted, but not built.
 pub(crate) const LINT_ONLY: &str = "LINT_ONLY";
@@ -19,12 +21,26 @@ pub(crate) fn cargo(command: &str) -> Run {
         .env(LINT_ONLY, "")
 }
 
-/// Fails if any target has a warning. For targets that are built already, cargo repeats the warnings that it has stored.
-pub(crate) fn lint() -> Result<()> {
-    let cargo = cargo("build").args(["--all-targets", "--keep-going"]).env(LINT_ONLY, "*");
+/// Fails if any target of this extent has a warning. For targets that are built already, cargo repeats the warnings that it has stored.
+pub(crate) fn lint(extent: Extent) -> Result<()> {
+    if extent == Extent::Short {
+        return short_builds().into_iter().try_for_each(deny_warnings);
+    }
+    deny_warnings(cargo("build").args(["--all-targets", "--keep-going"]).env(LINT_ONLY, "*"))
+}
+
+/// Returns the commands that build the test programs of the short run, and its example.
+pub(crate) fn short_builds() -> [Run; 2] {
+    [
+        cargo("test").args(["--no-run"]).args(short_run::TARGETS),
+        cargo("build").args(examples::targets(Extent::Short)),
+    ]
+}
+
+fn deny_warnings(cargo: Run) -> Result<()> {
     let line = cargo.line();
     println!("$ {line}");
-    let ended = cargo.args(["--message-format=json"]).showing_errors().capture();
+    let ended = cargo.args(["--quiet", "--message-format=json"]).showing_errors().capture();
     let (Ok(messages) | Err(messages)) = &ended;
     let found = complaints(messages);
     if ended.is_ok() && found.is_empty() {

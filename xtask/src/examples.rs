@@ -12,9 +12,11 @@ type Example = (&'static str, &'static [&'static str]);
 
 const RULES: &str = "benches/peers/testdata/seed-kube-apiserver.yaml";
 
-/// The examples of the default run.
+/// The example of the short run: a repair, a snapshot and a restore on a real etcd.
+const DEMO: &[Example] = &[("demo", &[])];
+
+/// The other examples of CI.
 const SHORT: &[Example] = &[
-    ("demo", &[]),
     ("decide", &["hcp-etcd/tests/data/one-member-lost.json"]),
     ("repair_processes", &[]),
     ("snapshot_inspect", &[]),
@@ -53,12 +55,18 @@ const LONG: &[Example] = &[
 const WITHOUT_SAMPLE: &[&str] = &["any_etcd"];
 
 /// Returns the examples of a run.
-pub(crate) fn of(extent: Extent) -> Vec<Example> {
+fn of(extent: Extent) -> Vec<Example> {
     match extent {
-        Extent::Quick => Vec::new(),
-        Extent::Default => SHORT.to_vec(),
-        Extent::All => [LONG, SHORT].concat(),
+        Extent::Short => DEMO.to_vec(),
+        Extent::Rest => SHORT.to_vec(),
+        Extent::Ci => [DEMO, SHORT].concat(),
+        Extent::All => [LONG, DEMO, SHORT].concat(),
     }
+}
+
+/// Returns the arguments with which cargo builds the examples of a run.
+pub(crate) fn targets(extent: Extent) -> impl Iterator<Item = String> {
+    of(extent).into_iter().map(|(name, _)| format!("--example={name}"))
 }
 
 /// Runs the examples, which must be built. Fails if the tables lack one.

@@ -1,12 +1,14 @@
 //! [`Extent`]: how much `cargo xtask test` runs.
 
-/// The size of a run. Each one contains those before it.
+/// The size of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Extent {
-    /// The tests without servers.
-    Quick,
-    /// What CI runs.
-    Default,
+    /// The tests without Kubernetes, for each edit.
+    Short,
+    /// The tests of CI that [`Self::Short`] lacks.
+    Rest,
+    /// Both parts of CI. `--only` and `--changed` select from these tests.
+    Ci,
     /// Also the long repeats.
     All,
 }
@@ -15,8 +17,8 @@ impl Extent {
     /// The variable that tells the tests about this extent.
     pub(crate) const fn variable(self) -> Option<&'static str> {
         match self {
-            Self::Quick => Some("HCP_TEST_QUICK"),
-            Self::Default => None,
+            Self::Short => Some("HCP_TEST_SHORT"),
+            Self::Rest | Self::Ci => None,
             Self::All => Some("HCP_TEST_ALL"),
         }
     }

@@ -36,6 +36,7 @@ mod results;
 mod rotation;
 mod run;
 mod setup;
+mod short_run;
 mod stages;
 mod suite;
 mod summary;

@@ -61,33 +61,33 @@ pub(crate) struct Context {
 /// All stages. Most of them build all packages with all features, so that they share the compiled crates.
 #[rustfmt::skip]
 pub(crate) const STAGES: &[Stage] = &[
-    Stage { name: "fmt", from: Extent::Default, track: Track::Prepare,
+    Stage { name: "fmt", from: Extent::Short, track: Track::Prepare,
         what: "formatting", run: fmt },
-    Stage { name: "setup", from: Extent::Default, track: Track::Prepare,
-        what: "etcd, Kubernetes, their clients and protoc are there", run: setup },
-    Stage { name: "build", from: Extent::Quick, track: Track::Prepare,
+    Stage { name: "setup", from: Extent::Short, track: Track::Prepare,
+        what: "protoc and the servers of this run are there", run: setup },
+    Stage { name: "build", from: Extent::Short, track: Track::Prepare,
         what: "tests and examples compile", run: build },
-    Stage { name: "faults", from: Extent::Default, track: Track::Servers,
+    Stage { name: "faults", from: Extent::Rest, track: Track::Servers,
         what: "every fault of the fault matrix, on etcd 3.5", run: faults },
-    Stage { name: "test", from: Extent::Quick, track: Track::Servers,
-        what: "unit and integration tests", run: test },
-    Stage { name: "examples", from: Extent::Default, track: Track::Servers,
-        what: "the self-contained examples, once each", run: run_examples },
-    Stage { name: "nodes", from: Extent::Default, track: Track::Servers,
+    Stage { name: "nodes", from: Extent::Rest, track: Track::Servers,
         what: "real kubelets and containers; the long journeys with --all or --only", run: real_nodes },
-    Stage { name: "clippy", from: Extent::Default, track: Track::Background,
-        what: "lints, all targets and features, warnings denied", run: |context| with_protoc(context, compile::lint) },
-    Stage { name: "doctest", from: Extent::Default, track: Track::Background,
+    Stage { name: "test", from: Extent::Short, track: Track::Servers,
+        what: "unit and integration tests", run: test },
+    Stage { name: "examples", from: Extent::Short, track: Track::Servers,
+        what: "the self-contained examples, once each", run: run_examples },
+    Stage { name: "clippy", from: Extent::Short, track: Track::Background,
+        what: "lints with all features, warnings denied", run: |context| with_protoc(context, || compile::lint(context.scope.extent)) },
+    Stage { name: "doctest", from: Extent::Rest, track: Track::Background,
         what: "the examples in the documentation", run: doctest },
-    Stage { name: "api", from: Extent::Default, track: Track::Background,
+    Stage { name: "api", from: Extent::Rest, track: Track::Background,
         what: "every public item and feature of the release is still there; no warnings of rustdoc", run: |context| with_protoc(context, api::compare) },
-    Stage { name: "consumer", from: Extent::Default, track: Track::Background,
+    Stage { name: "consumer", from: Extent::Rest, track: Track::Background,
         what: "the manual's dependency lines and examples compile outside the workspace", run: |context| with_protoc(context, consumer::manual) },
-    Stage { name: "vet", from: Extent::Default, track: Track::Background,
+    Stage { name: "vet", from: Extent::Rest, track: Track::Background,
         what: "lints of the kubelet's Go code", run: vet },
-    Stage { name: "pure-core", from: Extent::Default, track: Track::Background,
+    Stage { name: "pure-core", from: Extent::Rest, track: Track::Background,
         what: "no runtime without features", run: pure },
-    Stage { name: "deny", from: Extent::Default, track: Track::Background,
+    Stage { name: "deny", from: Extent::Rest, track: Track::Background,
         what: "licences, sources and bans of dependencies", run: deny },
     Stage { name: "doc", from: Extent::All, track: Track::Background,
         what: "documentation as HTML, warnings denied", run: doc },
@@ -124,13 +124,17 @@ impl Scope {
     /// so that a smaller run never counts as a larger one.
     fn result_name(&self, name: &str, track: Track) -> String {
         let option = match (name, &self.journey, self.share) {
+            _ if self.extent == Extent::Short => " (short run)".to_owned(),
             _ if track != Track::Servers => String::new(),
             _ if self.changes.is_some() => " --changed".to_owned(),
             ("nodes" | "hypershift", Some(text), _) => format!(" --journey {text}"),
             ("nodes", ..) if !self.has_long_journeys() => " (short)".to_owned(),
             ("nodes" | "hypershift", ..) => String::new(),
             _ if self.extent == Extent::All => " --all".to_owned(),
-            _ if self.extent == Extent::Quick => " --quick".to_owned(),
+            ("test", _, Some(Share(share))) if self.extent == Extent::Rest => {
+                format!(" --rest --share {share}")
+            }
+            _ if self.extent == Extent::Rest => " --rest".to_owned(),
             ("test", _, Some(Share(share))) => format!(" --share {share}"),
             _ => String::new(),
         };
@@ -170,7 +174,7 @@ impl Context {
 
     /// Returns the share of the slow tests, and notes it. `--all` and `--changed` have none.
     fn share(&self) -> Option<Share> {
-        if self.scope.extent != Extent::Default || self.scope.changes.is_some() {
+        if self.scope.extent == Extent::All || self.scope.changes.is_some() {
             return None;
         }
         let Share(share) = self.scope.share.unwrap_or_else(|| Share::of(self.results.commit()));
@@ -245,6 +249,16 @@ impl Context {
         self.programs.get_or_init(build).as_ref().map_err(Clone::clone)
     }
 
+    /// Finds or builds the programs that the tests of this run start.
+    fn assets(&self) -> Result<Folders> {
+        if self.scope.extent != Extent::Short {
+            return self.tools.everything();
+        }
+        let folders = self.tools.with_etcd()?;
+        self.tools.age()?;
+        Ok(folders)
+    }
+
     fn run_program(&self, name: &str, arguments: &[&str], assets: &Folders) -> Result<Verdict> {
         let command = self.programs()?.command(name)?.args(arguments).with_assets(assets);
         command.show("fix the tests that are named above")?;
@@ -258,7 +272,10 @@ fn fmt(_: &Context) -> Result<Verdict> {
 }
 
 fn setup(context: &Context) -> Result<Verdict> {
-    context.tools.everything()?;
+    context.assets()?;
+    if context.scope.extent == Extent::Short {
+        return Ok(Verdict::Passed);
+    }
     context.tools.prometheus(context.scope.extent);
     match context.tools.missing()? {
         [] => Ok(Verdict::Passed),
@@ -267,7 +284,7 @@ fn setup(context: &Context) -> Result<Verdict> {
 }
 
 /// Runs a check that compiles our crates.
-fn with_protoc(context: &Context, check: fn() -> Result<()>) -> Result<Verdict> {
+fn with_protoc(context: &Context, check: impl FnOnce() -> Result<()>) -> Result<Verdict> {
     context.tools.protoc()?;
     check()?;
     Ok(Verdict::Passed)
@@ -359,9 +376,8 @@ fn test(context: &Context) -> Result<Verdict> {
     if context.scope.extent < Extent::All {
         context.notes.leave_out("the full numbers of seeds and cases (--all)".to_owned());
     }
-    if context.scope.extent == Extent::Quick {
-        context.tools.age()?;
-        context.programs()?.run_without_servers(&context.notes)?;
+    if context.scope.extent == Extent::Short {
+        context.programs()?.run(None, &context.assets()?, None, &context.notes)?;
         return Ok(Verdict::Passed);
     }
     let assets = context.tools.everything()?;
@@ -410,7 +426,7 @@ fn run_oracle(context: &Context, name: &str, cases: &str) -> Result<Verdict> {
 
 fn run_examples(context: &Context) -> Result<Verdict> {
     context.programs()?;
-    examples::run(context.scope.extent, &context.tools.everything()?, &context.notes)?;
+    examples::run(context.scope.extent, &context.assets()?, &context.notes)?;
     Ok(Verdict::Passed)
 }
 
@@ -450,14 +466,16 @@ mod tests {
     fn a_smaller_run_has_another_result_than_a_larger_one() {
         let scope =
             |extent| Scope { extent, changes: None, is_named: false, share: None, journey: None };
-        let named = || Scope { is_named: true, ..scope(Extent::Default) };
+        let named = || Scope { is_named: true, ..scope(Extent::Ci) };
         for (scope, name) in [
-            (scope(Extent::Quick), "test --quick"),
-            (scope(Extent::Default), "test"),
+            (scope(Extent::Short), "test (short run)"),
+            (scope(Extent::Short), "clippy (short run)"),
+            (scope(Extent::Rest), "test --rest"),
+            (scope(Extent::Ci), "test"),
             (scope(Extent::All), "test --all"),
             (Scope { share: Some(Share(2)), ..named() }, "test --share 2"),
             (scope(Extent::All), "clippy"),
-            (scope(Extent::Default), "nodes (short)"),
+            (scope(Extent::Ci), "nodes (short)"),
             (scope(Extent::All), "nodes"),
             (named(), "nodes"),
             (Scope { journey: Some("a".to_owned()), ..named() }, "nodes --journey a"),

@@ -1,10 +1,12 @@
 //! The end of `cargo xtask test`: the time of every program and stage, what was left out, and the failures.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use crate::error::{Error, Result};
+use crate::extent::Extent;
 use crate::run::{Ended, Took, processor_time, variable};
 
 /// The result of a stage that did not fail.
@@ -29,6 +31,9 @@ pub(crate) struct Outcome {
 pub(crate) struct Notes {
     programs: Mutex<Vec<String>>,
     left_out: Mutex<BTreeSet<String>>,
+    passed: AtomicUsize,
+    failed: AtomicUsize,
+    ignored: AtomicUsize,
     /// The share of the slow tests, and the command that repeats it.
     pub(crate) share: OnceLock<String>,
 }
@@ -41,6 +46,12 @@ impl Notes {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .push(row(program, ended.took, verdict));
+        // The harness counts a test that leaves the run as passed.
+        let left = ended.output.lines().filter(|line| line.starts_with("LEFT OUT: ")).count();
+        self.passed
+            .fetch_add(count(&ended.output, " passed").saturating_sub(left), Ordering::Relaxed);
+        self.failed.fetch_add(count(&ended.output, " failed"), Ordering::Relaxed);
+        self.ignored.fetch_add(count(&ended.output, " ignored") + left, Ordering::Relaxed);
         for test in ended.output.lines().filter_map(|line| line.strip_prefix("LEFT OUT: ")) {
             self.leave_out(format!("{program}: {test}"));
         }
@@ -57,6 +68,42 @@ impl Notes {
     pub(crate) fn leave_out(&self, what: String) {
         self.left_out.lock().unwrap_or_else(PoisonError::into_inner).insert(what);
     }
+}
+
+/// Returns the number before `word` in the closing line of a test program.
+fn count(output: &str, word: &str) -> usize {
+    let closing = output.lines().rfind(|line| line.starts_with("test result: "));
+    let number = closing.and_then(|line| line.split_once(word)?.0.rsplit(' ').next()?.parse().ok());
+    number.unwrap_or(0)
+}
+
+/// Ends the short run with the number of its tests, and the command for the rest.
+pub(crate) fn print_short(outcomes: &[Outcome], notes: Notes, wall: Duration) {
+    section("left out", notes.left_out.into_inner().unwrap_or_default());
+    let [passed, failed, ignored] =
+        [notes.passed, notes.failed, notes.ignored].map(AtomicUsize::into_inner);
+    let stages = outcomes.iter().map(|Outcome { stage, result, .. }| {
+        format!(
+            "{stage} {}",
+            match result {
+                Ok(Verdict::Passed) => "passed",
+                Ok(Verdict::PassedBefore) => "passed earlier",
+                Ok(Verdict::NotRun(_) | Verdict::Unsupported(_)) => "NOT RUN",
+                Err(_) => "FAILED",
+            }
+        )
+    });
+    let processor = processor_time(std::process::id());
+    let processor = processor.map(|time| format!(", and {} s of processor time", time.as_secs()));
+    section(
+        "summary",
+        [
+            stages.collect::<Vec<_>>().join(", "),
+            format!("tests: {passed} passed, {failed} failed, {ignored} skipped"),
+            format!("time: {} s{}", wall.as_secs(), processor.unwrap_or_default()),
+            "for the tests with Kubernetes, and the rest of CI: cargo xtask test --rest".to_owned(),
+        ],
+    );
 }
 
 /// Prints what was left out, and the times.
@@ -94,7 +141,7 @@ fn row(name: &str, took: Took, verdict: &str) -> String {
 }
 
 /// Prints every failure in full. In CI, a stage that could not run counts as a failure.
-pub(crate) fn print_failures(outcomes: &[Outcome]) -> Result<()> {
+pub(crate) fn print_failures(outcomes: &[Outcome], extent: Extent) -> Result<()> {
     let is_ci = variable("CI").is_some();
     let failed: Vec<_> = outcomes
         .iter()
@@ -113,11 +160,13 @@ pub(crate) fn print_failures(outcomes: &[Outcome]) -> Result<()> {
     for (name, error) in &failed {
         println!("\n--- {name} failed\n{error}");
     }
-    let names: Vec<_> = failed.iter().map(|(name, _)| format!("--only {name}")).collect();
+    // `--only` would add the tests with Kubernetes to a short run.
+    let repeated = failed.iter().filter(|_| extent != Extent::Short);
+    let names: Vec<_> = repeated.map(|(name, _)| format!(" --only {name}")).collect();
     Err(Error::new(
         "cargo xtask test",
         format!("{} of {} stages failed, see above", failed.len(), outcomes.len()),
-        format!("fix them, then run: cargo xtask test {}", names.join(" ")),
+        format!("fix them, then run: cargo xtask test{}", names.concat()),
     ))
 }
 
@@ -129,8 +178,11 @@ mod tests {
     #[test]
     fn a_test_that_leaves_the_run_is_named() {
         let notes = Notes::default();
-        let output = "ok\nLEFT OUT: a (why)\ntest b ... ignored, long\ntest c ... ok";
+        let output = "ok\nLEFT OUT: a (why)\ntest b ... ignored, long\ntest c ... ok\ntest result: ok. 12 passed; 0 failed; 1 ignored";
         notes.ran("hcp/src", &Run::new("echo").args([output]).listen());
+        let counts =
+            [notes.passed, notes.failed, notes.ignored].map(super::AtomicUsize::into_inner);
+        assert_eq!(counts, [11, 0, 2]);
         let named = Vec::from_iter(notes.left_out.into_inner().unwrap());
         assert_eq!(named, ["hcp/src: a (why)", "hcp/src: b (long)"]);
     }

@@ -20,10 +20,13 @@ const NOT_RUN: &str = " was NOT RUN: ";
 #[derive(Debug, Default, PartialEq, Eq, clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Selection {
-    /// Run only the tests that need no servers.
-    #[arg(long, exclusive = true)]
+    /// The same as no option.
+    #[arg(long, exclusive = true, hide = true)]
     pub(crate) quick: bool,
-    /// Also run the long repeats: more seeds, other versions of etcd and Prometheus, features, packages.
+    /// Run the rest of CI: Kubernetes, the fault matrix, real nodes, and the other checks.
+    #[arg(long, conflicts_with_all = ["all", "changed"])]
+    pub(crate) rest: bool,
+    /// Run all of CI, and the long repeats: more seeds, other versions of etcd and Prometheus, features, packages.
     #[arg(long)]
     pub(crate) all: bool,
     /// Run only what the changes since this commit can affect.
@@ -53,12 +56,14 @@ pub(crate) struct Selection {
 
 impl Selection {
     fn extent(&self) -> Extent {
-        if self.quick {
-            Extent::Quick
+        if self.rest {
+            Extent::Rest
         } else if self.all || Extent::All.variable().and_then(variable).is_some() {
             Extent::All
+        } else if self.only.is_empty() && self.changed.is_none() && self.share.is_none() {
+            Extent::Short
         } else {
-            Extent::Default
+            Extent::Ci
         }
     }
 }
@@ -67,7 +72,11 @@ impl Selection {
 pub(crate) fn run(selection: &Selection) -> Result<()> {
     if selection.list {
         for stage in STAGES {
-            let when = if stage.from == Extent::All { " (--all)" } else { "" };
+            let when = match stage.from {
+                Extent::Short => "",
+                Extent::Rest | Extent::Ci => " (--rest)",
+                Extent::All => " (--all)",
+            };
             println!("{:<17} {}{when}", stage.name, stage.what);
         }
         return Ok(());
@@ -90,20 +99,35 @@ pub(crate) fn run(selection: &Selection) -> Result<()> {
             let names: Vec<_> = others.iter().map(|stage| stage.name).collect();
             context.notes.leave_out(format!("stages (see --list): {}", names.join(", ")));
         }
-        run_tracks(&stages, &context)
+        download_crates();
+        run_tracks(&stages, extent, &context)
     } else {
         selected(&selection.only)?.iter().map(|stage| run_here(stage, &context)).collect()
     };
+    if extent == Extent::Short {
+        summary::print_short(&outcomes, context.notes, start.elapsed());
+        return summary::print_failures(&outcomes, extent);
+    }
     summary::print(&outcomes, context.notes, start.elapsed());
     if extent == Extent::All || is_named || selection.resume {
         summary::section("last results", context.results.table()?);
     }
-    summary::print_failures(&outcomes)
+    summary::print_failures(&outcomes, extent)
 }
 
 fn is_part_of(stage: &Stage, extent: Extent) -> bool {
     let lacks_operators = stage.name == "hypershift" && variable("HYPERSHIFT_ASSETS").is_none();
-    stage.from <= extent && !lacks_operators
+    let has_run = stage.name == "fmt" && extent == Extent::Rest;
+    stage.from <= extent && !lacks_operators && !has_run
+}
+
+/// Downloads the dependencies before the build, which would print a line for each crate.
+fn download_crates() {
+    println!("downloading the missing crates");
+    if let Err(why) = Run::cargo(["fetch", "--quiet"]).capture() {
+        // The crates for this platform may be there, so the build decides.
+        eprintln!("warning: `cargo fetch`: {why}");
+    }
 }
 
 /// Returns the named stages. `test` brings `doctest` with it, as `cargo test` does.
@@ -123,16 +147,27 @@ fn selected(names: &[String]) -> Result<Vec<&'static Stage>> {
         .collect())
 }
 
-fn run_tracks(stages: &[&Stage], context: &Context) -> Vec<Outcome> {
+fn run_tracks(stages: &[&Stage], extent: Extent, context: &Context) -> Vec<Outcome> {
     let on = |track| stages.iter().copied().filter(move |stage| stage.track == track);
     thread::scope(|scope| {
         let preparing: Vec<_> =
             on(Track::Prepare).map(|stage| scope.spawn(move || run_here(stage, context))).collect();
         let mut outcomes: Vec<_> = preparing.into_iter().map(join).collect();
-        let background = scope.spawn(|| {
-            on(Track::Background).map(|stage| run_in_background(stage, context)).collect::<Vec<_>>()
+        // The short run only reads the warnings of its build, which needs no other process.
+        let run = if extent == Extent::Short { run_here } else { run_in_background };
+        let background = scope.spawn(move || {
+            on(Track::Background).map(|stage| run(stage, context)).collect::<Vec<_>>()
         });
-        outcomes.extend(on(Track::Servers).map(|stage| run_here(stage, context)));
+        let mut nodes = None;
+        for stage in on(Track::Servers) {
+            // The short journeys on real nodes mostly wait, so the next stages run beside them.
+            if stage.name == "nodes" && extent != Extent::All {
+                nodes = Some(scope.spawn(move || run_here(stage, context)));
+            } else {
+                outcomes.push(run_here(stage, context));
+            }
+        }
+        outcomes.extend(nodes.map(join));
         outcomes.extend(join(background));
         outcomes
     })

@@ -13,7 +13,7 @@ use crate::rotation::{ROTATIONS, Share};
 use crate::run::{Run, shown};
 use crate::setup::Folders;
 use crate::summary::Notes;
-use crate::{compile, examples, lanes};
+use crate::{compile, examples, lanes, short_run};
 
 /// The programs whose ignored tests are long, and belong to `--all`.
 const WITH_LONG_TESTS: [&str; 5] = [
@@ -27,8 +27,6 @@ const WITH_LONG_TESTS: [&str; 5] = [
 const LONG: [&str; 3] = [HOSTED_CLUSTERS, "hcp-runbooks/src", "hcp-nodepool/tests/servers"];
 /// The ends of the names of programs in which all tests need servers.
 const WITH_SERVERS: [&str; 5] = ["/servers", "/hosted_clusters", NODES, FAULTS, HYPERSHIFT];
-/// The unit tests of `hcp-etcd` that run etcd's programs. Unit tests that need an API server leave a quick run by themselves.
-const WITH_ETCD: [&str; 2] = ["grpc::change::tests::", "snapshot::restore::tests::"];
 
 /// A test program, as cargo built it.
 #[derive(Debug, PartialEq)]
@@ -67,17 +65,33 @@ impl Program {
         Ok((list("--include-ignored")?, list("--ignored")?))
     }
 
-    /// Returns the arguments that select a share of the slow tests, and notes the other tests.
-    fn select(&self, share: Option<Share>, notes: &Notes) -> Result<Vec<String>> {
-        let rotation = ROTATIONS.iter().find(|rotation| rotation.program == self.name);
-        let (Some(rotation), Some(share)) = (rotation, share) else { return Ok(Vec::new()) };
+    /// Returns the arguments that select the tests of this extent and share, and notes the tests of
+    /// other shares. Returns `None` if the short run has had all tests.
+    fn select(
+        &self,
+        extent: Extent,
+        share: Option<Share>,
+        notes: &Notes,
+    ) -> Result<Option<Vec<String>>> {
         let (tests, ignored) = self.tests()?;
-        let mut arguments = ["--include-ignored", "--exact"].map(str::to_owned).to_vec();
-        for (test, option) in rotation.left_out(share, &tests, &ignored)? {
-            notes.leave_out(format!("{}: {test} ({option})", self.name));
-            arguments.push(format!("--skip={test}"));
+        let (short, rest) = short_run::split(&self.name, &tests)?;
+        let skipped = match extent {
+            Extent::Short => rest,
+            Extent::Rest if rest.is_empty() => return Ok(None),
+            Extent::Rest => short,
+            Extent::Ci | Extent::All => Vec::new(),
+        };
+        let mut arguments = vec!["--exact".to_owned()];
+        arguments.extend(skipped.iter().map(|test| format!("--skip={test}")));
+        let rotation = ROTATIONS.iter().find(|rotation| rotation.program == self.name);
+        if let (Some(rotation), Some(share)) = (rotation, share) {
+            arguments.push("--include-ignored".to_owned());
+            for (test, option) in rotation.left_out(share, &tests, &ignored)? {
+                notes.leave_out(format!("{}: {test} ({option})", self.name));
+                arguments.push(format!("--skip={test}"));
+            }
         }
-        Ok(arguments)
+        Ok(Some(arguments))
     }
 
     fn command(&self, extent: Extent) -> Run {
@@ -107,10 +121,19 @@ impl Program {
 impl Programs {
     /// Builds the test programs and the examples of this extent, in one pass. [`HYPERSHIFT`] is only linted.
     pub(crate) fn build(extent: Extent) -> Result<Self> {
+        if extent == Extent::Short {
+            let [tests, example] = compile::short_builds();
+            let programs = Self::built_by(tests, extent)?;
+            let names: Vec<_> =
+                programs.built.iter().map(|program| program.name.as_str()).collect();
+            short_run::check_built(&names)?;
+            example.show("fix what the compiler names above")?;
+            return Ok(programs);
+        }
         let cargo = compile::cargo("build")
             .env(compile::LINT_ONLY, "hypershift")
             .args(["--tests"])
-            .args(examples::of(extent).iter().map(|(name, _)| format!("--example={name}")));
+            .args(examples::targets(extent));
         let mut programs = Self::built_by(cargo, extent)?;
         programs.built.retain(|program| program.name != HYPERSHIFT);
         Ok(programs)
@@ -175,7 +198,8 @@ impl Programs {
             self.built.iter().filter(|program| program.name != FAULTS && !program.needs_nodes());
         let (mut etcd, mut others) = (Vec::new(), Vec::new());
         for program in programs {
-            let command = program.command(self.extent).args(program.select(share, notes)?);
+            let Some(selection) = program.select(self.extent, share, notes)? else { continue };
+            let command = program.command(self.extent).args(selection);
             let group = if program.name == ETCD_SERVERS { &mut etcd } else { &mut others };
             group.push((program.name.clone(), command.with_assets(assets)));
         }
@@ -206,27 +230,6 @@ impl Programs {
             }
         }
         Ok(commands)
-    }
-
-    /// Runs the tests that need no servers, and notes the others.
-    pub(crate) fn run_without_servers(&self, notes: &Notes) -> Result<()> {
-        let mut commands = Vec::new();
-        for program in &self.built {
-            let name = program.name.clone();
-            if program.needs_servers() {
-                notes.leave_out(format!("{name} (needs servers)"));
-                continue;
-            }
-            let mut command = program.command(self.extent);
-            if name == "hcp-etcd/src" {
-                for tests in WITH_ETCD {
-                    notes.leave_out(format!("{name}: {tests}* (needs etcd)"));
-                    command = command.args(["--skip", tests]);
-                }
-            }
-            commands.push((name, command));
-        }
-        run_in_lanes([commands], None, notes)
     }
 }
 
@@ -270,7 +273,7 @@ mod tests {
     fn each_test_gets_a_command_that_runs_it_alone() {
         let file = std::env::current_exe().unwrap();
         let built = vec![Program { name: "xtask/src".into(), file, package: ".".into() }];
-        let programs = Programs { built, extent: Extent::Default };
+        let programs = Programs { built, extent: Extent::Ci };
         let tests = programs.each_test("/src", false, &Notes::default()).unwrap();
         let other = "xtask/src: test_programs::tests::only_test_programs_are_run";
         let (_, command) = tests.into_iter().find(|(name, _)| name == other).unwrap();

@@ -17,7 +17,7 @@ use super::access::Access;
 use super::programs::Layout;
 use super::{KubeEnv, PATIENCE};
 use crate::client::POLL;
-use crate::extent::{is_quick_run, leave_out};
+use crate::extent::is_short_run;
 use crate::ports::Ports;
 use crate::server_process::ServerProcess;
 use crate::{Certificate, EtcdCluster, KubeAssets, Pki, TestkitError};
@@ -85,6 +85,10 @@ impl KubeEnvBuilder {
     }
 
     async fn start_servers(self) -> Result<KubeEnv, TestkitError> {
+        if is_short_run() {
+            let why = "the short run has no Kubernetes; list this test in xtask/src/short_run.rs";
+            return Err(TestkitError::Unexpected(why.into()));
+        }
         let began = Instant::now();
         let deadline = began + PATIENCE;
         let assets = KubeAssets::find()?;
@@ -134,15 +138,11 @@ impl KubeEnvBuilder {
     /// developer may skip.
     ///
     /// A skipped test prints a warning, even if the test harness hides the output of tests. If the variable `CI` is
-    /// set, missing programs are an error. A [quick run](is_quick_run) always skips the test.
+    /// set, missing programs are an error.
     ///
     /// # Errors
     /// The errors of [`Self::start`].
     pub async fn start_or_skip(self) -> Result<Option<KubeEnv>, TestkitError> {
-        if is_quick_run() {
-            leave_out("needs an API server");
-            return Ok(None);
-        }
         match self.start().await {
             Ok(env) => Ok(Some(env)),
             Err(error) => skip_unless_ci(error, std::env::var_os("CI").is_some()).map(|()| None),

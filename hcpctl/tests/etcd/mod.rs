@@ -3,7 +3,7 @@
 mod shared;
 mod stateful_set;
 
-use hcp_testkit::{EtcdCluster, is_quick_run, leave_out};
+use hcp_testkit::EtcdCluster;
 
 use super::{ends, hcpctl, json};
 
@@ -36,9 +36,6 @@ fn flags_that_would_be_ignored_are_wrong_usage() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn any_etcd_is_diagnosed_backed_up_and_freed_of_nospace() {
-    if is_quick_run() {
-        return leave_out("it starts etcd");
-    }
     let cluster = EtcdCluster::builder().quota_bytes(8 << 20).start().await.unwrap();
     let url = &cluster.declared(0).client_url;
     let tls = cluster.client_tls().unwrap();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hcp_testkit::{EtcdCluster, eventually, is_quick_run, leave_out};
+use hcp_testkit::{EtcdCluster, eventually};
 use serde_json::json;
 
 use crate::{ends, hcpctl};
@@ -29,9 +29,6 @@ fn run(cluster: &EtcdCluster, line: &str, code: i32) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_user_logs_in_and_is_told_what_cannot_be_checked() {
-    if is_quick_run() {
-        return leave_out("it starts etcd");
-    }
     let cluster = EtcdCluster::builder().arg("--bcrypt-cost=4").start().await.unwrap();
     let mut admin = cluster.client(0).await.unwrap();
     for user in ["root", "viewer"] {
@@ -71,9 +68,6 @@ async fn a_user_logs_in_and_is_told_what_cannot_be_checked() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_objects_of_one_tenant_are_read_by_its_prefix() {
-    if is_quick_run() {
-        return leave_out("it starts etcd");
-    }
     let cluster = EtcdCluster::builder().members(1).start().await.unwrap();
     let mut writer = cluster.client(0).await.unwrap();
     let run = |line: &str, code| run(&cluster, &format!("backup {line}"), code);
@@ -100,9 +94,6 @@ async fn the_objects_of_one_tenant_are_read_by_its_prefix() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_goes_on_without_a_member_that_cannot_be_compared_and_names_it() {
-    if is_quick_run() {
-        return leave_out("it starts etcd");
-    }
     let cluster = EtcdCluster::builder().with_peer_proxies().start().await.unwrap();
     let behind = cluster.follower().await.unwrap();
     let mut writer = cluster.client(cluster.leader().await.unwrap()).await.unwrap();

@@ -8,8 +8,8 @@ use crate::help::{self, Argument, Help};
 
 /// The flags of other programs that the text of a page names without their program.
 const FOREIGN_FLAGS: &str = "--changed --config-file --data-dir --discovery --discovery-srv --force \
-    --force-new-cluster --initial-cluster --initial-cluster-state --metrics-set \
-    --monitoring-dashboards --no-default-features --package --private-platform --quick \
+    --force-new-cluster --initial-cluster --initial-cluster-state --list --metrics-set \
+    --monitoring-dashboards --no-default-features --package --private-platform --rest \
     --registry-overrides --show-managed-fields --shutdown-delay-duration --txt-owner-id --wal-dir";
 
 #[test]

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use hcp_testkit::manual::{Call, Page};
-use hcp_testkit::{EtcdCluster, find_asset, is_quick_run, leave_out};
+use hcp_testkit::{EtcdCluster, find_asset};
 use regex::Regex;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -47,9 +47,6 @@ fn commands_on_files_print_what_the_pages_show() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_on_etcd_print_what_the_pages_show() {
-    if is_quick_run() {
-        return leave_out("it starts etcd");
-    }
     let cluster = EtcdCluster::builder().start().await.unwrap();
     let sample = Session::with_etcd(&cluster);
     fill_store(&sample, &cluster).await;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use fastrand::Rng;
-use hcp_testkit::{EtcdAssets, is_quick_run, leave_out, repeats};
+use hcp_testkit::{EtcdAssets, repeats};
 
 use super::{IDENTITY, SIGNING, SNAPSHOT, Store, TRUSTED, snapshot, stem};
 
@@ -29,9 +29,6 @@ fn damage(file: &Path, other: &Path, random: &mut Rng) -> bool {
 
 #[test]
 fn no_command_succeeds_on_data_that_it_has_not_read_and_the_others_restore() {
-    if is_quick_run() {
-        return leave_out("it starts etcd");
-    }
     let etcd = EtcdAssets::find().unwrap().etcd;
     let programs = format!("--programs {}", etcd.parent().unwrap().display());
     for seed in 0..repeats(16, 400) {

@@ -5,7 +5,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use hcp_testkit::{EtcdAssets, eventually, is_quick_run, leave_out};
+use hcp_testkit::{EtcdAssets, eventually};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::{IDENTITY, SNAPSHOT, Store};
@@ -18,9 +18,6 @@ fn runs(pid: &str) -> bool {
 
 #[tokio::test]
 async fn a_signal_during_a_drill_leaves_nothing_behind() {
-    if is_quick_run() {
-        return leave_out("it starts etcdutl");
-    }
     let store = Store::empty();
     store.import(&format!("{SNAPSHOT} {}", store.recipients()));
     for (signals, is_nohup, code) in [

@@ -257,8 +257,6 @@ fn planned<S: Modelled>(serving: World) -> Run<S> {
 }
 
 fn assert_promises<S: Modelled>(planned: &Run<S>, scenarios: u64, meddler: Option<Meddler<S>>) {
-    // With fewer seeds, each fault must still meet each effect; see below.
-    let scenarios = if hcp_testkit::is_quick_run() { scenarios / 10 } else { scenarios };
     let starts = starts(planned);
     let mut struck = HashSet::new();
     let mut failures: Vec<_> = (0..scenarios)
