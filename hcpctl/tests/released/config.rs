@@ -74,3 +74,17 @@ fn the_keys_of_0_1_1_keep_their_meaning() {
     assert_eq!((&*proxy.operator_namespace, proxy.interval.as_secs()), ("operators", 50));
     assert!(proxy.prometheus2 && proxy.port_forward);
 }
+
+#[test]
+fn the_keys_of_0_1_2_keep_their_meaning() {
+    let config = Config::read("tests/data/released/config-ab1d8fa4.yaml").unwrap();
+    assert!(config.store.unwrap().require_encryption);
+    assert_eq!((config.inside.check, config.inside.interval.as_secs()), (false, 1200));
+    let standby = config.standby.unwrap();
+    assert_eq!(standby.schedule, Schedule::every(Duration::from_secs(6 * 3600)));
+    assert_eq!(standby.except, ["clusters/old"]);
+    assert_eq!(standby.max_data_loss, Some(Duration::from_secs(7200)));
+    assert_eq!(config.repairs[0].advance_within, Some(Duration::from_secs(540)));
+    assert_eq!(config.backups[0].whole_after_changes, Some(Duration::from_secs(900)));
+    assert_eq!(config.backups[0].continuous_period, Some(Duration::from_secs(7)));
+}
