@@ -61,7 +61,7 @@
 //! | `schemars` | no | `JsonSchema` for `StoreConfig`, `BackupSummary` and `Access`, as a CRD needs it |
 //!
 //! Without features, this crate does not depend on tokio. All features but `schemars` build on
-//! `grpc`, which needs `protoc` (Debian: `protobuf-compiler`).
+//! `grpc`, which needs `protoc` (Debian: `protobuf-compiler libprotobuf-dev`).
 //!
 //! The crates in public signatures are re-exported, so that their versions match: `jiff`, `tokio`,
 //! `tokio_util`, `futures_util`, `rustls`, `prometheus_client`, `schemars` and `k8s_openapi`. The
