@@ -31,9 +31,12 @@ pub(crate) fn lint(extent: Extent) -> Result<()> {
 
 /// Returns the commands that build the test programs of the short run, and its example.
 pub(crate) fn short_builds() -> [Run; 2] {
+    // Without the test programs, cargo would give the dependencies of macros another profile, and
+    // compile nearly everything again.
+    let tests = short_run::TARGETS.into_iter().filter(|target| target.starts_with("--test="));
     [
         cargo("test").args(["--no-run"]).args(short_run::TARGETS),
-        cargo("build").args(examples::targets(Extent::Short)),
+        cargo("build").args(tests).args(examples::targets(Extent::Short)),
     ]
 }
 

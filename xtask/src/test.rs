@@ -20,7 +20,7 @@ const NOT_RUN: &str = " was NOT RUN: ";
 #[derive(Debug, Default, PartialEq, Eq, clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Selection {
-    /// The same as no option.
+    /// Select the short run, which is the default.
     #[arg(long, exclusive = true, hide = true)]
     pub(crate) quick: bool,
     /// Run the rest of CI: Kubernetes, the fault matrix, real nodes, and the other checks.
