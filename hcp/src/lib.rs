@@ -131,10 +131,8 @@ pub use schemars;
 #[cfg(feature = "runtime")]
 pub use {prometheus_client, tokio, tokio_util};
 
-#[cfg(any(feature = "runtime", all(feature = "dump", feature = "runbooks")))]
-use hcp_runbooks::internal::causes;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
-use hcp_runbooks::internal::pool_diagnosis;
+use hcp_runbooks::internal::{causes, pool_diagnosis};
 #[cfg(feature = "runtime")]
 use hcp_runbooks::internal::{etcd_key, hosted_api, kubeconfig, quantity, run_id, selector, table};
 
