@@ -163,7 +163,7 @@ async fn a_proof_comes_by_watch_when_the_operators_act() {
         proof = wait_paused(&client, &target, &expectation, &options, now) => proof.unwrap(),
         () = operator.run() => unreachable!("the operators never end"),
     };
-    assert_eq!(proof.hosted_cluster(), "clusters/one");
+    assert_eq!(proof.hosted_cluster(), "watched/one");
 }
 
 #[tokio::test]
