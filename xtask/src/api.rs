@@ -53,6 +53,7 @@ pub(crate) fn compare() -> Result<()> {
         let file = root().join(format!("xtask/api/{name}.txt"));
         let released = fs::read_to_string(&file).map_err(failed(&file, "restore it with git"))?;
         let gone = missing(&released, present)
+            .filter(|line| !is_proved_by_consumer(line))
             .filter(|line| !paths.translate(line).iter().any(is_anywhere));
         lost.extend(gone.map(|line| format!("{name}: {line}")));
     }
@@ -65,6 +66,14 @@ pub(crate) fn compare() -> Result<()> {
         cause,
         "bring them back, and deprecate them; see docs/COMPATIBILITY.md",
     ))
+}
+
+/// Returns `true` for `Send` or `Sync` of a type that the stage `consumer` checks with the compiler.
+/// rustdoc does not list these traits for a hidden type.
+fn is_proved_by_consumer(line: &str) -> bool {
+    let path = line.strip_prefix("impl Send for ").or_else(|| line.strip_prefix("impl Sync for "));
+    let consumer = include_str!("../consumer/lib.rs");
+    path.is_some_and(|path| consumer.contains(&format!("\n    is_send_and_sync::<{path}>();")))
 }
 
 fn rustdoc_file(package: &str) -> PathBuf {
