@@ -1,4 +1,4 @@
-//! Helpers that this crate shares with `hcp`. They are no public API, and can change in any version.
+//! Helpers that this crate shares with `hcp`. Any version can change these helpers.
 #![allow(clippy::must_use_candidate, reason = "only our own crates call these functions")]
 
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
