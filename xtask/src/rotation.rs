@@ -1,4 +1,4 @@
-//! [`Share`]: the part of the slow tests that a default run has. The commit chooses it.
+//! [`Share`]: the part of the slow tests that CI runs. The commit chooses it.
 
 use crate::error::{Error, Result};
 use crate::program_names::HOSTED_CLUSTERS;
