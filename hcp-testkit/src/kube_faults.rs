@@ -56,6 +56,8 @@ pub enum Harm {
     Status(u16),
     /// No answer ever comes.
     Hang,
+    /// S3 refuses the request with this status and error code.
+    S3(u16, &'static str),
 }
 
 /// Counts the faults of one client.
@@ -250,12 +252,12 @@ impl<F: FnMut(&KubeCall) -> Option<KubeFault>> Script<F> {
 }
 
 /// Waits for the answer of a server, and harms the request before or after that. `refusal` makes the answer with a status code.
-pub(crate) async fn strike<T>(
+pub(crate) async fn strike<B: From<Vec<u8>>>(
     fault: Option<KubeFault>,
     hangs: &Notify,
-    refusal: fn(u16) -> Result<T, BoxError>,
-    answer: impl Future<Output = Result<T, BoxError>>,
-) -> Result<T, BoxError> {
+    refusal: fn(u16) -> Result<Response<B>, BoxError>,
+    answer: impl Future<Output = Result<Response<B>, BoxError>>,
+) -> Result<Response<B>, BoxError> {
     if let Some(KubeFault::Before(harm)) = fault
         && let Some(harmed) = harm.strike(hangs, refusal).await
     {
@@ -272,14 +274,20 @@ pub(crate) async fn strike<T>(
 
 impl Harm {
     /// Returns what the client gets instead of an answer, or `None` after a delay. An error breaks the connection.
-    async fn strike<T>(
+    async fn strike<B: From<Vec<u8>>>(
         self,
         hangs: &Notify,
-        refusal: fn(u16) -> Result<T, BoxError>,
-    ) -> Option<Result<T, BoxError>> {
+        refusal: fn(u16) -> Result<Response<B>, BoxError>,
+    ) -> Option<Result<Response<B>, BoxError>> {
         match self {
             Self::Lost => Some(Err(io::Error::from(io::ErrorKind::ConnectionReset).into())),
             Self::Status(code) => Some(refusal(code)),
+            Self::S3(status, code) => {
+                let xml = format!(
+                    "<Error><Code>{code}</Code><Message>refused by the test</Message></Error>"
+                );
+                Some(refusal(status).map(|answer| answer.map(|_| xml.into_bytes().into())))
+            }
             Self::Delay(delay) => {
                 sleep(delay).await;
                 None

@@ -113,6 +113,7 @@ pub use kube_faults::{
 pub use pki::{Certificate, Pki};
 #[cfg(feature = "kube")]
 pub use played_nodes::PlayedNodes;
+pub use ports::Ports;
 #[cfg(feature = "kube")]
 pub use prometheus::{Prometheus, PrometheusProgram, PrometheusSample, PrometheusSeries};
 pub use proxy::PeerProxies;

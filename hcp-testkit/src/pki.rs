@@ -5,6 +5,7 @@ use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+use hcp_etcd::jiff::Timestamp;
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, date_time_ymd,
@@ -36,6 +37,7 @@ pub struct Certificate {
 enum Validity {
     Now,
     Expired,
+    Until(Timestamp),
 }
 
 impl Pki {
@@ -110,6 +112,18 @@ impl Pki {
         self.issue(common_name, common_name, Some("kubernetes"), names, Validity::Now)
     }
 
+    /// Issues a server certificate that expires at this time.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if files cannot be written.
+    pub fn server_cert_until(
+        &self,
+        member: &str,
+        end: Timestamp,
+    ) -> Result<Certificate, TestkitError> {
+        self.issue(&format!("{member}-ending"), member, None, &sans(member), Validity::Until(end))
+    }
+
     /// Issues a server certificate that expired in 2021.
     ///
     /// # Errors
@@ -158,6 +172,8 @@ impl Pki {
         if matches!(validity, Validity::Expired) {
             params.not_before = date_time_ymd(2020, 1, 1);
             params.not_after = date_time_ymd(2021, 1, 1);
+        } else if let Validity::Until(end) = validity {
+            params.not_after = date_time_ymd(1970, 1, 1) + end.as_duration().unsigned_abs();
         }
         let key = KeyPair::generate()?;
         let signed = params.signed_by(&key, &self.issuer)?;

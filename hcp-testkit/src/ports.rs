@@ -15,14 +15,17 @@ const RANGE: Range<u16> = 20_000..32_000;
 
 /// The reserved ports of a cluster.
 #[derive(Debug, Default)]
-pub(crate) struct Ports {
+pub struct Ports {
     claims: Vec<File>,
     next: Option<u16>,
 }
 
 impl Ports {
     /// Reserves a port on which nobody listens.
-    pub(crate) fn claim(&mut self) -> Result<u16, TestkitError> {
+    ///
+    /// # Errors
+    /// [`TestkitError`] if no port is free.
+    pub fn claim(&mut self) -> Result<u16, TestkitError> {
         let dir = claims_dir();
         fs::create_dir_all(&dir).map_err(TestkitError::io("make a directory", &dir))?;
         for _ in RANGE {

@@ -144,7 +144,13 @@ impl RealNodes {
     /// [`TestkitError`] if the node is unknown, or the volume exists.
     pub async fn add_volume(&self, node: &str, name: &str) -> Result<PathBuf, TestkitError> {
         self.script.run(&["volume", self.known(node)?, name]).await?;
-        Ok(self.script.dir().join(node).join("lib/volumes").join(name))
+        Ok(self.directory(node).join("lib/volumes").join(name))
+    }
+
+    /// Returns the files of a node: `manifests` has its static pods, and `lib` is its `/var/lib`.
+    #[must_use]
+    pub fn directory(&self, node: &str) -> PathBuf {
+        self.script.dir().join(node)
     }
 
     /// Limits or enlarges a volume. The first call must come before a pod uses it. The data are in
