@@ -8,6 +8,8 @@
 //! | repair a cluster once | [`recovery::Executor`], with your [`recovery::MemberControl`] |
 //! | watch or repair it for as long as your program runs | [`Monitor`] |
 //! | reach the etcd of a hosted cluster | [`kube::HostedEtcd`] |
+//! | back up, record and drill an etcd for months | [`backup::Protector`] |
+//! | restore it | [`backup::HostRestore`], [`kube::SetRestore`] |
 //! | take, verify and restore backups | [`backup::BackupStore`]; on a schedule, [`backup::Backups`] |
 //! | record changes for point-in-time recovery | [`backup::Recorder`] |
 //! | verify a snapshot | [`snapshot::verify`] |
@@ -124,14 +126,14 @@ pub use diagnosis::{
 };
 #[cfg(feature = "grpc")]
 pub use grpc::{
-    Client, ClientError, ClientOptions, DiscoveryError, FailedEndpoint, HealthCheck, SavedSnapshot,
-    Secret, ServerVerifier, Tls, TlsError, Write,
+    Client, ClientError, ClientOptions, DiscoveryError, FailedEndpoint, HealthCheck, OtherCluster,
+    SavedSnapshot, Secret, ServerVerifier, Tls, TlsError, Write,
 };
 pub use health::Observation;
 #[cfg(feature = "metrics")]
 pub use metrics::EtcdMetrics;
 #[cfg(feature = "grpc")]
-pub use monitor::{Monitor, MonitorConfig, NoControl};
+pub use monitor::{Acceptor, Monitor, MonitorConfig, NoControl};
 pub use quorum::{Quorum, Role, Seat, quorum_size};
 #[cfg(feature = "grpc")]
 pub use report::Report;

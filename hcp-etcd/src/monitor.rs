@@ -3,6 +3,7 @@
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -10,13 +11,13 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, info_span, warn};
 
-use crate::diagnosis::{ClusterState, Diagnosis, DiagnosisPolicy, MemberDiagnosis};
+use crate::diagnosis::{ClusterState, Diagnosis, DiagnosisPolicy, MemberDiagnosis, Warning};
 use crate::health::{Observation, ProcessObservation};
 #[cfg(feature = "metrics")]
 use crate::metrics::ClusterMetrics;
 use crate::recovery::{
-    Action, ClusterApi, ControlAction, ControlError, Depth, Executor, MemberControl, Plan,
-    Progress, Replaceable, Turn,
+    Action, ApiError, ClusterApi, ControlAction, ControlError, Depth, Executor, MemberControl,
+    Plan, Progress, Replaceable, Turn,
 };
 use crate::report::Report;
 use crate::topology::MemberName;
@@ -64,6 +65,27 @@ pub struct Monitor<A, C = NoControl> {
     config: MonitorConfig,
     board: Board,
     listener: Box<dyn Fn(&Plan) + Send + Sync>,
+    acceptor: Acceptor,
+}
+
+/// Tells a running [`Monitor`] that the cluster is right as it answers now; cheap to clone.
+#[derive(Debug, Clone, Default)]
+pub struct Acceptor(Arc<AtomicBool>);
+
+impl Acceptor {
+    /// Ends `history-lost`, and forgets the removed members of a discovered cluster, at the next
+    /// probe with a quorum. [`Executor::accept_cluster`] describes the effect on repairs.
+    pub fn accept(&self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+/// The facts from which the warnings between two comparisons are made.
+#[derive(Default)]
+struct Outlook {
+    /// etcd 3.5 tells its quota only during a comparison.
+    quota: Option<u64>,
+    certificates: Vec<Warning>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -123,7 +145,14 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
             #[cfg(feature = "metrics")]
             metrics: None,
         };
-        Self { executor, mode, config: MonitorConfig::default(), board, listener: Box::new(|_| ()) }
+        Self {
+            executor,
+            mode,
+            config: MonitorConfig::default(),
+            board,
+            listener: Box::new(|_| ()),
+            acceptor: Acceptor::default(),
+        }
     }
 
     /// Calls `listener` with each plan whose first step this replica has carried out.
@@ -161,6 +190,12 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
         self.board.reports.subscribe()
     }
 
+    /// Returns the handle with which you accept the cluster while this monitor runs, for example after a restore.
+    #[must_use]
+    pub fn acceptor(&self) -> Acceptor {
+        self.acceptor.clone()
+    }
+
     /// Probes the cluster once, without a comparison of the members' contents. Changes nothing.
     pub async fn report(mut self) -> Report {
         report_of(self.look(Depth::Status).await)
@@ -179,6 +214,7 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
         let mut unproved = false;
         let mut was_unverified = false;
         let mut window = crate::diagnosis::PerformanceWindow::default();
+        let mut outlook = Outlook::default();
         loop {
             let began = Instant::now();
             let is_due = compared.is_none_or(|at| at.elapsed() >= self.config.compare_every);
@@ -187,10 +223,18 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
                 () if unproved || began >= whole => Depth::Everyone,
                 () => Depth::Followers,
             };
-            let mut turn = tokio::select! {
-                biased;
-                () = stop.cancelled() => break,
-                turn = self.turn(depth) => turn,
+            let turning = async {
+                let followed = Box::pin(self.follow()).await;
+                let mut turn = self.turn(depth).await;
+                if is_due {
+                    outlook.certificates =
+                        self.executor.api.expiring_certificates(&turn.diagnosis).await;
+                }
+                turn.diagnosis.warnings = outlook.warnings(&turn.diagnosis);
+                (turn, followed.err())
+            };
+            let Some((mut turn, unfollowed)) = stop.run_until_cancelled(turning).await else {
+                break;
             };
             turn.diagnosis.performance = window.observe(&turn.observation);
             if is_due {
@@ -219,13 +263,25 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
             } else {
                 varied(self.config.interval, &mut random).saturating_sub(took)
             };
-            self.board.show(report_of(turn), took);
+            let mut report = report_of(turn);
+            report.problem = unfollowed.map(|error| error.message).or(report.problem);
+            self.board.show(report, took);
             tokio::select! {
                 () = stop.cancelled() => break,
                 () = tokio::time::sleep(pause) => {}
             }
         }
         Box::pin(self.executor.release()).await;
+    }
+
+    /// Takes over changes of the member list, and a person's acceptance.
+    async fn follow(&mut self) -> Result<(), ApiError> {
+        let is_accepted = self.acceptor.0.swap(false, Ordering::Relaxed);
+        let followed = self.executor.api.follow_members(is_accepted).await;
+        if is_accepted && self.executor.accept_cluster().await.is_err() {
+            self.acceptor.accept();
+        }
+        followed
     }
 
     async fn turn(&mut self, depth: Depth) -> Turn {
@@ -262,6 +318,17 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
             turn.problem = None;
         }
         turn
+    }
+}
+
+impl Outlook {
+    fn warnings(&mut self, diagnosis: &Diagnosis) -> Vec<Warning> {
+        let told = diagnosis.members.iter().filter_map(|member| member.space?.quota);
+        self.quota = told.min().or(self.quota);
+        Warning::of_space(diagnosis, self.quota)
+            .into_iter()
+            .chain(self.certificates.clone())
+            .collect()
     }
 }
 

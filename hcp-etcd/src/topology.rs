@@ -268,6 +268,14 @@ impl EtcdUrl {
     }
 }
 
+impl FromStr for MemberName {
+    type Err = TopologyError;
+
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
+        Self::new(name)
+    }
+}
+
 impl FromStr for EtcdUrl {
     type Err = TopologyError;
 

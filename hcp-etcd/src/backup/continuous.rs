@@ -10,6 +10,8 @@ mod clock_watch;
 pub(super) mod coverage;
 mod end;
 mod etcd;
+pub(super) mod last_proof;
+mod members;
 #[cfg(test)]
 mod model;
 mod moment;
@@ -23,4 +25,6 @@ pub(super) mod trail;
 
 pub use self::changes::{ChangeKind, Changes, RecordedChange};
 pub use self::moment::{Folded, Moment, Recorded, SegmentCheck, Span, UnprovedSeam, Unusable};
+#[cfg(feature = "metrics")]
+pub(super) use self::recorder::{PERIODS, usable_period};
 pub use self::recorder::{Recorder, Recording};

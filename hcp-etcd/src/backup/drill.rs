@@ -118,6 +118,27 @@ impl BackupStore {
     }
 }
 
+impl BackupStore {
+    /// Returns the reason why no drill of this store's backups can run here, with its remedy.
+    #[cfg(feature = "metrics")]
+    pub(super) async fn check_drills(&self) -> Result<(), String> {
+        if self.codec.for_snapshots().is_encrypted() && !self.codec.has_identities() {
+            return Err("the backups are encrypted; give the store the private key".to_owned());
+        }
+        for (name, argument) in [("etcd", "--version"), ("etcdutl", "version")] {
+            let program = self.programs.join(name);
+            let starting = spawn_blocking(move || {
+                let started = Command::new(&program).arg(argument).stdin(Stdio::null()).output();
+                started
+                    .map(drop)
+                    .map_err(|error| format!("{}: {error}; {NO_ETCD}", program.display()))
+            });
+            starting.await.map_err(|panic| panic.to_string())??;
+        }
+        Ok(())
+    }
+}
+
 impl Server {
     fn start(program: &Path, scratch: &Scratch, quota: u64) -> io::Result<Self> {
         let directory = scratch.path();

@@ -12,7 +12,9 @@ use crate::transient;
 
 use super::imported::ImportProblem;
 use super::listing::{Flaw, Flawed};
-use super::source::can_pass;
+use super::loss::Loss;
+use super::restore::RestoreRefusal;
+use super::source::{can_pass, is_shut_out};
 
 // `BackupError::Store` cannot get another field, so the end of its reason has the kind of failure.
 pub(super) const DENIED: &str = " (access denied)";
@@ -214,6 +216,12 @@ pub enum BackupError {
     )]
     #[non_exhaustive]
     EncryptionRequired,
+    /// The newest data in the store are from after a loss, so there is no default.
+    #[error("{0}; name the data that you want, or accept the loss")]
+    DataLost(Box<Loss>),
+    /// A restore does not begin, or cannot go on with these arguments.
+    #[error(transparent)]
+    Refused(Box<RestoreRefusal>),
 }
 
 impl BackupError {
@@ -238,6 +246,8 @@ impl BackupError {
             | Self::Drill { .. }
             | Self::NewerFormat { .. }
             | Self::NewestInDoubt(_)
+            | Self::DataLost(_)
+            | Self::Refused(_)
             | Self::Signature { .. }
             | Self::NotRecorded { .. }
             | Self::OtherHistory { .. }
@@ -247,6 +257,24 @@ impl BackupError {
             | Self::EncryptionRequired
             | Self::Key { .. }
             | Self::Import { .. } => false,
+        }
+    }
+
+    /// Returns `true` if only other settings, credentials or permissions can help. An etcd or a
+    /// store that is down, damaged or full can recover without a change of this program.
+    #[must_use]
+    pub fn is_fatal(&self) -> bool {
+        match self {
+            Self::Config(_) | Self::EncryptionRequired | Self::NameInUse { .. } => true,
+            Self::Store { .. } => !self.is_retryable(),
+            Self::Untrusted { reason, .. } => is_shut_out(reason),
+            Self::File { source, .. } => matches!(
+                source.kind(),
+                io::ErrorKind::PermissionDenied
+                    | io::ErrorKind::ReadOnlyFilesystem
+                    | io::ErrorKind::NotFound
+            ),
+            _ => self.is_forbidden(),
         }
     }
 

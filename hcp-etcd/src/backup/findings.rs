@@ -49,7 +49,11 @@ pub struct StoreTrial {
 impl fmt::Display for Checked {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}  was read, and is unaltered", self.backup.id().escape_debug())?;
-        self.unchecked.iter().try_for_each(|check| write!(f, "; not checked: {check}"))
+        self.unchecked.iter().try_for_each(|check| write!(f, "; not checked: {check}"))?;
+        self.backup
+            .open_loss()
+            .iter()
+            .try_for_each(|loss| write!(f, "\n  WARNING: taken after a loss: {loss}"))
     }
 }
 

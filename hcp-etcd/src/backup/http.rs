@@ -6,7 +6,7 @@ use std::time::Duration;
 use std::{fmt, io, iter};
 
 use async_trait::async_trait;
-use hyper::{Method, Uri};
+use hyper::{Method, StatusCode, Uri};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
@@ -188,7 +188,22 @@ impl HttpService for Http {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let mut outage = Outage::default();
         loop {
-            let answer = self.send(&request).await;
+            let answer = match self.send(&request).await {
+                // `object_store` would repeat this request for half a minute.
+                Ok(answer) if answer.status() == StatusCode::NOT_IMPLEMENTED => {
+                    let problem = "the server does not implement this request; status code: 501";
+                    return Err(HttpError::new_boxed(HttpErrorKind::Unknown, problem.into()));
+                }
+                Ok(answer) if matches!(answer.status().as_u16(), 400 | 409) => {
+                    let (head, body) = answer.into_parts();
+                    let body = body.bytes().await?;
+                    if is_transient_refusal(&body) && outage.pause().await {
+                        continue;
+                    }
+                    return Ok(HttpResponse::from_parts(head, body.into()));
+                }
+                answer => answer,
+            };
             let may_pass = match &answer {
                 Ok(answer) => matches!(answer.status().as_u16(), 429 | 500 | 502..=504),
                 Err(error) => error.kind() == RETRY,
@@ -198,6 +213,14 @@ impl HttpService for Http {
             }
         }
     }
+}
+
+/// Returns `true` if S3 asks for the same request again, although its status blames the client.
+fn is_transient_refusal(body: &[u8]) -> bool {
+    let body = String::from_utf8_lossy(body);
+    ["RequestTimeout", "ConditionalRequestConflict", "OperationAborted"]
+        .iter()
+        .any(|code| body.contains(&format!("<Code>{code}<")))
 }
 
 /// Returns `true` if the request sends a part of a backup, or ends an upload.

@@ -109,6 +109,9 @@ pub enum ImportProblem {
     /// A tar file is cut or damaged.
     #[error("this tar file cannot be unpacked ({0}); if it is cut or damaged, fetch it again")]
     BrokenTar(io::Error),
+    /// The file may be intact, but a machine with another byte order has written it.
+    #[error("{0}; restore it with etcdutl on a machine of that kind")]
+    Unsupported(Box<SnapshotError>),
 }
 
 impl Default for ImportOptions {
@@ -123,15 +126,22 @@ impl Default for ImportOptions {
     }
 }
 
-impl fmt::Display for Imported {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (kind, checks) = match self.kind {
-            ImportedKind::Snapshot => ("snapshot", "digest and structure checked"),
-            ImportedKind::RawDatabase => (
+impl ImportedKind {
+    /// Returns the name of this kind, and the checks that it allows.
+    pub(super) const fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Snapshot => ("snapshot", "digest and structure checked"),
+            Self::RawDatabase => (
                 "raw database",
                 "structure checked, but it has no digest, and can lack writes that are only in the WAL",
             ),
-        };
+        }
+    }
+}
+
+impl fmt::Display for Imported {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (kind, checks) = self.kind.words();
         write!(f, "imported at {} from a {kind}", whole_seconds(self.at))?;
         self.archive.iter().try_for_each(|archive| write!(f, " in a {archive} file"))?;
         write!(f, ": {checks}; not compared with other members")

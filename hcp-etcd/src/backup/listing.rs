@@ -5,6 +5,7 @@ use std::fmt;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::loss::Acceptance;
 use super::{Backup, BackupError};
 use crate::time::whole_seconds;
 
@@ -20,6 +21,7 @@ pub struct Listing {
     /// not read.
     #[doc(hidden)]
     pub unread: usize,
+    pub(super) acceptance: Option<Acceptance>,
 }
 
 /// A manifest that cannot be read, or whose backup has lost a file or has a time in the future.
@@ -74,13 +76,17 @@ impl Listing {
     /// Returns the newest backup, or `None` if the store has no manifest for the cluster.
     ///
     /// # Errors
-    /// [`BackupError::NewestInDoubt`] if a flawed entry may be newer. A person must then name a backup.
+    /// [`BackupError::NewestInDoubt`] if a flawed entry may be newer, and [`BackupError::DataLost`] if the newest backup
+    /// is from after a loss of data. A person must then name a backup.
     pub fn newest(&self) -> Result<Option<&Backup>, BackupError> {
         let first = self.backups.first();
         let mut flawed = self.flawed.iter();
         match flawed.find(|entry| first.is_none_or(|first| entry.may_be_newer_than(first))) {
             Some(entry) => Err(BackupError::NewestInDoubt(Box::new(entry.clone()))),
-            None => Ok(first),
+            None => match first.and_then(Backup::open_loss) {
+                Some(loss) => Err(BackupError::DataLost(Box::new(loss.clone()))),
+                None => Ok(first),
+            },
         }
     }
 }

@@ -17,6 +17,7 @@ use super::BackupError;
 use super::codec::Encoding;
 use super::continuous::Folded;
 use super::imported::Imported;
+use super::loss::Loss;
 
 /// The highest format that this version knows. Raise it if an older version would misread a manifest.
 const FORMAT: u32 = 2;
@@ -28,6 +29,9 @@ pub(super) const STEM: &str = "%Y%m%dT%H%M%S%.3fZ";
 const ATTACHMENT: &str = "json.age";
 /// The extension of a manifest's signature.
 pub(super) const SIGNATURE: &str = "minisig";
+/// The name of a snapshot that is read from a file of this machine. No stored file has it.
+pub(super) const LOCAL_FILE: &str = "file.db";
+
 /// The greatest difference between two clocks that count as right, as for S3.
 const CLOCKS_DIFFER: Duration = Duration::from_secs(15 * 60);
 
@@ -77,6 +81,9 @@ pub struct Backup {
     /// The origin and the proof of a backup that was folded from segments. It counts as imported, too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folded: Option<Box<Folded>>,
+    /// The loss of data that this backup comes after. See [`open_loss`](Self::open_loss).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loss: Option<Box<Loss>>,
     /// The snapshot file, unless it is plain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) encoded: Option<Box<Encoded>>,
@@ -190,6 +197,10 @@ impl Backup {
     /// Returns `true` if the clock was wrong when the backup was taken, or is wrong now.
     pub(super) fn is_from_future(&self, now: Timestamp) -> bool {
         self.time > after(now, CLOCKS_DIFFER)
+    }
+
+    pub(super) fn is_local_file(&self) -> bool {
+        self.file == LOCAL_FILE
     }
 
     pub(super) fn source(&self) -> Source {
@@ -328,7 +339,7 @@ impl fmt::Display for Backup {
             f.write_str(", with an encrypted attachment")?;
         }
         // A fold may never have been stored, and has a line about its own proof.
-        if self.folded.is_none() {
+        if self.folded.is_none() && !self.is_local_file() {
             f.write_str(", verified by reading it back when it was stored")?;
         }
         self.openshift_id
@@ -336,8 +347,16 @@ impl fmt::Display for Backup {
             .try_for_each(|id| write!(f, ", of OpenShift cluster {}", id.escape_debug()))?;
         match (&self.folded, &self.imported) {
             (Some(folded), _) => write!(f, "\n  {folded}")?,
+            (None, Some(imported)) if self.is_local_file() => {
+                write!(f, "\n  a {}: {}", imported.kind.words().0, imported.kind.words().1)?;
+            }
             (None, Some(imported)) => write!(f, "\n  {imported}")?,
             (None, None) => {}
+        }
+        if let Some(loss) = self.open_loss() {
+            write!(f, "\n  WARNING: taken after a loss: {loss}")?;
+        } else if *keys == 0 {
+            f.write_str("\n  warning: no keys; etcd is empty, or has its data in the v2 store, which no snapshot contains")?;
         }
         if self.unsaved_keys.is_empty() {
             return Ok(());

@@ -24,6 +24,7 @@
 //! Files without a manifest are not a backup. A killed process may leave such files, and [`BackupStore::prune`] deletes
 //! them.
 //!
+//! A [`Protector`] does all the regular work for one etcd, and a [`HostRestore`] brings it back.
 //! [`Backups`] takes backups on a [`Schedule`], and a [`Recorder`] stores the changes between them. [`BackupStore::drill`] restores a backup into a real etcd, and compares
 //! the two. [`BackupStore::import`] makes a backup from a file. The features `compression`, `age` and `signatures`
 //! add zstd, encryption and signatures.
@@ -74,6 +75,7 @@ mod config;
 mod continuous;
 mod drill;
 mod drills;
+mod endurance;
 mod environment;
 mod error;
 mod findings;
@@ -88,13 +90,17 @@ mod key_file;
 #[cfg(feature = "age")]
 mod keys;
 mod listing;
+mod loss;
 mod manifest;
 #[cfg(feature = "metrics")]
 pub(crate) mod metrics;
 mod pipe;
 mod profile;
 mod progress;
+#[cfg(feature = "metrics")]
+mod protector;
 mod proxy;
+pub(crate) mod restore;
 mod retention;
 mod retries;
 mod s3;
@@ -129,7 +135,13 @@ pub use imported::{Archive, ImportOptions, ImportProblem, Imported, ImportedKind
 #[cfg(feature = "age")]
 pub use keys::{Identities, Recipients};
 pub use listing::{Flaw, Flawed, Listing};
+pub use loss::Loss;
 pub use manifest::Backup;
+#[cfg(feature = "metrics")]
+pub use protector::{Problem, ProblemReason, ProtectError, Protection, Protector};
+pub use restore::{
+    HostOptions, HostRestore, HostRestored, RestoreRefusal, RestoreRequest, Survivor,
+};
 pub use retention::Retention;
 pub use s3::S3Config;
 pub use schedule::Schedule;
@@ -137,6 +149,6 @@ pub use scheduler::Backups;
 pub use scratch::Scratch;
 #[cfg(feature = "signatures")]
 pub use signing_keys::{SigningKey, TrustedKeys};
-pub use store::{BackupStore, FoldRecipe, LocalFold};
+pub use store::{BackupStore, Chosen, DataChoice, FoldRecipe, LocalFold};
 pub use summary::BackupSummary;
 pub use tail::{Tail, send_tail};

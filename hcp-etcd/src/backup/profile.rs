@@ -54,6 +54,18 @@ impl Profile {
         self.settings.get(setting).map(String::as_str)
     }
 
+    /// Returns `addressing_style`, which is an indented line below the setting `s3`.
+    pub(super) fn addressing_style(&self) -> Option<&str> {
+        let lines =
+            self.get("s3").unwrap_or_default().lines().filter_map(|line| line.split_once('='));
+        let mut styles = lines.filter(|(name, _)| name.trim() == "addressing_style");
+        styles.next().map(|(_, style)| style.trim()).or_else(|| self.get("addressing_style"))
+    }
+
+    pub(super) fn has_credentials(&self) -> bool {
+        self.get("aws_access_key_id").is_some() || self.get("web_identity_token_file").is_some()
+    }
+
     /// Gives the profile's credentials to `builder`. If it has none, the builder asks the container or the machine.
     pub(super) fn add_credentials(
         &self,

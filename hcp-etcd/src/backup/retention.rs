@@ -61,16 +61,20 @@ impl Retention {
         // If etcd starts again without data, it may get the id of the old cluster. Its revision is then lower, unless nobody
         // takes a backup for a while. Its history is unknown for some minutes.
         let (mut newer_revision, mut born) = (u64::MAX, None);
+        let last_good: BTreeSet<_> =
+            backups.iter().filter_map(|it| Some(&*it.loss.as_ref()?.last_good)).collect();
         let mut regular = 0;
         let is_kept = |(index, backup): (usize, &&Backup)| {
             let is_extra = backup.attachment.as_ref().is_some_and(|attached| attached.is_extra);
             let mut kept = if is_extra { index } else { regular } < self.last;
             regular += usize::from(!is_extra);
-            kept |= backup.revision > std::mem::replace(&mut newer_revision, backup.revision);
+            kept |= last_good.contains(backup.id())
+                || backup.revision > std::mem::replace(&mut newer_revision, backup.revision);
             // The first backup after such a loss is the only evidence of it.
-            kept |= newest_first.get(index + 1).is_some_and(|older| {
-                older.revision > backup.revision && older.cluster_id == backup.cluster_id
-            });
+
+            kept |=
+                newest_first.get(index + 1).is_some_and(|older| older.revision > backup.revision);
+
             kept |= newest_first[..index]
                 .last()
                 .is_some_and(|newer| newer.cluster_id != backup.cluster_id);
@@ -129,6 +133,7 @@ pub(super) mod tests {
             file: format!("{hours_ago}.db"),
             imported: None,
             folded: None,
+            loss: None,
             source: None,
             encoded: None,
             attachment: None,

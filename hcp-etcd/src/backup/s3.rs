@@ -1,7 +1,9 @@
 //! [`S3Config`]: a bucket, and the order in which its settings are looked for.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
+use hyper::Uri;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key, Checksum};
 use rustls::ClientConfig;
 
@@ -25,6 +27,7 @@ pub struct S3Config {
     /// `None` stands for `AWS_ENDPOINT_URL` or the profile's `endpoint_url`, if one is set.
     pub endpoint: Option<String>,
     /// `true` if the bucket's name belongs into the path, as `MinIO` and Ceph need it, and not into the host name.
+    /// The path is also used for a name with a dot, an IP address, and an endpoint from the environment.
     pub path_style: bool,
     /// The id of an access key, and its secret. `None` takes the first of: `AWS_ACCESS_KEY_ID`, an IAM role for the service
     /// account, the profile, EKS Pod Identity, and the role of the machine.
@@ -67,10 +70,20 @@ impl S3Config {
                 .find_map(|key| builder.get_config_value(key))
                 .or_else(|| of_profile("endpoint_url").map(str::to_owned))
         };
-        if let Some(endpoint) = self.endpoint.clone().or_else(of_environment) {
-            builder = builder
-                .with_config(Key::S3Endpoint, self.with_bucket(endpoint.trim_end_matches('/'))?);
-        } else if self.with_bucket(&format!("https://s3.{}.amazonaws.com", self.region)).is_err() {
+        let endpoint = self.endpoint.clone().or_else(of_environment);
+        let in_path = self.has_bucket_in_path(
+            endpoint.as_deref(),
+            profile.as_ref().and_then(Profile::addressing_style),
+        );
+        if let Some(endpoint) = endpoint {
+            builder = builder.with_config(
+                Key::S3Endpoint,
+                self.with_bucket(endpoint.trim_end_matches('/'), in_path)?,
+            );
+        } else if self
+            .with_bucket(&format!("https://s3.{}.amazonaws.com", self.region), in_path)
+            .is_err()
+        {
             return Err(BackupError::Config(
                 "the bucket or the region is malformed; write its name, not its ARN".to_owned(),
             ));
@@ -88,7 +101,7 @@ impl S3Config {
             _ => builder.with_checksum_algorithm(Checksum::SHA256),
         };
         builder
-            .with_virtual_hosted_style_request(!self.path_style)
+            .with_virtual_hosted_style_request(!in_path)
             .with_retry(quick_retries())
             .with_http_connector(Http::new(self.tls.as_deref(), bundle, environment)?)
             .build()
@@ -118,17 +131,44 @@ impl S3Config {
         }
         let profile = Profile::read(self.profile.as_deref(), environment)?;
         if credentials.iter().all(|key| builder.get_config_value(key).is_none()) {
+            let of_container =
+                [Key::ContainerCredentialsRelativeUri, Key::ContainerCredentialsFullUri];
+            let asks_machine = !profile.has_credentials()
+                && of_container.iter().all(|key| builder.get_config_value(key).is_none());
             builder = profile.add_credentials(builder)?;
+            let is_disabled = environment
+                .get("AWS_EC2_METADATA_DISABLED")
+                .is_some_and(|value| value.eq_ignore_ascii_case("true"));
+            let is_unsigned =
+                builder.get_config_value(&Key::SkipSignature).is_some_and(|value| value == "true");
+            if asks_machine && is_disabled && !is_unsigned {
+                let problem = "there are no credentials, and AWS_EC2_METADATA_DISABLED forbids asking the machine; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE";
+                return Err(BackupError::Config(problem.to_owned()));
+            }
         }
         Ok((builder, Some(profile)))
     }
 
+    /// Chooses between `HOST/BUCKET` and `BUCKET.HOST`. `style` is the profile's `addressing_style`.
+    fn has_bucket_in_path(&self, endpoint: Option<&str>, style: Option<&str>) -> bool {
+        let url = endpoint.and_then(|endpoint| endpoint.parse::<Uri>().ok());
+        let host = url.as_ref().and_then(Uri::host).unwrap_or_default();
+        let is_address = host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok();
+        match style {
+            _ if self.path_style || is_address => true,
+            Some("virtual") => false,
+            Some("path") => true,
+            // A wildcard certificate covers no name with a dot. An endpoint of the environment has no `path_style` beside it.
+            _ => self.bucket.contains('.') || (endpoint.is_some() && self.endpoint.is_none()),
+        }
+    }
+
     /// Returns the endpoint with the bucket in its host name, unless the bucket belongs into the path.
-    fn with_bucket(&self, endpoint: &str) -> Result<String, BackupError> {
+    fn with_bucket(&self, endpoint: &str, in_path: bool) -> Result<String, BackupError> {
         let (scheme, host) = endpoint.split_once("://").ok_or_else(|| {
             BackupError::Config(format!("the endpoint {endpoint} has no scheme; write https://…"))
         })?;
-        let url = if self.path_style {
+        let url = if in_path {
             endpoint.to_owned()
         } else if host.contains('/') {
             // The path would become a part of every key, and no listing would find the backups.
@@ -139,7 +179,7 @@ impl S3Config {
             format!("{scheme}://{}.{host}", self.bucket)
         };
         if !is_url(&url) {
-            let problem = "the endpoint is malformed; check its host and port, and set `path_style` for an IP address";
+            let problem = "the endpoint is malformed; check its host and port";
             return Err(BackupError::Config(problem.to_owned()));
         }
         Ok(url)

@@ -55,6 +55,14 @@ impl Schedule {
         let since = (now.as_second() - self.offset).rem_euclid(self.period);
         Timestamp::from_second(now.as_second() - since).unwrap_or(Timestamp::MIN)
     }
+
+    /// Returns `true` if a due backup has been missing for two hours, or the next one is due as well.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn is_overdue(&self, newest: Option<Timestamp>, now: Timestamp) -> bool {
+        let before = self.last(self.last(now) - SignedDuration::from_secs(1));
+        newest < Some(before.max(self.last(now - SignedDuration::from_hours(2))))
+    }
 }
 
 impl Default for Schedule {

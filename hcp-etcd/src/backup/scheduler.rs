@@ -5,6 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, OptionFuture};
 use jiff::Timestamp;
@@ -18,10 +19,11 @@ use crate::clock::{Clock, SystemClock};
 use crate::grpc::Client;
 use crate::recovery::Depth;
 
+use super::endurance::{Endurance, ROTATION};
 use super::manifest::stem;
 #[cfg(feature = "metrics")]
 use super::metrics::OfCluster;
-use super::source::openshift_id;
+use super::source::{followed, openshift_id};
 use super::store::Claimant;
 use super::versions::Versions;
 use super::{Attachment, Backup, BackupError, BackupStore, Retention, Schedule};
@@ -30,6 +32,11 @@ use super::{Attachment, Backup, BackupError, BackupStore, Retention, Schedule};
 const CLAIM_POLL: Duration = Duration::from_secs(20);
 /// The pause after a failure.
 const RETRY: Duration = Duration::from_secs(5 * 60);
+/// The pauses of `try_run` before they reach [`RETRY`]. A recorder may be waiting for the first backup.
+const FIRST_RETRIES: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_secs(1))
+    .with_max_delay(RETRY)
+    .with_max_times(9);
 /// The time limit for removing the claim.
 const GOODBYE: Duration = Duration::from_secs(5);
 /// The longest time between two checks of the store. A backup that somebody takes by hand counts, too.
@@ -51,11 +58,11 @@ type Attach = Box<dyn Fn() -> BoxFuture<'static, Result<Attachment, BoxError>> +
 /// use jiff::civil::time;
 /// use tokio_util::sync::CancellationToken;
 ///
-/// # async fn example(store: BackupStore, client: Client, stop: CancellationToken) {
+/// # async fn example(store: BackupStore, client: Client, stop: CancellationToken) -> Result<(), Box<dyn std::error::Error>> {
 /// let backups = Backups::new(store, "clusters/prod", client)
 ///     .with_schedule(Schedule::daily(time(3, 0, 0, 0)));
-/// backups.run(stop).await;
-/// # }
+/// backups.try_run(stop).await?;
+/// # Ok(()) }
 /// ```
 pub struct Backups {
     store: BackupStore,
@@ -189,26 +196,51 @@ impl Backups {
     }
 
     /// Takes backups until `stop` is cancelled. This abandons a backup that is under way, and another replica takes it.
+    ///
+    /// # Errors
+    /// A [fatal](BackupError::is_fatal) error that has lasted for a minute, such as a wrong password. While etcd or the store
+    /// is only down or full, the schedule keeps trying, and [`problem`](Self::problem) has the error.
+    pub async fn try_run(mut self, stop: CancellationToken) -> Result<(), Arc<BackupError>> {
+        self.run_until(&stop, true).await
+    }
+
+    /// Does the same as [`try_run`](Self::try_run), but never gives up. Watch its [`problem`](Self::problem).
     pub async fn run(mut self, stop: CancellationToken) {
-        let (client, permits) = (self.client.clone(), Arc::clone(&self.permits));
+        // Without `may_give_up`, there is no error.
+        let _ = self.run_until(&stop, false).await;
+    }
+
+    async fn run_until(
+        &mut self,
+        stop: &CancellationToken,
+        may_give_up: bool,
+    ) -> Result<(), Arc<BackupError>> {
+        let (permits, mut endurance) = (Arc::clone(&self.permits), Endurance::default());
+        let mut backoff = FIRST_RETRIES.build();
         let working = async {
             loop {
-                let permit = permits.acquire().await;
+                let (permit, client) = (permits.acquire().await, self.client.clone());
                 // Boxed, so that a waiting scheduler needs little memory.
-                let pause = client.briefly(Box::pin(self.turn())).await;
+                let mut pause = client.briefly(Box::pin(self.turn())).await;
                 drop(permit);
-                let versions = self.versions.as_ref().filter(|_| self.problem.borrow().is_none());
+                let problem = self.problem.borrow().clone();
+                if may_give_up && endurance.is_exhausted(problem.as_deref(), ROTATION) {
+                    return problem.map_or(Ok(()), Err);
+                } else if may_give_up && problem.is_some() {
+                    pause = pause.min(backoff.next().unwrap_or(RETRY));
+                } else {
+                    backoff = FIRST_RETRIES.build();
+                }
+                let versions = self.versions.as_ref().filter(|_| problem.is_none());
                 tokio::select! {
-                    () = tokio::time::sleep(pause) => {}
-                    Some(()) = OptionFuture::from(versions.map(Versions::until_due)) => {}
+                () = tokio::time::sleep(pause) => {}
+                Some(()) = OptionFuture::from(versions.map(Versions::until_due)) => {}
                 }
             }
         };
-        tokio::select! {
-            () = stop.cancelled() => {}
-            () = working => {}
-        }
+        let ended = stop.run_until_cancelled(working).await;
         Box::pin(self.release()).await;
+        ended.unwrap_or(Ok(()))
     }
 
     /// Takes and deletes the backups that are due, and returns the pause before the next turn.
@@ -245,6 +277,7 @@ impl Backups {
     /// Takes the backup that is due, if there is one. Returns the time of the next one, or `None` if another replica is
     /// taking this one.
     async fn work(&mut self) -> Result<Option<Timestamp>, BackupError> {
+        self.client = followed(self.client.clone(), &self.cluster).await?;
         let id = openshift_id(&self.client).await;
         let store = self.store.clone();
         let _turn = store.turns.acquire().await;

@@ -1,5 +1,6 @@
 //! Chooses the member from which a backup is taken, and identifies its cluster.
 
+use super::BackupError;
 use crate::diagnosis::{ClusterState, Diagnosis, DiagnosisPolicy, History, Stores, diagnose};
 use crate::grpc::Client;
 use crate::health::Observation;
@@ -12,12 +13,29 @@ pub(super) const CLUSTER_VERSION: &str =
 
 const NOT_REACHED: &str = "this program cannot reach its members";
 const NOT_COMPARED: &str = "its members could not be compared";
+pub(super) const NOT_ASKED: &str = "cannot be asked";
 pub(super) const NONE_HEALTHY: &str = "no member is healthy";
 
 /// Returns `true` if this reason of [`source`] can pass by itself. `BackupError::Untrusted` cannot
 /// get another field, so the beginning of the text decides.
 pub(super) fn can_pass(reason: &str) -> bool {
     [NOT_REACHED, NOT_COMPARED, NONE_HEALTHY].iter().any(|start| reason.starts_with(start))
+}
+
+/// Returns `true` if this reason of [`source`] says that credentials or addresses keep us out.
+pub(super) fn is_shut_out(reason: &str) -> bool {
+    reason.lines().next().is_some_and(|line| line.contains(NOT_ASKED))
+}
+
+/// Returns a client of the present members.
+pub(super) async fn followed(mut client: Client, cluster: &str) -> Result<Client, BackupError> {
+    match Box::pin(client.follow()).await {
+        Ok(()) => Ok(client),
+        Err(error) => Err(BackupError::Untrusted {
+            cluster: cluster.to_owned(),
+            reason: format!("its members {NOT_ASKED}: {error}"),
+        }),
+    }
 }
 
 /// Observes a cluster. Tries again if its members could not be compared, for example during a compaction.
@@ -98,7 +116,7 @@ pub(super) fn openshift_id_in(version: &[u8]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::backup::BackupError;
+
     use crate::health::{HashKv, MemberObservation, ProbeError, ProbeErrorKind as Kind};
     use crate::recovery::look;
 

@@ -3,6 +3,7 @@
 mod cache;
 mod changes;
 mod check;
+mod choice;
 mod claim;
 mod clusters;
 mod directory;
@@ -12,10 +13,12 @@ mod fold;
 mod import;
 mod list;
 mod local_fold;
+mod losses;
 mod objects;
 mod policy;
 mod prune;
 mod records;
+mod restores;
 mod segments;
 mod take;
 mod target;
@@ -27,6 +30,7 @@ mod upload;
 use std::fmt;
 use std::path::{Path as FilePath, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use object_store::ObjectStore;
@@ -39,6 +43,7 @@ use tokio::sync::Semaphore;
 use crate::snapshot::EncryptionKey;
 
 use self::cache::{Budgets, Cache};
+pub use self::choice::{Chosen, DataChoice};
 pub(super) use self::claim::Claimant;
 use self::directory::make_private;
 use self::local_fold::Unstored;
@@ -70,20 +75,24 @@ const LEFT_OVER: Duration = Duration::from_secs(24 * 60 * 60);
 ///
 /// | task | use |
 /// | --- | --- |
+/// | back up, record, prune and drill for months | [`Protector`](super::Protector) |
 /// | open a store from a URL | [`StoreConfig`](super::StoreConfig) |
 /// | open a directory or a bucket in code | [`directory`](Self::directory), [`s3`](Self::s3), and then the `with_…` methods |
 /// | test the permissions of a new store | [`try_out`](Self::try_out) |
 /// | take a backup | [`take`](Self::take); on a schedule, [`Backups`](super::Backups) |
 /// | add a snapshot file | [`import`](Self::import) |
+/// | read a snapshot file without a store | [`open_file`](Self::open_file) |
 /// | list the backups | [`listing`](Self::listing) |
 /// | choose the newest backup | [`Listing::newest`](super::Listing::newest) |
 /// | find a backup by its id | [`get`](Self::get) |
+/// | find the newest data, in a backup or a recording | [`choose`](Self::choose) |
+/// | go on after etcd has lost data | [`accept_loss`](Self::accept_loss) |
 /// | verify the files of a backup | [`check`](Self::check) |
 /// | prove that etcd starts from a backup | [`drill`](Self::drill) |
-/// | restore a backup | [`restore`](Self::restore) |
+/// | restore a backup | on each host, [`HostRestore`](super::HostRestore); all members from one process, [`restore`](Self::restore) |
 /// | download the snapshot | [`fetch`](Self::fetch) |
 /// | read keys without etcd | [`read`](Self::read) |
-/// | apply a retention | [`prune`](Self::prune) |
+/// | apply a retention | [`prune`](Self::prune); for its plan, [`expired`](Self::expired) |
 /// | delete one backup | [`delete`](Self::delete) |
 /// | record the changes between backups | [`Recorder`](super::Recorder) |
 /// | list the recorded times | [`recorded`](Self::recorded) |
@@ -107,6 +116,8 @@ pub struct BackupStore {
     cache: Option<Arc<Cache>>,
     budgets: Arc<Budgets>,
     requires_encryption: bool,
+    /// `true` once the server has answered a conditional write with "not implemented".
+    lacks_conditions: Arc<AtomicBool>,
 }
 
 impl BackupStore {
@@ -127,6 +138,7 @@ impl BackupStore {
             cache: None,
             budgets: Arc::default(),
             requires_encryption: false,
+            lacks_conditions: Arc::default(),
         }
     }
 

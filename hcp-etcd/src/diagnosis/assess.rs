@@ -135,6 +135,7 @@ pub fn diagnose(
         compacted_at: history.compacted_at,
         contained,
         performance: super::Performance::default(),
+        warnings: Vec::new(),
         membership,
     }
 }

@@ -153,18 +153,25 @@ pub enum Evidence {
     ///
     /// This changes no state, because etcd may serve HTTP on another port on purpose.
     ConnectionsUnknown,
+    /// No other member is connected to the member, and this client cannot ask it.
+    #[non_exhaustive]
+    Isolated {
+        /// The failure of this client.
+        why: String,
+    },
 }
 
 impl fmt::Display for Evidence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NoAnswer { kind } => write!(f, "{kind}"),
+
             Self::ReadFailed { kind } => write!(f, "linearizable read fails: {kind}"),
             Self::CheckFailed { failure } => failure.fmt(f),
             Self::ConnectionsUnknown => {
                 f.write_str("its links were not checked: /metrics gives no answer")
             }
-            Self::NotChecked { why } => f.write_str(why),
+            Self::Isolated { why } | Self::NotChecked { why } => f.write_str(why),
             Self::NameDiffers { listed } => write!(f, "its name in the member list is {listed:?}"),
             Self::FollowsNoLeader => f.write_str("follows no leader"),
             Self::Behind { applied, committed } => {

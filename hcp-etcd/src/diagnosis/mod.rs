@@ -12,6 +12,8 @@ mod identity;
 mod lineage;
 pub(crate) mod performance;
 mod stores;
+#[cfg_attr(not(feature = "grpc"), expect(dead_code, reason = "only a client finds warnings"))]
+mod warning;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -32,6 +34,7 @@ pub use failed_check::FailedCheck;
 pub use history::{Heard, HighWater, History, Joining, MemberHistory};
 pub use lineage::LostHistory;
 pub use performance::{Elections, Performance, PerformanceWindow};
+pub use warning::{Urgency, Warning};
 
 /// The limits that decide the state of a member. [`Default`] suits a cluster with etcd's default timings.
 #[non_exhaustive]
@@ -100,6 +103,9 @@ pub struct Diagnosis {
     /// cannot show them, so a `Monitor` or `Client::measure_performance` adds them.
     #[serde(default, skip_serializing_if = "Performance::is_empty")]
     pub performance: Performance,
+    /// The coming outages. They change neither the state nor a plan. `Client::diagnose` and a `Monitor` add them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<Warning>,
 }
 
 /// The diagnosis of one member.
@@ -600,6 +606,7 @@ impl fmt::Display for Diagnosis {
             .to_string()
             .lines()
             .try_for_each(|line| writeln!(f, "  warning: {line}"))?;
+        self.warnings.iter().try_for_each(|warning| writeln!(f, "  warning: {warning}"))?;
         self.known_bugs.iter().try_for_each(|bug| writeln!(f, "  known bug of this etcd: {bug}"))
     }
 }

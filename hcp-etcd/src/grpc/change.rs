@@ -10,6 +10,7 @@ use etcd_client::{
 };
 
 use super::via::session_in;
+use crate::diagnosis::{Diagnosis, Warning};
 use crate::health::{AlarmKind, ListedMember, Status};
 use crate::recovery::{ApiError, ApiErrorKind, ClusterApi, Depth, Maintenance, Replaceable};
 use crate::time::reading_takes;
@@ -19,6 +20,21 @@ use super::link::Deadline;
 use super::{Client, classify, probe, snapshot};
 
 impl ClusterApi for Client {
+    async fn follow_members(&mut self, is_accepted: bool) -> Result<(), ApiError> {
+        let followed = Box::pin(self.follow()).await;
+        if is_accepted {
+            self.forget_removed();
+        }
+        let via = self.topology().members()[0].name.clone();
+        followed.map_err(|error| {
+            ApiError::new("MemberList", via, ApiErrorKind::Fatal, error.to_string())
+        })
+    }
+
+    async fn expiring_certificates(&self, diagnosis: &Diagnosis) -> Vec<Warning> {
+        Box::pin(self.expiring(diagnosis)).await
+    }
+
     fn topology(&self) -> &Topology {
         &self.inner.topology
     }

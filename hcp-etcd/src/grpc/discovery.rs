@@ -10,8 +10,16 @@ use futures_util::future::join_all;
 use crate::health::{ListedMember, MemberObservation, Status};
 use crate::topology::{ClusterId, EtcdUrl, MemberName, Topology, TopologyError, TopologyMember};
 
+use super::follow::Origin;
 use super::link::{Link, Reach};
 use super::{Client, ClientOptions, DiscoveryError, FailedEndpoint, probe};
+
+/// The parts of a discovered client.
+pub(super) struct Discovered {
+    pub(super) topology: Topology,
+    pub(super) links: Vec<Link>,
+    pub(super) origin: Origin,
+}
 
 /// The answers at one URL.
 struct Answer {
@@ -40,8 +48,9 @@ impl Client {
     /// [not checked](crate::MemberDiagnosis::is_checked). A member without a usable URL has one
     /// below `.invalid` in the [`topology`](Self::topology), whose name is `etcd/CLUSTER-ID`.
     ///
-    /// The members are those of this moment. Discover again after their list has changed. For
-    /// repairs, declare a [`Topology`]: a discovered one lacks a member that was removed.
+    /// The members are those of this moment. A [`Monitor`](crate::Monitor) and the long-running parts
+    /// of backups [follow](Self::follow) later changes. For repairs, declare a [`Topology`]: a
+    /// discovered one lacks a member that was removed before.
     ///
     /// ```no_run
     /// use hcp_etcd::{Client, ClientOptions, Tls};
@@ -65,22 +74,27 @@ impl Client {
         let urls: Result<Vec<_>, _> =
             endpoints.into_iter().map(|endpoint| parse(endpoint.as_ref(), has_tls)).collect();
         // Boxed, because the future is large.
-        Box::pin(discover(urls.map_err(DiscoveryError::Endpoint)?, options)).await
+        let Discovered { topology, links, origin } =
+            Box::pin(discover(urls.map_err(DiscoveryError::Endpoint)?, &options)).await?;
+        Ok(Self::of_links(topology, links, options, Some(origin)))
     }
 
     /// Returns the endpoints that did not answer in [`discover`](Self::discover).
     #[must_use]
     pub fn failed_endpoints(&self) -> &[FailedEndpoint] {
-        &self.inner.failed_endpoints
+        self.inner.origin.as_ref().map_or(&[], |origin| &origin.failed)
     }
 }
 
-async fn discover(urls: Vec<EtcdUrl>, options: ClientOptions) -> Result<Client, DiscoveryError> {
+pub(super) async fn discover(
+    urls: Vec<EtcdUrl>,
+    options: &ClientOptions,
+) -> Result<Discovered, DiscoveryError> {
     if urls.is_empty() {
         return Err(DiscoveryError::NoEndpoint);
     }
     let vantage = Vantage { has_tls: options.tls.is_some(), is_local: urls.iter().any(is_local) };
-    let mut answers = ask(urls, &options).await?;
+    let mut answers = ask(urls.clone(), options).await?;
     let (cluster, list) = member_list(&answers)?;
     let failed = answers.iter().filter_map(|answer| {
         let error = answer.seen.status.as_ref().err()?.clone();
@@ -92,7 +106,7 @@ async fn discover(urls: Vec<EtcdUrl>, options: ClientOptions) -> Result<Client, 
     advertised.sort();
     advertised.dedup();
     advertised.retain(|url| answers.iter().all(|answer| answer.url != *url));
-    answers.extend(ask(advertised, &options).await?);
+    answers.extend(ask(advertised, options).await?);
 
     let mut links = Vec::new();
     for listed in &list {
@@ -101,7 +115,7 @@ async fn discover(urls: Vec<EtcdUrl>, options: ClientOptions) -> Result<Client, 
     links.sort_by(|a, b| a.member.name.cmp(&b.member.name));
     let topology = Topology::new(links.iter().map(|link| link.member.clone()));
     let topology = topology.map_err(DiscoveryError::Members)?.with_name(format!("etcd/{cluster}"));
-    Ok(Client::of_links(topology, links, options, failed))
+    Ok(Discovered { topology, links, origin: Origin::new(urls, failed, cluster, list) })
 }
 
 fn parse(endpoint: &str, has_tls: bool) -> Result<EtcdUrl, TopologyError> {
@@ -152,6 +166,9 @@ fn member_list(answers: &[Answer]) -> Result<(ClusterId, Vec<ListedMember>), Dis
             && !list.iter().any(|listed| answer.is(listed, status.cluster_id))
     };
     if let Some(stranger) = answers.iter().find(is_stranger) {
+        if stranger.url == best.url {
+            return Err(DiscoveryError::Proxy { url: best.url.clone() });
+        }
         let second = stranger.url.clone();
         return Err(DiscoveryError::SeveralClusters { first: best.url.clone(), second });
     }

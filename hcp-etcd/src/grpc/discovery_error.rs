@@ -49,6 +49,15 @@ pub enum DiscoveryError {
     /// The member list has peer URLs that this crate cannot use, such as those of Unix sockets.
     #[error("the member list cannot be used; see `etcdctl member list`")]
     Members(#[source] TopologyError),
+    /// An endpoint is missing from its own member list, as `etcd grpc-proxy` is.
+    #[error(
+        "{url} is not in its own member list, so it is a proxy or a removed member; name the members' own client URLs"
+    )]
+    #[non_exhaustive]
+    Proxy {
+        /// The endpoint.
+        url: EtcdUrl,
+    },
 }
 
 impl DiscoveryError {

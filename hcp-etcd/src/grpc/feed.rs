@@ -154,7 +154,7 @@ impl Feed {
             self.ask_for_end().await?;
             self.awaited = None;
         }
-        let answer = self.stream.message().await.map_err(|error| self.ended(&error.to_string()))?;
+        let answer = self.stream.message().await.map_err(|error| self.broken(&error))?;
         let answer = answer.ok_or_else(|| self.ended("it was closed"))?;
         if answer.compact_revision() > 0 {
             return Ok(None);
@@ -192,7 +192,7 @@ impl Feed {
     async fn ask_for_end(&mut self) -> Result<(), ApiError> {
         let asked = self.stream.watch("b", Some(WatchOptions::new().with_range("a"))).await;
         self.unanswered += 1;
-        asked.map_err(|error| self.ended(&error.to_string()))
+        asked.map_err(|error| self.broken(&error))
     }
 
     /// Makes a linearizable read through the same member. A member that is cut off fails here, and a watch would not.
@@ -216,6 +216,11 @@ impl Feed {
     pub(crate) fn ended(&self, why: &str) -> ApiError {
         let message = format!("the watch has ended: {}", why.escape_debug());
         ApiError::new(CALL, self.member.clone(), ApiErrorKind::Retry, message)
+    }
+
+    /// The text of a transport error has the internals of three libraries, so only its kind is shown.
+    fn broken(&self, error: &Error) -> ApiError {
+        self.ended(classify::from_call(error).kind.words())
     }
 
     fn failed(&self, error: &ProbeError) -> ApiError {

@@ -113,6 +113,11 @@ impl Link {
         Self { reach, ..self }
     }
 
+    /// Returns the same link without its connection.
+    pub(super) fn anew(&self) -> Option<Self> {
+        Some(Self::new(self.member.clone()).ok()?.with_reach(self.reach.clone()))
+    }
+
     /// Takes over the connection of another link to the same URL.
     pub(super) async fn with_session_of(self, other: &Self) -> Self {
         let session = other.session.lock().await.take();
@@ -251,6 +256,7 @@ impl Session {
         let Some((name, password)) = &self.user else {
             return connect(options).await;
         };
+        let password = password.renewed();
         let login =
             options.clone().with_user(name, password.reveal()).with_auto_token_refresh(true);
         match connect(login).await {

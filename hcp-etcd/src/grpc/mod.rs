@@ -8,6 +8,7 @@ mod discovery;
 mod discovery_error;
 #[cfg(feature = "backup")]
 pub(crate) mod feed;
+mod follow;
 mod health_check;
 mod http1;
 mod inspect;
@@ -26,6 +27,7 @@ mod stall;
 mod tls;
 mod verifier;
 mod via;
+mod warnings;
 mod wire;
 mod writes;
 
@@ -44,10 +46,12 @@ use crate::health::{Observation, ProbeError};
 use crate::recovery::{ApiError, Depth};
 use crate::topology::{EtcdUrl, MemberName, Topology};
 
+use follow::Origin;
 use link::{Link, Session};
 
 pub(crate) use connect::Renewal;
 pub use discovery_error::{DiscoveryError, FailedEndpoint};
+pub use follow::OtherCluster;
 pub use health_check::HealthCheck;
 pub(crate) use route::Route;
 pub use secret::Secret;
@@ -104,7 +108,8 @@ struct Inner {
     clock: Arc<dyn Clock>,
     /// `true` if a member was not connected to all others when it was last asked.
     is_apart: AtomicBool,
-    failed_endpoints: Vec<FailedEndpoint>,
+    /// `None` if the members are declared.
+    origin: Option<Origin>,
 }
 
 /// The options of a [`Client`]: credentials and time limits.
@@ -256,7 +261,7 @@ impl Client {
         }
         let members = topology.members().iter();
         let links = members.map(|member| Link::new(member.clone())).collect::<Result<_, _>>()?;
-        Ok(Self::of_links(topology, links, options, Vec::new()))
+        Ok(Self::of_links(topology, links, options, None))
     }
 
     /// `links` must have the order of the topology.
@@ -264,14 +269,14 @@ impl Client {
         topology: Topology,
         links: Vec<Link>,
         options: ClientOptions,
-        failed_endpoints: Vec<FailedEndpoint>,
+        origin: Option<Origin>,
     ) -> Self {
         Self {
             inner: Arc::new(Inner {
                 topology,
                 links,
                 is_apart: AtomicBool::default(),
-                failed_endpoints,
+                origin,
                 tls: Mutex::new(options.tls.clone()),
                 options,
                 clock: Arc::new(SystemClock),
@@ -282,15 +287,24 @@ impl Client {
     /// Uses `clock` for the times of observations.
     #[must_use]
     pub fn with_clock(self, clock: Arc<dyn Clock>) -> Self {
-        let anew =
-            |link: &Link| Some(Link::new(link.member.clone()).ok()?.with_reach(link.reach.clone()));
-        let links = self.inner.links.iter().filter_map(anew).collect();
+        self.rebuilt(self.inner.topology.clone(), clock)
+    }
+
+    /// Sets the name of the cluster in logs, and in the label `hosted_cluster` of all metrics.
+    /// Give a discovered cluster its name in the store, because its id changes with a restore.
+    #[must_use]
+    pub fn with_name(self, name: &str) -> Self {
+        self.rebuilt(self.inner.topology.clone().with_name(name), Arc::clone(&self.inner.clock))
+    }
+
+    fn rebuilt(&self, topology: Topology, clock: Arc<dyn Clock>) -> Self {
+        let links = self.inner.links.iter().filter_map(Link::anew).collect();
         Self {
             inner: Arc::new(Inner {
-                topology: self.inner.topology.clone(),
+                topology,
                 links,
                 is_apart: AtomicBool::default(),
-                failed_endpoints: self.inner.failed_endpoints.clone(),
+                origin: self.inner.origin.clone(),
                 tls: Mutex::new(self.inner.options.tls.clone()),
                 options: self.inner.options.clone(),
                 clock,
@@ -312,7 +326,8 @@ impl Client {
         probe::observe(&self.inner, depth).await
     }
 
-    /// Probes all members, compares their contents, and diagnoses the cluster.
+    /// Probes all members, compares their contents, and diagnoses the cluster. The result also has
+    /// the [`warnings`](Self::warnings).
     ///
     /// One look cannot show that a cluster has lost data that it had before. A
     /// [`Monitor`](crate::Monitor) remembers that.
@@ -320,7 +335,10 @@ impl Client {
         // Boxed, because the future is large.
         let observation = Box::pin(self.observe(Depth::Everyone)).await;
         let policy = DiagnosisPolicy::default();
-        diagnose(&observation, &History::default(), &policy, self.inner.clock.now())
+        let mut diagnosis =
+            diagnose(&observation, &History::default(), &policy, self.inner.clock.now());
+        diagnosis.warnings = Box::pin(self.warnings(&diagnosis)).await;
+        diagnosis
     }
 
     /// Runs `work`, and then closes the connections that were not open before.

@@ -60,7 +60,13 @@ impl Client {
         }
         let (count, seconds) = (increase.leader_changes, began.elapsed().as_secs());
         let elections = (had_elections && count > 0).then_some(Elections { count, seconds });
-        Some((slow_mean(increase), elections))
+        // A quiet member has too few new syncs for a verdict, so all since its start count.
+        let is_still_slow =
+            increase.slow_syncs == increase.syncs && first.slow_syncs * 2 > first.syncs;
+        Some((
+            slow_mean(increase).or_else(|| slow_mean(first).filter(|_| is_still_slow)),
+            elections,
+        ))
     }
 
     async fn counters(&self, link: &Link) -> Option<Counters> {

@@ -14,7 +14,8 @@ pub(super) fn settle(links: &[Link], members: &mut [MemberObservation]) {
             // A member that refuses the call has answered.
             _ if matches!(error.kind, Kind::IsLearner | Kind::LoginNeedsQuorum) => continue,
             (true, _) if !error.kind.is_ours() => continue,
-            (true, _) => ProbeError::new(Kind::Unreachable, "no other member is connected to it"),
+            (true, Reach::Missing(why)) => ProbeError::isolated(why),
+            (true, _) => ProbeError::isolated(error.kind.words()),
             (false, Reach::Missing(_)) => continue,
             (false, _) => {
                 let why = format!("it advertises {}: {}", link.member.client_url, error.kind);

@@ -3,32 +3,38 @@
 use std::fmt;
 use std::fs::File;
 use std::io::{self, Read as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The greatest length of a file with a secret, in bytes.
 const FILE_LIMIT: usize = 4096;
 
 /// A password or another secret text. `Debug` does not show it.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Secret(String);
+#[derive(Clone, Eq)]
+pub struct Secret {
+    text: String,
+    /// The regular file from which the text was read.
+    file: Option<PathBuf>,
+}
 
 impl Secret {
     /// Creates a secret.
     #[must_use]
     pub fn new(secret: impl Into<String>) -> Self {
-        Self(secret.into())
+        Self { text: secret.into(), file: None }
     }
 
     /// Reads a file of one line. Line breaks around it and a byte order mark do not count, but
-    /// spaces do.
+    /// spaces do. A client reads the file of its password again for each login.
     ///
     /// # Errors
     /// If the file cannot be read, or is not one line of UTF-8. No error repeats the content, or
     /// the path, which may be the secret by mistake.
     pub fn from_file(path: impl AsRef<Path>) -> io::Result<Self> {
         let mut bytes = Vec::new();
-        File::open(path)?.take(FILE_LIMIT as u64 + 1).read_to_end(&mut bytes)?;
-        only_line(&bytes).map(Self::new).map_err(|problem| {
+        File::open(&path)?.take(FILE_LIMIT as u64 + 1).read_to_end(&mut bytes)?;
+        // A pipe can be read only once.
+        let file = Some(path.as_ref()).filter(|path| path.is_file()).map(Path::to_owned);
+        only_line(&bytes).map(|text| Self { text: text.to_owned(), file }).map_err(|problem| {
             let message = format!("the file {problem}; write the secret as one line of UTF-8");
             io::Error::new(io::ErrorKind::InvalidData, message)
         })
@@ -37,7 +43,13 @@ impl Secret {
     /// Returns the text. Keep it out of logs, errors and command lines.
     #[must_use]
     pub fn reveal(&self) -> &str {
-        &self.0
+        &self.text
+    }
+
+    /// Returns the present content of the secret's file. Returns the old text during a rotation, and without a file.
+    pub(super) fn renewed(&self) -> Self {
+        let read = self.file.as_ref().and_then(|file| Self::from_file(file).ok());
+        read.unwrap_or_else(|| self.clone())
     }
 }
 
@@ -54,6 +66,12 @@ fn only_line(bytes: &[u8]) -> Result<&str, &'static str> {
     }
 }
 
+impl PartialEq for Secret {
+    fn eq(&self, other: &Self) -> bool {
+        self.text == other.text
+    }
+}
+
 impl fmt::Debug for Secret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Secret(…)")
@@ -62,7 +80,7 @@ impl fmt::Debug for Secret {
 
 impl From<String> for Secret {
     fn from(secret: String) -> Self {
-        Self(secret)
+        Self::new(secret)
     }
 }
 

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use jiff::Timestamp;
 use rustls::ClientConfig;
 use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
@@ -26,7 +27,12 @@ use super::ServerVerifier;
 pub struct Tls {
     config: Arc<ClientConfig>,
     files: Option<Arc<Files>>,
+    /// The lives of the CA and of the client certificate, unless the host has built the configuration.
+    lives: [Option<Life>; 2],
 }
+
+/// The begin and the end of a certificate.
+pub(super) type Life = (Timestamp, Timestamp);
 
 /// The files of a [`Tls`], and their state when they were read.
 struct Files {
@@ -139,8 +145,7 @@ impl Tls {
         key: impl AsRef<[u8]>,
     ) -> Result<Self, TlsError> {
         let identity = (Pem::text(CERTIFICATE, certificate.as_ref()), Pem::text(KEY, key.as_ref()));
-        let config = build(&Pem::text(CA, ca.as_ref()), Some(&identity))?;
-        Ok(Self::from_config(config))
+        Self::of(&Pem::text(CA, ca.as_ref()), Some(&identity))
     }
 
     /// Trusts the CA in a PEM text, and presents no certificate.
@@ -148,7 +153,7 @@ impl Tls {
     /// # Errors
     /// [`TlsError`] with the remedy.
     pub fn from_ca_pem(ca: impl AsRef<[u8]>) -> Result<Self, TlsError> {
-        build(&Pem::text(CA, ca.as_ref()), None).map(Self::from_config)
+        Self::of(&Pem::text(CA, ca.as_ref()), None)
     }
 
     /// Uses a configuration that you have built, for example with your own verifier, provider or hardware key.
@@ -158,7 +163,24 @@ impl Tls {
     pub fn from_config(config: impl Into<Arc<ClientConfig>>) -> Self {
         let mut config = Arc::unwrap_or_clone(config.into());
         config.alpn_protocols = vec![b"h2".to_vec()];
-        Self { config: Arc::new(config), files: None }
+        Self { config: Arc::new(config), files: None, lives: [None; 2] }
+    }
+
+    fn of(ca: &Pem, identity: Option<&(Pem, Pem)>) -> Result<Self, TlsError> {
+        let mut tls = Self::from_config(build(ca, identity)?);
+        // A rotation leaves the old CAs in a bundle.
+        let authority =
+            ca.certificates()?.iter().filter_map(|der| life_of(der)).max_by_key(|life| life.1);
+        let own = identity.and_then(|(chain, _)| life_of(chain.certificates().ok()?.first()?));
+        tls.lives = [authority, own];
+        Ok(tls)
+    }
+
+    pub(super) fn lives(&self) -> impl Iterator<Item = (&'static str, Life)> {
+        ["the CA", "the client certificate"]
+            .into_iter()
+            .zip(self.lives)
+            .filter_map(|(what, life)| Some((what, life?)))
     }
 
     fn read(ca: PathBuf, identity: Option<(PathBuf, PathBuf)>) -> Result<Self, TlsError> {
@@ -171,7 +193,7 @@ impl Tls {
             }
             None => None,
         };
-        let mut tls = Self::from_config(build(&ca_pem, pems.as_ref())?);
+        let mut tls = Self::of(&ca_pem, pems.as_ref())?;
         tls.files = Some(Arc::new(Files { ca, identity, stamp }));
         Ok(tls)
     }
@@ -278,6 +300,14 @@ fn build(ca: &Pem, identity: Option<&(Pem, Pem)>) -> Result<ClientConfig, TlsErr
             },
             source => unusable(&certificate.place)(source),
         })
+}
+
+pub(super) fn life_of(der: &[u8]) -> Option<Life> {
+    let (_, certificate) = x509_parser::parse_x509_certificate(der).ok()?;
+    let validity = certificate.validity();
+    let begins = Timestamp::from_second(validity.not_before.timestamp()).ok()?;
+    // The last day of the year 9999 means "no end", and is out of range.
+    Some((begins, Timestamp::from_second(validity.not_after.timestamp()).unwrap_or(Timestamp::MAX)))
 }
 
 fn stamp(ca: &Path, identity: Option<&(PathBuf, PathBuf)>) -> Stamp {

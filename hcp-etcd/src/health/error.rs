@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+const ISOLATED: &str = "no other member is connected to it";
+
 /// The failure of a call to a member.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,6 +81,16 @@ impl ProbeError {
         Self { kind, message: message.into() }
     }
 
+    /// Creates the error of a member that its peers cannot reach, and that we cannot ask for this reason.
+    #[cfg(feature = "grpc")]
+    pub(crate) fn isolated(why: &str) -> Self {
+        Self::new(ProbeErrorKind::Unreachable, format!("{ISOLATED}; {why}"))
+    }
+
+    pub(crate) fn is_isolated(&self) -> bool {
+        self.kind == ProbeErrorKind::Unreachable && self.message.starts_with(ISOLATED)
+    }
+
     /// Returns the remedy.
     #[must_use]
     pub const fn remedy(&self) -> &'static str {
@@ -111,6 +123,7 @@ impl ProbeError {
             ProbeErrorKind::ClientCertificateRefused if says("CertificateExpired") => {
                 ("client certificate refused as expired", "renew it, and check the clock")
             }
+            _ if self.is_isolated() => ("unreachable", "read its log"),
             kind => (kind.words(), kind.remedy()),
         }
     }
@@ -202,7 +215,7 @@ impl ProbeErrorKind {
                 "check that this process can read the pods, and has processor time and file descriptors left"
             }
             Self::Timeout => {
-                "check that the process is not stopped or starved, and the network path"
+                "read the member's log, because a member that has started without a quorum answers nothing; also check that the process is not stopped or starved, and the network path"
             }
             Self::ConnectionRefused => {
                 "check that the member runs and that the URL's port is its client port"

@@ -38,11 +38,11 @@ const API_PATIENCE: Duration = Duration::from_secs(30);
 /// The etcd of one hosted cluster, or of [another `StatefulSet`](Self::of_stateful_set).
 #[derive(Clone)]
 pub struct HostedEtcd {
-    kube: KubeClient,
+    pub(super) kube: KubeClient,
     namespace: String,
     topology: Topology,
     access: Access,
-    names: Names,
+    pub(super) names: Names,
     quota: Option<u64>,
     /// `None` for the objects of `HyperShift`.
     certificates: Option<Certificates>,

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec};
-use k8s_openapi::api::core::v1::{Container, PersistentVolumeClaim, PodSpec, Service};
+use k8s_openapi::api::core::v1::{Container, PersistentVolumeClaim, PodSpec, Service, VolumeMount};
 use kube::ResourceExt as _;
 
 use crate::topology::{EtcdUrl, Topology, TopologyMember};
@@ -73,16 +73,23 @@ impl<'a> Layout<'a> {
 
     /// Returns the template of the claim on which the data directory lies.
     pub(super) fn claim(&self) -> Option<&'a PersistentVolumeClaim> {
-        let settings = self.any_settings();
-        let directory = Path::new(settings.get("data-dir")?);
-        let mounts = self.container.volume_mounts.iter().flatten();
-        let around = mounts.filter(|mount| directory.starts_with(&mount.mount_path));
-        let mount = around.max_by_key(|mount| mount.mount_path.len())?;
+        let mount = self.data_mount()?;
         self.spec
             .volume_claim_templates
             .iter()
             .flatten()
             .find(|claim| claim.name_any() == mount.name)
+    }
+
+    pub(super) fn data_dir(&self, pod: &str) -> Option<String> {
+        self.settings(pod).get("data-dir").map(str::to_owned)
+    }
+
+    pub(super) fn data_mount(&self) -> Option<&'a VolumeMount> {
+        let directory = self.data_dir(self.pods().first().map_or("", String::as_str))?;
+        let mounts = self.container.volume_mounts.iter().flatten();
+        let around = mounts.filter(|mount| Path::new(&directory).starts_with(&mount.mount_path));
+        around.max_by_key(|mount| mount.mount_path.len())
     }
 
     /// Returns the space quota in bytes. Returns `None` if the value is not a number, or may be set elsewhere.
@@ -184,12 +191,12 @@ impl<'a> Layout<'a> {
         self.any_settings().get("initial-cluster-state") != Some("existing")
     }
 
-    fn is_ordered(&self) -> bool {
+    pub(super) fn is_ordered(&self) -> bool {
         self.spec.pod_management_policy.as_deref() != Some("Parallel")
     }
 
     /// Returns `true` if a pod may stay unready while its etcd runs, as a learner does.
-    fn may_run_unready(&self) -> bool {
+    pub(super) fn may_run_unready(&self) -> bool {
         let has_probe = |container: &Container| {
             container.readiness_probe.is_some() || container.startup_probe.is_some()
         };
@@ -198,7 +205,7 @@ impl<'a> Layout<'a> {
             || self.pod.readiness_gates.as_ref().is_some_and(|gates| !gates.is_empty())
     }
 
-    fn pods(&self) -> Vec<String> {
+    pub(super) fn pods(&self) -> Vec<String> {
         let first = self.spec.ordinals.as_ref().and_then(|ordinals| ordinals.start).unwrap_or(0);
         let ordinals = first..first.saturating_add(self.spec.replicas.unwrap_or(1));
         ordinals.map(|ordinal| format!("{}-{ordinal}", self.set.name_any())).collect()

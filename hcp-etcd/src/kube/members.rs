@@ -1,6 +1,7 @@
 //! [`PodMembers`]: members that are pods of a `StatefulSet`, each with its own volume claim.
 
 mod joining;
+mod room;
 
 use std::time::Duration;
 
@@ -70,7 +71,9 @@ impl PodMembers {
 
     /// Reads the `StatefulSet` and its Service. Returns `None` for a hosted cluster, whose layout
     /// is known.
-    async fn set_and_service(&self) -> Result<Option<(StatefulSet, Option<Service>)>, KubeError> {
+    pub(super) async fn set_and_service(
+        &self,
+    ) -> Result<Option<(StatefulSet, Option<Service>)>, KubeError> {
         if self.names.is_hosted {
             return Ok(None);
         }
@@ -327,6 +330,22 @@ impl MemberControl for PodMembers {
         // Kubernetes keeps the claim until its pod is gone.
         match pod.as_ref().and_then(ResourceExt::uid) {
             Some(uid) => self.delete::<Pod>(member.as_str(), &uid, action, member).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn check_replaceable(&self, member: &MemberName) -> Result<(), ControlError> {
+        let action = ControlAction::StartFresh;
+        match self
+            .obstacle_to_replacing(member)
+            .boxed()
+            .await
+            .map_err(unreadable(action, member))?
+        {
+            Some(missing @ RepairObstacle::Permission { .. }) => {
+                Err(ControlError::forbidden(action, member.clone(), missing.to_string()))
+            }
+            Some(obstacle) => Err(ControlError::new(action, member.clone(), obstacle.to_string())),
             None => Ok(()),
         }
     }

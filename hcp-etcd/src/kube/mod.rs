@@ -37,9 +37,16 @@ mod layout;
 mod lease;
 mod members;
 mod obstacle;
+mod permissions;
+#[doc(hidden)]
+pub mod placement;
 mod pod;
 mod repairer;
+#[cfg(feature = "backup")]
+mod restore;
 mod settings;
+#[doc(hidden)]
+pub mod shell;
 mod spec;
 mod tunnel;
 mod volumes;
@@ -53,5 +60,7 @@ pub use lease::LeaseLogbook;
 pub use members::PodMembers;
 pub use obstacle::RepairObstacle;
 pub use repairer::Repairer;
+#[cfg(feature = "backup")]
+pub use restore::{RestorePhase, SetRestore, SetRestoreError, SetRestored};
 pub use tunnel::Tunnel;
 pub use volumes::{VolumeAction, VolumeChange, VolumeKeeper};

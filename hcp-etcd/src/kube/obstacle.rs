@@ -57,6 +57,10 @@ pub enum RepairObstacle {
         /// The resource.
         resource: String,
     },
+    /// No ready node takes the new pod.
+    NoNode,
+    /// The storage class has no provisioner, and no free volume is on a node that takes the new pod.
+    NoVolume,
 }
 
 impl fmt::Display for RepairObstacle {
@@ -113,7 +117,9 @@ impl fmt::Display for RepairObstacle {
             Self::OtherMembers => f.write_str(
                 "--initial-cluster does not name exactly its pods; correct it, or the replicas",
             ),
-            Self::Permission { verb, resource } => write!(
+            Self::NoNode => f.write_str("no ready node would take the new pod, so the member stays as it is; add or uncordon a node that its selectors, tolerations and anti-affinity allow"),
+Self::NoVolume => f.write_str("the new claim would get no volume, so the member stays as it is; create an empty PersistentVolume of its storage class, on a node that can take the pod"),
+Self::Permission { verb, resource } => write!(
                 f,
                 "the repair could not start the new member; allow `{verb}` for {resource} in this \
                  namespace"

@@ -8,6 +8,7 @@ use std::fmt;
 use std::path::Path;
 
 use super::set_aside::SetAside;
+use crate::diagnosis::{Diagnosis, Warning};
 use crate::health::{Observation, ProcessObservation};
 use crate::snapshot::Comparison;
 use crate::topology::{ClusterId, MemberId, MemberName, Topology, TopologyMember};
@@ -53,6 +54,16 @@ pub trait MemberControl: Send + Sync {
         proof: &Replaceable,
         cluster: &[(MemberName, String)],
     ) -> impl Future<Output = Result<(), ControlError>> + Send;
+
+    /// Fails if [`start_fresh`](Self::start_fresh) could not bring the member back, for example for lack
+    /// of a volume. This is called before the member is removed. The default finds no obstacle.
+    fn check_replaceable(
+        &self,
+        member: &MemberName,
+    ) -> impl Future<Output = Result<(), ControlError>> + Send {
+        let _ = member;
+        std::future::ready(Ok(()))
+    }
 
     /// Provides what a new member needs to reach the others, such as a DNS record.
     ///
@@ -115,6 +126,25 @@ pub trait ClusterApi: Send + Sync {
 
     /// Probes every member.
     fn observe(&self, depth: Depth) -> impl Future<Output = Observation> + Send;
+
+    /// Takes over changes of the member list. A monitor calls this before each probe, and reports an
+    /// error as its problem. With `is_accepted`, removed members are forgotten. The default does nothing.
+    fn follow_members(
+        &mut self,
+        is_accepted: bool,
+    ) -> impl Future<Output = Result<(), ApiError>> + Send {
+        let _ = is_accepted;
+        std::future::ready(Ok(()))
+    }
+
+    /// Returns the warnings about certificates. A monitor calls this with each comparison. The default has none.
+    fn expiring_certificates(
+        &self,
+        diagnosis: &Diagnosis,
+    ) -> impl Future<Output = Vec<Warning>> + Send {
+        let _ = diagnosis;
+        std::future::ready(Vec::new())
+    }
 
     /// Adds a learner with this peer URL, and returns its id. If there is such a learner already, returns the id of
     /// that one.

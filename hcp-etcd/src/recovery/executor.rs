@@ -80,7 +80,7 @@ const CONFIRMATIONS: u32 = 3;
 /// # }
 /// ```
 pub struct Executor<A, C> {
-    api: A,
+    pub(crate) api: A,
     supervisor: Supervisor<C>,
     clock: Arc<dyn Clock>,
     diagnosis_policy: DiagnosisPolicy,

@@ -168,9 +168,18 @@ impl SnapshotError {
 
     /// Returns `true` if the file does not even begin as a database does.
     pub(crate) fn is_no_database(&self) -> bool {
+        self.breaks(Rule::MetaInvalid)
+    }
+
+    #[cfg(feature = "backup")]
+    pub(crate) fn is_big_endian(&self) -> bool {
+        self.breaks(Rule::BigEndian)
+    }
+
+    fn breaks(&self, wanted: Rule) -> bool {
         match self {
-            Self::Damaged { rule, .. } => *rule == Rule::MetaInvalid,
-            Self::DigestMismatch { damage: Some(damage), .. } => damage.is_no_database(),
+            Self::Damaged { rule, .. } => *rule == wanted,
+            Self::DigestMismatch { damage: Some(damage), .. } => damage.breaks(wanted),
             _ => false,
         }
     }

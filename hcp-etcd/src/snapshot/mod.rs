@@ -36,7 +36,7 @@ mod incoming;
 mod key;
 mod member;
 mod read;
-mod restore;
+pub(crate) mod restore;
 mod restore_error;
 mod restore_member;
 #[cfg(feature = "backup")]
@@ -70,7 +70,7 @@ pub use self::writer::SnapshotWriter;
 #[cfg(feature = "grpc")]
 pub(crate) use self::incoming::Incoming;
 #[cfg(feature = "backup")]
-pub(crate) use self::{alarms::alarms, digest::Hasher};
+pub(crate) use self::{alarms::alarms, digest::Hasher, restore::is_restored};
 
 use self::source::ReadAt;
 

@@ -37,6 +37,8 @@ const MEMBER: &str = "member";
 const PREPARED: &str = "restoring-";
 /// The beginning of the name of a directory that was `member` before.
 const OLD: &str = "member.old-";
+/// The file in `member` that names the restore which has made it. etcd ignores the file.
+pub(crate) const MARK: &str = "hcp-restore-1";
 
 /// The options of a restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,6 +52,8 @@ pub struct RestoreOptions {
     /// A time after all members were stopped. Only members with the same time can form a cluster, and it decides their
     /// revision. `None` means now, which is enough without [`only`](Self::only).
     pub began: Option<Timestamp>,
+    /// The user id and the group id with which etcd runs. `None` takes those of the old data, or of the data directory.
+    pub owner: Option<(u32, u32)>,
     /// The process group for `etcdutl`, if it is not our own.
     pub(crate) process_group: Option<i32>,
 }
@@ -120,6 +124,36 @@ pub fn raised_revision(latest: u64, now: Timestamp) -> u64 {
     if by_time > latest { by_time } else { latest.saturating_add(BUMP) }
 }
 
+/// Returns `true` if a deliberate restore lies between two states, each with its cluster id and revision. Only a
+/// restore raises the revision by so much.
+#[cfg(feature = "backup")]
+pub(crate) fn is_restored(
+    (old_id, old): (crate::ClusterId, u64),
+    (id, revision): (crate::ClusterId, u64),
+) -> bool {
+    revision >= BUMP && revision.checked_sub(old).is_some_and(|raise| id != old_id || raise >= BUMP)
+}
+
+/// Returns the text in the [`MARK`] of a restore. It is also the token of the new cluster.
+pub(crate) fn token_of(run: &dyn fmt::Display, snapshot: &super::Sha256Digest) -> String {
+    // Members that were restored from different files must not form a cluster.
+    format!("{run}-{snapshot}")
+}
+
+/// Fails unless this `etcdutl` can restore the snapshot.
+#[cfg(feature = "backup")]
+pub(crate) fn check_etcdutl(
+    program: &Path,
+    snapshot: &VerifiedSnapshot,
+) -> Result<(), RestoreError> {
+    Etcdutl::find(program, None)?.check_reads(snapshot)
+}
+
+/// Returns the token of the restore that has made the present data of a member.
+pub(crate) fn restored_by(data_dir: &Path) -> Option<String> {
+    fs::read_to_string(data_dir.join(MEMBER).join(MARK)).ok()
+}
+
 /// Does the same as [`restore`], with another `etcdutl`, or with one process for each member.
 ///
 /// # Errors
@@ -156,8 +190,7 @@ pub fn restore_with(
     etcdutl.check_reads(&snapshot)?;
     let random = random_name()?;
     let run = options.began.map_or_else(|| random.clone(), |began| began.to_string());
-    // Members that were restored from different files must not form a cluster.
-    let token = format!("{run}-{}", snapshot.sha256);
+    let token = token_of(&run, &snapshot.sha256);
 
     let places = here.iter().map(|member| Place::open(member, &random));
     let places = places.collect::<Result<Vec<_>, _>>()?;
@@ -172,6 +205,11 @@ pub fn restore_with(
     let revision = raised_revision(latest, options.began.unwrap_or_else(|| SystemClock.now()));
     let goal = Goal { snapshot, members, revision };
     for place in &places {
+        if restored_by(&place.member.data_dir).as_ref() == Some(&token)
+            && place.latest_revision()? > revision
+        {
+            return Err(RestoreError::AlreadyRestored { data_dir: place.member.data_dir.clone() });
+        }
         etcdutl.restore(
             &goal.snapshot.path,
             members,
@@ -181,7 +219,9 @@ pub fn restore_with(
             &place.prepared,
         )?;
         crash_point();
-        place.secure()?;
+        let mark = place.prepared.join(MEMBER).join(MARK);
+        fs::write(&mark, &token).map_err(failed("write", &mark))?;
+        place.secure(options.owner)?;
         place.prove(&goal)?;
         crash_point();
     }
@@ -220,7 +260,7 @@ fn left_out(old: &[SnapshotMember], members: &[RestoreMember]) -> Vec<String> {
 }
 
 /// Returns `true` if a process accepts connections at the URL.
-fn answers(url: &EtcdUrl) -> bool {
+pub(crate) fn answers(url: &EtcdUrl) -> bool {
     let addresses = (url.host(), url.port()).to_socket_addrs();
     addresses.into_iter().flatten().any(|to| TcpStream::connect_timeout(&to, PATIENCE).is_ok())
 }
@@ -251,7 +291,7 @@ impl<'a> Place<'a> {
             }
             Err(_) => {}
             // If root restores the data, etcd probably runs as the owner of the volume. Others cannot give files away.
-            Ok(()) => drop(fs::metadata(dir.join("..")).and_then(|owner| secure(dir, &owner))),
+            Ok(()) => drop(fs::metadata(dir.join("..")).and_then(|owner| secure(dir, ids(&owner)))),
         }
         let lock = File::open(dir).map_err(failed("open", dir))?;
         match lock.try_lock() {
@@ -323,11 +363,15 @@ impl<'a> Place<'a> {
     }
 
     /// Gives the new data to the owner of the old data, removes all access for others, and syncs them to disk.
-    fn secure(&self) -> Result<(), RestoreError> {
+    fn secure(&self, owner: Option<(u32, u32)>) -> Result<(), RestoreError> {
         let dir = &self.member.data_dir;
-        let owner = fs::metadata(dir.join(MEMBER)).or_else(|_| fs::metadata(dir));
-        let owner = owner.map_err(failed("read the owner of", dir))?;
-        secure(&self.prepared, &owner).map_err(failed("secure", &self.prepared))
+        if let Some((user, group)) = owner {
+            chown(dir, Some(user), Some(group)).map_err(failed("change the owner of", dir))?;
+        }
+        let found = fs::metadata(dir.join(MEMBER)).or_else(|_| fs::metadata(dir));
+        let found = found.map_err(failed("read the owner of", dir))?;
+        secure(&self.prepared, owner.unwrap_or_else(|| ids(&found)))
+            .map_err(failed("secure", &self.prepared))
     }
 
     /// Reads the new data, and checks that they are as expected.
@@ -424,7 +468,7 @@ impl Drop for Place<'_> {
 
 /// Sets the owner and the permissions of the path and everything below it, and syncs them to disk, innermost files
 /// first.
-fn secure(path: &Path, owner: &Metadata) -> io::Result<()> {
+fn secure(path: &Path, owner: (u32, u32)) -> io::Result<()> {
     let own = fs::symlink_metadata(path)?;
     if own.is_dir() {
         for entry in fs::read_dir(path)? {
@@ -434,11 +478,15 @@ fn secure(path: &Path, owner: &Metadata) -> io::Result<()> {
     let file = File::open(path)?;
     file.set_permissions(Permissions::from_mode(if own.is_dir() { 0o700 } else { 0o600 }))?;
     // The top of a volume belongs to root. Other users cannot give files to root, and root can read them anyway.
-    let is_allowed = own.uid() == 0 || owner.uid() != 0;
-    if is_allowed && (own.uid(), own.gid()) != (owner.uid(), owner.gid()) {
-        chown(path, Some(owner.uid()), Some(owner.gid()))?;
+    let is_allowed = own.uid() == 0 || owner.0 != 0;
+    if is_allowed && ids(&own) != owner {
+        chown(path, Some(owner.0), Some(owner.1))?;
     }
     file.sync_all()
+}
+
+pub(crate) fn ids(file: &Metadata) -> (u32, u32) {
+    (file.uid(), file.gid())
 }
 
 fn random_name() -> Result<String, RestoreError> {
@@ -462,7 +510,13 @@ fn crash_point() {
 
 impl Default for RestoreOptions {
     fn default() -> Self {
-        Self { etcdutl: "etcdutl".into(), only: None, began: None, process_group: None }
+        Self {
+            etcdutl: "etcdutl".into(),
+            only: None,
+            began: None,
+            owner: None,
+            process_group: None,
+        }
     }
 }
 

@@ -103,6 +103,13 @@ pub enum RestoreError {
         #[source]
         source: io::Error,
     },
+    /// The same restore has made the data of this member, and etcd has written to them since.
+    #[error("{} is already restored, and has newer writes; nothing was changed, so start etcd", .data_dir.display())]
+    #[non_exhaustive]
+    AlreadyRestored {
+        /// The data directory of the member.
+        data_dir: PathBuf,
+    },
 }
 
 impl RestoreError {

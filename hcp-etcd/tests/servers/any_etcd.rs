@@ -139,6 +139,7 @@ async fn members_that_advertise_an_address_of_another_network_are_not_checked() 
     cluster.kill(2).await.unwrap();
     let (_, diagnosis) = wait_for(&all[..1], &options, ClusterState::AtRisk).await;
     assert_eq!(states(&diagnosis), ["healthy", "not checked", "unreachable"]);
+    assert!(diagnosis.to_string().contains("no other member is connected to it; "), "{diagnosis}");
     cluster.kill(1).await.unwrap();
     wait_for(&all[..1], &options, ClusterState::QuorumLost).await;
 

@@ -875,11 +875,12 @@ async fn is_refused_for_a_difference(cluster: &EtcdCluster) {
 }
 
 #[tokio::test]
-async fn a_bucket_cannot_be_part_of_an_ip_address() {
-    let mut config = S3Server::start().await.unwrap().config().clone();
-    (config.endpoint, config.path_style) = (Some("https://127.0.0.1:9000".to_owned()), false);
-    let refused = BackupStore::s3(&config).unwrap_err().to_string();
-    assert!(refused.contains("set `path_style`"), "{refused}");
+async fn a_bucket_at_an_ip_address_is_part_of_the_path() {
+    let server = S3Server::start().await.unwrap();
+    let mut config = server.config().clone();
+    let endpoint = config.endpoint.unwrap().replace("localhost", "127.0.0.1");
+    (config.endpoint, config.path_style) = (Some(endpoint), false);
+    assert_eq!(BackupStore::s3(&config).unwrap().listing(PROD).await.unwrap().backups, []);
 }
 
 #[tokio::test]

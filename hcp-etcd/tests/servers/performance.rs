@@ -67,6 +67,11 @@ async fn a_slow_disk_is_a_warning_while_it_is_slow() {
     let mut write = async || drop(writer.put("key", "value", None).await);
     measure(&client, &mut write, |found| found.slow_syncs.values().any(|mean| *mean >= 300)).await;
     assert!(window.observe(&client.observe(Depth::Followers).await).has_warning());
+    // Without new writes, most syncs since the start must be slow.
+    for _ in 0..40 {
+        write().await;
+    }
+    measure(&client, std::future::pending, |found| !found.slow_syncs.is_empty()).await;
     delay.kill().unwrap();
     delay.wait().unwrap();
     measure(&client, &mut write, |found| *found == Performance::default()).await;

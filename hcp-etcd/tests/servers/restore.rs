@@ -67,6 +67,15 @@ async fn restore(cluster: &EtcdCluster, file: &Path, one_by_one: bool) -> Restor
         cluster.control().start(cluster.name(i)).await.unwrap();
     }
     cluster.wait_healthy(PATIENCE).await.unwrap();
+    if one_by_one {
+        // An init container repeats the call before each start.
+        cluster.client(0).await.unwrap().put("after", "the restore", None).await.unwrap();
+        cluster.control().stop(cluster.name(0)).await.unwrap();
+        let refused = restore_with(file, &members, &options).unwrap_err().to_string();
+        assert!(refused.contains("already restored"), "{refused}");
+        cluster.control().start(cluster.name(0)).await.unwrap();
+        cluster.wait_healthy(PATIENCE).await.unwrap();
+    }
     restored
 }
 

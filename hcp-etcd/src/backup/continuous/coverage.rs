@@ -10,9 +10,11 @@ use object_store::path::Path;
 
 use super::chain::{Chain, ChainId, SegmentFile};
 use super::clock_watch::SKEW;
+use super::last_proof::LastProof;
 use super::moment::{Recorded, Span, Unusable};
 use super::step::ClockStep;
 use crate::backup::Backup;
+use crate::backup::loss::Acceptance;
 use crate::time::after;
 
 /// The revision of an etcd without any write. It has no event, and its snapshot says 0.
@@ -28,6 +30,8 @@ pub(in crate::backup) struct Coverage {
     pub(in crate::backup) backups: Vec<Backup>,
     pub(in crate::backup) chains: Vec<Chain>,
     pub(in crate::backup) steps: Vec<ClockStep>,
+    pub(in crate::backup) last_proof: Option<LastProof>,
+    pub(in crate::backup) acceptance: Option<Acceptance>,
     /// The files that cannot be understood.
     pub(in crate::backup) unknown: Vec<Unusable>,
 }
@@ -86,6 +90,9 @@ impl Coverage {
                 let files =
                     if base.revision < covered { Vec::new() } else { chain.after(base.revision) };
                 let Some(&SegmentFile { last, until, .. }) = files.last() else { continue };
+                let idle =
+                    self.last_proof.as_ref().and_then(|proof| proof.at_end_of(&chain.id, last));
+                let until = idle.map_or(until, |idle| idle.max(until));
                 let span = Span {
                     from: base.time,
                     until,

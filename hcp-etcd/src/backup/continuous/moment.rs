@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::backup::error::not_recorded;
 use crate::backup::{Backup, BackupError};
 
-/// A state of etcd that was recorded. Its text is `latest`, a revision, or a time such as `2026-01-31T03:00:00Z`.
+/// A state of etcd that was recorded. Its text is `latest`, `last-good`, a revision, or a time such as `2026-01-31T03:00:00Z`.
 #[non_exhaustive]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Moment {
@@ -19,6 +19,8 @@ pub enum Moment {
     Time(Timestamp),
     /// This revision.
     Revision(u64),
+    /// The newest state from before a [loss of data](crate::backup::Loss). Without a loss, it is the newest state.
+    LastGood,
 }
 
 /// A time in which each revision is recorded, and can be folded.
@@ -27,7 +29,8 @@ pub enum Moment {
 pub struct Span {
     /// The time of the backup with which it begins.
     pub from: Timestamp,
-    /// It has every write that was acknowledged before this time. An idle etcd writes no segments, so this can be old.
+    /// It has every write that was acknowledged before this time. An idle etcd writes no segments, so this can be old
+    /// until the recorder stops.
     pub until: Timestamp,
     /// The revision of that backup.
     pub first_revision: u64,
@@ -180,9 +183,9 @@ impl FromStr for Moment {
     fn from_str(text: &str) -> Result<Self, BackupError> {
         let number = text.parse().ok().map(Self::Revision);
         let found = number.or_else(|| text.parse().ok().map(Self::Time));
-        found.or_else(|| (text == "latest").then_some(Self::Latest)).ok_or_else(|| {
+        found.or_else(|| [Self::Latest, Self::LastGood].into_iter().find(|named| named.to_string() == text)).ok_or_else(|| {
             let problem =
-                "write latest, a revision, or a time with its zone, such as 2026-01-31T03:00:00Z";
+                "write latest, last-good, a revision, or a time with its zone, such as 2026-01-31T03:00:00Z";
             not_recorded(problem, None)
         })
     }
@@ -192,6 +195,7 @@ impl fmt::Display for Moment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Latest => f.write_str("latest"),
+            Self::LastGood => f.write_str("last-good"),
             Self::Time(time) => time.fmt(f),
             Self::Revision(revision) => revision.fmt(f),
         }

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -21,8 +21,11 @@ use super::chain::ChainId;
 use super::clock_watch::ClockWatch;
 use super::end::{End, Gap};
 use super::etcd::{Etcd, Live};
+use super::last_proof::LastProof;
+use super::members::Members;
 use super::resume::{Cursor, Start};
 use super::session::Session;
+use crate::backup::endurance::Endurance;
 use crate::backup::error::not_recorded;
 #[cfg(feature = "metrics")]
 use crate::backup::metrics::TimeMetric;
@@ -31,7 +34,7 @@ use crate::grpc::Client;
 use crate::health::HashKv;
 
 /// The number of periods between two looks at the store, and at least between two backups of the recorder itself.
-const PERIODS: u32 = 12;
+pub(in crate::backup) const PERIODS: u32 = 12;
 /// The time in which a recorder that is stopped must store its last segment.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -45,7 +48,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 /// use hcp_etcd::backup::{BackupStore, Moment, Recorder};
 ///
 /// # async fn example(store: BackupStore, client: hcp_etcd::Client, stop: tokio_util::sync::CancellationToken) -> Result<(), Box<dyn std::error::Error>> {
-/// Recorder::new(store.clone(), "clusters/prod", client).run(stop).await;
+/// Recorder::new(store.clone(), "clusters/prod", client).try_run(stop).await?;
 /// // After a disaster:
 /// let backup = store.fold("clusters/prod", Moment::Latest).await?;
 /// println!("{}", store.drill(&backup).await?);
@@ -61,6 +64,7 @@ pub struct Recorder {
     pub(super) period: Duration,
     hash_period: Duration,
     keep: Duration,
+    renews_base: bool,
     state: watch::Sender<Recording>,
     #[cfg(feature = "metrics")]
     metric: Option<TimeMetric>,
@@ -97,6 +101,7 @@ struct Memory {
     next_hash: Option<Instant>,
     /// The earliest time at which a failure is logged again.
     next_notice: Option<Instant>,
+    endurance: Endurance,
 }
 
 impl Recorder {
@@ -104,7 +109,7 @@ impl Recorder {
     #[must_use]
     pub fn new(store: BackupStore, cluster: impl Into<String>, client: Client) -> Self {
         let label = client.topology().name().to_owned();
-        Self::of(store, cluster.into(), label, Arc::new(client))
+        Self::of(store, cluster.into(), label, Arc::new(Members::new(client)))
     }
 
     pub(super) fn of(
@@ -122,6 +127,7 @@ impl Recorder {
             period: Duration::from_secs(5),
             hash_period: Duration::from_secs(10 * 60),
             keep: Duration::from_secs(24 * 60 * 60),
+            renews_base: false,
             state: watch::Sender::default(),
             #[cfg(feature = "metrics")]
             metric: None,
@@ -131,7 +137,7 @@ impl Recorder {
     /// Sets the time between two segments, which is at least 100 ms. A disaster loses this, and the time of one upload.
     #[must_use]
     pub fn with_period(mut self, period: Duration) -> Self {
-        self.period = period.clamp(Duration::from_millis(100), Duration::from_secs(60 * 60));
+        self.period = usable_period(period);
         self
     }
 
@@ -147,6 +153,14 @@ impl Recorder {
     #[must_use]
     pub const fn keeping(mut self, time: Duration) -> Self {
         self.keep = time;
+        self
+    }
+
+    /// Takes a backup whenever the newest one is older than the [time to keep](Self::keeping). Without
+    /// [`Backups`](crate::backup::Backups) beside the recorder, no segment would ever expire.
+    #[must_use]
+    pub const fn with_renewed_base(mut self) -> Self {
+        self.renews_base = true;
         self
     }
 
@@ -166,19 +180,44 @@ impl Recorder {
 
     /// Records until `stop` is cancelled, and then takes up to three seconds to store the last writes.
     /// The next recorder continues, unless etcd has compacted its history meanwhile.
+    ///
+    /// # Errors
+    /// A [fatal](BackupError::is_fatal) error that has lasted for twelve periods, such as a wrong password. While etcd or
+    /// the store is only down or full, the recorder keeps trying, and its [state](Self::subscribe) has the problem.
+    pub async fn try_run(self, stop: CancellationToken) -> Result<(), Arc<BackupError>> {
+        self.work(&stop, self.period * PERIODS).await
+    }
+
+    /// Does the same as [`try_run`](Self::try_run), but never gives up. Watch its [state](Self::subscribe).
     pub async fn run(self, stop: CancellationToken) {
+        while self.work(&stop, Duration::MAX).await.is_err() {
+            stop.run_until_cancelled(sleep(self.period / 5)).await;
+        }
+    }
+
+    async fn work(
+        &self,
+        stop: &CancellationToken,
+        patience: Duration,
+    ) -> Result<(), Arc<BackupError>> {
         let working = async {
             while !stop.is_cancelled() {
                 let began = Instant::now();
-                let Err(end) = Box::pin(self.record(&stop)).await;
+                let Err(end) = Box::pin(self.record(stop)).await;
                 match end {
-                    End::Stopped => return,
+                    End::Stopped => Box::pin(self.store_last_proof()).await,
                     End::Broken(gap) => self.report_gap(gap),
-                    End::Failed(error) => Box::pin(self.handle_failure(error)).await,
+                    End::Failed(error) => {
+                        let error = Box::pin(self.handle_failure(error)).await;
+                        if self.memory().endurance.is_exhausted(Some(&error), patience) {
+                            return Err(error);
+                        }
+                    }
                 }
                 let pause = self.period / 5 * (1 << self.memory().fruitless.min(6));
                 stop.run_until_cancelled(sleep_until(began + pause)).await;
             }
+            Ok(())
         };
         let watching_clock = async {
             loop {
@@ -187,10 +226,17 @@ impl Recorder {
             }
         };
         tokio::select! {
-            biased;
-            () = watching_clock => {}
-            () = working => {}
-            () = stop.cancelled().then(|()| sleep(STOP_TIMEOUT)) => {}
+                    biased;
+                    () = watching_clock => Ok(()),
+        ended = working => ended,
+        () = stop.cancelled().then(|()| sleep(STOP_TIMEOUT)) => Ok(()),
+        }
+    }
+
+    async fn store_last_proof(&self) {
+        let Some(proof) = self.memory().cursor.as_ref().map(LastProof::of) else { return };
+        if let Err(error) = self.store.put_record(&LastProof::path(&self.cluster), &proof).await {
+            warn!(hosted_cluster = self.label, %error, "the recording ends with its last segment");
         }
     }
 
@@ -206,6 +252,10 @@ impl Recorder {
             }
             Err(end) => end,
         };
+        if matches!(end, End::Broken(Gap::DataLost | Gap::OtherHistory | Gap::Unproved)) {
+            // Only one member may have the other history.
+            self.etcd.confirm(&live, None).await?;
+        }
         if let End::Broken(gap) = end {
             let broken = &mut self.memory().broken;
             broken.truncate(8);
@@ -218,6 +268,9 @@ impl Recorder {
         let resumed = start.replay(&*self.etcd, live).await?;
         self.memory().fruitless += 1;
         let seam = start.seam(&*self.etcd, live).await?;
+        if seam.hash.is_some() {
+            self.etcd.confirm(live, seam.hash).await?;
+        }
         let (mut cursor, mut memory) = (start.cursor.clone(), self.memory());
         if let Some(last) = memory.cursor.take().filter(|last| last.is_at(&cursor)) {
             cursor.proved = cursor.proved.max(last.proved);
@@ -265,12 +318,22 @@ impl Recorder {
         let began = Instant::now();
         loop {
             match self.store.put_segment(&sealed).await {
-                Err(error @ BackupError::Store { .. }) if began.elapsed() < self.hash_period => {
+                Err(error @ BackupError::Store { .. })
+                    if began.elapsed() < self.patience_with(&error) =>
+                {
                     Box::pin(self.handle_failure(error)).await;
                 }
                 stored => return stored,
             }
             sleep(began.elapsed().clamp(self.period / 5, self.period)).await;
+        }
+    }
+
+    fn patience_with(&self, error: &BackupError) -> Duration {
+        if error.is_fatal() {
+            self.hash_period.min(self.period * PERIODS)
+        } else {
+            self.hash_period
         }
     }
 
@@ -295,6 +358,7 @@ impl Recorder {
     fn report(&self, cursor: &Cursor) {
         let mut memory = self.memory();
         (memory.cursor, memory.fruitless) = (Some(cursor.clone()), 0);
+        memory.endurance = Endurance::default();
         let (proved, revision) = (Some(cursor.proved), cursor.revision());
         let _ = self.state.send_replace(Recording { proved, revision, problem: None });
         #[cfg(feature = "metrics")]
@@ -308,11 +372,11 @@ impl Recorder {
     }
 
     /// Reports a failure. A store that refuses a write may be full, so expired segments are deleted.
-    async fn handle_failure(&self, error: BackupError) {
+    async fn handle_failure(&self, error: BackupError) -> Arc<BackupError> {
         let error = Arc::new(error);
         self.state.send_modify(|state| state.problem = Some(Arc::clone(&error)));
         if self.memory().next_notice > Some(Instant::now()) {
-            return;
+            return error;
         }
         self.memory().next_notice = Some(Instant::now() + self.period * PERIODS);
         warn!(hosted_cluster = self.label, error = &*error as &dyn Error, "the recording waits");
@@ -321,6 +385,21 @@ impl Recorder {
         {
             self.tidy(&coverage).await;
         }
+        error
+    }
+}
+
+pub(in crate::backup) fn usable_period(period: Duration) -> Duration {
+    period.clamp(Duration::from_millis(100), Duration::from_secs(60 * 60))
+}
+
+impl Recording {
+    /// Returns `true` if a recorder that has run `since` this time has had no proof for two minutes. A new leader or
+    /// a new base takes less.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn is_behind(&self, since: Timestamp, now: Timestamp) -> bool {
+        now.duration_since(self.proved.unwrap_or(since)) > SignedDuration::from_mins(2)
     }
 }
 

@@ -68,7 +68,12 @@ impl Start {
         let (mut marks, hash) = (lineage.marks, last.witness.or(lineage.seam.hash));
         let mark = marks.pop().filter(|mark| mark.0 == last.last)?;
         let chain = stretch.chain.id.clone();
-        let cursor = Cursor { chain, mark, proved: last.until, born: stretch.base.born };
+        let cursor = Cursor {
+            chain,
+            mark,
+            proved: last.until.max(stretch.span.until),
+            born: stretch.base.born,
+        };
         Some(Self { cursor, marks, hash, needs_hash: false })
     }
 

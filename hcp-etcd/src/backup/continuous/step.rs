@@ -62,7 +62,7 @@ impl ClockStep {
         self.earlier_chains.get(&chain.id.name()) >= Some(&chain.last_revision())
     }
 
-    pub(super) fn follows_backup(&self, backup: &Backup) -> bool {
+    pub(in crate::backup) fn follows_backup(&self, backup: &Backup) -> bool {
         self.earlier_backups.iter().any(|id| id == backup.id())
     }
 

@@ -1,14 +1,16 @@
 //! [`Cache`]: the files that a recorder or a schedule would otherwise read again and again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hyper::body::Bytes;
 use object_store::ObjectMeta;
 use object_store::path::Path;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::task::yield_now;
 
 use super::BackupStore;
+use super::objects::entry_of;
 use crate::backup::BackupError;
 use crate::backup::manifest::stem_of;
 
@@ -52,12 +54,17 @@ impl BackupStore {
         path: &Path,
         listed: &[ObjectMeta],
     ) -> Result<Option<Vec<u8>>, BackupError> {
-        let cache = self.cache.as_ref().zip(listed.iter().find(|file| file.location == *path));
-        if let Some((cache, file)) = cache
-            && let Some((known, content)) = lock(&cache.listed).get(path)
-            && known == file
-        {
-            return Ok(Some(content.clone()));
+        let cache = self.cache.as_ref().zip(entry_of(path, listed));
+        let known = cache.and_then(|(cache, file)| {
+            lock(&cache.listed)
+                .get(path)
+                .filter(|(known, _)| known == file)
+                .map(|(_, content)| content.clone())
+        });
+        if known.is_some() {
+            // Thousands of hits in a row would stall a recorder in the same task.
+            yield_now().await;
+            return Ok(known);
         }
         let content = self.small(path).await?.map(|(content, _)| content);
         if let (Some((cache, file)), Some(content)) = (cache, &content) {
@@ -69,8 +76,9 @@ impl BackupStore {
     /// Forgets the small files that are gone, and those of unusable manifests.
     pub(super) fn forget_small(&self, listed: &[ObjectMeta], unusable: &[Path]) {
         let Some(cache) = &self.cache else { return };
+        let spoilt: BTreeSet<_> = unusable.iter().map(stem_of).collect();
         lock(&cache.listed).retain(|path, (file, _)| {
-            listed.contains(file) && unusable.iter().all(|bad| stem_of(bad) != stem_of(path))
+            entry_of(path, listed) == Some(&*file) && !spoilt.contains(&stem_of(path))
         });
     }
 

@@ -196,7 +196,11 @@ impl BackupStore {
         Ok(Secret::new(url))
     }
 
-    async fn fetch_into(&self, scratch: &Scratch, backup: &Backup) -> Result<PathBuf, BackupError> {
+    pub(in crate::backup) async fn fetch_into(
+        &self,
+        scratch: &Scratch,
+        backup: &Backup,
+    ) -> Result<PathBuf, BackupError> {
         let file = scratch.path().join("snapshot.db");
         let content = File::options().write(true).create_new(true).mode(0o600).open(&file).await;
         let content =

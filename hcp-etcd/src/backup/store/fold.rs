@@ -67,7 +67,7 @@ impl BackupStore {
         self.signatures.check_writable()?;
         let mut lists = 0;
         loop {
-            let listed = self.coverage(cluster).await?;
+            let listed = self.coverage(cluster).await?.for_moment(moment);
             match Box::pin(self.store_fold(&listed, moment)).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 folded => return folded,
@@ -132,7 +132,7 @@ impl BackupStore {
     ) -> Result<(Index, Backup), BackupError> {
         let mut lists = 0;
         let (backup, Verified { file, .. }) = loop {
-            let listed = self.coverage(cluster).await?;
+            let listed = self.coverage(cluster).await?.for_moment(moment);
             let building =
                 async { self.build(&self.target(&listed, moment).await?, OldValues::Kept).await };
             match Box::pin(building).await {

@@ -3,12 +3,14 @@
 use std::fs::File;
 use std::io::{Read, Seek, sink};
 use std::path::Path;
+use std::sync::Arc;
 
 use jiff::Timestamp;
+use object_store::memory::InMemory;
 use tokio::task::spawn_blocking;
 
 use crate::backup::error::unusable_file;
-use crate::backup::manifest::{PLAIN_FORMAT, check_name, new_file};
+use crate::backup::manifest::{LOCAL_FILE, PLAIN_FORMAT, check_name, new_file};
 use crate::backup::pipe::copy_with_crc;
 use crate::backup::scratch::unnamed_file;
 use crate::backup::source::{CLUSTER_VERSION, openshift_id_in};
@@ -62,6 +64,22 @@ impl BackupStore {
         self.import_input(cluster, name.as_ref(), open, options).await
     }
 
+    /// Opens a file that [`import`](Self::import) accepts, and stores nothing. The returned store
+    /// reads, drills and restores the returned backup. `scratch` needs room for the content of the file.
+    ///
+    /// # Errors
+    /// The same as for `import`.
+    pub async fn open_file(file: &Path, scratch: &Path) -> Result<(Self, Backup), BackupError> {
+        let store = Self::new(Arc::new(InMemory::new())).with_scratch_directory(scratch);
+        let (name, path) = (file.display().to_string(), file.to_owned());
+        let (mut backup, snapshot) = store
+            .read_input(&name, file, move || Input::open(&path), &ImportOptions::default())
+            .await?;
+        LOCAL_FILE.clone_into(&mut backup.file);
+        backup.unsaved_keys = store.unsaved(&backup);
+        Ok((store.showing(backup.clone(), snapshot.file), backup))
+    }
+
     async fn import_input(
         &self,
         cluster: &str,
@@ -72,6 +90,17 @@ impl BackupStore {
         check_name(cluster)?;
         self.check_writable().await?;
         let _turn = self.turns.acquire().await;
+        let (backup, snapshot) = self.read_input(cluster, name, open, options).await?;
+        Box::pin(self.put(backup, snapshot)).await
+    }
+
+    async fn read_input(
+        &self,
+        cluster: &str,
+        name: &Path,
+        open: impl FnOnce() -> Result<Input, Failure> + Send + 'static,
+        options: &ImportOptions,
+    ) -> Result<(Backup, Verified), BackupError> {
         let (file, scratch) = (unnamed_file(&self.scratch)?, self.scratch.clone());
         let (cluster, path, options) = (cluster.to_owned(), name.to_owned(), options.clone());
         let examining = spawn_blocking(move || {
@@ -83,7 +112,7 @@ impl BackupStore {
         });
         let failed = unusable_file(&self.scratch);
         match examining.await.map_err(|panic| failed(panic.into()))? {
-            Ok((backup, snapshot)) => Box::pin(self.put(backup, snapshot)).await,
+            Ok(read) => Ok(read),
             Err(Failure::Input(problem)) => {
                 Err(BackupError::Import { path: name.to_owned(), problem })
             }
@@ -127,6 +156,7 @@ fn examine(
         file: new_file(now),
         imported: Some(Imported { at: now, kind, archive }),
         folded: None,
+        loss: None,
         source: None,
         encoded: None,
         attachment: None,
@@ -142,6 +172,9 @@ fn examine(
 fn failure(error: SnapshotError) -> Failure {
     match error {
         SnapshotError::Io { source, .. } => Failure::Output(source),
+        error if error.is_big_endian() => {
+            Failure::Input(ImportProblem::Unsupported(Box::new(error)))
+        }
         error if error.is_no_database() => Failure::Input(ImportProblem::NoDatabase),
         error => Failure::Input(ImportProblem::Damaged(Box::new(error))),
     }

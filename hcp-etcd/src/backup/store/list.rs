@@ -1,6 +1,7 @@
 //! Finds the backups among the files of a cluster.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::{FutureExt, StreamExt, stream};
@@ -9,12 +10,13 @@ use object_store::ObjectMeta;
 use object_store::path::Path;
 use tracing::warn;
 
+use crate::backup::loss::{Acceptance, mark};
 use crate::backup::manifest::{StoredFile, directory, id_of, stem_of};
 use crate::backup::{Backup, BackupError, Flaw, Flawed, Listing};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;
 
-use super::objects::written_at;
+use super::objects::{entry_of, written_at};
 use super::{BackupStore, READERS};
 
 /// The longest normal delay between the end of an upload and its manifest.
@@ -27,6 +29,7 @@ pub(in crate::backup) struct Found {
     pub(super) files: Vec<ObjectMeta>,
     /// The backups, the newest first.
     pub(in crate::backup) backups: Vec<Backup>,
+    pub(super) acceptance: Option<Acceptance>,
     /// The manifests that cannot be used, or whose snapshot is missing or incomplete.
     unusable: Vec<Path>,
     flawed: Vec<Flawed>,
@@ -38,9 +41,9 @@ pub(in crate::backup) struct Found {
 impl Found {
     /// Fails if another attempt may read a manifest.
     pub(super) fn into_listing(self) -> Result<Listing, BackupError> {
-        let Self { backups, flawed, errors, unread, .. } = self;
+        let Self { backups, acceptance, flawed, errors, unread, .. } = self;
         let passing = errors.into_iter().find(BackupError::is_retryable);
-        passing.map_or(Ok(Listing { backups, flawed, unread }), Err)
+        passing.map_or(Ok(Listing { backups, flawed, unread, acceptance }), Err)
     }
 
     /// Returns `true` if there is a manifest with this name, even if it cannot be used.
@@ -60,9 +63,9 @@ impl Found {
         ids.any(|id| Some(id) != first)
     }
 
-    /// Returns `true` if an unusable manifest has the name of this backup.
-    pub(super) fn is_spoilt(&self, stem: &str) -> bool {
-        self.unusable.iter().any(|manifest| stem_of(manifest) == Some(stem))
+    /// Returns the names of the backups whose manifests are unusable.
+    pub(super) fn spoilt(&self) -> BTreeSet<&str> {
+        self.unusable.iter().filter_map(stem_of).collect()
     }
 }
 
@@ -73,7 +76,7 @@ impl BackupStore {
     /// # async fn example(store: hcp_etcd::backup::BackupStore) -> Result<(), hcp_etcd::backup::BackupError> {
     /// let listing = store.listing("clusters/prod").await?;
     /// listing.flawed.iter().for_each(|entry| eprintln!("warning: {entry}"));
-    /// let newest = listing.newest()?; // fails if a flawed entry may be newer
+    /// let newest = listing.newest()?; // fails if a flawed entry may be newer, or etcd has lost data
     /// # Ok(()) }
     /// ```
     ///
@@ -146,7 +149,9 @@ impl BackupStore {
             let problem = "is missing or cut".to_owned();
             return Err(BackupError::Damaged { object: backup.path().to_string(), problem });
         }
-        Ok(Some(self.without_lost_attachment(backup, &files)))
+        let mut backup = self.without_lost_attachment(backup, &files);
+        backup.apply(self.acceptance(cluster, &files).await);
+        Ok(Some(backup))
     }
 
     /// Returns the names of the manifests that only a newer version of this crate can read, newest first. If there are any, the
@@ -218,10 +223,15 @@ impl BackupStore {
         backups.sort_by_cached_key(|it| {
             Reverse((!it.is_from_future(now) && it.folded.is_none(), it.time, it.file.clone()))
         });
+        let acceptance = self.acceptance(cluster, &files).await;
+        let steps = self.clock_steps(&files).await;
+        mark(&mut backups, acceptance, |backup| {
+            backup.is_from_future(now) || steps.iter().any(|step| step.follows_backup(backup))
+        });
         flawed.extend(lost_manifest(cluster, &files, now));
         flawed.sort_by(|a, b| b.manifest.cmp(&a.manifest));
         self.forget_small(&files, &unusable);
-        Found { files, backups, unusable, flawed, errors, unread }
+        Found { files, backups, acceptance, unusable, flawed, errors, unread }
     }
 
     /// Returns the backup without its attachment if that is lost. The snapshot is still of use.
@@ -267,8 +277,7 @@ fn flaw_of(error: &BackupError) -> Flaw {
 
 /// Returns `true` if the file is among the listed ones, with its whole length.
 fn is_complete(file: &StoredFile, listed: &[ObjectMeta]) -> bool {
-    let is_complete =
-        listed.iter().any(|found| found.location == file.path && found.size == file.size);
+    let is_complete = entry_of(&file.path, listed).is_some_and(|found| found.size == file.size);
     if !is_complete {
         warn!(file = %file.path, "missing or cut; this file of a backup does not count");
     }

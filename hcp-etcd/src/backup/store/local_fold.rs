@@ -45,10 +45,10 @@ pub struct FoldRecipe {
     whole: Option<String>,
 }
 
-/// The files of a [`LocalFold`].
+/// The files of a [`LocalFold`], or a snapshot that was opened as a file.
 pub(super) struct Unstored {
     backup: Backup,
-    recipe: FoldRecipe,
+    recipe: Option<FoldRecipe>,
     snapshot: File,
     /// The attachment, still encrypted.
     attachment: Bytes,
@@ -88,8 +88,14 @@ impl BackupStore {
         recipe: &FoldRecipe,
     ) -> Result<LocalFold, BackupError> {
         match &self.unstored {
-            Some(fold) if fold.recipe == *recipe && fold.backup.cluster == cluster => {
-                Ok(self.showing(Arc::clone(fold)))
+            Some(fold)
+                if fold.recipe.as_ref() == Some(recipe) && fold.backup.cluster == cluster =>
+            {
+                Ok(LocalFold {
+                    store: self.clone(),
+                    backup: fold.backup.clone(),
+                    recipe: recipe.clone(),
+                })
             }
             _ => Box::pin(self.fold_wanted(cluster, Wanted::Again(recipe))).await,
         }
@@ -110,10 +116,13 @@ impl BackupStore {
     ) -> Result<LocalFold, BackupError> {
         let mut lists = 0;
         loop {
-            let listed = self.coverage(cluster).await?;
+            let mut listed = self.coverage(cluster).await?;
+            if let Wanted::Moment(moment) = wanted {
+                listed = listed.for_moment(moment);
+            }
             match Box::pin(self.build_unstored(&listed, wanted)).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
-                built => return Ok(self.showing(Arc::new(built?))),
+                built => return built,
             }
         }
     }
@@ -122,7 +131,7 @@ impl BackupStore {
         &self,
         coverage: &Coverage,
         wanted: Wanted<'_>,
-    ) -> Result<Unstored, BackupError> {
+    ) -> Result<LocalFold, BackupError> {
         let target = match wanted {
             Wanted::Moment(moment) => self.target(coverage, moment).await?,
             Wanted::RecordedEnd => self.recorded_end(coverage).await?,
@@ -150,12 +159,23 @@ impl BackupStore {
         backup.format = backup.lowest_format();
         backup.unsaved_keys = self.unsaved(&backup);
         let attachment = attachment.unwrap_or_default().into();
-        Ok(Unstored { backup, recipe, snapshot: snapshot.file, attachment })
+        let fold = Unstored {
+            backup: backup.clone(),
+            recipe: Some(recipe.clone()),
+            snapshot: snapshot.file,
+            attachment,
+        };
+        Ok(LocalFold {
+            store: Self { unstored: Some(Arc::new(fold)), ..self.clone() },
+            backup,
+            recipe,
+        })
     }
 
-    fn showing(&self, fold: Arc<Unstored>) -> LocalFold {
-        let (backup, recipe) = (fold.backup.clone(), fold.recipe.clone());
-        LocalFold { store: Self { unstored: Some(fold), ..self.clone() }, backup, recipe }
+    /// Returns a store that also lists and reads this verified snapshot.
+    pub(super) fn showing(self, backup: Backup, snapshot: File) -> Self {
+        let file = Unstored { backup, recipe: None, snapshot, attachment: Bytes::new() };
+        Self { unstored: Some(Arc::new(file)), ..self }
     }
 
     /// Returns the local fold of this cluster, if the store shows one.

@@ -2,6 +2,7 @@
 
 use std::error::Error as _;
 use std::future::ready;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use std::{io, iter};
 
@@ -78,17 +79,23 @@ impl BackupStore {
         content: PutPayload,
     ) -> Result<bool, BackupError> {
         let creating = async {
-            match self.objects.put_opts(path, content.clone(), PutMode::Create.into()).await {
-                Ok(_) => Ok(true),
-                Err(Error::AlreadyExists { .. }) => Ok(false),
-                // A directory needs hard links for this. If two writers race here, both do the work, and one result stays.
-                Err(error) if is_unsupported(&error) => match self.objects.head(path).await {
-                    Err(Error::NotFound { .. }) => {
-                        self.objects.put(path, content).await.map(|_| true)
+            if !self.lacks_conditions.load(Ordering::Relaxed) {
+                match self.objects.put_opts(path, content.clone(), PutMode::Create.into()).await {
+                    Ok(_) => return Ok(true),
+                    // NooBaa counts the marker of a deleted object as an object.
+                    Err(Error::AlreadyExists { .. }) => {}
+                    Err(error) if status_of(&error) == Some(501) => {
+                        self.lacks_conditions.store(true, Ordering::Relaxed);
                     }
-                    found => found.map(|_| false),
-                },
-                Err(error) => Err(error),
+                    // A directory needs hard links for a conditional write.
+                    Err(error) if is_unsupported(&error) => {}
+                    Err(error) => return Err(error),
+                }
+            }
+            // If two writers race here, both do the work, and one result stays.
+            match self.objects.head(path).await {
+                Err(Error::NotFound { .. }) => self.objects.put(path, content).await.map(|_| true),
+                found => found.map(|_| false),
             }
         };
         self.ask("write", path, creating).await.inspect(|_| self.share(path))
@@ -150,11 +157,13 @@ impl BackupStore {
         Ok(self.small(&directory(cluster).join(format!("{}.json", stem(slot)))).await?.is_some())
     }
 
-    /// Lists the files of a cluster.
+    /// Lists the files of a cluster, in the order that [`entry_of`] needs.
     pub(super) async fn files(&self, cluster: &str) -> Result<Vec<ObjectMeta>, BackupError> {
         let directory = directory(cluster);
         let listing = self.objects.list_with_delimiter(Some(&directory));
-        Ok(self.ask("list", &directory, listing).await?.objects)
+        let mut files = self.ask("list", &directory, listing).await?.objects;
+        files.sort_unstable_by(|a, b| a.location.cmp(&b.location));
+        Ok(files)
     }
 
     /// Deletes the snapshot, the attachment and the signature of a backup.
@@ -219,6 +228,11 @@ impl BackupStore {
     }
 }
 
+/// Finds a file in the result of [`BackupStore::files`].
+pub(super) fn entry_of<'a>(path: &Path, listed: &'a [ObjectMeta]) -> Option<&'a ObjectMeta> {
+    listed.get(listed.binary_search_by(|file| file.location.cmp(path)).ok()?)
+}
+
 pub(super) fn written_at(object: &ObjectMeta) -> Timestamp {
     Timestamp::from_second(object.last_modified.timestamp()).unwrap_or(Timestamp::MAX)
 }
@@ -242,14 +256,18 @@ fn io_kind(error: &Error) -> Option<io::ErrorKind> {
     causes.find_map(|cause| cause.downcast_ref::<io::Error>()).map(io::Error::kind)
 }
 
+/// Returns the HTTP status of a failure, which `object_store` has only in the text.
+fn status_of(error: &Error) -> Option<u16> {
+    error.to_string().split_once("status code: ")?.1.get(..3)?.parse().ok()
+}
+
 /// Returns the words for a failure that does not pass by itself.
 fn verdict(error: &Error) -> &'static str {
     let kind = io_kind(error);
-    // A failed listing has its status only in the text.
     let text = error.to_string();
-    let status =
-        text.split_once("status code: ").and_then(|(_, rest)| rest.get(..3)?.parse::<u16>().ok());
-    match (error, status) {
+    match (error, status_of(error)) {
+        // Ceph and MinIO report a full bucket with 403 and 400. Pruning frees space.
+        _ if text.contains("QuotaExceeded<") => "",
         (Error::PermissionDenied { .. }, _) | (_, Some(403)) => DENIED,
         _ if kind == Some(io::ErrorKind::PermissionDenied) => DENIED,
         // Another attempt would get the same certificate.

@@ -1,6 +1,6 @@
 //! Deletes expired backups, and the files of killed processes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use object_store::path::Path;
@@ -36,6 +36,18 @@ impl BackupStore {
         retention: &Retention,
     ) -> Result<Vec<Backup>, BackupError> {
         self.prune_after(None, cluster, retention, &|_| ()).await
+    }
+
+    /// Returns the backups that [`prune`](Self::prune) would delete, and deletes nothing.
+    ///
+    /// # Errors
+    /// The same as for `prune`.
+    pub async fn expired(
+        &self,
+        cluster: &str,
+        retention: &Retention,
+    ) -> Result<Vec<Backup>, BackupError> {
+        self.expired_among(self.find(cluster).await?.backups, retention, None).await
     }
 
     /// Does the same as [`prune`](Self::prune). `good` is a backup that was just read to its end. If it is given, only
@@ -137,6 +149,19 @@ impl BackupStore {
         good: Option<&Backup>,
         on_deletion: Listener<'_>,
     ) -> Result<Vec<Backup>, BackupError> {
+        let expired = self.expired_among(backups, retention, good).await?;
+        for backup in &expired {
+            self.delete_and_tell(backup, on_deletion).await?;
+        }
+        Ok(expired)
+    }
+
+    async fn expired_among(
+        &self,
+        backups: Vec<Backup>,
+        retention: &Retention,
+        good: Option<&Backup>,
+    ) -> Result<Vec<Backup>, BackupError> {
         let mut clusters = BTreeMap::<_, Vec<_>>::new();
         for backup in backups.into_iter().filter(|backup| backup.imported.is_none()) {
             clusters.entry(backup.openshift_id.clone()).or_default().push(backup);
@@ -144,9 +169,6 @@ impl BackupStore {
         let mut expired = Vec::new();
         for backups in clusters.values() {
             expired.extend(self.replaced(backups, retention, good).await?);
-        }
-        for backup in &expired {
-            self.delete_and_tell(backup, on_deletion).await?;
         }
         Ok(expired)
     }
@@ -157,15 +179,16 @@ impl BackupStore {
         found: &Found,
         now: Timestamp,
     ) -> Result<(), BackupError> {
+        let spoilt = found.spoilt();
+        let files_of =
+            |backup: &Backup| [backup.path(), backup.attachment_path(), backup.signature_path()];
+        let owned: BTreeSet<_> = found.backups.iter().flat_map(files_of).collect();
         for file in &found.files {
             let Some(stem) = stem_of(&file.location) else { continue };
             // A person may still want the snapshot of a damaged manifest.
             let is_needed = file.location.extension() == Some("json")
-                || found.is_spoilt(stem)
-                || found.backups.iter().any(|backup| {
-                    [backup.path(), backup.attachment_path(), backup.signature_path()]
-                        .contains(&file.location)
-                });
+                || spoilt.contains(stem)
+                || owned.contains(&file.location);
             if !is_needed && after(written_at(file), LEFT_OVER) < now {
                 self.delete_object(&file.location).await?;
             }
@@ -181,14 +204,15 @@ impl BackupStore {
         retention: &Retention,
         good: Option<&Backup>,
     ) -> Result<Vec<Backup>, BackupError> {
-        let expired = retention.expired(backups, SystemClock.now());
+        let expired: BTreeSet<_> =
+            retention.expired(backups, SystemClock.now()).into_iter().map(Backup::id).collect();
         let continues = |new: &Backup, old: &Backup| {
             (new.cluster_id, new.born) == (old.cluster_id, old.born) && new.revision >= old.revision
         };
         let mut replaced = Vec::new();
         for (age, history) in backups.chunk_by(continues).enumerate() {
             let mut old: Vec<_> =
-                history.iter().filter(|it| expired.contains(it)).cloned().collect();
+                history.iter().filter(|it| expired.contains(it.id())).cloned().collect();
             let is_needed = !old.is_empty() || age == 0 && !expired.is_empty();
             let verified = match history.first() {
                 Some(newest) if is_needed && Some(newest) != good => self.verify(newest).await,

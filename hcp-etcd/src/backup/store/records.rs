@@ -29,12 +29,28 @@ impl BackupStore {
         path: &Path,
         record: &(impl Serialize + Sync),
     ) -> Result<(), BackupError> {
+        self.replace(path, self.enveloped(path, record)?).await?;
+        self.read_record_back::<Value>(path).await.map(drop)
+    }
+
+    /// Writes a record unless there is one, and returns the stored one.
+    pub(super) async fn create_record<T: Serialize + DeserializeOwned + Sync>(
+        &self,
+        path: &Path,
+        record: &T,
+    ) -> Result<T, BackupError> {
+        self.create(path, self.enveloped(path, record)?.into()).await?;
+        self.read_record_back(path).await
+    }
+
+    fn enveloped(&self, path: &Path, record: &impl Serialize) -> Result<Vec<u8>, BackupError> {
         let json = json!({ "format": FORMAT, "path": path.as_ref(), "record": record }).to_string();
-        self.replace(path, self.signatures.signed_lines(json.as_bytes())?).await?;
-        let stored = self.record::<Value>(path, &[]).await?;
-        stored
-            .map(drop)
-            .ok_or_else(|| damaged(path, "is missing, though the store has accepted it"))
+        self.signatures.signed_lines(json.as_bytes())
+    }
+
+    async fn read_record_back<T: DeserializeOwned>(&self, path: &Path) -> Result<T, BackupError> {
+        let stored = self.record(path, &[]).await?;
+        stored.ok_or_else(|| damaged(path, "is missing, though the store has accepted it"))
     }
 
     /// Reads a record. `listed` may have its entry in a listing.

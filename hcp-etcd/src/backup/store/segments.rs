@@ -6,11 +6,14 @@ use futures_util::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use jiff::Timestamp;
 use object_store::path::Path;
 use object_store::{Error, ObjectMeta, ObjectStoreExt as _, PutPayload};
+use tracing::warn;
 
+use super::objects::entry_of;
 use super::{BackupStore, READERS};
 use crate::backup::continuous::batch::Batch;
 use crate::backup::continuous::chain::{Chain, ChainId, SegmentFile, chains_of};
 use crate::backup::continuous::coverage::Coverage;
+use crate::backup::continuous::last_proof::LastProof;
 use crate::backup::continuous::segment::{Header, LARGEST, Segment};
 use crate::backup::continuous::step::{self, ClockStep};
 use crate::backup::{Backup, BackupError, Recorded, SegmentCheck, UnprovedSeam, Unusable};
@@ -41,7 +44,7 @@ impl BackupStore {
     ) -> Result<Recorded, BackupError> {
         let mut coverage = self.chains(cluster).await?;
         if !coverage.chains.is_empty() {
-            self.add_steps(&mut coverage, &self.files(cluster).await?).await?;
+            self.add_records(cluster, &mut coverage, &self.files(cluster).await?).await?;
         }
         Ok(coverage.with_backups(backups.to_vec()).recorded(cluster))
     }
@@ -123,15 +126,26 @@ impl BackupStore {
         // A backup that is taken meanwhile must not be missing for its new chain.
         let mut coverage = self.chains(cluster).await?;
         let found = self.find(cluster).await?;
-        self.add_steps(&mut coverage, &found.files).await?;
+        self.add_records(cluster, &mut coverage, &found.files).await?;
+        coverage.acceptance = found.acceptance;
         Ok(coverage.with_backups(found.into_listing()?.backups))
     }
 
-    async fn add_steps(
+    async fn add_records(
         &self,
+        cluster: &str,
         coverage: &mut Coverage,
         files: &[ObjectMeta],
     ) -> Result<(), BackupError> {
+        let path = LastProof::path(cluster);
+        if entry_of(&path, files).is_some() {
+            match self.record(&path, files).await {
+                Ok(proof) => coverage.last_proof = proof,
+                Err(error) if error.is_retryable() => return Err(error),
+                // The span then ends with its last segment.
+                Err(error) => warn!(%error, "the last proof of the recorder does not count"),
+            }
+        }
         for ObjectMeta { location, .. } in files {
             if location.extension() == Some(step::EXTENSION) {
                 match self.record::<ClockStep>(location, files).await {

@@ -26,6 +26,8 @@ impl BackupStore {
     /// If most members agree, a failed check of another one is only a warning in the log, with the
     /// target `hcp_etcd::unchecked`.
     ///
+    /// If etcd has lost data since an earlier backup, the new backup has an [`open_loss`](Backup::open_loss).
+    ///
     /// Dropping the future is safe at any point.
     ///
     /// # Errors
@@ -62,6 +64,12 @@ impl BackupStore {
     ) -> Result<Backup, BackupError> {
         check_name(cluster)?;
         self.check_writable().await?;
+        // An etcd that does not answer gets its exact error from the comparison.
+        let known_id = openshift_id(client).await.ok();
+        let past = match &known_id {
+            Some(id) => Box::pin(self.past(cluster, id.as_deref())).await,
+            None => None,
+        };
         let (observation, diagnosis) = compared(client).await;
         let (mut from, cluster_id) = source(&observation, &diagnosis, None)
             .map_err(|reason| BackupError::Untrusted { cluster: cluster.to_owned(), reason })?;
@@ -71,7 +79,10 @@ impl BackupStore {
             }
         }
 
-        let openshift_id = openshift_id(client).await?;
+        let openshift_id = match known_id {
+            Some(id) => id,
+            None => openshift_id(client).await?,
+        };
         let file = new_file(slot);
         let receive = |from| Box::pin(self.receive(client, from, cluster_id, cluster, &file));
         let mut snapshot = receive(from).await;
@@ -87,7 +98,7 @@ impl BackupStore {
         let seen = observation.member(from);
         let hash = seen.and_then(|member| member.hash.clone()?.ok());
         let status = seen.and_then(|member| member.status.as_ref().ok());
-        let backup = Backup {
+        let mut backup = Backup {
             format: PLAIN_FORMAT,
             cluster: cluster.to_owned(),
             // The member has answered a linearizable read after this time.
@@ -106,6 +117,7 @@ impl BackupStore {
             file,
             imported: None,
             folded: None,
+            loss: None,
             source: Some(Box::new(Source {
                 quota: status.and_then(|status| status.db_size_quota),
                 hash,
@@ -113,6 +125,12 @@ impl BackupStore {
             encoded: None,
             attachment: None,
         };
+        if let Some(past) = past {
+            backup.loss = Box::pin(past.loss_before(&backup, client)).await.map(Box::new);
+        }
+        if let Some(loss) = &backup.loss {
+            warn!(cluster, "{loss}");
+        }
         self.complete(backup, sent, crc, attachment).await
     }
 

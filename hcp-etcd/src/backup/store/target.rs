@@ -56,7 +56,7 @@ impl BackupStore {
         moment: Moment,
     ) -> Result<Target<'a>, BackupError> {
         let revision = match moment {
-            Moment::Latest => None,
+            Moment::Latest | Moment::LastGood => None,
             Moment::Revision(revision) => Some(revision),
             Moment::Time(time) => {
                 let mut search = Search { store: self, coverage, read: BTreeMap::new() };
@@ -93,7 +93,7 @@ impl BackupStore {
         for other in coverage.stretches() {
             let has_same_ids = other.chain.id.owner == own.chain.id.owner;
             let may_be_meant = match moment {
-                Moment::Latest => true,
+                Moment::Latest | Moment::LastGood => true,
                 Moment::Time(time) => other.span.from <= time,
                 Moment::Revision(revision) => !has_same_ids || other.has_revision(revision),
             };
@@ -159,7 +159,10 @@ impl Search<'_, '_> {
         let stretch = self.coverage.find(Moment::Time(time))?;
         let (files, base) = (&stretch.files, stretch.base.revision);
         // The two differ only if a clock has stepped back within the chain.
-        let first = files.iter().position(|file| file.until >= time).unwrap_or(0);
+        let first = files
+            .iter()
+            .position(|file| file.until >= time)
+            .unwrap_or_else(|| files.len().saturating_sub(1));
         let last = files.iter().rposition(|file| file.until < time).unwrap_or(0).max(first);
         let mut segments = Vec::new();
         for (index, file) in files.iter().enumerate().take(last + 1).rev() {

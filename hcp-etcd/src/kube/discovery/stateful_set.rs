@@ -104,6 +104,18 @@ impl HostedEtcd {
         })
     }
 
+    /// Returns a copy with the members that the `StatefulSet` declares now, if they can be read.
+    #[cfg(all(feature = "backup", feature = "metrics"))]
+    pub(crate) async fn rescaled(&self) -> Self {
+        let sets: Api<StatefulSet> = Api::namespaced(self.kube.clone(), &self.namespace);
+        let set = answer("get the StatefulSet", sets.get(&self.names.set)).await.ok();
+        let declared =
+            set.and_then(|set| Layout::of(&set, Some(&self.names.container)).ok()?.topology().ok());
+        let topology =
+            declared.map_or_else(|| self.topology.clone(), |it| it.with_name(self.topology.name()));
+        Self { topology, ..self.clone() }
+    }
+
     /// Returns the reasons why the members cannot be repaired. A hosted cluster has none.
     ///
     /// # Errors

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::ResourceExt;
-use kube::api::{Api, Patch, PatchParams, PostParams};
+use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 use tracing::info;
@@ -16,6 +15,7 @@ use crate::kube::discovery::{KubeError, answer};
 use crate::kube::join::{self, HOLD, JoinStep};
 use crate::kube::layout::{Layout, hides_unready_pods};
 use crate::kube::obstacle::RepairObstacle;
+use crate::kube::permissions::{Permission, denied};
 use crate::recovery::{ControlAction, ControlError, Replaceable};
 use crate::topology::MemberName;
 
@@ -32,31 +32,32 @@ impl PodMembers {
         let Some((set, service)) = self.set_and_service().await? else { return Ok(Vec::new()) };
         let mut needed = Vec::new();
         if self.layout(&set)?.needs_joining_pod() {
-            needed.push(("create", "", "pods"));
-            needed.extend(["create", "patch"].map(|verb| (verb, "", "persistentvolumeclaims")));
+            needed.push(Permission::new("create", "", "pods"));
+            needed.extend(
+                ["create", "patch"].map(|verb| Permission::new(verb, "", "persistentvolumeclaims")),
+            );
         }
         if service.as_ref().is_some_and(hides_unready_pods) {
-            let verbs = ["get", "create", "delete"];
-            needed.extend(verbs.map(|verb| (verb, "discovery.k8s.io", "endpointslices")));
-        }
-        let (reviews, post) = (Api::all(self.client.clone()), PostParams::default());
-        let mut missing = Vec::new();
-        for (verb, group, resource) in needed {
-            let mut review = SelfSubjectAccessReview::default();
-            review.spec.resource_attributes = Some(ResourceAttributes {
-                namespace: Some(self.namespace.clone()),
-                verb: Some(verb.to_owned()),
-                group: Some(group.to_owned()),
-                resource: Some(resource.to_owned()),
-                ..ResourceAttributes::default()
-            });
-            let review = answer("review a permission", reviews.create(&post, &review)).await?;
-            if !review.status.is_some_and(|status| status.allowed) {
-                let (verb, resource) = (verb.to_owned(), resource.to_owned());
-                missing.push(RepairObstacle::Permission { verb, resource });
+            let slices = |verb, resource| Permission::new(verb, "discovery.k8s.io", resource);
+            needed.extend(["get", "create", "delete"].map(|verb| slices(verb, "endpointslices")));
+            // OpenShift's admission refuses the address of a pod without this permission.
+            let groups = answer("list the API groups", self.client.list_api_groups()).await?.groups;
+            if groups.iter().any(|group| group.name == "security.openshift.io") {
+                needed.push(slices("create", "endpointslices/restricted"));
             }
         }
-        Ok(missing)
+        self.lacking(needed).await
+    }
+
+    pub(super) async fn lacking(
+        &self,
+        needed: Vec<Permission<'_>>,
+    ) -> Result<Vec<RepairObstacle>, KubeError> {
+        let obstacle = |it: Permission<'_>| RepairObstacle::Permission {
+            verb: it.verb.to_owned(),
+            resource: it.resource.to_owned(),
+        };
+        Ok(denied(&self.client, &self.namespace, needed).await?.into_iter().map(obstacle).collect())
     }
 
     /// Replaces the member's pod by a joining pod, and its claim by an empty one.

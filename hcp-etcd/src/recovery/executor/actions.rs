@@ -196,6 +196,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
                 self.api.move_leader(member, cluster, id_of(to)?).await.map_err(failed)
             }
             MembershipChange::Remove => {
+                self.supervisor.check_replaceable(member).await?;
                 let proof = self.prove(member, step, turn)?;
                 let process = diagnosis.member(member).and_then(|m| m.process.as_ref());
                 let note = |history: &mut History| {

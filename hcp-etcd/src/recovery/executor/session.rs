@@ -119,6 +119,8 @@ impl LogbookSession {
     pub(super) async fn replace_history(&mut self, history: &History) -> Result<(), LogbookError> {
         if let Some(store) = &self.store {
             self.logbook = change(&**store, |logbook| logbook.history = history.clone()).await?;
+        } else {
+            self.logbook.history = history.clone();
         }
         Ok(())
     }

@@ -64,6 +64,11 @@ impl<C: MemberControl> Supervisor<C> {
         in_time(DATA_TIMEOUT, ControlAction::StartFresh, member, starting).await
     }
 
+    pub(super) async fn check_replaceable(&self, member: &MemberName) -> Result<(), ControlError> {
+        let call = self.control.check_replaceable(member);
+        in_time(RESTART_TIMEOUT, ControlAction::StartFresh, member, call).await
+    }
+
     pub(super) async fn support_join(&self, member: &MemberName) -> Result<(), ControlError> {
         let call = self.control.support_join(member);
         in_time(RESTART_TIMEOUT, ControlAction::StartFresh, member, call).await

@@ -191,3 +191,39 @@ async fn requests_go_through_the_proxy() {
     );
     user.check(&[("HTTPS_PROXY", "http://me:hunter2@a b")], "HTTPS_PROXY is malformed").await;
 }
+
+#[tokio::test]
+async fn the_bucket_is_in_the_path_where_a_host_name_would_fail() {
+    let mut user = User::new().await;
+    let stored = BackupStore::directory("tests/data/released/store").unwrap();
+    let backup = stored.list(PROD).await.unwrap().remove(0);
+    (user.config.endpoint, user.config.path_style) = (None, false);
+    for (bucket, settings, expected) in [
+        ("b", "", "https://b.s3."),
+        ("a.b", "", "https://s3."),
+        ("b", "s3 =\n  addressing_style = path", "https://s3."),
+        ("b", "endpoint_url = https://store.example", "https://store.example/b/"),
+        ("b", "endpoint_url = https://127.0.0.1:9", "https://127.0.0.1:9/b/"),
+        (
+            "b",
+            "endpoint_url = https://store.example\ns3 =\n  addressing_style = virtual",
+            "https://b.store.example/",
+        ),
+    ] {
+        bucket.clone_into(&mut user.config.bucket);
+        user.write("config", &format!("[default]\nGOOD{settings}"));
+        // Signing needs no request.
+        let url =
+            user.store(&[]).unwrap().presigned_url(&backup, Duration::from_secs(60)).await.unwrap();
+        assert!(url.reveal().starts_with(expected), "{bucket}, {settings}");
+    }
+}
+
+#[tokio::test]
+async fn the_machine_is_not_asked_for_credentials_if_that_is_disabled() {
+    let user = User::new().await;
+    let disabled = [("AWS_EC2_METADATA_DISABLED", "True")];
+    user.check(&disabled, "AWS_EC2_METADATA_DISABLED").await;
+    user.write("credentials", "[default]\nGOOD");
+    user.check(&disabled, "works").await;
+}

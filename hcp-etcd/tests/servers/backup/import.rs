@@ -126,6 +126,10 @@ async fn a_cut_or_foreign_file_is_refused() {
     for foreign in [&b""[..], b"<Error>AccessDenied</Error>", &[7; 10_240]] {
         is_refused(foreign, "neither a snapshot nor a database").await;
     }
+    let mut big_endian = DATABASE.to_vec();
+    big_endian[16..20].reverse();
+    let error = import(&big_endian).await.unwrap_err().to_string();
+    assert!(error.contains("machine of that kind") && !error.contains("fetch"), "{error}");
 }
 
 #[cfg(feature = "compression")]

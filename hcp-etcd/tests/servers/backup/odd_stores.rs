@@ -34,6 +34,8 @@ enum Oddity {
     BreaksDownloads,
     /// The first listing is from before the other replica's backup.
     ListsLate,
+    /// The marker of a deleted object counts for `If-None-Match`, as with `NooBaa`.
+    KeepsDeleteMarkers,
 }
 
 #[derive(Debug)]
@@ -60,6 +62,9 @@ impl ObjectStore for Odd {
     async fn put_opts(&self, at: &Path, content: PutPayload, how: PutOptions) -> Result<PutResult> {
         match (self.oddity, &how.mode) {
             (Oddity::NoHardLinks, PutMode::Create) => Err(failure(io::ErrorKind::PermissionDenied)),
+            (Oddity::KeepsDeleteMarkers, PutMode::Create) if at.extension() == Some("claim") => {
+                Err(Error::AlreadyExists { path: at.to_string(), source: "a delete marker".into() })
+            }
             (Oddity::IgnoresIfNoneMatch, _) => self.objects.put(at, content).await,
             _ => self.objects.put_opts(at, content, how).await,
         }
@@ -224,4 +229,39 @@ async fn the_newest_snapshot_is_named_if_its_manifest_stays_away() {
     assert_eq!(listing.flawed[0].flaw, Flaw::ManifestLost);
     store.delete_files_of(PROD, &listing.flawed[0].manifest).await.unwrap();
     assert_eq!(store.listing(PROD).await.unwrap().newest().unwrap(), Some(&older));
+}
+
+#[tokio::test]
+async fn the_marker_of_a_deleted_claim_blocks_no_backup() {
+    let (_cluster, client) = single().await;
+    let backups = Backups::new(odd(Oddity::KeepsDeleteMarkers).1, PROD, client);
+    let mut newest = backups.subscribe();
+    let taken = tokio::time::timeout(Duration::from_secs(60), newest.wait_for(Option::is_some));
+    tokio::select! {
+        ended = backups.try_run(CancellationToken::new()) => panic!("{ended:?}"),
+        taken = taken => assert!(taken.is_ok()),
+    }
+}
+
+#[tokio::test]
+async fn a_server_may_lack_conditional_writes_or_ask_for_a_request_again() {
+    for (status, code, times) in [
+        (501, "NotImplemented", 99),
+        (409, "ConditionalRequestConflict", 1),
+        (400, "RequestTimeout", 1),
+    ] {
+        let server = S3Server::start().await.unwrap();
+        let (store, mut left) = (BackupStore::s3(server.config()).unwrap(), times);
+        server.harm(move |call| {
+            let is_meant = if status == 400 {
+                call.query.contains("partNumber")
+            } else {
+                call.headers.contains_key("if-none-match")
+            };
+            left -= i32::from(is_meant);
+            (is_meant && left >= 0).then_some(Before(Harm::S3(status, code)))
+        });
+        let backup = import(&store).await;
+        assert_eq!(store.listing(PROD).await.unwrap().backups, [backup], "{code}");
+    }
 }

@@ -8,29 +8,58 @@ use super::{Coverage, Stretch};
 use crate::backup::continuous::chain::{Chain, ChainId};
 use crate::backup::continuous::timeline::{Cause, Doubt};
 use crate::backup::error::not_recorded;
-use crate::backup::{Backup, BackupError, Moment, Span, Unusable};
+use crate::backup::{Backup, BackupError, Loss, Moment, Span, Unusable};
 
 impl Coverage {
     /// Returns the span that has a moment.
     pub(in crate::backup) fn find(&self, moment: Moment) -> Result<Stretch<'_>, BackupError> {
+        let found = self.find_stretch(moment);
+        let is_good = found.as_ref().is_ok_and(|found| found.base.open_loss().is_none());
+        match self.open_loss().filter(|_| moment == Moment::Latest && !is_good) {
+            Some(loss) => Err(not_recorded(loss.to_string(), None)),
+            None => found,
+        }
+    }
+
+    fn find_stretch(&self, moment: Moment) -> Result<Stretch<'_>, BackupError> {
         let has = |stretch: &Stretch<'_>| match moment {
-            Moment::Latest => true,
+            Moment::Latest | Moment::LastGood => true,
             Moment::Time(time) => has_time(&stretch.span, time),
             Moment::Revision(revision) => stretch.has_revision(revision),
         };
+
         let found = self.stretches().into_iter().find(has).ok_or_else(|| self.no_span(moment))?;
         let lost_step = self.unknown.iter().find(|file| matches!(file, Unusable::Unreadable(_)));
         match (moment, lost_step) {
             (Moment::Time(_), None) => {}
             (Moment::Time(_), Some(file)) => return Err(not_recorded(file.to_string(), None)),
             (Moment::Revision(_), _) => self.check_no_loss(&found)?,
-            (Moment::Latest, _) => {
+            (Moment::Latest | Moment::LastGood, _) => {
                 self.check_end(&found)?;
                 self.check_no_newer_backup(&found)?;
                 self.check_no_loss(&found)?;
             }
         }
         Ok(found)
+    }
+
+    fn open_loss(&self) -> Option<&Loss> {
+        self.taken().next()?.open_loss()
+    }
+
+    /// Leaves out everything from after the loss, if the moment asks for that.
+    pub(in crate::backup) fn for_moment(mut self, moment: Moment) -> Self {
+        if moment == Moment::LastGood
+            && let Some(loss) = self.open_loss().cloned()
+        {
+            let is_later =
+                |backup: &Backup| backup.time > loss.time && backup.open_loss().is_some();
+            let first =
+                self.taken().filter(|it| is_later(it)).map(|it| ChainId::of(it).began).min();
+            self.chains.retain(|chain| first.is_none_or(|first| chain.id.began < first));
+            self.backups.retain(|backup| !is_later(backup));
+        }
+        self
     }
 
     /// Returns the doubt about a time that needs no look into the segments.
@@ -52,7 +81,7 @@ impl Coverage {
         let is_earlier = |span: &Span| match moment {
             Moment::Time(time) => span.until < time,
             Moment::Revision(revision) => span.last_revision < revision,
-            Moment::Latest => false,
+            Moment::Latest | Moment::LastGood => false,
         };
         match self.stretches().into_iter().map(|stretch| stretch.span).find(is_earlier) {
             Some(span) => not_recorded(
@@ -110,15 +139,18 @@ impl Coverage {
     /// After a loss, one revision stands for two states, and the newest may be an empty etcd.
     fn check_no_loss(&self, found: &Stretch<'_>) -> Result<(), BackupError> {
         let Stretch { base, chain, .. } = *found;
+        let is_accepted = |time| self.acceptance.is_some_and(|accepted| time < accepted.until);
         let fuller_span = self.stretches().into_iter().find(|other| {
             let is_earlier = self.has_step_between(other.chain, chain)
                 || other.span.until < base.time && !self.has_step_between(chain, other.chain);
             is_earlier
+                && !is_accepted(other.span.until)
                 && other.base.cluster_id == base.cluster_id
                 && other.span.last_revision > base.revision
         });
         let fuller_backup = self.taken().find(|other| {
             self.stepped_order(other, chain).map_or(other.time < base.time, Ordering::is_lt)
+                && !is_accepted(other.time)
                 && other.cluster_id == base.cluster_id
                 && other.revision > base.revision
         });

@@ -38,6 +38,22 @@ impl Recorder {
                 return Err(End::Broken(Gap::OtherId));
             }
             self.tidy(&coverage).await;
+            Box::pin(self.renew_base(&coverage, &cursor)).await;
+        }
+    }
+
+    /// Segments expire only behind a newer backup.
+    async fn renew_base(&self, coverage: &Coverage, cursor: &Cursor) {
+        let oldest = before(self.now(), self.keep);
+        let is_due = coverage
+            .taken()
+            .next()
+            .is_some_and(|newest| newest.time < oldest && newest.revision < cursor.revision());
+        if self.renews_base
+            && is_due
+            && let Err(error) = self.etcd.back_up(&self.store, &self.cluster).await
+        {
+            warn!(hosted_cluster = self.label, %error, "old segments stay for lack of a new backup");
         }
     }
 

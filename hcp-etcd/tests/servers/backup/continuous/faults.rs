@@ -47,6 +47,8 @@ async fn a_chain_that_ends_with_a_deletion_is_continued_only_by_its_own_history(
     recorder.caught_up().await;
     put(&cluster, "new/9").await;
     recorder.caught_up().await;
+    store.fold(PROD, Moment::Latest).await.unwrap_err();
+    store.accept_loss(PROD).await.unwrap();
     let latest = store.fold(PROD, Moment::Latest).await.unwrap();
     assert_eq!((store.read(&latest, "new/").await.unwrap().len(), latest.keys), (10, 10));
     assert_eq!(spans(&store).await[1..], old);

@@ -32,6 +32,14 @@ async fn keys_at(store: &BackupStore, moment: Moment) -> Result<String, BackupEr
     Ok(index.entries().map(|(key, _)| String::from_utf8_lossy(key)).collect::<Vec<_>>().join(" "))
 }
 
+/// Returns the latest keys, which a loss hides until it is accepted.
+async fn keys_after_loss(store: &BackupStore) -> String {
+    let refusal = keys_at(store, Moment::Latest).await.unwrap_err().to_string();
+    assert!(refusal.contains("has lost data"), "{refusal}");
+    store.accept_loss(PROD).await.unwrap();
+    keys_at(store, Moment::Latest).await.unwrap()
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn an_equal_last_revision_does_not_prove_a_history() {
     let (cluster, _) = single().await;
@@ -39,12 +47,12 @@ async fn an_equal_last_revision_does_not_prove_a_history() {
     record(&store, &cluster, &["old", "same"]).await;
     rewrite(&cluster, &["a", "new", "same"]).await;
     record(&store, &cluster, &["z"]).await;
-    assert_eq!(keys_at(&store, Moment::Latest).await.unwrap(), "a new same z");
+    assert_eq!(keys_after_loss(&store).await, "a new same z");
 
     // Only the hash shows a difference before the first segment.
     rewrite(&cluster, &["b", "new", "same", "z"]).await;
     record(&store, &cluster, &["later"]).await;
-    assert_eq!(keys_at(&store, Moment::Latest).await.unwrap(), "b later new same z");
+    assert_eq!(keys_after_loss(&store).await, "b later new same z");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -54,7 +62,7 @@ async fn a_backup_of_another_history_is_no_base() {
     store.take(PROD, &client).await.unwrap();
     rewrite(&cluster, &["new"]).await;
     record(&store, &cluster, &["z"]).await;
-    assert_eq!(keys_at(&store, Moment::Latest).await.unwrap(), "new z");
+    assert_eq!(keys_after_loss(&store).await, "new z");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,0 +1,129 @@
+//! [`Exporter`]: the metrics and the probes of a protector, over HTTP.
+
+use std::convert::Infallible;
+use std::future::{pending, ready};
+use std::time::Duration;
+
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use hyper::header::{CONTENT_TYPE, HeaderValue};
+use hyper::server::conn::http1::Builder;
+use hyper::service::service_fn;
+use hyper::{Response, StatusCode};
+use hyper_util::rt::TokioIo;
+use prometheus_client::encoding::EncodeLabelSet;
+use prometheus_client::encoding::text::encode;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
+use prometheus_client::registry::Registry;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch::Receiver;
+use tokio::time::{sleep, timeout};
+use tracing::warn;
+
+use super::Protection;
+use crate::EtcdMetrics;
+
+/// The number of connections that are served at the same time, and the time that each one gets.
+const CONNECTIONS: usize = 32;
+const PATIENCE: Duration = Duration::from_secs(10);
+const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+/// The metrics have the names and labels of the runtime for hosted clusters, so its alerts apply.
+pub(super) struct Exporter {
+    pub(super) metrics: EtcdMetrics,
+    registry: Registry,
+    problems: Family<ProblemLabels, Gauge>,
+    cluster: String,
+    state: Receiver<Protection>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct ProblemLabels {
+    cluster: String,
+    hosted_cluster: String,
+    reason: String,
+    severity: &'static str,
+}
+
+impl Exporter {
+    pub(super) fn new(cluster: &str, state: Receiver<Protection>) -> Self {
+        let (mut registry, problems) = (Registry::default(), Family::default());
+        let metrics = EtcdMetrics::register(registry.sub_registry_with_prefix("hcp_etcd"));
+        registry.register(
+            "hcp_problems",
+            "The number of problems for each reason that has any",
+            problems.clone(),
+        );
+        registry.register(
+            "hcp_stale",
+            "Always 0; its absence shows that this program is down",
+            ConstGauge::new(0_i64),
+        );
+        Self { metrics, registry, problems, cluster: cluster.to_owned(), state }
+    }
+
+    pub(super) async fn serve(&self, listener: Option<TcpListener>) -> Infallible {
+        let Some(listener) = listener else { return pending().await };
+        let mut connections = FuturesUnordered::new();
+        loop {
+            tokio::select! {
+                Some(()) = connections.next() => {}
+                accepted = listener.accept(), if connections.len() < CONNECTIONS => match accepted {
+                    Ok((stream, _)) => connections.push(self.answer(stream)),
+                    Err(error) => {
+                        warn!(%error, "a connection for metrics was not accepted");
+                        sleep(Duration::from_secs(1)).await;
+                    }
+                },
+            }
+        }
+    }
+
+    async fn answer(&self, stream: TcpStream) {
+        let service =
+            service_fn(|request| ready(Ok::<_, Infallible>(self.respond(request.uri().path()))));
+        let connection =
+            Builder::new().keep_alive(false).serve_connection(TokioIo::new(stream), service);
+        // Only the client suffers from a broken connection.
+        let _ = timeout(PATIENCE, connection).await;
+    }
+
+    fn respond(&self, path: &str) -> Response<String> {
+        let state = self.state.borrow().clone();
+        // The texts of problems have addresses and paths, and stay in the log.
+        let reasons =
+            state.problems.iter().flat_map(|problem| [problem.reason.id(), "\n".to_owned()]);
+        let (status, body) = match path {
+            "/metrics" => (StatusCode::OK, self.exposition(&state)),
+            "/livez" => (StatusCode::OK, "ok\n".to_owned()),
+            "/readyz" if state.is_ready => {
+                (StatusCode::OK, "ready\n".to_owned() + &reasons.collect::<String>())
+            }
+            "/readyz" => (
+                StatusCode::SERVICE_UNAVAILABLE,
+                "not recording\n".to_owned() + &reasons.collect::<String>(),
+            ),
+            _ => (StatusCode::NOT_FOUND, "the paths are /metrics, /readyz and /livez\n".to_owned()),
+        };
+        let mut response = Response::new(body);
+        *response.status_mut() = status;
+        let kind = if path == "/metrics" { OPEN_METRICS } else { "text/plain" };
+        response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(kind));
+        response
+    }
+
+    fn exposition(&self, state: &Protection) -> String {
+        self.problems.clear();
+        for problem in &state.problems {
+            let (cluster, hosted_cluster) = (self.cluster.clone(), self.cluster.clone());
+            let (reason, severity) = (problem.reason.id(), problem.reason.severity());
+            self.problems
+                .get_or_create(&ProblemLabels { cluster, hosted_cluster, reason, severity })
+                .inc();
+        }
+        let mut text = String::new();
+        // Writing to a `String` cannot fail.
+        let _ = encode(&mut text, &self.registry);
+        text
+    }
+}

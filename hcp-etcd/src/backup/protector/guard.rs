@@ -1,0 +1,194 @@
+//! Runs the parts of a [`Protector`] side by side, and looks after what none of them owns.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use tokio::sync::watch::{Receiver, Sender};
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
+
+use super::problems::Seen;
+use super::{ProtectError, Protector};
+use crate::backup::continuous::PERIODS;
+use crate::backup::source::followed;
+use crate::backup::{Backup, Backups, Drills, Recorder};
+use crate::clock::{Clock as _, SystemClock};
+use crate::snapshot::is_restored;
+use crate::{
+    Acceptor, Client, ClusterState, Diagnosis, EtcdMetrics, Monitor, MonitorConfig, Report,
+};
+
+type Reports = Receiver<Option<Arc<Report>>>;
+
+impl Protector {
+    /// Ends after `stop`, after a fatal error, or if a `StatefulSet` has other members.
+    pub(super) async fn guard(
+        &self,
+        client: Client,
+        metrics: &EtcdMetrics,
+        stop: &CancellationToken,
+    ) -> Result<(), ProtectError> {
+        let (store, cluster, stop) = (&self.store, &*self.cluster, &stop.child_token());
+        let mut pace = MonitorConfig::default();
+        pace.interval = pace.interval.min(self.period);
+        let monitor = Monitor::new(client.clone()).with_config(pace).with_metrics(metrics);
+        let backups = Backups::new(store.clone(), cluster, client.clone())
+            .with_schedule(self.schedule)
+            .with_retention(self.retention.clone())
+            .with_metrics(metrics);
+        let recorder = Recorder::new(store.clone(), cluster, client.clone())
+            .with_period(self.period)
+            .keeping(self.keep)
+            .with_metrics(metrics);
+        let drills = self.drills.map(|schedule| {
+            Drills::new(store.clone(), cluster, schedule).with_metrics(metrics, cluster)
+        });
+
+        let (reports, acceptor, stored) =
+            (monitor.subscribe(), monitor.acceptor(), Sender::new(None));
+        let (newest, failure, progress) =
+            (backups.subscribe(), backups.problem(), recorder.subscribe());
+        let drilled = drills.as_ref().map(Drills::subscribe);
+        let publishing = async {
+            let since = SystemClock.now();
+            loop {
+                let seen = Seen {
+                    report: reports.borrow().clone(),
+                    newest: [newest.borrow().clone(), stored.borrow().clone()]
+                        .into_iter()
+                        .flatten()
+                        .max_by_key(|backup: &Backup| backup.time),
+                    backup_error: failure.borrow().clone(),
+                    drill_error: drilled.as_ref().and_then(|state| state.borrow().problem.clone()),
+                    recording: progress.borrow().clone(),
+                    since,
+                };
+                self.publish(seen.judge(&self.schedule, self.period, SystemClock.now()));
+                sleep(self.period / 5).await;
+            }
+        };
+        // Otherwise, the recorder would take a backup of its own, and a drill would find none.
+        let after_backup = async || {
+            let mut newest = newest.clone();
+            stop.run_until_cancelled(async { newest.wait_for(Option::is_some).await.is_ok() }).await
+                == Some(true)
+        };
+        let drilling = async {
+            if let Some(drills) = drills
+                && after_backup().await
+            {
+                Box::pin(drills.run(stop.clone())).await;
+            }
+        };
+        let recording = async {
+            if after_backup().await {
+                Box::pin(recorder.try_run(stop.clone())).await
+            } else {
+                Ok(())
+            }
+        };
+        let parts = async {
+            let ((), backed_up, streamed, ()) = tokio::join!(
+                Box::pin(monitor.run(stop.clone())),
+                ending_all(stop, Box::pin(backups.try_run(stop.clone()))),
+                ending_all(stop, recording),
+                drilling,
+            );
+            backed_up.and(streamed).map_err(ProtectError::Backup)
+        };
+        tokio::select! {
+            ended = parts => ended,
+            never = publishing => never,
+            never = Box::pin(self.follow_losses(&reports, &acceptor, &stored)) => match never {},
+            never = Box::pin(self.follow_members(client.clone(), &reports, stop)) => match never {},
+        }
+    }
+
+    /// Reads the newest backup with its loss, and lets the monitor accept a restore or a person's decision.
+    async fn follow_losses(
+        &self,
+        reports: &Reports,
+        acceptor: &Acceptor,
+        stored: &Sender<Option<Backup>>,
+    ) -> Infallible {
+        let (store, began) = (self.store.clone().with_cache(), Instant::now());
+        let mut accepted = SystemClock.now();
+        loop {
+            let report = reports.borrow().clone();
+            let lost =
+                report.filter(|report| report.diagnosis.cluster == ClusterState::HistoryLost);
+            if lost.as_ref().is_some_and(|report| follows_restore(&report.diagnosis)) {
+                acceptor.accept();
+            }
+            // The scheduler and the recorder report a store that fails.
+            if let Ok(listing) = store.recent_listing(&self.cluster, None).await {
+                if let Some(decision) = listing.acceptance.filter(|decision| decision.at > accepted)
+                {
+                    accepted = decision.at;
+                    acceptor.accept();
+                }
+                stored.send_replace(
+                    listing.backups.into_iter().find(|backup| backup.imported.is_none()),
+                );
+            }
+            let has_loss =
+                stored.borrow().as_ref().is_some_and(|backup| backup.open_loss().is_some());
+            let is_calm = lost.is_none() && !has_loss && began.elapsed() > self.period * PERIODS;
+            sleep(if is_calm { self.period * PERIODS } else { self.period }).await;
+        }
+    }
+
+    /// Takes a backup when the members have changed, because a restore takes their list from there.
+    async fn follow_members(
+        &self,
+        mut client: Client,
+        reports: &Reports,
+        stop: &CancellationToken,
+    ) -> Infallible {
+        let (mut known, mut asked) = (None, Instant::now());
+        loop {
+            sleep(self.period).await;
+            let Some(report) = reports.borrow().clone() else { continue };
+            if report.diagnosis.cluster != ClusterState::Healthy {
+                if asked.elapsed() > self.period * PERIODS {
+                    asked = Instant::now();
+                    if self.target.is_rescaled(&client).await {
+                        stop.cancel();
+                    }
+                }
+                continue;
+            }
+            let listed = report.diagnosis.membership.iter().flat_map(|list| &list.members);
+            let members: BTreeSet<_> =
+                listed.map(|member| (member.name.clone(), member.peer_urls.clone())).collect();
+            if *known.get_or_insert_with(|| members.clone()) != members {
+                let taking = async {
+                    client = followed(client.clone(), &self.cluster).await?;
+                    self.store.take(&self.cluster, &client).await
+                };
+                match Box::pin(taking).await {
+                    Ok(_) => known = Some(members),
+                    Err(error) => {
+                        warn!(hosted_cluster = self.cluster, %error, "no backup has the new member list yet");
+                        sleep(self.period * PERIODS).await;
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Runs a part, and then stops the others.
+async fn ending_all<T>(stop: &CancellationToken, part: impl Future<Output = T>) -> T {
+    let ended = part.await;
+    stop.cancel();
+    ended
+}
+
+fn follows_restore(diagnosis: &Diagnosis) -> bool {
+    diagnosis.high_water.zip(diagnosis.position).is_some_and(|(was, is)| {
+        is_restored((was.cluster_id, was.position.revision), (is.cluster_id, is.position.revision))
+    })
+}

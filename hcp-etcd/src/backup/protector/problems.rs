@@ -1,0 +1,192 @@
+//! [`Protection`]: the problems and the readiness of a protector. Pure.
+
+use std::error::Error;
+use std::fmt;
+use std::iter::successors;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use serde::Serialize;
+
+use crate::backup::{Backup, BackupError, Recording, Schedule};
+use crate::diagnosis::{ClusterState, Diagnosis, Urgency, Warning};
+use crate::time::{after, before};
+use crate::{DiscoveryError, Report};
+
+/// The time beyond two periods after which a proof is too old for readiness.
+const SLACK: Duration = Duration::from_secs(5);
+
+/// The state of a [`Protector`](super::Protector).
+#[non_exhaustive]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Protection {
+    /// `true` while the changes reach the store.
+    pub is_ready: bool,
+    /// All that needs attention.
+    pub problems: Vec<Problem>,
+}
+
+/// One problem of a protected etcd.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Problem {
+    /// The kind.
+    pub reason: ProblemReason,
+    /// The details.
+    pub text: String,
+}
+
+/// The kind of a [`Problem`]. Its id is the label `reason` of `hcp_problems`, as for hosted clusters.
+#[non_exhaustive]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ProblemReason {
+    /// etcd has no quorum, refuses writes, or has lost data.
+    EtcdDown,
+    /// A member has a problem.
+    EtcdDegraded,
+    /// The members cannot be checked.
+    EtcdUnknown,
+    /// A disk is slow, or elections are frequent.
+    EtcdSlow,
+    /// A member has filled 75 % of its quota.
+    EtcdFilling,
+    /// A member has filled 90 % of its quota.
+    EtcdNearlyFull,
+    /// The renewal of a certificate is overdue.
+    CertificateEnding,
+    /// A certificate expires within three days.
+    CertificateCritical,
+    /// A backup or a drill has failed.
+    BackupFailed,
+    /// A backup is overdue.
+    BackupMissing,
+    /// The newest backup needs an encryption key that is not known to be saved.
+    BackupIncomplete,
+    /// The changes do not reach the store.
+    RecordingBehind,
+}
+
+/// The latest results of all parts.
+pub(super) struct Seen {
+    pub(super) report: Option<Arc<Report>>,
+    pub(super) newest: Option<Backup>,
+    pub(super) backup_error: Option<Arc<BackupError>>,
+    pub(super) drill_error: Option<Arc<BackupError>>,
+    pub(super) recording: Recording,
+    /// The start of the parts.
+    pub(super) since: Timestamp,
+}
+
+impl ProblemReason {
+    /// Returns the id, such as `etcd-down`.
+    pub(super) fn id(self) -> String {
+        serde_json::json!(self).as_str().unwrap_or_default().to_owned()
+    }
+
+    pub(super) const fn severity(self) -> &'static str {
+        match self {
+            Self::EtcdDown | Self::EtcdNearlyFull | Self::CertificateCritical => "critical",
+            Self::EtcdUnknown => "unknown",
+            _ => "warning",
+        }
+    }
+
+    fn with(self, text: impl fmt::Display) -> Problem {
+        Problem { reason: self, text: text.to_string().trim_end().to_owned() }
+    }
+}
+
+impl Protection {
+    pub(super) fn unconnected(error: &DiscoveryError) -> Self {
+        Self { is_ready: false, problems: vec![ProblemReason::EtcdDown.with(error)] }
+    }
+}
+
+impl Seen {
+    pub(super) fn judge(
+        &self,
+        schedule: &Schedule,
+        period: Duration,
+        now: Timestamp,
+    ) -> Protection {
+        use ProblemReason as Reason;
+        let mut problems =
+            self.report.as_ref().map_or_else(Vec::new, |report| of_etcd(&report.diagnosis));
+        problems.extend(
+            self.newest
+                .as_ref()
+                .and_then(Backup::open_loss)
+                .map(|loss| Reason::EtcdDown.with(loss)),
+        );
+        // A drill fails for that loss, too.
+        let drill =
+            self.drill_error.iter().filter(|error| !matches!(***error, BackupError::DataLost(_)));
+        problems.extend(
+            self.backup_error
+                .iter()
+                .chain(drill)
+                .map(|error| Reason::BackupFailed.with(causes(error))),
+        );
+        let is_late = self.recording.is_behind(self.since, before(now, period));
+        if self.newest.as_ref().map_or(is_late, |newest| {
+            now > after(self.since, period) && schedule.is_overdue(Some(newest.time), now)
+        }) {
+            problems.push(Reason::BackupMissing.with("a backup is overdue"));
+        }
+        problems.extend(self.newest.iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
+            Reason::BackupIncomplete.with(format_args!("some values cannot be read without the encryption key {}; save it, and name it as a saved key", key.name.escape_debug()))
+        }));
+        let Recording { proved, problem, .. } = &self.recording;
+        let is_ready = problem.is_none()
+            && proved.is_some_and(|proved| now < after(proved, period * 2 + SLACK));
+        if is_late || problem.is_some() {
+            let why = problem
+                .as_deref()
+                .map_or_else(|| "the recorder has no recent proof".to_owned(), causes);
+            problems.push(Reason::RecordingBehind.with(why));
+        }
+        Protection { is_ready, problems }
+    }
+}
+
+fn of_etcd(diagnosis: &Diagnosis) -> Vec<Problem> {
+    use ProblemReason as Reason;
+    let state = match diagnosis.cluster {
+        _ if !diagnosis.alarms.is_empty() => Some(Reason::EtcdDown),
+        ClusterState::Healthy => None,
+        ClusterState::Degraded | ClusterState::AtRisk => Some(Reason::EtcdDegraded),
+        ClusterState::QuorumLost | ClusterState::HistoryLost | ClusterState::Split => {
+            Some(Reason::EtcdDown)
+        }
+        ClusterState::Unknown => Some(Reason::EtcdUnknown),
+    };
+    // The evidence has numbers that change with each probe.
+    let members =
+        diagnosis.members.iter().map(|member| format!("{} {}", member.name, member.state.name()));
+    let text = format!("cluster {}: {}", diagnosis.cluster, members.collect::<Vec<_>>().join(", "));
+    let slow =
+        diagnosis.performance.has_warning().then(|| Reason::EtcdSlow.with(&diagnosis.performance));
+    let warnings = diagnosis.warnings.iter().map(|warning| {
+        let reason = match (warning, warning.urgency()) {
+            (Warning::Space { .. }, Urgency::Soon) => Reason::EtcdFilling,
+            (Warning::Space { .. }, Urgency::Critical) => Reason::EtcdNearlyFull,
+            (Warning::Certificate { .. }, Urgency::Soon) => Reason::CertificateEnding,
+            (Warning::Certificate { .. }, Urgency::Critical) => Reason::CertificateCritical,
+        };
+        reason.with(warning)
+    });
+    state.map(|reason| reason.with(text)).into_iter().chain(slow).chain(warnings).collect()
+}
+
+fn causes(error: &BackupError) -> String {
+    let chain = successors(Some(error as &dyn Error), |&error| error.source());
+    chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.reason.id(), self.text)
+    }
+}

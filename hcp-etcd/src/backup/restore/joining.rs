@@ -1,0 +1,109 @@
+//! Decides whether a host joins the last restore in the store, or begins another one. Pure.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::{RestoreRefusal, Run};
+use crate::time::after;
+use crate::topology::MemberName;
+
+/// The time for which a restore counts as under way.
+const UNDER_WAY: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// The last restore in the store.
+#[derive(Debug, Clone)]
+pub(in crate::backup) struct SharedRun {
+    pub(in crate::backup) run: Run,
+    /// The members that have reported their restore.
+    pub(in crate::backup) done: Vec<MemberName>,
+}
+
+/// The facts of one host about that restore.
+#[derive(Debug, Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
+pub(super) struct Facts {
+    pub(super) is_same_request: bool,
+    pub(super) anew: bool,
+    /// The data directory has the data of that restore.
+    pub(super) has_its_data: bool,
+    /// The store has a backup of the cluster that the restore has made.
+    pub(super) is_backed_up: bool,
+    pub(super) others_run: bool,
+}
+
+pub(super) fn is_under_way(began: Timestamp, now: Timestamp) -> bool {
+    now < after(began, UNDER_WAY)
+}
+
+impl SharedRun {
+    pub(super) fn missing(&self) -> Vec<MemberName> {
+        let names = self.run.members.iter().map(|(name, _)| name);
+        names.filter(|name| !self.done.contains(name)).cloned().collect()
+    }
+
+    /// Returns `true` if the member joins this restore, and `false` if it begins another one.
+    pub(super) fn is_joined_by(
+        &self,
+        member: &MemberName,
+        facts: Facts,
+        now: Timestamp,
+    ) -> Result<bool, RestoreRefusal> {
+        let (missing, is_recent) = (self.missing(), is_under_way(self.run.began, now));
+        let is_open = !missing.is_empty() && is_recent && !facts.is_backed_up;
+        // All hosts get the same command line, so only the first one begins anew.
+        let is_awaited =
+            facts.is_same_request && missing.contains(member) && (is_open || facts.others_run);
+        match () {
+            () if is_awaited => Ok(true),
+            () if facts.anew => Ok(false),
+            () if facts.is_same_request && facts.has_its_data => is_recent
+                .then_some(true)
+                .ok_or(RestoreRefusal::RestoredEarlier { began: self.run.began }),
+            () if is_open && !facts.is_same_request => Err(self.run.other_request()),
+            () => Ok(false),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The frozen record of format 1.
+    const RECORD: &str = include_str!("../../../tests/data/released/000001.restore");
+
+    #[test]
+    fn a_host_joins_only_a_restore_that_waits_for_it() {
+        let record: serde_json::Value = serde_json::from_str(RECORD).unwrap();
+        let run: Run = serde_json::from_value(record["record"].clone()).unwrap();
+        let names: Vec<_> = run.members.iter().map(|(name, _)| name.clone()).collect();
+        let same = Facts { is_same_request: true, ..Facts::default() };
+        let (other, here) = (Facts::default(), Facts { has_its_data: true, ..same });
+        for (case, done, member, facts, hours, expected) in [
+            ("the second host", 1, 1, same, 0, Some(true)),
+            ("the second host, anew", 1, 1, Facts { anew: true, ..same }, 0, Some(true)),
+            ("the first host again", 1, 0, here, 0, Some(true)),
+            ("the first host, anew", 1, 0, Facts { anew: true, ..here }, 0, Some(false)),
+            ("other arguments", 1, 1, other, 0, None),
+            ("other arguments, anew", 1, 1, Facts { anew: true, ..other }, 0, Some(false)),
+            ("other arguments after the end", 3, 1, other, 0, Some(false)),
+            ("the data are lost again", 3, 0, same, 0, Some(false)),
+            ("a late host", 2, 2, Facts { others_run: true, ..same }, 99, Some(true)),
+            ("the next disaster", 2, 2, same, 99, Some(false)),
+            (
+                "the next disaster on that day",
+                2,
+                2,
+                Facts { is_backed_up: true, ..same },
+                1,
+                Some(false),
+            ),
+            ("the same command next week", 3, 0, here, 99, None),
+        ] {
+            let now = after(run.began, Duration::from_secs(hours * 3600));
+            let shared = SharedRun { run: run.clone(), done: names[..done].to_vec() };
+            assert_eq!(shared.is_joined_by(&names[member], facts, now).ok(), expected, "{case}");
+        }
+    }
+}

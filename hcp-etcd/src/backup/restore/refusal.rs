@@ -1,0 +1,106 @@
+//! [`RestoreRefusal`]: the reasons why a restore of a plain etcd does not begin.
+
+use std::path::PathBuf;
+
+use jiff::Timestamp;
+
+use super::Survivor;
+use crate::backup::BackupError;
+use crate::topology::MemberName;
+
+/// The reason why a restore has changed nothing. `Display` ends with the remedy.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum RestoreRefusal {
+    /// A member has newer data than the store.
+    #[error(
+        "{survivor}, and the store ends at revision {revision}; save those data and restore them, or decide to ignore them"
+    )]
+    #[non_exhaustive]
+    Survivor {
+        /// The member.
+        survivor: Survivor,
+        /// The revision of the restore.
+        revision: u64,
+    },
+    /// An unfinished restore has other data or members.
+    #[error("a restore of {} to the members {members} is unfinished since {began:.0}, and this one would not form a cluster with it; repeat its arguments, or begin anew", data.escape_debug())]
+    #[non_exhaustive]
+    OtherRestore {
+        /// The start of that restore.
+        began: Timestamp,
+        /// Its data.
+        data: String,
+        /// Its members, as for `--initial-cluster`.
+        members: String,
+    },
+    /// The files of an unfinished restore give another snapshot by now.
+    #[error(
+        "the store no longer gives the snapshot of the restore that began at {began:.0}; begin anew"
+    )]
+    #[non_exhaustive]
+    DataChanged {
+        /// The start of that restore.
+        began: Timestamp,
+    },
+    /// The same request was carried out on this host more than a day ago.
+    #[error(
+        "this member was restored with the same arguments at {began:.0}; to restore it again, begin anew"
+    )]
+    #[non_exhaustive]
+    RestoredEarlier {
+        /// The start of that restore.
+        began: Timestamp,
+    },
+    /// The id of a run does not fit the data or the members on this host.
+    #[error("this host has other data or members than the host that printed the run {}, so they would not form a cluster; give all hosts the same files and arguments", run.escape_debug())]
+    #[non_exhaustive]
+    OtherRun {
+        /// The id.
+        run: String,
+    },
+    /// The member is not among those of the restore.
+    #[error("{member} is not among the members {}; correct its name, or list all members with their peer URLs", members.escape_debug())]
+    #[non_exhaustive]
+    UnknownMember {
+        /// The member.
+        member: MemberName,
+        /// The members, as for `--initial-cluster`.
+        members: String,
+    },
+    /// A member still accepts connections at its peer URL.
+    #[error("{member} still runs; stop etcd on all hosts first")]
+    #[non_exhaustive]
+    Running {
+        /// The member.
+        member: MemberName,
+    },
+    /// No old data show under which user etcd runs.
+    #[error("{} has no data that show under which user etcd runs; name that user, even if it is root", data_dir.display())]
+    #[non_exhaustive]
+    UnknownOwner {
+        /// The data directory.
+        data_dir: PathBuf,
+    },
+    /// A `StatefulSet` cannot be restored in place.
+    #[error("{object} cannot be restored in place:\n  {}", reasons.join("\n  "))]
+    #[non_exhaustive]
+    Unsuitable {
+        /// The `StatefulSet`.
+        object: String,
+        /// The reasons, each with its remedy.
+        reasons: Vec<String>,
+    },
+    /// A restore cannot be cancelled, because members may have the new data.
+    #[error(
+        "some members may have the restored data already, so the restore cannot be cancelled; finish it, or begin anew with other data"
+    )]
+    #[non_exhaustive]
+    TooLate,
+}
+
+impl From<RestoreRefusal> for BackupError {
+    fn from(refusal: RestoreRefusal) -> Self {
+        Self::Refused(Box::new(refusal))
+    }
+}
