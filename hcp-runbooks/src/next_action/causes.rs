@@ -104,7 +104,7 @@ fn of_backup_error(error: Cause<'_>) -> Option<Vec<NextAction>> {
             NextAction::CorrectImportTime
         }
         BackupError::NotRecorded { last_good: Some(_), .. } => NextAction::NameMoment,
-        BackupError::NewestInDoubt(_) => NextAction::NameBackup,
+        BackupError::NewestInDoubt(_) | BackupError::DataLost(_) => NextAction::NameBackup,
         other if other.needs_recipients() => NextAction::GiveRecipients,
         other if other.needs_signing_key() => NextAction::GiveSigningKey,
         other if other.needs_programs() => NextAction::NamePrograms,

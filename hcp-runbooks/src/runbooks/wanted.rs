@@ -42,7 +42,7 @@ impl Wanted {
             Self::Backup(backup) => return Ok((Some(*backup), None)),
             Self::At(moment) => moment,
         };
-        let at = text_of(moment);
+        let at = moment.to_string();
         let earlier = unfinished.map(|(backup, _)| backup).filter(|backup| backup.folded.is_some());
         // Without a recipe, the run has stored its fold.
         let is_repeated = kept.as_ref().map_or(moment == Moment::Latest, |fold| fold.at == at);
@@ -76,24 +76,16 @@ impl Fold {
     }
 }
 
-fn text_of(moment: Moment) -> String {
-    match moment {
-        Moment::Time(time) => time.to_string(),
-        Moment::Revision(revision) => revision.to_string(),
-        _ => "latest".to_owned(),
-    }
-}
-
 /// Reads and writes a moment as the text that `--at` takes.
 pub(super) mod as_text {
     use serde::de::Error as _;
     use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer};
 
-    use super::{Moment, text_of};
+    use super::Moment;
 
     #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
     pub(crate) fn serialize<S: Serializer>(at: &Option<Moment>, to: S) -> Result<S::Ok, S::Error> {
-        at.map(text_of).serialize(to)
+        at.map(|moment| moment.to_string()).serialize(to)
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hcp_core::api::HostedCluster;
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_core::pause::PausedUntil;
+use hcp_etcd::diagnosis::Urgency;
 use serde_json::Value;
 
 pub use self::certificate::{Certificate, UnreadableCertificate};
@@ -18,10 +19,10 @@ use super::{Incident, ObjectName, Reason, Topic};
 use crate::NextAction;
 
 const DAY: SignedDuration = SignedDuration::from_hours(24);
-/// The days before its end from which a certificate is overdue, a CA is, and either is critical.
+/// The days before its end from which a certificate is overdue, and from which a CA is.
 const OVERDUE_DAYS: i32 = 25;
 const CA_DAYS: i32 = 90;
-const CRITICAL_DAYS: i32 = 3;
+
 /// The time in which the kubelet delivers a changed Secret, and a server loads it.
 const RELOAD_GRACE: SignedDuration = SignedDuration::from_mins(3);
 /// The annotation of a cluster whose certificates last for another time than a year.
@@ -129,8 +130,9 @@ fn is_overdue(
         Renewer::Nobody => left < DAY * CA_DAYS,
         Renewer::ControlPlaneOperator if has_own_life && !is_held(certificate, pause) => is_late,
         Renewer::ControlPlaneOperator => left < usual,
-        // Issuers such as Let's Encrypt renew after two thirds of a life of weeks.
-        Renewer::User | Renewer::Tenant => left < usual.min(life / 5).max(DAY * CRITICAL_DAYS),
+        Renewer::User | Renewer::Tenant => {
+            Urgency::of_certificate(certificate.begins, certificate.ends, now).is_some()
+        }
     }
 }
 
@@ -212,7 +214,7 @@ fn of_outdated(pairs: &[(&Certificate, &Certificate)], now: Timestamp) -> Option
 }
 
 fn is_critical(certificate: &Certificate, now: Timestamp) -> bool {
-    certificate.ends.duration_since(now) < DAY * CRITICAL_DAYS
+    Urgency::of_certificate(certificate.begins, certificate.ends, now) == Some(Urgency::Critical)
 }
 
 fn name(Certificate { place: ObjectName { kind, name, .. }, .. }: &Certificate) -> String {

@@ -1,12 +1,11 @@
 //! etcd fills its quota or its claim.
 
+use hcp_etcd::diagnosis::Urgency;
+
 use super::words::{percent, size, some_of};
 use super::{Incident, ObjectName, Reason, Topic};
 use crate::NextAction;
 
-/// The shares at which a member is reported, in percent.
-const FILLING: u64 = 75;
-const NEARLY_FULL: u64 = 90;
 /// The room for the write-ahead log: five files of 64 MB, and the next one.
 const LOG_BYTES: u64 = 6 * 64_000_000;
 /// Room for two full databases. A local volume can share a large disk with other data.
@@ -60,16 +59,19 @@ impl MemberSpace {
     }
 }
 
+const fn is_filling(percent: u64) -> bool {
+    Urgency::of_space(percent).is_some()
+}
+
 /// Reports the fullest member, if it uses 75 % of its quota or of its claim.
 ///
 /// HyperShift's default claim is as large as the quota, so the volume is full first.
 #[must_use]
 pub fn judge(namespace: &str, members: &[MemberSpace]) -> Option<Incident> {
     let fullest = members.iter().rev().max_by_key(|member| member.share())?;
-    let reason = match fullest.share() {
-        ..FILLING => return None,
-        FILLING..NEARLY_FULL => Reason::EtcdFilling,
-        NEARLY_FULL.. => Reason::EtcdNearlyFull,
+    let reason = match Urgency::of_space(fullest.share())? {
+        Urgency::Critical => Reason::EtcdNearlyFull,
+        _ => Reason::EtcdFilling,
     };
     let free = fullest.size.saturating_sub(fullest.in_use);
     let is_fragmented = free >= WORTH_BYTES && percent(free, fullest.size) >= WORTH_PERCENT;
@@ -77,7 +79,7 @@ pub fn judge(namespace: &str, members: &[MemberSpace]) -> Option<Incident> {
     let has_room = fullest.share_of_claim(fullest.in_use) < 100;
     let is_small = fullest.capacity.is_some_and(|bytes| fullest.quota.is_none_or(|q| bytes < q));
     // Other files fill the volume, such as the old data that a restore has kept.
-    let is_crowded = fullest.free.is_some() && fullest.share_of_quota() < FILLING;
+    let is_crowded = fullest.free.is_some() && !is_filling(fullest.share_of_quota());
     let action = match (is_fragmented, has_room) {
         // A single member would stop the API meanwhile.
         (true, true) if members.len() > 1 => NextAction::MaintainEtcd,
@@ -101,7 +103,7 @@ pub fn judge(namespace: &str, members: &[MemberSpace]) -> Option<Incident> {
         ),
         None => format!("{} has {}", fullest.member, size(fullest.size)),
     }];
-    if let Some(capacity) = fullest.capacity.filter(|_| fullest.share_of_claim(0) >= FILLING) {
+    if let Some(capacity) = fullest.capacity.filter(|_| is_filling(fullest.share_of_claim(0))) {
         lines.push(format!(
             "{} {} % of the claim {claim} ({}); on a full volume, etcd stops",
             if fullest.free.is_some() { "all files use" } else { "with its log, that is about" },
@@ -111,7 +113,7 @@ pub fn judge(namespace: &str, members: &[MemberSpace]) -> Option<Incident> {
     }
     let obstacle = if has_room { "" } else { ", but the claim has no room for its second file" };
     lines.push(format!("a defragmentation would free {}{obstacle}", size(free)));
-    let filling = members.iter().filter(|member| member.share() >= FILLING);
+    let filling = members.iter().filter(|member| is_filling(member.share()));
     let found = Incident::new(reason, object, &lines, Topic::Space);
     Some(found.with(filling.map(|space| &space.member)).then(action))
 }

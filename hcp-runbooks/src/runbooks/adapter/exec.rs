@@ -1,30 +1,18 @@
-//! Runs a shell script in a container, through `pods/exec`.
+//! Runs a shell script in a container of the control plane.
 
 use std::io;
-use std::time::Duration;
 
-use futures_util::future::{Either, select, try_join};
 use futures_util::stream::BoxStream;
-use futures_util::{SinkExt as _, StreamExt as _, TryStreamExt as _};
-use k8s_openapi::api::core::v1::Pod;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Status;
-use kube::api::AttachParams;
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
-use tokio::time::{sleep, timeout};
+use hcp_etcd::kube::shell::{PodShell, ShellError};
+use tokio::io::AsyncWrite;
+use tokio::time::timeout;
 
 use super::connection::Connection;
 use crate::runbooks::error::Fault;
 use crate::runbooks::timing::REQUEST_TIMEOUT;
 
-/// The number of bytes that are buffered in each direction.
+/// The number of bytes that are buffered between a script and this process.
 pub(super) const BUFFER: usize = 256 << 10;
-const FRAME: usize = 64 << 10;
-/// The first byte of a frame is its channel.
-const STDIN: u8 = 0;
-const STDERR: u8 = 2;
-const STATUS: u8 = 3;
-/// The time after which a transfer without progress counts as broken.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// A container in the control-plane namespace.
 #[derive(Clone, Copy)]
@@ -56,113 +44,32 @@ impl Container<'_> {
         script: &str,
         output: &mut (dyn AsyncWrite + Unpin + Send),
     ) -> Result<(), Fault> {
-        let streams = AttachParams::default()
-            .container(self.name)
-            .max_stdout_buf_size(BUFFER)
-            .max_stderr_buf_size(BUFFER);
-        let started = self.at.typed::<Pod>().exec(self.pod, shell(script), &streams).await;
-        let mut process = started.map_err(self.not_started())?;
-        let result = match process.stdout() {
-            Some(mut stdout) => {
-                try_join(pump(&mut stdout, output), exit_of(&mut process)).await.map(drop)
-            }
-            None => Err(io::ErrorKind::NotConnected.into()),
-        };
-        result.map_err(|error| self.failed(error))
+        self.shell().download(script, output).await.map_err(|error| self.fault(error))
     }
 
-    /// Runs a script with this input. The script must count its bytes: before Kubernetes 1.30, the
-    /// end of the input would close the whole connection.
-    ///
-    /// `Api::exec` sends frames of 4 KiB, and each frame costs time in three servers on the way.
+    /// Runs a script with this input. The script must count its bytes.
     pub(super) async fn upload(
         self,
         script: &str,
-        mut input: BoxStream<'_, io::Result<Vec<u8>>>,
+        input: BoxStream<'_, io::Result<Vec<u8>>>,
     ) -> Result<(), Fault> {
-        let streams = AttachParams::default().container(self.name).stdin(true).stdout(false);
-        let pods = kube::core::Request::new(self.at.typed::<Pod>().resource_url());
-        let request = pods.exec(self.pod, shell(script), &streams);
-        let request = request.map_err(kube::Error::BuildRequest).map_err(self.not_started())?;
-        let connection = self.at.client.connect(request).await.map_err(self.not_started())?;
-        let (mut outgoing, mut incoming) = connection.into_stream().split();
-        let sending = async {
-            while let Some(piece) = timeout(IDLE_TIMEOUT, input.try_next()).await?? {
-                for frame in piece.chunks(FRAME) {
-                    let frame = [&[STDIN], frame].concat();
-                    if timeout(IDLE_TIMEOUT, outgoing.send(frame.into())).await?.is_err() {
-                        // The other direction has the cause.
-                        break;
-                    }
-                }
-            }
-            sleep(IDLE_TIMEOUT).await;
-            Err(io::ErrorKind::TimedOut.into())
-        };
-        let exit = async {
-            let mut complaints = String::new();
-            while let Some(message) = incoming.try_next().await.map_err(io::Error::other)? {
-                let data = if message.is_binary() { message.into_data() } else { continue };
-                match &*data {
-                    [STDERR, text @ ..] if complaints.len() < BUFFER => {
-                        complaints += &String::from_utf8_lossy(text);
-                    }
-                    [STATUS, json @ ..] if !json.is_empty() => {
-                        return verdict(&serde_json::from_slice(json)?, &complaints);
-                    }
-                    _ => {}
-                }
-            }
-            Err(io::ErrorKind::ConnectionAborted.into())
-        };
-        // A script that fails stops reading, so its exit ends the transfer.
-        let (Either::Left((result, _)) | Either::Right((result, _))) =
-            select(Box::pin(exit), Box::pin(sending)).await;
-        result.map_err(|error| self.failed(error))
+        self.shell().upload(script, input).await.map_err(|error| self.fault(error))
     }
 
-    fn not_started(self) -> impl FnOnce(kube::Error) -> Fault {
-        Fault::api(format!("exec in pod {}", self.pod))
+    fn shell(self) -> PodShell {
+        PodShell::new(self.at.typed(), self.pod, self.name)
+    }
+
+    fn fault(self, error: ShellError) -> Fault {
+        match error {
+            ShellError::NotStarted(error) => {
+                Fault::api(format!("exec in pod {}", self.pod))(*error)
+            }
+            ShellError::Failed(error) => self.failed(error),
+        }
     }
 
     pub(super) fn failed(self, source: io::Error) -> Fault {
         Fault::etcd(ExecError { pod: self.pod.to_owned(), source })
     }
-}
-
-const fn shell(script: &str) -> [&str; 3] {
-    ["/bin/sh", "-ec", script]
-}
-
-/// Waits for the end of a script.
-async fn exit_of(process: &mut kube::api::AttachedProcess) -> io::Result<()> {
-    let status = process.take_status().ok_or(io::ErrorKind::NotConnected)?.await;
-    let status = status.ok_or(io::ErrorKind::ConnectionAborted)?;
-    let mut complaints = Vec::new();
-    if let Some(mut stderr) = process.stderr() {
-        stderr.read_to_end(&mut complaints).await?;
-    }
-    verdict(&status, &String::from_utf8_lossy(&complaints))
-}
-
-/// Fails with the last complaint of a script that has not succeeded.
-fn verdict(status: &Status, complaints: &str) -> io::Result<()> {
-    if status.status.as_deref() == Some("Success") {
-        return Ok(());
-    }
-    Err(io::Error::other(
-        complaints.lines().last().or(status.message.as_deref()).unwrap_or("no message"),
-    ))
-}
-
-async fn pump(
-    from: &mut (dyn AsyncRead + Unpin + Send),
-    to: &mut (dyn AsyncWrite + Unpin + Send),
-) -> io::Result<()> {
-    let mut piece = Vec::with_capacity(BUFFER);
-    while timeout(IDLE_TIMEOUT, from.read_buf(&mut piece)).await?? > 0 {
-        timeout(IDLE_TIMEOUT, to.write_all(&piece)).await??;
-        piece.clear();
-    }
-    to.flush().await
 }

@@ -14,7 +14,7 @@ use crate::runbooks::effect::{Effect, Origin};
 use crate::runbooks::reason::{Refusal, Remedy};
 use crate::runbooks::rules::configuration::{self, roots_of};
 use crate::runbooks::rules::contents::machines_and_roots;
-use crate::runbooks::rules::fitness::has_lost;
+
 use crate::runbooks::rules::machines::{is_held, set_pause};
 use crate::runbooks::rules::refill::{Refill, can_deliver};
 use crate::runbooks::rules::workloads::{no_claim_is_deleted, resume_stopped};
@@ -69,7 +69,8 @@ pub(super) fn back_up(look: Look<'_>) -> Decision<Event> {
     let generation = look.source.workloads()?.api_generation();
     let before = baseline_at_stop(look)?;
     let backup = back_up_source(look)?;
-    if let Some(trial) = look.state.backups.trial.as_ref().filter(|trial| has_lost(trial, &backup))
+    if let Some(trial) =
+        look.state.backups.trial.as_ref().filter(|trial| backup.lacks_data_of(trial))
     {
         return refuse(Refusal::SourceLostData { remedy: Remedy::RestoreTrial(trial.clone()) });
     }

@@ -707,7 +707,7 @@ reasons! {
         place: "the store",
         problem: "etcd has lost data, or has gone back to older ones, since {fuller}; the newest \
             backup is {newest}",
-        remedy: "name the right one",
+        remedy: "choose a backup by its id, or accept the loss",
         next: [NameBackup],
     }
     NewestBackupUndone { older: String, newest: String } = "newest-backup-undone" {

@@ -1,9 +1,8 @@
 //! The choice of a backup when the caller names none.
 
 use hcp_etcd::ClusterId;
-use hcp_etcd::backup::{Backup, Flaw, Flawed};
+use hcp_etcd::backup::{Backup, Flaw, Flawed, Loss};
 
-use super::fitness::has_lost;
 use crate::runbooks::decision::{Decision, Site, refuse, refuse_each};
 use crate::runbooks::reason::Refusal;
 
@@ -43,11 +42,19 @@ pub(crate) fn newest_of(
     let Some(newest) = backups.first() else { return Ok(None) };
     // The source of a move, or a restore that was undone, looks the same. Only a person knows which data count.
 
-    if let Some(fuller) = backups.iter().find(|older| has_lost(older, newest)) {
-        return Err(Refusal::NewestBackupLacksData {
-            fuller: fuller.to_string(),
-            newest: newest.to_string(),
-        });
+    let loss = Loss::among(&backups).filter(|_| newest.imported.is_none()).map(|loss| {
+        let good =
+            backups.iter().find(|backup| backup.id() == loss.last_good && backup.time <= loss.time);
+        good.map_or(loss.last_good, ToString::to_string)
+    });
+    // An import belongs to no known history, so it is compared with the newest backup itself.
+    let imported = || {
+        let mut pairs =
+            backups.iter().filter(|older| older.imported.is_some() || newest.imported.is_some());
+        pairs.find(|older| newest.lacks_data_of(older)).map(ToString::to_string)
+    };
+    if let Some(fuller) = loss.or_else(imported) {
+        return Err(Refusal::NewestBackupLacksData { fuller, newest: newest.to_string() });
     }
     let goes_on = |backup: &&Backup| {
         running.iter().any(|(id, now)| *id == backup.cluster_id && *now >= backup.revision)

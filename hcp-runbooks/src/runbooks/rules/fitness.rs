@@ -1,8 +1,6 @@
 //! The one check of a control plane. Runbooks make it in both directions: before they start an API,
 //! remove a side, or report success.
 
-use hcp_etcd::backup::Backup;
-
 use crate::runbooks::decision::{Decision, Next, Site, if_answered, refuse, wait};
 use crate::runbooks::reason::{Refusal, Remedy, Wait};
 use crate::runbooks::view::etcd::Health;
@@ -103,11 +101,6 @@ pub(crate) fn members_are_reachable(site: Site<'_>) -> Decision {
         }
         _ => Ok(()),
     }
-}
-
-/// Returns `true` if etcd has lost data between two backups, or has gone back to older ones.
-pub(crate) fn has_lost(older: &Backup, newer: &Backup) -> bool {
-    older.revision > newer.revision || (older.born.is_some() && older.born != newer.born)
 }
 
 /// Waits until the operator reports that the API of the hosted cluster serves.

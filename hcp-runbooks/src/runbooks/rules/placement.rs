@@ -60,13 +60,8 @@ fn of_member(site: Site<'_>, etcd: &Workload, member: &str) -> Decision<Option<U
         .filter_map(|pod| nodes.iter().find(|node| pod.node.as_ref() == Some(&node.name)))
         .collect();
     let own = etcd.pod(member).and_then(|pod| pod.node.as_ref());
-    let is_free = |node: &&ManagementNode| {
-        let mut domains =
-            etcd.demands.spread.iter().filter_map(|key| node.labels.get_key_value(key));
-        own == Some(&node.name)
-            || domains
-                .all(|(key, value)| taken.iter().all(|other| other.labels.get(key) != Some(value)))
-    };
+    let is_free =
+        |node: &&ManagementNode| own == Some(&node.name) || etcd.demands.is_apart(node, &taken);
     Ok(obstacle(&etcd.demands, reaching.filter(is_free)))
 }
 

@@ -1,55 +1,12 @@
 //! The nodes of a management cluster, and what pods and volumes demand of them.
 
-use std::collections::BTreeMap;
-
-use k8s_openapi::api::core::v1::{NodeSelector, NodeSelectorRequirement, PodSpec, Taint};
-use k8s_openapi::api::core::v1::{Pod, Toleration};
+pub(crate) use hcp_etcd::kube::placement::{CORDON, Demands, ManagementNode, NodeState};
+use k8s_openapi::api::core::v1::{NodeSelector, Pod};
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
-use serde::Deserialize as _;
-use serde_json::Value;
 
-use super::object::{condition, items};
+use super::object::items;
 use crate::quantity::thousandths;
-
-/// The taint with which a person or a fencing agent confirms that a node is off.
-const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
-pub(crate) const CORDON: &str = "node.kubernetes.io/unschedulable";
-/// These taints only repeat the condition `Ready`.
-const OF_READINESS: [&str; 2] = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];
-
-#[derive(Clone, Debug, Default)]
-pub(crate) struct ManagementNode {
-    pub(crate) name: String,
-    pub(crate) state: NodeState,
-    pub(crate) labels: BTreeMap<String, String>,
-    /// The taints that keep new pods away. A cordon counts as [`CORDON`].
-    pub(crate) taints: Vec<Taint>,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum NodeState {
-    #[default]
-    Ready,
-    /// The kubelet reports a problem. It can still stop pods.
-    NotReady,
-    /// The kubelet is silent. The node's processes may still run.
-    Silent,
-    /// The kubelet is silent, and the node has the taint [`OUT_OF_SERVICE`].
-    Off,
-}
-
-/// The hard constraints of a pod template.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Demands {
-    /// The node of a template that bypasses the scheduler.
-    pub(crate) node: Option<String>,
-    pub(crate) labels: BTreeMap<String, String>,
-    pub(crate) affinity: Option<NodeSelector>,
-    pub(crate) tolerations: Vec<Toleration>,
-    /// The node labels in which any two pods must differ.
-    pub(crate) spread: Vec<String>,
-}
 
 /// The `PersistentVolume` of a member of etcd.
 #[derive(Clone, Debug, Default)]
@@ -75,94 +32,6 @@ pub(crate) struct Overdraft {
 pub(crate) struct WaitingPod {
     pub(crate) name: String,
     pub(crate) priority: i32,
-}
-
-impl ManagementNode {
-    pub(crate) fn read(node: &DynamicObject) -> Self {
-        let spec = &node.data["spec"];
-        let all = items(&spec["taints"]).iter().filter_map(|taint| Taint::deserialize(taint).ok());
-        let mut taints: Vec<_> = all.filter(|taint| taint.effect != "PreferNoSchedule").collect();
-        // The taint of a cordon follows the field with a delay.
-        taints.retain(|taint| taint.key != CORDON && !OF_READINESS.contains(&taint.key.as_str()));
-        if spec["unschedulable"] == true {
-            let effect = "NoSchedule".to_owned();
-            taints.insert(0, Taint { key: CORDON.to_owned(), effect, ..Taint::default() });
-        }
-        let state = match condition(node, "Ready").and_then(|ready| ready["status"].as_str()) {
-            None | Some("True") => NodeState::Ready,
-            _ if taints.iter().any(|taint| taint.key == OUT_OF_SERVICE) => NodeState::Off,
-            Some("False") => NodeState::NotReady,
-            Some(_) => NodeState::Silent,
-        };
-        Self { name: node.name_any(), state, labels: node.labels().clone(), taints }
-    }
-
-    /// Returns `true` if a required node affinity allows this node.
-    pub(crate) fn matches(&self, affinity: Option<&NodeSelector>) -> bool {
-        let Some(affinity) = affinity else { return true };
-        affinity.node_selector_terms.iter().any(|term| {
-            let mut labels = term.match_expressions.iter().flatten();
-            labels.all(|rule| holds(rule, self.labels.get(&rule.key)))
-                && term.match_fields.iter().flatten().all(|rule| holds(rule, Some(&self.name)))
-        })
-    }
-}
-
-fn holds(rule: &NodeSelectorRequirement, value: Option<&String>) -> bool {
-    let values = rule.values.as_deref().unwrap_or_default();
-    let number = |text: Option<&String>| text?.parse::<i64>().ok();
-    let pair = || number(value).zip(number(values.first()));
-    match rule.operator.as_str() {
-        "In" => value.is_some_and(|value| values.contains(value)),
-        "NotIn" => value.is_none_or(|value| !values.contains(value)),
-        "Exists" => value.is_some(),
-        "DoesNotExist" => value.is_none(),
-        "Gt" => pair().is_some_and(|(value, limit)| value > limit),
-        "Lt" => pair().is_some_and(|(value, limit)| value < limit),
-        _ => true,
-    }
-}
-
-impl Demands {
-    pub(crate) fn read(template: &Value) -> Self {
-        let spec =
-            serde_json::from_str::<PodSpec>(&template["spec"].to_string()).unwrap_or_default();
-        let affinity = spec.affinity.unwrap_or_default();
-        let apart = affinity.pod_anti_affinity.unwrap_or_default();
-        let apart = apart.required_during_scheduling_ignored_during_execution.unwrap_or_default();
-        let of_nodes = affinity.node_affinity.unwrap_or_default();
-        Self {
-            node: spec.node_name,
-            labels: spec.node_selector.unwrap_or_default(),
-            affinity: of_nodes.required_during_scheduling_ignored_during_execution,
-            tolerations: spec.tolerations.unwrap_or_default(),
-            spread: apart.into_iter().map(|term| term.topology_key).collect(),
-        }
-    }
-
-    pub(crate) fn selects(&self, node: &ManagementNode) -> bool {
-        self.node.as_ref().is_none_or(|name| *name == node.name)
-            && self.labels.iter().all(|(key, value)| node.labels.get(key) == Some(value))
-            && node.matches(self.affinity.as_ref())
-    }
-
-    /// Returns the first taint of the node that keeps these pods away.
-    pub(crate) fn repelling<'a>(&self, node: &'a ManagementNode) -> Option<&'a Taint> {
-        let fits = |wanted: Option<&str>, found: &str| {
-            wanted.is_none_or(|wanted| wanted.is_empty() || wanted == found)
-        };
-        let is_tolerated = |taint: &Taint| {
-            self.tolerations.iter().any(|toleration| {
-                let [own, wanted] =
-                    [&taint.value, &toleration.value].map(|value| value.as_deref().unwrap_or(""));
-                fits(toleration.key.as_deref(), &taint.key)
-                    && fits(toleration.effect.as_deref(), &taint.effect)
-                    && (toleration.operator.as_deref() == Some("Exists") || own == wanted)
-            })
-        };
-        let counts = |taint: &&Taint| self.node.is_none() || taint.effect == "NoExecute";
-        node.taints.iter().filter(counts).find(|taint| !is_tolerated(taint))
-    }
 }
 
 impl Overdraft {

@@ -1,17 +1,11 @@
 //! Finds the problems of a cluster's backups.
 
-use hcp_core::jiff::{SignedDuration, Timestamp};
+use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::{Backup, Listing, Recording, Schedule};
 
 use super::problem::{Problem, Scope};
 use super::words::{UNKNOWN_AGE, age};
 use crate::incidents::Reason;
-
-/// The time after which a backup is missing, unless the next one is due before.
-const BACKUP_GRACE: SignedDuration = SignedDuration::from_hours(2);
-
-/// The age of a recovery point that needs attention. A new leader or a new base takes less.
-const RECORDING_GRACE: SignedDuration = SignedDuration::from_mins(2);
 
 /// Returns the problems of a cluster's backups. Without a schedule, a backup of any age is enough.
 pub(crate) fn of_backups(
@@ -30,7 +24,11 @@ pub(crate) fn of_backups(
     let shards =
         has_shards.then(|| "the shards of etcd are not saved; save them in another way".to_owned());
     let problem = |reason| move |text| Problem::finding(Scope::Backup, text).because(reason);
-    let incomplete = keys.chain(shards).map(problem(Reason::BackupIncomplete));
+    let loss = newest
+        .and_then(Backup::open_loss)
+        .map(|loss| format!("{loss}; restore, or accept the loss"));
+    let incomplete =
+        loss.into_iter().chain(keys).chain(shards).map(problem(Reason::BackupIncomplete));
     missing.map(problem(Reason::BackupMissing)).into_iter().chain(incomplete).collect()
 }
 
@@ -43,8 +41,9 @@ pub(crate) fn of_recording(
     let why =
         recording.problem.as_ref().map(|error| format!(": {}", crate::causes::causes(&**error)));
     let text = format!("{}{}", recorded_until(recording, now), why.unwrap_or_default());
-    let is_late = now.duration_since(recording.proved.unwrap_or(since)) > RECORDING_GRACE;
-    is_late.then(|| Problem::finding(Scope::Backup, text).because(Reason::RecordingBehind))
+    recording
+        .is_behind(since, now)
+        .then(|| Problem::finding(Scope::Backup, text).because(Reason::RecordingBehind))
 }
 
 pub(crate) fn recorded_until(recording: &Recording, now: Timestamp) -> String {
@@ -54,9 +53,7 @@ pub(crate) fn recorded_until(recording: &Recording, now: Timestamp) -> String {
 
 fn overdue(newest: Option<&Backup>, schedule: &Schedule, now: Timestamp) -> Option<String> {
     let due = schedule.last(now);
-    let before = schedule.last(due - SignedDuration::from_secs(1));
-    let needed = before.max(schedule.last(now - BACKUP_GRACE));
-    newest.is_none_or(|newest| newest.time < needed).then(|| {
+    schedule.is_overdue(newest.map(|newest| newest.time), now).then(|| {
         format!("the newest is {}, and one was due {}", backup_age(newest, now), age(due, now))
     })
 }
