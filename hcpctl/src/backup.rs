@@ -1,6 +1,7 @@
 //! `hcpctl backup`
 
 mod continuous;
+mod decisions;
 mod files;
 mod upkeep;
 
@@ -20,11 +21,12 @@ use hcp::{BackupGap, NextAction, back_up_etcd};
 use kube::Api;
 
 use self::continuous::{Fold, Record};
+use self::decisions::{Accept, Prune};
 use self::files::{Export, Import};
 use self::upkeep::{Delete, Verify};
 use crate::cluster::{ClusterArg, Connection, Id, Kube, Route};
 use crate::consent::Consent;
-use crate::endpoints::{Credentials, Endpoints};
+use crate::endpoints::{Credentials, Endpoints, has_variables};
 use crate::events::Events;
 use crate::exit::Exit;
 use crate::hints::with_hints;
@@ -32,7 +34,7 @@ use crate::objects::{Diff, Get, History};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, during};
 use crate::selection::{Answer, Selection};
-use crate::store::{Store, compare_settings, find_or_fold};
+use crate::store::{Store, compare_settings, find_or_fold, with_programs};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
@@ -40,7 +42,7 @@ pub(crate) enum Command {
     ///
     /// With --endpoints, CLUSTER is any name for the store [default: etcd/CLUSTER-ID].
     #[command(mut_group("Selection", |group| group.required(false)))]
-    #[command(mut_arg("cluster", |name| name.required_unless_present_any(["selector", "endpoints"])))]
+    #[command(mut_arg("cluster", |name| if has_variables() { name } else { name.required_unless_present_any(["selector", "endpoints"]) }))]
     #[command(mut_arg("endpoints", |flag| flag.conflicts_with_all(["selector", "whole"])))]
     Take {
         #[command(flatten)]
@@ -73,7 +75,7 @@ pub(crate) enum Command {
         /// The backup [default: the newest]
         #[arg(long, value_name = "ID", conflicts_with = "selector")]
         backup: Option<String>,
-        /// A recorded moment instead: latest, a revision, or a time such as 2026-01-31T03:00:00Z
+        /// A recorded moment instead: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
         #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
         at: Option<Moment>,
         /// The place of etcd and etcdutl, if they are not on PATH
@@ -94,6 +96,10 @@ pub(crate) enum Command {
     Verify(Verify),
     /// Delete one backup, or a flawed entry of the store
     Delete(Delete),
+    /// Delete the backups that the retention does not keep
+    Prune(Prune),
+    /// Accept that etcd has lost data, so that its newest backup is the default again
+    Accept(Accept),
     /// List or print the objects in a backup
     Get(Get),
     /// Compare the objects in two backups
@@ -122,6 +128,8 @@ impl Command {
                 if whole {
                     store.require_recipients()?;
                 }
+                let is_free = clusters.name().is_some_and(|name| kube.is_free_name(name));
+                let endpoints = endpoints.or_variables(whole || clusters.is_given() && !is_free);
                 if let Some(client) = endpoints.connect(&credentials).await? {
                     let name = clusters.name().map(|name| kube.stored_name(name)).transpose()?;
                     let name = name.as_deref().unwrap_or_else(|| client.topology().name());
@@ -144,6 +152,7 @@ impl Command {
                         taken
                             .with_context(|| format!("cannot back up {cluster} on {management}"))?
                     };
+                    warn_of_loss(&backup);
                     record_backup(&management, &name, &backup).await;
                     name_gaps(&management, &name, whole).await;
                     Answer::new(rows(from_ref(&backup)), &backup, Exit::Done)
@@ -179,16 +188,21 @@ impl Command {
                 each_stored(&clusters, &store, kube, output, list).await
             }
             Self::Drill { clusters, backup, at, programs, store } => {
-                let mut store = store.read()?;
-                if let Some(programs) = programs {
-                    store = store.with_programs(programs);
-                }
-                let drill = async |cluster: &str| {
-                    let (store, backup) =
-                        find_or_fold(&store, cluster, backup.as_deref(), at).await?;
-                    let _bar = Bar::new(format!("trying the backup of {cluster}"));
-                    let drill = store.drill(&backup).await?;
+                let try_out = async |(store, backup): (BackupStore, Backup)| {
+                    let _bar = Bar::new(format!(
+                        "trying the backup of {}",
+                        Printable::new(&backup.cluster)
+                    ));
+                    let drill = with_programs(store, programs.as_deref()).drill(&backup).await?;
                     Answer::new(&drill, &drill, Exit::Done)
+                };
+                let name = clusters.name().unwrap_or_default();
+                if let Some(file) = store.open_file(name, backup.as_deref(), at).await? {
+                    return Box::pin(try_out(file)).await?.show(output);
+                }
+                let store = store.read()?;
+                let drill = async |cluster: &str| {
+                    try_out(find_or_fold(&store, cluster, backup.as_deref(), at).await?).await
                 };
                 each_stored(&clusters, &store, kube, output, drill).await
             }
@@ -198,6 +212,8 @@ impl Command {
             Self::Export(export) => export.run(kube, output).await,
             Self::Verify(verify) => verify.run(kube, output).await,
             Self::Delete(delete) => delete.run(kube, output).await,
+            Self::Prune(prune) => prune.run(kube, output).await,
+            Self::Accept(accept) => accept.run(kube, output).await,
             Self::Salvage(save) => Box::pin(save.run(kube, output)).await.map(|()| Exit::Done),
             Self::Get(get) => get.run(kube, output).await.map(|()| Exit::Done),
             Self::History(history) => history.run(kube, output).await,
@@ -286,7 +302,18 @@ async fn take_any(client: &Client, name: &str, store: &BackupStore) -> Result<An
     }
     compare_settings(store, name).await;
     let backup = during("backing up", store.take(name, client)).await?;
+    warn_of_loss(&backup);
     Answer::new(rows(from_ref(&backup)), &backup, Exit::Done)
+}
+
+/// A scheduled job may discard the result, and keep only these lines.
+fn warn_of_loss(backup: &Backup) {
+    if let Some(loss) = backup.open_loss() {
+        let cluster = Printable::new(&backup.cluster);
+        note(format!(
+            "warning: {loss}\n  hint: restore {cluster}, or run `hcpctl backup accept {cluster}`"
+        ));
+    }
 }
 
 /// Works on the backups of each cluster. A name without a namespace counts if the store knows it.

@@ -2,20 +2,27 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Error, Result};
 use hcp::etcd::{Client, ClientError, ClientOptions, DiscoveryError, Secret, Tls};
 
 use crate::exit::Exit;
 use crate::output::note;
+use crate::store::variable;
 
 const HEADING: &str = "Any etcd";
 
+/// The variables of `etcdctl` that name an etcd, without their prefix.
+const VARIABLES: [&str; 5] = ["ENDPOINTS", "CACERT", "CERT", "KEY", "USER"];
+
 #[derive(clap::Args)]
 pub(crate) struct Endpoints {
-    /// Client URLs of one or more members of etcd, with commas; needs no kubeconfig
+    /// Client URLs of one or more members of etcd, with commas; needs no kubeconfig (or `ETCDCTL_ENDPOINTS`)
     #[arg(long, value_name = "URLS", value_delimiter = ',', help_heading = HEADING)]
     #[arg(conflicts_with = "access")]
     endpoints: Vec<String>,
+    /// `true` if the variables of `etcdctl` take the place of the flag.
+    #[arg(skip)]
+    uses_variables: bool,
 }
 
 #[derive(clap::Args)]
@@ -38,27 +45,40 @@ pub(crate) struct Credentials {
 }
 
 impl Endpoints {
-    /// Finds the members. Returns `None` without `--endpoints`.
-    pub(crate) async fn connect(&self, credentials: &Credentials) -> Result<Option<Client>> {
-        if self.endpoints.is_empty() {
-            return Ok(None);
+    /// Lets `ETCDCTL_*` count, unless the command line names endpoints or a cluster.
+    pub(crate) fn or_variables(self, names_cluster: bool) -> Self {
+        Self {
+            uses_variables: self.endpoints.is_empty() && !names_cluster && has_variables(),
+            ..self
         }
-        let mut options =
-            credentials.tls()?.into_iter().fold(ClientOptions::default(), ClientOptions::with_tls);
-        if let Some((name, password)) = credentials.user()? {
+    }
+
+    /// Returns the endpoints and the options of a client. Returns `None` if nothing names endpoints.
+    pub(crate) fn settings(
+        &self,
+        credentials: &Credentials,
+    ) -> Result<Option<(Vec<String>, ClientOptions)>> {
+        let (endpoints, tls, user) = if self.uses_variables {
+            let endpoints = of_etcdctl("ENDPOINTS").unwrap_or_else(|| "127.0.0.1:2379".to_owned());
+            let tls = credentials.tls()?.map_or_else(tls_of_variables, |tls| Ok(Some(tls)))?;
+            let user = credentials.user()?.map_or_else(user_of_variables, |user| Ok(Some(user)))?;
+            (endpoints.split(',').map(str::to_owned).collect(), tls, user)
+        } else if self.endpoints.is_empty() {
+            return Ok(None);
+        } else {
+            (self.endpoints.clone(), credentials.tls()?, credentials.user()?)
+        };
+        let mut options = tls.into_iter().fold(ClientOptions::default(), ClientOptions::with_tls);
+        if let Some((name, password)) = user {
             options = options.with_user(name, password);
         }
-        let client =
-            Client::discover(&self.endpoints, options).await.map_err(|error| match error {
-                DiscoveryError::Endpoint(error) => {
-                    Exit::Usage.because(format!("--endpoints: {error}"))
-                }
-                DiscoveryError::Client(ClientError::TlsMissing { url, .. }) => Exit::Usage
-                    .because(format!("{url} needs --cacert, and usually --cert and --key")),
-                DiscoveryError::Client(ClientError::TlsUnused { url, .. }) => Exit::Usage
-                    .because(format!("{url} has no TLS; write https, or leave out --cacert")),
-                other => other.into(),
-            })?;
+        Ok(Some((endpoints, options)))
+    }
+
+    /// Finds the members. Returns `None` if nothing names endpoints.
+    pub(crate) async fn connect(&self, credentials: &Credentials) -> Result<Option<Client>> {
+        let Some((endpoints, options)) = self.settings(credentials)? else { return Ok(None) };
+        let client = Client::discover(endpoints, options).await.map_err(in_flags)?;
         for endpoint in client.failed_endpoints() {
             note(format!("warning: {endpoint}"));
         }
@@ -67,7 +87,56 @@ impl Endpoints {
 
     /// Returns the flags as they were given, for the next command.
     pub(crate) fn words(&self, credentials: &Credentials) -> String {
+        if self.uses_variables {
+            return credentials.words().trim_start().to_owned();
+        }
         format!("--endpoints {}{}", self.endpoints.join(","), credentials.words())
+    }
+}
+
+/// Returns `true` if the environment names an etcd, as it does for `etcdctl`.
+pub(crate) fn has_variables() -> bool {
+    VARIABLES.into_iter().any(|name| of_etcdctl(name).is_some())
+}
+
+fn of_etcdctl(name: &str) -> Option<String> {
+    variable(&format!("ETCDCTL_{name}"))
+}
+
+fn tls_of_variables() -> Result<Option<Tls>> {
+    match ["CACERT", "CERT", "KEY"].map(of_etcdctl) {
+        [None, None, None] => Ok(None),
+        [Some(ca), None, None] => Ok(Some(Tls::from_ca_file(ca)?)),
+        [Some(ca), Some(cert), Some(key)] => Ok(Some(Tls::from_files(ca, cert, key)?)),
+        _ => {
+            Err(Exit::Usage
+                .because("ETCDCTL_CERT and ETCDCTL_KEY need each other, and ETCDCTL_CACERT"))
+        }
+    }
+}
+
+fn user_of_variables() -> Result<Option<(String, Secret)>> {
+    let Some(user) = of_etcdctl("USER") else { return Ok(None) };
+    match (of_etcdctl("PASSWORD"), user.split_once(':')) {
+        (Some(password), _) => Ok(Some((user, password.into()))),
+        (None, Some((name, password))) => Ok(Some((name.to_owned(), password.into()))),
+        (None, None) => {
+            Err(Exit::Usage.because("ETCDCTL_USER needs a password; set ETCDCTL_PASSWORD"))
+        }
+    }
+}
+
+/// Explains a mistake in the endpoints with the flags of this program.
+pub(crate) fn in_flags(error: DiscoveryError) -> Error {
+    match error {
+        DiscoveryError::Endpoint(error) => Exit::Usage.because(format!("--endpoints: {error}")),
+        DiscoveryError::Client(ClientError::TlsMissing { url, .. }) => {
+            Exit::Usage.because(format!("{url} needs --cacert, and usually --cert and --key"))
+        }
+        DiscoveryError::Client(ClientError::TlsUnused { url, .. }) => {
+            Exit::Usage.because(format!("{url} has no TLS; write https, or leave out --cacert"))
+        }
+        other => other.into(),
     }
 }
 

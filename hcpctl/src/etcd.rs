@@ -3,6 +3,8 @@
 mod accept;
 mod maintain;
 mod next;
+mod protect;
+mod restore;
 mod status;
 mod target;
 
@@ -12,7 +14,9 @@ use std::time::Duration;
 use anyhow::Result;
 use hcp::core::jiff::SignedDuration;
 use hcp::etcd::ClusterState;
-use hcp::etcd::recovery::{self, Depth, Outcome, Progress, RecoveryError, RecoveryPolicy, Turn};
+use hcp::etcd::recovery::{
+    self, Depth, MemberControl as _, Outcome, Progress, RecoveryError, RecoveryPolicy, Turn,
+};
 use hcp::events::Reason;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
@@ -21,12 +25,14 @@ use crate::cluster::Kube;
 use crate::consent::Consent;
 use crate::events::Events;
 use crate::exit::{Exit, causes};
-use crate::output::{Output, lines};
+use crate::output::{Output, lines, note};
 use crate::progress::{Bar, fitted};
 
 use self::next::Subject;
 use self::target::Target;
 
+pub(crate) const RESUME: &str =
+    "stopped members stay down; to resume, run the same command again without --anew";
 const SNAPSHOTS: &str = "hcp-snapshots";
 /// The time that a repair gets after it has waited for the member.
 const PATIENCE: Duration = Duration::from_secs(30 * 60);
@@ -41,6 +47,10 @@ pub(crate) enum Command {
     Accept(accept::Accept),
     /// Clear a NOSPACE alarm, or defragment members that have much free space
     Maintain(maintain::Maintain),
+    /// Watch, back up, record and drill an etcd without HyperShift, until Ctrl-C
+    Protect(Box<protect::Protect>),
+    /// Give the members on hosts, or a StatefulSet, the data of a backup; all later writes are lost
+    Restore(Box<restore::Restore>),
 }
 
 #[derive(clap::Args)]
@@ -71,6 +81,8 @@ impl Command {
             Self::Repair(repair) => Box::pin(repair.run(kube, output)).await,
             Self::Accept(accept) => Box::pin(accept.run(kube, output)).await,
             Self::Maintain(maintain) => Box::pin(maintain.run(kube, output)).await,
+            Self::Protect(protect) => Box::pin(protect.run(kube, output)).await,
+            Self::Restore(restore) => Box::pin(restore.run(kube, output)).await,
         }
     }
 }
@@ -92,6 +104,12 @@ impl Repair {
             executor.with_policy(policy).with_deadline(self.replace_after + PATIENCE);
         let turn = Box::pin(executor.look(Depth::Everyone)).await;
         let (text, json) = describe(&turn, &subject);
+        // A restart may be enough, so this refuses nothing yet.
+        if let Some(member) = turn.plan.member()
+            && let Err(obstacle) = Box::pin(etcd.members().check_replaceable(member)).await
+        {
+            note(format!("warning: {obstacle}"));
+        }
         let plan = format!(
             "Repair the etcd of {subject}.\n{text}\n\nThe plan follows the state of the members. One that has failed for {:#} \
              (--replace-after) is replaced\nif the others have a quorum, after a snapshot into {}.\nThat snapshot is not encrypted; delete it when etcd is healthy.",

@@ -11,7 +11,7 @@ use hcp::core::pause::PauseError;
 use hcp::runbooks::{RunbookError, Stopped};
 
 use crate::colour::coloured;
-use crate::hints::with_hints;
+use crate::hints::{of_plain_restore, with_hints};
 
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
                                3 failed or could not check, 130 interrupted";
@@ -73,10 +73,17 @@ pub(crate) fn causes(error: &(dyn std::error::Error + 'static)) -> Vec<String> {
 /// Prints an error with its causes, and returns its code.
 pub(crate) fn report(error: &Error) -> Exit {
     let text = format!("error: {}", causes(&**error).join("\n  because "));
-    let text = with_hints(text, &NextAction::of_error(&**error));
+    let mut text = with_hints(text, &NextAction::of_error(&**error));
+    let refusal = of_plain_restore(error);
+    text.extend(
+        refusal.iter().flat_map(|hints| hints.iter()).flat_map(|hint| ["\n  hint: ", hint]),
+    );
     let _ = writeln!(io::stderr(), "{}", coloured(&text, &io::stderr()));
     if let Some(Ended(exit, _)) = error.downcast_ref() {
         return *exit;
+    }
+    if refusal.is_some() {
+        return Exit::Refused;
     }
     let stopped = error.downcast_ref::<Stopped>();
     // As for the commands that read a backup.

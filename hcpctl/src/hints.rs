@@ -3,12 +3,46 @@
 use std::fmt;
 
 use hcp::NextAction;
+use hcp::etcd::backup::{BackupError, RestoreRefusal};
+use hcp::etcd::kube::SetRestoreError;
 
 /// Adds a line for each action that has a flag or a command.
 pub(crate) fn with_hints(message: impl fmt::Display, actions: &[NextAction]) -> String {
     let hints = actions.iter().filter_map(|action| hint(*action));
     hints.fold(message.to_string().trim_end().to_owned(), |text, hint| {
         format!("{text}\n  hint: {hint}")
+    })
+}
+
+/// Returns the flags that answer a refusal of `hcp-etcd`, or `None` for any other error.
+pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<&'static [&'static str]> {
+    let error = match error.downcast_ref() {
+        Some(SetRestoreError::Backup(inner)) => inner,
+        _ => error.downcast_ref()?,
+    };
+    Some(match error {
+        BackupError::DataLost(_) => &[
+            "for the newest data from before the loss, add --at last-good",
+            "to keep the present data instead, run `hcpctl backup accept NAME`",
+        ],
+        BackupError::Refused(refusal) => match **refusal {
+            RestoreRefusal::Survivor { .. } => &[
+                "to make a backup of those data, add --save-survivor",
+                "to restore the older data, add --ignore-survivor",
+            ],
+            RestoreRefusal::OtherRestore { .. }
+            | RestoreRefusal::DataChanged { .. }
+            | RestoreRefusal::RestoredEarlier { .. }
+            | RestoreRefusal::TooLate { .. } => {
+                &["to begin anew, add --anew; on hosts, do so on all of them"]
+            }
+            RestoreRefusal::UnknownMember { .. } => {
+                &["to list all members, add --initial-cluster NAME=PEER-URL,…"]
+            }
+            RestoreRefusal::UnknownOwner { .. } => &["to name the user, add --owner USER"],
+            _ => &[],
+        },
+        _ => return None,
     })
 }
 

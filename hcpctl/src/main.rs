@@ -25,6 +25,7 @@ mod output;
 mod pause;
 mod pool;
 mod progress;
+mod retention;
 mod runbook;
 mod selection;
 mod serve;
@@ -73,7 +74,7 @@ enum Command {
     Accept(accept::Accept),
     /// Check the connection, your permissions, access to etcd, and the store
     Doctor(doctor::Doctor),
-    /// Diagnose, repair or maintain the etcd of a hosted cluster, or any other
+    /// Diagnose, repair or maintain any etcd; protect and restore one without HyperShift
     #[command(subcommand)]
     Etcd(etcd::Command),
     /// Take, try, verify, import, export, read and delete backups
@@ -153,6 +154,10 @@ async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
         Command::Status(it) => Box::pin(it.run(kube, output)).await,
         Command::Accept(it) => Box::pin(it.run(kube, output)).await,
         Command::Doctor(it) => Box::pin(it.run(kube, output)).await,
+        Command::Etcd(etcd::Command::Protect(it)) => Box::pin(it.run(kube, output)).await,
+        Command::Etcd(etcd::Command::Restore(it)) => {
+            interruptible(it.run(kube, output), etcd::RESUME).await
+        }
         Command::Etcd(it) => interruptible(it.run(kube, output), AGAIN).await,
         Command::Backup(backup::Command::Record(it)) => Box::pin(it.run(kube, output)).await,
         Command::Backup(it) => interruptible(it.run(kube, output), ANEW).await,

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::Result;
-use hcp::etcd::backup::{Backup, Moment};
+use hcp::etcd::backup::{Backup, BackupStore, Moment};
 use hcp::objects::{Keys, Namespace, Objects, Selector, before_deletion, history_below};
 use serde_json::json;
 
@@ -12,14 +12,14 @@ use crate::exit::Exit;
 use crate::hints::with_hints;
 use crate::output::{Output, lines, note};
 use crate::progress::during;
-use crate::store::{Store, find};
+use crate::store::Store;
 
 #[derive(clap::Args)]
 pub(crate) struct Get {
     /// The backup [default: the newest]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// A recorded moment instead: latest, a revision, or a time such as 2026-01-31T03:00:00Z
+    /// A recorded moment instead: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
     /// Print the form that `kubectl apply` accepts; with only -n, for the whole namespace
@@ -55,7 +55,7 @@ pub(crate) struct History {
 
 #[derive(clap::Args)]
 struct Source {
-    /// The hosted cluster: NAMESPACE/NAME
+    /// The name in the store, such as NAMESPACE/NAME, or a snapshot file
     cluster: String,
     /// RESOURCE or RESOURCE/NAME, such as deployment/web [default: all objects]
     object: Option<String>,
@@ -88,8 +88,10 @@ impl Get {
             return Err(Exit::Usage.because(problem));
         }
         let objects = match self.at {
-            Some(moment) => self.source.fetch_at(moment).await?,
-            None => self.source.fetch(&self.source.find(self.backup.as_deref()).await?).await?,
+            Some(moment) if moment != Moment::LastGood => self.source.fetch_at(moment).await?,
+            moment => {
+                self.source.fetch(&self.source.find(self.backup.as_deref(), moment).await?).await?
+            }
         };
         if let Some(name) = namespace {
             return print_namespace(&objects.namespace_for_apply(name)?, output);
@@ -158,9 +160,9 @@ fn before_line(revision: u64) -> String {
 
 impl Diff {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<()> {
-        let older = self.source.find(Some(&self.from)).await?;
-        let newer = self.source.find(self.to.as_deref()).await?;
-        if older == newer && self.to.is_none() {
+        let older = self.source.find(Some(&self.from), None).await?;
+        let newer = self.source.find(self.to.as_deref(), None).await?;
+        if older.1 == newer.1 && self.to.is_none() {
             let problem = "--from names the newest backup; name an older one, or add --to ID";
             return Err(Exit::Usage.because(problem));
         }
@@ -184,13 +186,17 @@ fn selector(object: Option<&str>, kube: &Kube) -> Selector {
 }
 
 impl Source {
-    async fn find(&self, id: Option<&str>) -> Result<Backup> {
-        find(&self.store.read()?, &self.cluster, id).await
+    async fn find(
+        &self,
+        id: Option<&str>,
+        moment: Option<Moment>,
+    ) -> Result<(BackupStore, Backup)> {
+        self.store.backup(&self.cluster, id, moment).await
     }
 
-    async fn fetch(&self, backup: &Backup) -> Result<Objects> {
+    async fn fetch(&self, (store, backup): &(BackupStore, Backup)) -> Result<Objects> {
         note(backup);
-        self.configure(during("downloading", Objects::fetch(&self.store.read()?, backup)).await?)
+        self.configure(during("downloading", Objects::fetch(store, backup)).await?)
     }
 
     async fn fetch_at(&self, moment: Moment) -> Result<Objects> {

@@ -38,6 +38,10 @@ pub(crate) struct Answer {
 }
 
 impl Selection {
+    pub(crate) const fn is_given(&self) -> bool {
+        self.cluster.is_some() || self.selector.is_some()
+    }
+
     /// Returns the name as it was given.
     pub(crate) fn name(&self) -> Option<&str> {
         self.cluster.as_deref()

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
-use hcp::etcd::backup::{Backup, BackupStore, Moment, StoreConfig, Weakening};
+use hcp::etcd::backup::{Backup, BackupStore, DataChoice, Listing, Moment, StoreConfig, Weakening};
 use hcp::runtime::Config;
 
 use crate::exit::Exit;
@@ -80,6 +80,53 @@ impl Store {
         existing(&config)
     }
 
+    /// Opens `id` or `cluster` as a snapshot file, if it is one, and is no name in the store.
+    pub(crate) async fn open_file(
+        &self,
+        cluster: &str,
+        id: Option<&str>,
+        moment: Option<Moment>,
+    ) -> Result<Option<(BackupStore, Backup)>> {
+        let file = id.unwrap_or(cluster);
+        if !Path::new(file).is_file() {
+            return Ok(None);
+        }
+        if let Ok(store) = self.read() {
+            let is_stored = match id {
+                Some(id) => matches!(store.get(cluster, id).await, Ok(Some(_))),
+                None => store
+                    .recent_listing(cluster, None)
+                    .await
+                    .is_ok_and(|found| found != Listing::default()),
+            };
+            if is_stored {
+                return Ok(None);
+            }
+        }
+        if moment.is_some() {
+            return Err(Exit::Usage
+                .because(format!("{file} is a file, which has only one moment; leave out --at")));
+        }
+        let scratch = self.scratch_directory.clone().unwrap_or_else(std::env::temp_dir);
+        Ok(Some(
+            during("reading the file", Box::pin(BackupStore::open_file(file.as_ref(), &scratch)))
+                .await?,
+        ))
+    }
+
+    /// Returns a backup of the store, a fold or a snapshot file, and the store that reads it.
+    pub(crate) async fn backup(
+        &self,
+        cluster: &str,
+        id: Option<&str>,
+        moment: Option<Moment>,
+    ) -> Result<(BackupStore, Backup)> {
+        match self.open_file(cluster, id, moment).await? {
+            Some(opened) => Ok(opened),
+            None => find_or_fold(&self.read()?, cluster, id, moment).await,
+        }
+    }
+
     /// Refuses `--whole` before any work.
     pub(crate) fn require_recipients(&self) -> Result<()> {
         let config = self.config()?;
@@ -153,7 +200,7 @@ impl Store {
     }
 }
 
-fn variable(name: &str) -> Option<String> {
+pub(crate) fn variable(name: &str) -> Option<String> {
     std::env::var_os(name).filter(|value| !value.is_empty())?.into_string().ok()
 }
 
@@ -163,6 +210,10 @@ fn existing(config: &StoreConfig) -> Result<BackupStore> {
         bail!("there is no directory {:?}; check --store or HCP_STORE", config.url);
     }
     Ok(config.open()?)
+}
+
+pub(crate) fn with_programs(store: BackupStore, directory: Option<&Path>) -> BackupStore {
+    directory.into_iter().fold(store, BackupStore::with_programs)
 }
 
 /// Warns if a new backup would be less protected than those in the store. Call it before the write.
@@ -221,6 +272,11 @@ pub(crate) async fn find_or_fold(
     moment: Option<Moment>,
 ) -> Result<(BackupStore, Backup)> {
     let Some(moment) = moment else { return Ok((store.clone(), find(store, cluster, id).await?)) };
+    if moment == Moment::LastGood {
+        let chosen =
+            during("folding", Box::pin(store.choose(cluster, &DataChoice::At(moment)))).await?;
+        return Ok((chosen.store, chosen.backup));
+    }
     let fold = during("folding", store.fold_locally(cluster, moment)).await?;
     Ok((fold.store, fold.backup))
 }

@@ -174,32 +174,26 @@ pub async fn any_etcd(tls: hcp::etcd::Tls) -> Result {
     Ok(())
 }
 
-pub async fn export_survivor(store: BackupStore) -> Result {
-    let backup = store.import("main", "survivor.db".as_ref(), &Default::default()).await?;
-    // Without a survivor, choose from `store.listing("main").await?.backups` instead.
-    println!("{}", store.drill(&backup).await?);
-    let mut file = tokio::fs::File::options()
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open("snapshot.db")
+pub async fn protect_etcd(stop: CancellationToken) -> Result {
+    use hcp::etcd::backup::Protector;
+    use hcp::etcd::{ClientOptions, Tls};
+
+    let options =
+        ClientOptions::default().with_tls(Tls::from_files("ca.crt", "client.crt", "client.key")?);
+    Protector::new(BackupStore::directory("backups")?, "main", ["10.0.0.10:2379"], options)
+        .with_listener(TcpListener::bind("127.0.0.1:8080").await?)
+        .run(stop)
         .await?;
-    store.copy_to(&backup, &mut file).await?;
     Ok(())
 }
 
-pub fn restore_one_host(this_member: &str, stopped_at: &str) -> Result {
-    use hcp_etcd::snapshot::{RestoreMember, RestoreOptions, restore_with};
+pub async fn restore_one_host(store: BackupStore) -> Result {
+    use hcp::etcd::backup::{HostOptions, HostRestore, RestoreRequest};
 
-    let members = [
-        RestoreMember::new("etcd-0", "https://10.0.0.10:2380", "/var/lib/etcd")?,
-        RestoreMember::new("etcd-1", "https://10.0.0.11:2380", "/var/lib/etcd")?,
-        RestoreMember::new("etcd-2", "https://10.0.0.12:2380", "/var/lib/etcd")?,
-    ];
-    let mut options = RestoreOptions::default();
-    options.only = Some(this_member.to_owned().try_into()?);
-    options.began = Some(stopped_at.parse()?); // such as "2026-12-29T12:40:00Z"
-    println!("{}", restore_with("snapshot.db".as_ref(), &members, &options)?);
+    let host = HostOptions::new("etcd-0".parse()?, "/var/lib/etcd");
+    let plan = HostRestore::plan(&store, RestoreRequest::new("main"), host).await?;
+    println!("{plan}");
+    println!("{}", plan.run().await?); // says when etcd may be started
     Ok(())
 }
 
@@ -253,7 +247,7 @@ pub async fn record(
     etcd: hcp::etcd::Client,
     stop: CancellationToken,
 ) -> Result {
-    Recorder::new(store.clone(), "clusters/prod", etcd).run(stop).await;
+    Recorder::new(store.clone(), "clusters/prod", etcd).try_run(stop).await?;
     // After a disaster:
     let backup = store.fold("clusters/prod", Moment::Latest).await?;
     println!("{}", store.drill(&backup).await?);

@@ -46,6 +46,7 @@ pub(crate) const BENCHES: &[Bench] = &[
     Bench { name: "disaster", against: Against::Nodes },
     Bench { name: "fleet", against: Against::Nothing },
     Bench { name: "outage", against: Against::HyperShift },
+    Bench { name: "protect", against: Against::Etcd },
     Bench { name: "quorum", against: Against::Etcd },
     Bench { name: "relabel", against: Against::Peers },
     Bench { name: "rollout", against: Against::Nothing },

@@ -50,6 +50,8 @@ const PROGRAMS: &[(&str, &[&str])] = &[
             "checks::live::",
             "commands::commands_work_on_",
             "commands::metrics::a_set_is_derived_from_a_live_",
+            "etcd::months::",
+            "etcd::restores::all_hosts_",
             "etcd::stateful_set::",
             "self_signed::",
             "stores::damage::",

@@ -24,13 +24,19 @@ pub(crate) struct Chart {
     options: ConnectOptions,
     /// The directory of each node's volumes.
     volumes: Vec<PathBuf>,
-    writer: Writer,
+    pub(crate) members: &'static [&'static str],
+    pub(crate) writer: Writer,
 }
 
 impl Chart {
     pub(crate) async fn install(manifest: &str, has_users: bool) -> Option<Self> {
         let nodes = RealNodes::builder().workers(3).enter().await.unwrap()?;
-        let image = nodes.add_image("localhost/etcd:3.6", &[(ETCD_3_6, "/bin/etcd")]).await;
+        let image = nodes
+            .add_image(
+                "localhost/etcd:3.6",
+                &[(ETCD_3_6, "/bin/etcd"), (&format!("{ETCD_3_6}utl"), "/bin/etcdutl")],
+            )
+            .await;
         image.expect("`cargo xtask test --only nodes` builds etcd 3.6");
         let mut volumes = Vec::new();
         for node in nodes.nodes() {
@@ -43,8 +49,9 @@ impl Chart {
         let dir = tempfile::tempdir().unwrap();
         let options = certificates(&nodes, dir.path()).await;
         nodes.apply(manifest).await.unwrap();
+        let members = if manifest.contains("replicas: 1") { &MEMBERS[..1] } else { &MEMBERS[..] };
         let mut clients = Vec::new();
-        for member in MEMBERS {
+        for member in members {
             clients.push(connect(member, &options).await);
         }
         if has_users {
@@ -54,7 +61,14 @@ impl Chart {
             etcd.user_grant_role("root", "root").await.unwrap();
             etcd.auth_enable().await.unwrap();
         }
-        Some(Self { nodes, dir, options, volumes, writer: Writer::through(clients).paced() })
+        Some(Self {
+            nodes,
+            dir,
+            options,
+            volumes,
+            members,
+            writer: Writer::through(clients).paced(),
+        })
     }
 
     pub(crate) async fn kubectl(&self, line: &str) -> String {
@@ -89,13 +103,33 @@ impl Chart {
             }
         }
         self.writer.wait_acknowledged(20, PATIENCE).await.unwrap();
-        let node = self.field(&format!("pod/{member}"), ".spec.nodeName").await;
+        self.wipe(&[member]).await.remove(0)
+    }
+
+    /// Reboots the nodes of these members with empty disks, and returns the nodes.
+    pub(crate) async fn wipe(&self, members: &[&str]) -> Vec<String> {
+        let (mut nodes, mut directories) = (Vec::new(), Vec::new());
+        for member in members {
+            nodes.push(self.field(&format!("pod/{member}"), ".spec.nodeName").await);
+            directories.push(self.data_dir(member).await);
+        }
+        for node in &nodes {
+            self.nodes.power_off(node).await.unwrap();
+        }
+        for (node, data) in nodes.iter().zip(directories) {
+            fs::remove_dir_all(data.join("member")).unwrap();
+            self.nodes.power_on(node).await.unwrap();
+        }
+        nodes
+    }
+
+    pub(crate) async fn data_dir(&self, member: &str) -> PathBuf {
         let volume = self.field(&format!("pvc/data-{member}"), ".spec.volumeName").await;
-        let data = self.volumes.iter().map(|dir| dir.join(&volume)).find(|dir| dir.exists());
-        self.nodes.power_off(&node).await.unwrap();
-        fs::remove_dir_all(data.unwrap().join("member")).unwrap();
-        self.nodes.power_on(&node).await.unwrap();
-        node
+        self.volumes.iter().map(|dir| dir.join(&volume)).find(|dir| dir.exists()).unwrap()
+    }
+
+    pub(crate) async fn client(&self, member: &str) -> Client {
+        connect(member, &self.options).await
     }
 
     /// Checks that all members vote and have all writes, and that the repair has left nothing.

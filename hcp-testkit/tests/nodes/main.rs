@@ -4,6 +4,7 @@
 
 mod chart;
 mod repair;
+mod restore;
 
 use std::io::{BufRead as _, BufReader};
 use std::net::TcpStream;

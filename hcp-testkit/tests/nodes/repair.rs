@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hcp_etcd::kube::{Access, Certificates, HostedEtcd, RepairObstacle, StatefulSetConfig};
-use hcp_etcd::recovery::{Action, Outcome, Progress, RecoveryPolicy, Step};
+use hcp_etcd::recovery::{Action, MemberControl as _, Outcome, Progress, RecoveryPolicy, Step};
 use hcp_etcd::tokio_util::sync::CancellationToken;
 use hcp_testkit::{Harm, KubeFault, eventually, faulty_client};
 use kube::Client;
@@ -19,6 +19,7 @@ const VCLUSTER: &str = include_str!("../../../hcp-etcd/tests/data/charts/vcluste
 async fn a_set_like_that_of_kamaji_heals() {
     let Some(chart) = Chart::install(KAMAJI, true).await else { return };
     heals(&chart).await;
+    openshift_needs_one_more_permission(&chart).await;
     heals_despite_kills_and_a_partition(&chart).await;
 
     // The remedy for an immutable field keeps all pods, also those that a repair has created.
@@ -43,6 +44,23 @@ async fn a_set_like_that_of_vcluster_heals() {
     heals_although_the_joining_pod_is_deleted(&chart).await;
 }
 
+/// OpenShift is recognised by its API group. Its admission does not run here.
+async fn openshift_needs_one_more_permission(chart: &Chart) {
+    let group = "{apiVersion: apiregistration.k8s.io/v1, kind: APIService, metadata: {name: v1.security.openshift.io},
+        spec: {group: security.openshift.io, version: v1, groupPriorityMinimum: 1, versionPriority: 1}}";
+    chart.nodes.apply(group).await.unwrap();
+    let obstacles = async || find(&repairer(chart)).await.repair_obstacles().await.unwrap();
+    assert_eq!(obstacles().await, []);
+    chart
+        .kubectl(r#"patch role etcd-join --type=json --patch=[{"op":"remove","path":"/rules/3"}]"#)
+        .await;
+    let is_named = async || {
+        obstacles().await.pop().filter(|it| it.to_string().contains("endpointslices/restricted"))
+    };
+    eventually("the refusal", PATIENCE, is_named).await.unwrap();
+    chart.kubectl("delete apiservice v1.security.openshift.io").await;
+}
+
 async fn heals(chart: &Chart) {
     let obstacles = async || find(&repairer(chart)).await.repair_obstacles().await.unwrap();
     chart.kubectl("create clusterrolebinding repair --clusterrole=etcd-volumes --user=me").await;
@@ -55,6 +73,9 @@ async fn heals(chart: &Chart) {
     let others = async || chart.field("pods kv-0 kv-2", "..containerID").await;
     let before = others().await;
     let node = chart.lose_data("kv-1").await;
+    let members = find(&repairer(chart)).await.members();
+    let refusal = members.check_replaceable(&"kv-1".parse().unwrap()).await.unwrap_err();
+    assert!(format!("{refusal:?}").contains("volume"), "{refusal:?}");
     chart.nodes.add_volume(&node, "first").await.unwrap();
     let etcd = find(&repairer(chart)).await.with_access(Access::PortForward);
     repair(chart, &etcd, &mut |_| ()).await;
@@ -119,8 +140,9 @@ async fn is_killed(chart: &Chart) -> bool {
             return Some(KubeFault::Before(Harm::Hang));
         }
         // Each new repairer repeats these writes.
-        let is_repeated =
-            ["/leases", "/persistentvolumes/"].iter().any(|kind| call.path.contains(kind));
+        let is_repeated = ["/leases", "/persistentvolumes/", "accessreviews"]
+            .iter()
+            .any(|kind| call.path.contains(kind));
         has_written = call.write.is_some() && !is_repeated;
         None
     });

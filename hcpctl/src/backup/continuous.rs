@@ -3,7 +3,7 @@
 use std::slice::from_ref;
 use std::time::Duration;
 
-use anyhow::{Result, bail};
+use anyhow::{Context as _, Result, bail};
 use hcp::etcd::backup::{Moment, Recorder};
 use hcp::etcd::{Clock as _, SystemClock};
 use tokio_util::sync::CancellationToken;
@@ -13,7 +13,7 @@ use crate::cluster::{Kube, Route};
 use crate::endpoints::{Credentials, Endpoints};
 use crate::etcd::duration;
 use crate::exit::{Exit, causes};
-use crate::output::{Output, note};
+use crate::output::{Output, log, note};
 use crate::progress::during;
 use crate::signal;
 use crate::store::{Store, compare_settings};
@@ -42,7 +42,7 @@ pub(crate) struct Record {
 pub(crate) struct Fold {
     /// The cluster's name in the store, such as NAMESPACE/NAME
     cluster: String,
-    /// latest, a revision, or a time such as 2026-01-31T03:00:00Z
+    /// latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT")]
     at: Moment,
     #[command(flatten)]
@@ -50,8 +50,9 @@ pub(crate) struct Fold {
 }
 
 impl Record {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(mut self, kube: &Kube, output: Output) -> Result<Exit> {
         output.only_text()?;
+        self.endpoints = self.endpoints.or_variables(!kube.is_free_name(&self.cluster));
         let (name, client) = if let Some(client) = self.endpoints.connect(&self.credentials).await?
         {
             (kube.stored_name(&self.cluster)?, client)
@@ -62,8 +63,10 @@ impl Record {
         };
         let store = self.store.create()?;
         compare_settings(&store, &name).await;
-        let recorder =
-            Recorder::new(store, &name, client).with_period(self.period).keeping(self.keep);
+        let recorder = Recorder::new(store, &name, client)
+            .with_period(self.period)
+            .keeping(self.keep)
+            .with_renewed_base();
         let mut states = recorder.subscribe();
         let reporting = async {
             let mut last = String::new();
@@ -75,21 +78,24 @@ impl Record {
                     |why| format!("warning: the recording waits: {why}"),
                 );
                 if text != last {
-                    note(&text);
+                    log(&text);
                     last = text;
                 }
             }
         };
         let stop = CancellationToken::new();
-        let mut running = Box::pin(recorder.run(stop.clone()));
+        let mut running = Box::pin(recorder.try_run(stop.clone()));
         tokio::select! {
-            () = &mut running => bail!("the recorder has ended"),
-            () = reporting => {}
-            received = signal::received() => received?,
+                    ended = &mut running => {
+        ended.context("the recording has ended")?;
+        bail!("the recorder has ended")
         }
+                    () = reporting => {}
+                    received = signal::received() => received?,
+                }
         let stopped = SystemClock.now();
         stop.cancel();
-        running.await;
+        running.await?;
         let state = states.borrow().clone();
         let Some(time) = state.proved else {
             return Err(Exit::Failed.because("nothing was recorded"));

@@ -15,7 +15,7 @@ use crate::cluster::Kube;
 use crate::exit::Exit;
 use crate::output::{Output, note};
 use crate::progress::during;
-use crate::store::{Store, compare_settings, find_or_fold};
+use crate::store::{Store, compare_settings};
 
 /// The name for standard input or output.
 const STANDARD: &str = "-";
@@ -38,14 +38,14 @@ pub(crate) struct Import {
 
 #[derive(clap::Args)]
 pub(crate) struct Export {
-    /// The cluster's name in the store, such as NAMESPACE/NAME
+    /// The cluster's name in the store, such as NAMESPACE/NAME, or a snapshot file
     cluster: String,
     /// A new file, or - for standard output
     file: PathBuf,
     /// The backup [default: the newest]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// A recorded moment instead: latest, a revision, or a time such as 2026-01-31T03:00:00Z
+    /// A recorded moment instead: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
     #[command(flatten)]
@@ -106,8 +106,8 @@ impl Export {
             let shown = self.file.display();
             ensure!(fs::symlink_metadata(&self.file).is_err(), "{shown} exists; name a new file");
         }
-        let (store, name) = (self.store.read()?, kube.stored_name(&self.cluster)?);
-        let (store, backup) = find_or_fold(&store, &name, self.backup.as_deref(), self.at).await?;
+        let name = kube.stored_name(&self.cluster)?;
+        let (store, backup) = self.store.backup(&name, self.backup.as_deref(), self.at).await?;
         if backup.has_attachment() {
             note(
                 "note: the snapshot has only etcd; the objects and keys of this whole backup are not exported",

@@ -45,6 +45,15 @@ pub(crate) struct Delete {
 
 impl Verify {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        if let Some((_, backup)) = self
+            .store
+            .open_file(self.clusters.name().unwrap_or_default(), self.backup.as_deref(), None)
+            .await?
+        {
+            // Opening a file checks all of it.
+            let json = json!({ "good": [{ "backup": backup }], "failed": [] });
+            return output.either(&backup, &json).map(|()| Exit::Done);
+        }
         let store = self.store.read()?;
         let verify = async |cluster: &str| during("reading", self.verify(&store, cluster)).await;
         each_stored(&self.clusters, &store, kube, output, verify).await

@@ -3,13 +3,14 @@
 use std::fmt::Display;
 
 use anyhow::Result;
-use hcp::etcd::Client;
+use clap::builder::Resettable;
 use hcp::etcd::recovery::{Action, Executor, MemberControl};
+use hcp::etcd::{Client, ClusterState};
 use hcp::events::Reason;
 
 use crate::cluster::Kube;
 use crate::consent::Consent;
-use crate::endpoints::Endpoints;
+use crate::endpoints::{Endpoints, has_variables};
 use crate::events::Events;
 use crate::exit::Exit;
 use crate::output::Output;
@@ -19,7 +20,7 @@ use super::target::Target;
 use super::{PATIENCE, SNAPSHOTS, conclude, describe, record_end, reporter};
 
 #[derive(clap::Args)]
-#[command(mut_arg("cluster", |cluster| cluster.required_unless_present("endpoints")))]
+#[command(mut_arg("cluster", |cluster| if has_variables() { cluster.required_unless_present(Resettable::Reset) } else { cluster.required_unless_present("endpoints") }))]
 #[command(mut_arg("endpoints", |flag| flag.conflicts_with_all(["cluster", "statefulset"])))]
 pub(crate) struct Maintain {
     #[command(flatten)]
@@ -31,7 +32,8 @@ pub(crate) struct Maintain {
 }
 
 impl Maintain {
-    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(super) async fn run(mut self, kube: &Kube, output: Output) -> Result<Exit> {
+        self.endpoints = self.endpoints.or_variables(self.target.is_given());
         let place = &self.target.place;
         place.check_unused()?;
         if let Some(client) = self.endpoints.connect(&place.credentials).await? {
@@ -58,6 +60,9 @@ impl Maintain {
         let (text, json) = describe(&turn, subject);
         if turn.plan.is_refusal() || turn.plan.action == Action::Nothing || turn.problem.is_some() {
             output.either(text, &json)?;
+            if turn.diagnosis.cluster == ClusterState::Unknown && !turn.plan.is_refusal() {
+                return Ok(Exit::Failed);
+            }
             return Ok(Exit::refused_unless(!turn.plan.is_refusal() && turn.problem.is_none()));
         }
         let steps = if turn.diagnosis.alarms.is_empty() {

@@ -22,7 +22,9 @@ impl Subject {
     /// Returns the `etcd` command with this verb for the same etcd.
     pub(super) fn command(&self, verb: &str) -> String {
         match self {
-            Self::Hosted(words) | Self::Endpoints(words) => format!("hcpctl etcd {verb} {words}"),
+            Self::Hosted(words) | Self::Endpoints(words) => {
+                format!("hcpctl etcd {verb} {words}").trim_end().to_owned()
+            }
             Self::StatefulSet { name, flags } => {
                 format!("hcpctl etcd {verb} --statefulset {name}{flags}")
             }

@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use hcp::etcd::diagnosis::Urgency;
 use hcp::etcd::kube::HostedEtcd;
 use hcp::etcd::recovery::{Depth, Reason, RecoveryPolicy, plan};
-use hcp::etcd::{Client, ClusterState};
+use hcp::etcd::{Client, ClusterState, Diagnosis};
 use serde_json::json;
 
 use crate::cluster::{Id, Kube};
-use crate::endpoints::Endpoints;
+use crate::endpoints::{Endpoints, has_variables};
 use crate::exit::Exit;
 use crate::output::Output;
 use crate::selection::{Answer, Selection};
@@ -22,7 +23,7 @@ use super::{SNAPSHOTS, describe};
 const MEASUREMENT: Duration = Duration::from_secs(12);
 
 #[derive(clap::Args)]
-#[command(mut_group("Selection", |group| group.args(["statefulset", "endpoints"])))]
+#[command(mut_group("Selection", |group| group.args(["statefulset", "endpoints"]).required(!has_variables())))]
 pub(crate) struct Status {
     #[command(flatten)]
     clusters: Selection,
@@ -38,6 +39,7 @@ impl Status {
         if let Some((_, etcd, subject)) = place.stateful_set(kube).await? {
             return supervised(&etcd, &subject).await?.show(output);
         }
+        let endpoints = endpoints.or_variables(clusters.is_given());
         if let Some(client) = endpoints.connect(&place.credentials).await? {
             let subject = Subject::Endpoints(endpoints.words(&place.credentials));
             return unsupervised(&client, &subject).await?.show(output);
@@ -55,9 +57,11 @@ impl Status {
 
 async fn supervised(etcd: &HostedEtcd, subject: &Subject) -> Result<Answer> {
     let mut turn = Box::pin(etcd.executor(SNAPSHOTS)?.look(Depth::Everyone)).await;
-    etcd.client()?.measure_performance(&mut turn.diagnosis, MEASUREMENT).await;
+    let client = etcd.client()?;
+    client.measure_performance(&mut turn.diagnosis, MEASUREMENT).await;
+    turn.diagnosis.warnings = client.warnings(&turn.diagnosis).await;
     let (text, json) = describe(&turn, subject);
-    Answer::new(text, &json, exit(turn.diagnosis.cluster))
+    Answer::new(text, &json, exit(&turn.diagnosis))
 }
 
 async fn unsupervised(client: &Client, subject: &Subject) -> Result<Answer> {
@@ -85,13 +89,16 @@ async fn unsupervised(client: &Client, subject: &Subject) -> Result<Answer> {
     Answer::new(
         format!("{diagnosis}{advice}{}", subject.next(&reasons)),
         &json!({ "diagnosis": diagnosis, "reasons": reasons, "failed_endpoints": failed }),
-        exit(diagnosis.cluster),
+        // A removed member is only known as an endpoint that does not answer.
+        exit(&diagnosis).max(Exit::refused_unless(failed.is_empty())),
     )
 }
 
-const fn exit(state: ClusterState) -> Exit {
-    match state {
-        ClusterState::Healthy => Exit::Done,
+fn exit(diagnosis: &Diagnosis) -> Exit {
+    let is_critical =
+        diagnosis.warnings.iter().any(|warning| warning.urgency() == Urgency::Critical);
+    match diagnosis.cluster {
+        ClusterState::Healthy => Exit::refused_unless(!is_critical),
         ClusterState::Unknown => Exit::Failed,
         _ => Exit::Refused,
     }

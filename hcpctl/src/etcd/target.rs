@@ -52,6 +52,10 @@ pub(super) struct Target {
 }
 
 impl Target {
+    pub(super) const fn is_given(&self) -> bool {
+        self.cluster.is_some() || self.place.is_stateful_set()
+    }
+
     pub(super) async fn find(&self, kube: &Kube) -> Result<(Connection, HostedEtcd, Subject)> {
         if let Some(found) = self.place.stateful_set(kube).await? {
             return Ok(found);
@@ -65,6 +69,10 @@ impl Target {
 }
 
 impl Place {
+    pub(super) const fn is_stateful_set(&self) -> bool {
+        self.statefulset.is_some()
+    }
+
     pub(super) async fn hosted(
         &self,
         management: &Connection,

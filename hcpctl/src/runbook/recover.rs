@@ -48,7 +48,7 @@ pub(crate) struct Recover {
     /// The backup [default: that of an unfinished run, or the newest whole one]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// Point-in-time recovery to this recorded moment: latest, a revision, or a time such as 2026-01-31T03:00:00Z
+    /// Point-in-time recovery to this recorded moment: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
     /// An encryption key that is newer than the saved objects, or its Secret; can be repeated

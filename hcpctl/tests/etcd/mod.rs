@@ -1,5 +1,9 @@
 //! Runs `hcpctl etcd` and `hcpctl backup` on real members that these tests start.
 
+mod hosts;
+mod losses;
+mod months;
+mod restores;
 mod shared;
 mod stateful_set;
 

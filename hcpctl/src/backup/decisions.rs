@@ -1,0 +1,90 @@
+//! `hcpctl backup prune` and `hcpctl backup accept`
+
+use anyhow::{Result, ensure};
+use hcp::etcd::backup::{Backup, BackupStore, Listing};
+use serde_json::json;
+
+use super::rows;
+use crate::cluster::Kube;
+use crate::consent::Consent;
+use crate::exit::Exit;
+use crate::output::Output;
+use crate::progress::during;
+use crate::retention::Keep;
+use crate::store::Store;
+
+#[derive(clap::Args)]
+pub(crate) struct Prune {
+    /// The cluster's name in the store, such as NAMESPACE/NAME
+    cluster: String,
+    #[command(flatten)]
+    consent: Consent,
+    #[command(flatten)]
+    retention: Keep,
+    #[command(flatten)]
+    store: Store,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Accept {
+    /// The cluster's name in the store, such as NAMESPACE/NAME
+    cluster: String,
+    #[command(flatten)]
+    consent: Consent,
+    #[command(flatten)]
+    store: Store,
+}
+
+impl Prune {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let (store, cluster) = (self.store.read()?, kube.stored_name(&self.cluster)?);
+        let (all, retention) =
+            (listing(&store, &cluster).await?.backups.len(), self.retention.retention());
+        let expired =
+            during("reading the newest backup", store.expired(&cluster, &retention)).await?;
+        let plan = format!(
+            "Delete {} of the {all} backups of {cluster}.\n{}",
+            expired.len(),
+            rows(&expired)
+        );
+        if self.consent.agree(plan, &expired, output).await? {
+            let deleted = during("pruning", store.prune(&cluster, &retention)).await?;
+            output.either(format!("backups deleted: {}", deleted.len()), &deleted)?;
+        }
+        Ok(Exit::Done)
+    }
+}
+
+impl Accept {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let (store, cluster) = (self.store.open()?, kube.stored_name(&self.cluster)?);
+        let backups = listing(&store, &cluster).await?.backups;
+        let newest = backups.iter().find(|backup| backup.imported.is_none());
+        let loss = newest.and_then(Backup::open_loss);
+        let effect = match newest.filter(|_| loss.is_some()) {
+            Some(newest) => {
+                format!("This backup becomes the default, and the last good one stays:\n{newest}")
+            }
+            None => "No backup is from after a loss.".to_owned(),
+        };
+        let plan = format!(
+            "Accept the present data and members of {cluster}, also for a running `etcd protect`.\n{effect}"
+        );
+        let json = json!({ "cluster": cluster, "loss": loss });
+        if self.consent.agree(plan, &json, output).await? {
+            store.accept_loss(&cluster).await?;
+            output.either(format!("the present state of {cluster} is accepted"), &json)?;
+        }
+        Ok(Exit::Done)
+    }
+}
+
+/// A misspelt name must not look like a store with nothing to do.
+async fn listing(store: &BackupStore, cluster: &str) -> Result<Listing> {
+    let listing = store.listing(cluster).await?;
+    ensure!(
+        !listing.backups.is_empty(),
+        "the store has no usable backup of {cluster}; check the name and the store"
+    );
+    Ok(listing)
+}

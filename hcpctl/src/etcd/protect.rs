@@ -1,0 +1,138 @@
+//! `hcpctl etcd protect`
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use hcp::etcd::backup::{ProtectError, Protection, Protector, Schedule};
+use tokio::net::TcpListener;
+use tokio::sync::watch::Receiver;
+use tokio_util::sync::CancellationToken;
+
+use super::duration;
+use super::target::Place;
+use crate::cluster::Kube;
+use crate::endpoints::{Endpoints, in_flags};
+use crate::exit::Exit;
+use crate::output::{Output, log};
+use crate::retention::Keep;
+use crate::signal;
+use crate::store::{Store, compare_settings, with_programs};
+
+#[derive(clap::Args)]
+#[command(mut_arg("endpoints", |flag| flag.conflicts_with("statefulset")))]
+pub(crate) struct Protect {
+    /// The name in the store and in metrics
+    name: String,
+    /// Serve /metrics, /readyz and /livez at this address, such as 127.0.0.1:8080
+    #[arg(long, value_name = "ADDRESS")]
+    listen: Option<SocketAddr>,
+    /// The time between two backups; at least 1m
+    #[arg(long, value_name = "DURATION", value_parser = schedule, default_value = "1h")]
+    every: Schedule,
+    /// The time between two segments of changes
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "5s")]
+    period: Duration,
+    /// The time for which each recorded moment stays
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "24h")]
+    keep: Duration,
+    /// The time between two drills
+    #[arg(long, value_name = "DURATION", value_parser = schedule, default_value = "24h")]
+    drill_every: Schedule,
+    /// Run no drills, which need etcd, etcdutl and the private key
+    #[arg(long, conflicts_with_all = ["drill_every", "programs"])]
+    no_drills: bool,
+    /// The place of etcd and etcdutl, if they are not on PATH
+    #[arg(long, value_name = "DIRECTORY")]
+    programs: Option<PathBuf>,
+    #[command(flatten)]
+    endpoints: Endpoints,
+    #[command(flatten)]
+    place: Place,
+    #[command(flatten)]
+    retention: Keep,
+    #[command(flatten)]
+    store: Store,
+}
+
+impl Protect {
+    pub(crate) async fn run(mut self, kube: &Kube, output: Output) -> Result<Exit> {
+        output.only_text()?;
+        self.endpoints = self.endpoints.or_variables(self.place.is_stateful_set());
+        let mut protector = Box::pin(self.protector(kube))
+            .await?
+            .with_schedule(self.every)
+            .with_retention(self.retention.retention())
+            .with_recording(self.period, self.keep)
+            .with_drills(Some(self.drill_every).filter(|_| !self.no_drills));
+        if let Some(address) = self.listen {
+            let listener = TcpListener::bind(address).await;
+            let listener =
+                listener.with_context(|| format!("cannot listen on {address}; change --listen"))?;
+            log(format!("metrics: http://{}/metrics", listener.local_addr()?));
+            protector = protector.with_listener(listener);
+        }
+        let (stop, states) = (CancellationToken::new(), protector.subscribe());
+        let stopping = async {
+            signal::received().await?;
+            stop.cancel();
+            std::future::pending().await
+        };
+        let ended = tokio::select! {
+            ended = Box::pin(protector.run(stop.clone())) => ended,
+            failed = stopping => return failed,
+            failed = narrate(&self.name, states) => return failed,
+        };
+        match ended {
+            Ok(()) => Ok(Exit::Done),
+            Err(ProtectError::Discovery(error)) => Err(in_flags(error)),
+            Err(error @ ProtectError::NoDrills(_)) => Err(Exit::Usage.because(format!(
+                "{error}\n  hint: add --programs DIRECTORY, --identity-file FILE, or --no-drills"
+            ))),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    async fn protector(&self, kube: &Kube) -> Result<Protector> {
+        let open = async || {
+            let store = with_programs(self.store.create()?, self.programs.as_deref());
+            compare_settings(&store, &self.name).await;
+            anyhow::Ok(store)
+        };
+        if let Some((_, etcd, _)) = self.place.stateful_set(kube).await? {
+            return Ok(Protector::of_stateful_set(open().await?, &self.name, etcd));
+        }
+        let missing = || {
+            Exit::Usage.because("name the etcd with --endpoints, --statefulset or ETCDCTL_ENDPOINTS; `hcpctl serve` protects hosted clusters")
+        };
+        let (endpoints, options) =
+            self.endpoints.settings(&self.place.credentials)?.ok_or_else(missing)?;
+        Ok(Protector::new(open().await?, &self.name, endpoints, options))
+    }
+}
+
+/// Prints each change of the state. Never ends.
+async fn narrate(name: &str, mut states: Receiver<Protection>) -> Result<Exit> {
+    let mut last = Protection::default();
+    while states.changed().await.is_ok() {
+        let state = states.borrow_and_update().clone();
+        for problem in state.problems.iter().filter(|problem| !last.problems.contains(problem)) {
+            log(format!("warning: {problem}"));
+        }
+        let is_solved = state.problems.is_empty() && !last.problems.is_empty();
+        if state.is_ready && (!last.is_ready || is_solved) {
+            log(format!(
+                "recording {name}{}",
+                if state.problems.is_empty() { ", without a problem" } else { "" }
+            ));
+        }
+        last = state;
+    }
+    std::future::pending().await
+}
+
+fn schedule(text: &str) -> Result<Schedule, &'static str> {
+    let period = Some(duration(text)?).filter(|period| period.as_secs() >= 60);
+    period.map(Schedule::every).ok_or("write a duration of at least 1m")
+}

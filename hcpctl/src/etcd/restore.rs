@@ -1,0 +1,213 @@
+//! `hcpctl etcd restore`
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use anyhow::Result;
+use hcp::etcd::backup::{
+    Backup, BackupStore, DataChoice, HostOptions, HostRestore, Moment, RestoreRequest,
+};
+use hcp::etcd::kube::SetRestore;
+use hcp::etcd::{EtcdUrl, MemberName};
+use serde_json::json;
+
+use super::target::Place;
+use crate::cluster::Kube;
+use crate::consent::Consent;
+use crate::exit::Exit;
+use crate::output::{Output, note};
+use crate::progress::during;
+use crate::store::{Store, with_programs};
+
+const HOSTS: &str = "On hosts";
+
+#[derive(clap::Args)]
+#[command(group = clap::ArgGroup::new("members").args(["member", "statefulset"]).required(true))]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
+pub(crate) struct Restore {
+    /// The name in the store, or a snapshot file
+    name: String,
+    /// The backup [default: the newest data, also recorded ones]
+    #[arg(long, value_name = "ID")]
+    backup: Option<String>,
+    /// A recorded moment: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
+    #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
+    at: Option<Moment>,
+    /// Begin a new restore, although another one is unfinished or has just ended
+    #[arg(long)]
+    anew: bool,
+    /// Only make a backup of a member whose data are newer
+    #[arg(long, conflicts_with_all = ["ignore_survivor", "cancel"])]
+    save_survivor: bool,
+    /// Go on although a member has newer data
+    #[arg(long)]
+    ignore_survivor: bool,
+    /// For a StatefulSet: end an unfinished restore that has changed no data, and start the members
+    #[arg(long, conflicts_with_all = ["member", "anew"])]
+    cancel: bool,
+    /// For a StatefulSet: an image with a shell, for the helper pods
+    #[arg(long, value_name = "IMAGE", default_value = SetRestore::HELPER_IMAGE, conflicts_with = "member")]
+    helper_image: String,
+    #[command(flatten)]
+    consent: Consent,
+    /// The name of this host's member, as for etcd --name
+    #[arg(long, value_name = "NAME", requires = "data_dir", conflicts_with_all = ["tls_secret", "cacert", "user"], help_heading = HOSTS)]
+    member: Option<MemberName>,
+    /// Its data directory
+    #[arg(long, value_name = "DIRECTORY", conflicts_with = "statefulset", help_heading = HOSTS)]
+    data_dir: Option<PathBuf>,
+    /// All members as NAME=PEER-URL, with commas [default: those in the backup]
+    #[arg(long, value_name = "MEMBERS", value_delimiter = ',', value_parser = peer, conflicts_with = "statefulset", help_heading = HOSTS)]
+    initial_cluster: Vec<(MemberName, EtcdUrl)>,
+    /// The user of the etcd process, or UID:GID [default: the owner of the old data]
+    #[arg(long, value_name = "USER", value_parser = owner, conflicts_with = "statefulset", help_heading = HOSTS)]
+    owner: Option<(u32, u32)>,
+    /// The run that the first host has printed, if the hosts share no store that they can write
+    #[arg(long, value_name = "ID", conflicts_with = "statefulset", help_heading = HOSTS)]
+    run: Option<String>,
+    /// The place of etcdutl, if it is not on PATH
+    #[arg(long, value_name = "DIRECTORY", conflicts_with = "statefulset", help_heading = HOSTS)]
+    programs: Option<PathBuf>,
+    #[command(flatten)]
+    place: Place,
+    #[command(flatten)]
+    store: Store,
+}
+
+impl Restore {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let Some((member, data_dir)) = self.member.clone().zip(self.data_dir.clone()) else {
+            return Box::pin(self.restore_set(kube, output)).await;
+        };
+        let mut host = HostOptions::new(member, data_dir);
+        (host.members, host.owner, host.run) =
+            (self.initial_cluster.clone(), self.owner, self.run.clone());
+        if self.save_survivor {
+            let saving = async |store: &BackupStore| {
+                Ok(HostRestore::save_survivor(store, &self.name, &host).await?)
+            };
+            return self.save(saving, output).await;
+        }
+        let (store, request) = self.request().await?;
+        let plan =
+            during("reading the data", Box::pin(HostRestore::plan(&store, request, host))).await?;
+        if !self.consent.agree(plan.to_string(), &plan, output).await? {
+            return Ok(Exit::Done);
+        }
+        let restored = during("restoring", Box::pin(plan.run())).await?;
+        output.show(&restored)?;
+        if !restored.missing.is_empty() {
+            let (name, run) = (&restored.missing[0], &restored.run);
+            note(match restored.unshared {
+                None => format!(
+                    "next, on the host of {name}: the same command with --member {name}\n  hint: if that host has another copy of the store, also add --run {run}"
+                ),
+                Some(_) => format!(
+                    "next, on each other host: the same command with its own --member, and --run {run}"
+                ),
+            });
+        }
+        Ok(Exit::Done)
+    }
+
+    async fn restore_set(&self, kube: &Kube, output: Output) -> Result<Exit> {
+        let found = self.place.stateful_set(kube).await?;
+        let (management, etcd, subject) =
+            found.ok_or_else(|| Exit::Usage.because("add --member or --statefulset"))?;
+        if self.cancel {
+            let plan = format!(
+                "Cancel the restore of {subject}, and start its members with their old data."
+            );
+            if self.consent.ask(&management, plan, &json!({ "cancel": true }), output).await? {
+                let was_there = Box::pin(SetRestore::cancel(&etcd)).await?;
+                let text =
+                    if was_there { "the restore is cancelled" } else { "no restore is unfinished" };
+                output.either(text, &json!({ "cancelled": was_there }))?;
+                note(format!("next: {}", subject.command("status")));
+            }
+            return Ok(Exit::Done);
+        } else if self.save_survivor {
+            let saving = async |store: &BackupStore| {
+                Ok(Box::pin(SetRestore::save_survivor(&etcd, store, &self.name)).await?)
+            };
+            return self.save(saving, output).await;
+        }
+        let (store, request) = self.request().await?;
+        let plan = during(
+            "reading the data",
+            Box::pin(SetRestore::plan(&etcd, &store, &request, &self.helper_image)),
+        )
+        .await?;
+        if !self.consent.ask(&management, &plan, &plan, output).await? {
+            return Ok(Exit::Done);
+        }
+        let restored = Box::pin(plan.run(|phase| note(format!("{phase}…")))).await?;
+        output.show(&restored)?;
+        if !restored.diagnosis.alarms.is_empty() {
+            note(format!("next: {}", subject.command("maintain")));
+        }
+        Ok(Exit::refused_unless(restored.diagnosis.alarms.is_empty()))
+    }
+
+    async fn request(&self) -> Result<(BackupStore, RestoreRequest)> {
+        let (store, mut request) = if let Some((store, backup)) =
+            self.store.open_file(&self.name, self.backup.as_deref(), self.at).await?
+        {
+            (
+                store,
+                RestoreRequest::new(&backup.cluster)
+                    .with_data(DataChoice::Backup(backup.id().to_owned())),
+            )
+        } else {
+            let data =
+                self.backup.clone().map(DataChoice::Backup).or_else(|| self.at.map(DataChoice::At));
+            (
+                self.store.open()?,
+                RestoreRequest::new(&self.name).with_data(data.unwrap_or_default()),
+            )
+        };
+        (request.anew, request.ignore_survivor) = (self.anew, self.ignore_survivor);
+        Ok((with_programs(store, self.programs.as_deref()), request))
+    }
+
+    async fn save(
+        &self,
+        saving: impl AsyncFnOnce(&BackupStore) -> Result<Backup>,
+        output: Output,
+    ) -> Result<Exit> {
+        let plan = format!(
+            "Make a backup of the surviving member, as {}. Nothing is restored yet.",
+            self.name
+        );
+        if self.consent.agree(plan, &json!({ "save_survivor": true }), output).await? {
+            let backup =
+                during("saving the survivor", Box::pin(saving(&self.store.open()?))).await?;
+            output.show(&backup)?;
+            note(format!(
+                "next: replace --save-survivor and any --at by --backup {} --anew; on hosts, do so on all of them",
+                backup.id()
+            ));
+        }
+        Ok(Exit::Done)
+    }
+}
+
+fn peer(text: &str) -> Result<(MemberName, EtcdUrl), String> {
+    let (name, url) = text.split_once('=').ok_or("write NAME=PEER-URL")?;
+    MemberName::new(name)
+        .and_then(|name| Ok((name, url.parse()?)))
+        .map_err(|error| error.to_string())
+}
+
+/// `id` also knows the users of a directory service.
+fn owner(text: &str) -> Result<(u32, u32), &'static str> {
+    let id = |flag| {
+        let found = Command::new("id").args([flag, "--", text]).output().ok()?;
+        String::from_utf8(found.stdout).ok()?.trim().parse().ok()
+    };
+    let ids = match text.split_once(':') {
+        Some((user, group)) => user.parse().ok().zip(group.parse().ok()),
+        None => id("-u").zip(id("-g")),
+    };
+    ids.ok_or("this host has no such user; write a name, or numbers as UID:GID")
+}
