@@ -140,6 +140,9 @@ async fn members_that_advertise_an_address_of_another_network_are_not_checked() 
     let (_, diagnosis) = wait_for(&all[..1], &options, ClusterState::AtRisk).await;
     assert_eq!(states(&diagnosis), ["healthy", "not checked", "unreachable"]);
     assert!(diagnosis.to_string().contains("no other member is connected to it; "), "{diagnosis}");
+    for names in [["etcd-0"], ["127.0.0.1"], ["unknown"]] {
+        diagnosis.can_lose(&names).unwrap_err();
+    }
     cluster.kill(1).await.unwrap();
     wait_for(&all[..1], &options, ClusterState::QuorumLost).await;
 

@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use hcp::etcd::backup::{ProtectError, Protection, Protector, Schedule};
+use hcp::etcd::backup::{ProblemReason, ProtectError, Protection, Protector, Schedule};
 use tokio::net::TcpListener;
 use tokio::sync::watch::Receiver;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::duration;
@@ -19,6 +20,9 @@ use crate::output::{Output, log};
 use crate::retention::Keep;
 use crate::signal;
 use crate::store::{Store, compare_settings, with_programs};
+
+/// The shortest time between two lines about a recording that stays behind.
+const REPEAT: Duration = Duration::from_secs(30);
 
 #[derive(clap::Args)]
 #[command(mut_arg("endpoints", |flag| flag.conflicts_with("statefulset")))]
@@ -114,10 +118,18 @@ impl Protect {
 
 /// Prints each change of the state. Never ends.
 async fn narrate(name: &str, mut states: Receiver<Protection>) -> Result<Exit> {
-    let mut last = Protection::default();
+    let (mut last, mut repeated) = (Protection::default(), Instant::now());
     while states.changed().await.is_ok() {
         let state = states.borrow_and_update().clone();
         for problem in state.problems.iter().filter(|problem| !last.problems.contains(problem)) {
+            // While etcd is down, each attempt of the recorder names another member.
+            if problem.reason == ProblemReason::RecordingBehind {
+                let is_known = last.problems.iter().any(|it| it.reason == problem.reason);
+                if is_known && repeated.elapsed() < REPEAT {
+                    continue;
+                }
+                repeated = Instant::now();
+            }
             log(format!("warning: {problem}"));
         }
         let is_solved = state.problems.is_empty() && !last.problems.is_empty();

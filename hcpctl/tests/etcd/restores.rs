@@ -91,6 +91,8 @@ async fn all_hosts_lose_their_data_and_at_most_ten_seconds_of_writes() {
     protect.caught_up().await;
     protect.has_no_problem().await;
     hosts.run("backup drill main", 0);
+    assert!(!protect.log().rsplit("quorum-lost").next().unwrap().contains("history-lost"));
+    assert!(hosts.run("backup history main --key-prefix writer/", 0).contains("  writer/"));
     assert!(hosts.run(&restore(0, moment), 0).contains("was already restored"));
 }
 

@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use tokio::sync::watch::{Receiver, Sender};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
@@ -136,7 +136,16 @@ impl Protector {
             let has_loss =
                 stored.borrow().as_ref().is_some_and(|backup| backup.open_loss().is_some());
             let is_calm = lost.is_none() && !has_loss && began.elapsed() > self.period * PERIODS;
-            sleep(if is_calm { self.period * PERIODS } else { self.period }).await;
+            sleep(self.period).await;
+            if is_calm {
+                let mut reports = reports.clone();
+                let is_lost = |report: &Option<Arc<Report>>| {
+                    report
+                        .as_ref()
+                        .is_some_and(|it| it.diagnosis.cluster == ClusterState::HistoryLost)
+                };
+                let _ = timeout(self.period * (PERIODS - 1), reports.wait_for(is_lost)).await;
+            }
         }
     }
 
@@ -187,7 +196,7 @@ async fn ending_all<T>(stop: &CancellationToken, part: impl Future<Output = T>) 
     ended
 }
 
-fn follows_restore(diagnosis: &Diagnosis) -> bool {
+pub(super) fn follows_restore(diagnosis: &Diagnosis) -> bool {
     diagnosis.high_water.zip(diagnosis.position).is_some_and(|(was, is)| {
         is_restored((was.cluster_id, was.position.revision), (is.cluster_id, is.position.revision))
     })

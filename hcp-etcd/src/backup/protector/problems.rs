@@ -156,6 +156,8 @@ fn of_etcd(diagnosis: &Diagnosis) -> Vec<Problem> {
     let state = match diagnosis.cluster {
         _ if !diagnosis.alarms.is_empty() => Some(Reason::EtcdDown),
         ClusterState::Healthy => None,
+        // The monitor accepts a deliberate restore with its next probe.
+        ClusterState::HistoryLost if super::guard::follows_restore(diagnosis) => None,
         ClusterState::Degraded | ClusterState::AtRisk => Some(Reason::EtcdDegraded),
         ClusterState::QuorumLost | ClusterState::HistoryLost | ClusterState::Split => {
             Some(Reason::EtcdDown)
