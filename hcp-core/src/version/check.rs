@@ -71,6 +71,49 @@ crate::rules! {
         } = "skew-tag-unverified",
             "the version {version} is that of the tag, but the digest decides what runs",
             "check that the digest belongs to this tag";
+        /// The API servers of a cluster differ by more than one minor version.
+        ServersApart {
+            /// The oldest version.
+            oldest: String,
+            /// The newest version.
+            newest: String,
+        } = "skew-api-servers-apart",
+            "the API servers run {oldest} and {newest}, which is more than one minor version apart",
+            "upgrade the oldest API server";
+        /// The API servers would skip a minor version, or go back.
+        TargetOutOfReach {
+            /// The target.
+            target: String,
+            /// The next minor version of the oldest API server.
+            next: String,
+        } = "skew-target-out-of-reach",
+            "the API servers cannot get {target} next, because they may neither skip a minor \
+             version nor go back",
+            "bring all API servers to {next} first, or choose that version";
+        /// kube-proxy and the kubelet of one node are further apart than Kubernetes allows.
+        ProxyApart {
+            /// The version of kube-proxy.
+            proxy: String,
+            /// The version of the kubelet.
+            kubelet: String,
+        } = "skew-kube-proxy-apart",
+            "kube-proxy ({proxy}) and the kubelet of its node ({kubelet}) are too far apart",
+            "upgrade the older of the two";
+        /// No pod shows the version of kube-proxy on some nodes.
+        ProxyUnknown {
+            /// The number of these nodes.
+            count: usize,
+        } = "skew-kube-proxy-unknown",
+            "kube-proxy was not checked on {count} of the nodes, because no such pod of kube-system \
+             was read",
+            "if the cluster runs kube-proxy in pods, add those pods, or the permission to list them";
+        /// The input has no API server or no node, so nothing was compared.
+        ComponentMissing {
+            /// The missing component.
+            component: &'static str,
+        } = "skew-component-missing",
+            "the skew was not checked, because the version of no {component} is known",
+            "add the output of `kubectl version -o json` and of `kubectl get nodes -o json`";
     }
 }
 
