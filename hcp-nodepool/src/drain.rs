@@ -94,6 +94,8 @@ pub enum Step {
     Skip(Skip),
     /// Wait, also after the timeout: the host protects the pod.
     Protected,
+    /// Wait: the pod keeps running, because another pod cannot leave yet.
+    Held,
 }
 
 /// The reason why a pod does not have to leave.
@@ -319,7 +321,7 @@ fn fixed_step(pod: &Pod, responds: bool, now: Timestamp) -> Option<Step> {
     }
 }
 
-fn is_system(pod: &Pod) -> bool {
+pub(crate) fn is_system(pod: &Pod) -> bool {
     pod.spec.as_ref().and_then(|spec| spec.priority).is_some_and(|it| it >= SYSTEM_PRIORITY)
 }
 
@@ -334,6 +336,7 @@ pub(crate) fn count(field: impl Into<Option<i32>>) -> i32 {
 }
 
 /// The disruptions that each budget still allows in this step.
+#[derive(Clone)]
 pub(crate) struct Budgets<'a>(Vec<(&'a PodDisruptionBudget, i32)>);
 
 impl<'a> Budgets<'a> {
@@ -440,6 +443,7 @@ impl fmt::Display for Step {
             Self::Terminating => f.write_str(" (being deleted)"),
             Self::RunsToItsEnd => write!(f, " (labelled {DRAIN_LABEL}=wait-completed)"),
             Self::Protected => f.write_str(" (protected: move or delete it yourself)"),
+            Self::Held => f.write_str(" (keeps running until the blocked pods can leave)"),
             Self::AfterOthers => f.write_str(" (leaves after all others)"),
             Self::Blocked(budgets) => match budgets.as_slice() {
                 [budget] => write!(f, " (PodDisruptionBudget {budget} allows no disruption)"),

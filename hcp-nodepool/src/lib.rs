@@ -12,6 +12,7 @@
 //! | compare strategies | [`simulate`] |
 //! | scale a pool to zero and back | [`scale`] |
 //! | roll out real pools | [`kube::Controller`], with the feature `kube` |
+//! | drain one node | [`kube::NodeDrain`] |
 //! | drain plain nodes in turn, and update them yourself | [`kube::NodeRollout`], or the pure [`rollout::Observed::from_nodes`] |
 //!
 //! # Example

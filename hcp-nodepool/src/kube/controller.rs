@@ -389,6 +389,7 @@ impl Controller {
             has_limit: strategy.max_drains.or(strategy.max_drains_per_zone).is_some(),
             evicts_skipped_pods: machines.evicts_skipped_pods,
             choose: &|_, _, _| None,
+            patience: None,
         };
         let nodes = Nodes::read(&self.hosted, &rules, now).await?;
         // This read comes last, so that a pause takes effect as soon as possible.

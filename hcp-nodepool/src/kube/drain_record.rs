@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 
 use ::kube::ResourceExt as _;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
 use serde_json::{Value, json};
 
+use super::postponed::Postponed;
 use crate::drain::{Drain, Step};
+use crate::node::is_cordoned;
 
 /// On a node that the controller drains: the start of the drain.
 pub(super) const DRAIN_STARTED: &str = "hcp-nodepool/drain-started";
@@ -33,6 +35,10 @@ const DRAIN_NEWEST_POD: &str = "hcp-nodepool/drain-newest-pod";
 const DRAIN_DENIALS: &str = "hcp-nodepool/drain-denials";
 /// On a node that a `NodeRollout` drains: the earlier values of [`SHIELDS`], as JSON.
 const DRAIN_SHIELDS: &str = "hcp-nodepool/drain-shields";
+/// On a node that is drained: the fewest pods that it had left, and the seconds of the drain until then, as a JSON array.
+const DRAIN_LEFT: &str = "hcp-nodepool/drain-left-v1";
+/// On a node that was given back: a [`Postponed`], as JSON. It outlasts the next cordon.
+const DRAIN_POSTPONED: &str = "hcp-nodepool/drain-postponed-v1";
 
 /// The annotations that keep autoscalers from removing a node because it is empty.
 const SHIELDS: [&str; 2] =
@@ -52,6 +58,36 @@ impl DrainRecord<'_> {
     /// Returns `true` if there is a record, and `owner` has written it.
     pub(super) fn is_of(self, owner: Option<&str>) -> bool {
         self.exists() && self.0.annotations().get(DRAIN_OWNER).map(String::as_str) == owner
+    }
+
+    /// Returns the name of whoever else drains the node.
+    pub(super) fn other_owner(self, owner: &str) -> Option<String> {
+        let other =
+            self.0.annotations().get(DRAIN_OWNER).map_or("of its node pool", String::as_str);
+        (self.exists() && other != owner && is_cordoned(self.0)).then(|| other.to_owned())
+    }
+
+    pub(super) fn postponed(self, owner: &str) -> Option<Postponed> {
+        let note: Postponed = serde_json::from_value(self.json(DRAIN_POSTPONED)?).ok()?;
+        (note.owner == owner).then_some(note)
+    }
+
+    /// Returns the patch that writes or removes the note of a node that was given back.
+    pub(super) fn postpone(note: Option<&Postponed>) -> Value {
+        json!({ DRAIN_POSTPONED: note.map(|note| json!(note).to_string()) })
+    }
+
+    /// Returns the time for which no pod has left.
+    pub(super) fn stalled(self, drain: &Drain, now: Timestamp) -> SignedDuration {
+        let (_, seconds) = self.fewest_left(drain, now);
+        now.duration_since(drain.started).saturating_sub(SignedDuration::from_secs(seconds))
+    }
+
+    fn fewest_left(self, drain: &Drain, now: Timestamp) -> (usize, i64) {
+        let left = drain.pods.iter().filter(|pod| !matches!(pod.step, Step::Skip(_))).count();
+        let recorded = self.json(DRAIN_LEFT).and_then(|json| serde_json::from_value(json).ok());
+        let present = (left, now.duration_since(drain.started).as_secs());
+        recorded.filter(|(fewest, _)| *fewest <= left).unwrap_or(present)
     }
 
     pub(super) fn holds_system_pods(self) -> bool {
@@ -133,6 +169,7 @@ impl DrainRecord<'_> {
             DRAIN_STARTED: started.to_string(),
             DRAIN_CONTINUED: null,
             DRAIN_NEWEST_POD: null,
+            DRAIN_LEFT: null,
             DRAIN_DENIALS: null,
             DRAIN_ENDED: null,
             DRAIN_FIRST_ENDED: null,
@@ -146,6 +183,7 @@ impl DrainRecord<'_> {
         json!({
             DRAIN_STARTED: started.to_string(),
             DRAIN_CONTINUED: now.to_string(),
+            DRAIN_LEFT: self.0.annotations().get(DRAIN_OWNER).map(|_| json!(self.fewest_left(drain, now)).to_string()),
             DRAIN_ASKED: drain.evictions().next().map(|_| "true"),
             DRAIN_HELD: drain.pods.iter().any(|pod| pod.step == Step::AfterOthers).then_some("true"),
             // The drain had timed out and has more time now, or a pod has ignored the cordon.
@@ -170,6 +208,8 @@ impl DrainRecord<'_> {
             DRAIN_NEWEST_POD: null,
             DRAIN_DENIALS: null,
             DRAIN_SHIELDS: null,
+            DRAIN_LEFT: null,
+            DRAIN_POSTPONED: null,
             DRAIN_OWNER: null,
             DRAIN_STARTED: null,
             DRAIN_ASKED: null,

@@ -1,5 +1,5 @@
 //! Rolls out node pools on a real cluster, in the process of the host. For nodes without a
-//! `NodePool`, see [`NodeRollout`].
+//! `NodePool`, see [`NodeRollout`], and for a single one [`NodeDrain`].
 //!
 //! ```no_run
 //! use hcp_nodepool::kube::{ClusterApi, Controller};
@@ -27,6 +27,7 @@
 //! In the hosted cluster: `list`, `watch`, `patch` for `nodes`, `list` for `pods` and `poddisruptionbudgets`, and `create` for
 //! `pods/eviction` of the core API group.
 
+mod access;
 mod cluster_api;
 mod controller;
 mod drain_record;
@@ -36,12 +37,17 @@ mod gate;
 mod in_place;
 mod lease;
 mod machines;
+mod node_drain;
+mod node_gate;
 mod node_rollout;
 mod nodes;
 mod objection;
 mod observe;
+mod outlook;
 mod pending_write;
 mod placement;
+mod pod_choice;
+mod postponed;
 mod revision;
 mod status;
 mod tenant;
@@ -52,6 +58,8 @@ pub use cluster_api::ClusterApi;
 pub use controller::Controller;
 pub use error::ControllerError;
 pub use machines::{Machine, MachineProvider, Machines};
+pub use node_drain::{DrainStatus, NodeDrain};
+pub use node_gate::Gate;
 pub use node_rollout::{NodeRollout, NodeStep};
 pub use observe::{diagnose, observe};
 pub use pending_write::PendingWrite;

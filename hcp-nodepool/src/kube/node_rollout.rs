@@ -3,11 +3,12 @@
 //! This file has the public interface. [`step`] takes a step: it lets [`observe`] read the cluster,
 //! asks the planner, lets [`adjust`] fit the plan, and notes the [`updates`] in the [`record`].
 
-mod access;
 mod adjust;
+mod budgets;
+mod holds;
 mod observe;
-mod pod_choice;
 mod record;
+mod recovery;
 mod static_pods;
 mod step;
 mod updates;
@@ -16,30 +17,26 @@ mod workloads;
 use std::collections::BTreeSet;
 use std::error::Error;
 use std::fmt;
-use std::time::Duration;
 
 use ::kube::Client;
 use futures_util::future::BoxFuture;
 use hcp_core::Severity;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{Node as KubeNode, Pod};
-use tokio::sync::OnceCell;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
-use self::pod_choice::PodChoice;
 use self::record::Record;
 use self::updates::Replica;
-use super::ControllerError;
-use super::controller::{LONGEST, now};
-use super::evictions::Evictions;
+use super::controller::now;
 use super::lease::replica_name;
+use super::node_drain::{RETRY_TIMEOUT, within_limit};
 use super::nodes::Nodes;
+use super::pod_choice::Selects;
+use super::{ControllerError, Gate, NodeDrain};
 use crate::rollout::{Action, Plan, RolloutRule, Strategy, Update};
 
 /// The longest time between two steps of [`NodeRollout::next`].
 const POLL_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
-/// The time for which [`NodeRollout::next`] repeats failed steps. An API server may be rebooting.
-const RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Drains the outdated nodes of any Kubernetes cluster in turn. You update them: reboot or reimage.
 ///
@@ -61,7 +58,10 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 ///
 /// Control-plane nodes go one at a time, and only while the others and their static pods are ready.
 ///
-/// Evictions respect `PodDisruptionBudget`s. The pods of `DaemonSet`s and static pods stay. Pods
+/// The next node goes only when the critical `DaemonSet`s of the last one, and its evicted workloads
+/// with a budget, are ready again. A [`Gate`] adds a condition of your own.
+///
+/// Each node is drained by a [`NodeDrain`]. Evictions respect `PodDisruptionBudget`s. The pods of `DaemonSet`s and static pods stay. Pods
 /// without a controller, and the data in `emptyDir` volumes, are lost unless you
 /// [protect](Self::with_protected_pods) them.
 ///
@@ -79,19 +79,18 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 ///
 /// `list` and `patch` for `nodes`, `list` for `pods` and `poddisruptionbudgets`, `create` for
 /// `pods/eviction`, and in the namespace `get`, `create`, `update` and `delete` for `configmaps`.
+/// With `get` for `deployments`, `statefulsets` and `replicasets`, it also notices pods that are not created.
 pub struct NodeRollout {
     client: Client,
     namespace: String,
     name: String,
     strategy: Strategy,
-    drain_timeout: Option<SignedDuration>,
+    drain: NodeDrain,
     selects: Box<dyn Fn(&KubeNode) -> bool + Send + Sync>,
-    evictions: Evictions,
-    volume_timeout: SignedDuration,
-    pod_choice: PodChoice,
+    gates: Vec<Gate>,
+    exempt: Vec<Selects>,
     health_check: Option<HealthCheck>,
-    /// The UID of the host's pod, or `None` if it runs outside the cluster.
-    own_pod: OnceCell<Option<String>>,
+
     replica: Replica,
     /// `true` once a step has succeeded. Before that, a failure is more likely a wrong address.
     has_worked: bool,
@@ -119,18 +118,19 @@ impl NodeRollout {
     /// To continue a rollout, give the same namespace and name.
     #[must_use]
     pub fn new(client: Client, namespace: impl Into<String>, name: impl Into<String>) -> Self {
+        let (namespace, name): (String, String) = (namespace.into(), name.into());
         Self {
-            evictions: Evictions::new(client.clone()),
+            drain: NodeDrain::new(client.clone(), format!("{namespace}/{name}")),
             client,
-            namespace: namespace.into(),
-            name: name.into(),
+            namespace,
+            name,
             strategy: Strategy::new(Update::in_place(1)),
-            drain_timeout: None,
+
             selects: Box::new(|_| true),
-            volume_timeout: SignedDuration::from_mins(2),
-            pod_choice: PodChoice::default(),
+            gates: Vec::new(),
+            exempt: Vec::new(),
             health_check: None,
-            own_pod: OnceCell::new(),
+
             replica: Replica {
                 id: replica_name(),
                 returned: BTreeSet::new(),
@@ -161,14 +161,40 @@ impl NodeRollout {
     /// This overrides `PodDisruptionBudget`s. By default, a drain has no limit.
     #[must_use]
     pub const fn with_drain_timeout(mut self, timeout: SignedDuration) -> Self {
-        self.drain_timeout = Some(timeout);
+        self.drain.timeout = Some(timeout);
+        self
+    }
+
+    /// Uncordons a node if no pod has left it for this time, or a gate has kept it waiting, and takes
+    /// other nodes first. Default: ten minutes. See [`NodeDrain::with_patience`].
+    #[must_use]
+    pub const fn with_patience(mut self, time: SignedDuration) -> Self {
+        self.drain.patience = time;
+        self
+    }
+
+    /// Stops the whole rollout while this gate is closed. Each call adds a gate.
+    #[must_use]
+    pub fn with_gate(mut self, gate: Gate) -> Self {
+        self.gates.push(gate);
+        self
+    }
+
+    /// Does not wait until the workloads of these pods are ready again. Their budgets still apply to
+    /// evictions. Each call adds pods.
+    #[must_use]
+    pub fn with_exempt_pods(
+        mut self,
+        selects: impl Fn(&Pod) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.exempt.push(Box::new(selects));
         self
     }
 
     /// Waits at most this long for the volumes of a drained node to detach. Default: two minutes.
     #[must_use]
     pub const fn with_volume_timeout(mut self, timeout: SignedDuration) -> Self {
-        self.volume_timeout = timeout;
+        self.drain.volume_timeout = timeout;
         self
     }
 
@@ -194,7 +220,7 @@ impl NodeRollout {
         mut self,
         selects: impl Fn(&Pod) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.pod_choice.protected.push(Box::new(selects));
+        self.drain = self.drain.with_protected_pods(selects);
         self
     }
 
@@ -205,7 +231,7 @@ impl NodeRollout {
         mut self,
         selects: impl Fn(&Pod) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.pod_choice.spared.push(Box::new(selects));
+        self.drain = self.drain.with_spared_pods(selects);
         self
     }
 
@@ -231,7 +257,8 @@ impl NodeRollout {
     /// # Errors
     ///
     /// The errors of [`Self::step`]. Once a step has succeeded, temporary ones are retried for five
-    /// minutes. Also an error if an updated node is not ready after [`Strategy::deadline`].
+    /// minutes. Also an error if an updated node or an evicted workload is not ready after
+    /// [`Strategy::deadline`], or if only nodes are left whose drain could never end.
     pub async fn next(
         &mut self,
         is_outdated: impl Fn(&KubeNode) -> bool + Sync,
@@ -262,7 +289,12 @@ impl NodeRollout {
             // Other nodes go back into service first.
             if let Some(stop) = stop.filter(|_| !plan.actions.iter().any(is_uncordon)) {
                 let repair = match stop.rule {
-                    RolloutRule::WorkloadDegraded { .. } => "repair the workload",
+                    RolloutRule::WorkloadDegraded { .. } | RolloutRule::WorkloadDown { .. } => {
+                        "repair the workload, exempt it with `with_exempt_pods`"
+                    }
+                    RolloutRule::DrainHopeless { .. } => {
+                        "add a node, accept the downtime of these pods with `with_spared_pods`"
+                    }
                     _ => "repair and update the node",
                 };
                 return Err(ControllerError::Refused(format!(
@@ -309,7 +341,7 @@ impl NodeRollout {
         within_limit(async move {
             let Self { client, namespace, name, .. } = &*self;
             let record = Record::read(client, namespace, name).await;
-            let cordoned = Nodes::release_all_of(client, &self.owner()).await?;
+            let cordoned = Nodes::release_all_of(client, &self.drain.owner, None).await?;
             let unfinished = match record {
                 Ok(record) if !record.exists() => return Ok(Vec::new()),
                 Ok(record) => record.content.updates.running(),
@@ -335,16 +367,9 @@ impl NodeRollout {
         })
     }
 
-    /// The text with which the rollout marks its cordons.
-    fn owner(&self) -> String {
-        format!("{}/{}", self.namespace, self.name)
+    fn is_exempt(&self, pod: &Pod) -> bool {
+        self.exempt.iter().any(|selects| selects(pod))
     }
-}
-
-fn within_limit<'a, T>(
-    work: impl Future<Output = Result<T, ControllerError>> + Send + 'a,
-) -> BoxFuture<'a, Result<T, ControllerError>> {
-    Box::pin(async { timeout(LONGEST, Box::pin(work)).await.map_err(|_| ControllerError::Slow)? })
 }
 
 const fn is_uncordon(action: &Action) -> bool {

@@ -16,6 +16,7 @@ pub(super) use self::read::DrainRules;
 use super::drain_record::DrainRecord;
 use super::error::unless_gone;
 use super::evictions::{Answers, Evictions};
+use super::postponed::Postponed;
 use super::{ControllerError, Machine, Machines, tenant};
 use crate::drain::{self, Drain, Step};
 use crate::node::{ZONE, complete, is_cordoned, ready};
@@ -76,14 +77,16 @@ impl Nodes {
         self.listed.get(name).map_or(&[], |listed| &listed.volumes_to_detach)
     }
 
-    /// Undoes all drains of a `NodeRollout`, and returns their nodes.
+    /// Undoes the drains of an owner on `only` one node or on all, and returns their nodes.
     pub(super) async fn release_all_of(
         client: &Client,
         owner: &str,
+        only: Option<&str>,
     ) -> Result<Vec<String>, ControllerError> {
-        let mut released = Vec::new();
+        let named = |name| ListParams::default().fields(&format!("metadata.name={name}"));
+        let (which, mut released) = (only.map(named).unwrap_or_default(), Vec::new());
         loop {
-            let mut nodes = Self::list(client, &ListParams::default()).await?;
+            let mut nodes = Self::list(client, &which).await?;
             nodes.owner = Some(owner.to_owned());
             let mut is_done = true;
             for (name, node) in nodes.all.iter().filter(|(_, node)| nodes.owns(node)) {
@@ -91,6 +94,11 @@ impl Nodes {
                     Ok(()) => released.push(name.clone()),
                     Err(error) if error.is_conflict() => is_done = false,
                     Err(error) => return Err(error),
+                }
+            }
+            for (name, node) in nodes.all.iter().filter(|(_, node)| !nodes.owns(node)) {
+                if DrainRecord(node).postponed(owner).is_some() {
+                    nodes.annotate(name, &DrainRecord::postpone(None)).await?;
                 }
             }
             if is_done {
@@ -218,7 +226,11 @@ impl Nodes {
     /// Records that a machine is being deleted, so that [`Self::release`] lets no pods onto its node.
     pub(super) async fn note_deletion(&self, machine: &Machine) -> Result<(), ControllerError> {
         let Some((name, _)) = self.of(machine) else { return Ok(()) };
-        let patch = Patch::Merge(json!({ "metadata": { "annotations": DrainRecord::deletion() } }));
+        self.annotate(name, &DrainRecord::deletion()).await
+    }
+
+    pub(super) async fn annotate(&self, name: &str, patch: &Value) -> Result<(), ControllerError> {
+        let patch = Patch::Merge(json!({ "metadata": { "annotations": patch } }));
         let nodes = Api::<KubeNode>::all(self.client.clone());
         let patched = nodes.patch_metadata(name, &PatchParams::default(), &patch).await;
         unless_gone(patched).map_err(ControllerError::api(format!("annotate node {name}")))
@@ -228,6 +240,19 @@ impl Nodes {
     pub(super) async fn uncordon(&self, machine: &Machine) -> Result<(), ControllerError> {
         let Some((name, node)) = self.of(machine) else { return Ok(()) };
         self.undo(name, node).await
+    }
+
+    /// Undoes a drain, and notes when the next one may begin.
+    pub(super) async fn give_back(
+        &self,
+        name: &str,
+        postponed: &Postponed,
+    ) -> Result<(), ControllerError> {
+        let Some(node) = self.get(name) else { return Ok(()) };
+        let annotations =
+            joined([DrainRecord(node).removal(), DrainRecord::postpone(Some(postponed))]);
+        self.patch(name, node, is_cordoned_by_others(node, self.owner.as_deref()), &annotations)
+            .await
     }
 
     async fn undo(&self, name: &str, node: &KubeNode) -> Result<(), ControllerError> {

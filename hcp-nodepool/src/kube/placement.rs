@@ -2,7 +2,7 @@
 
 use ::kube::ResourceExt as _;
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Node, Pod};
+use k8s_openapi::api::core::v1::{Node, Pod, Taint};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{FieldsV1, ManagedFieldsEntry};
 use serde_json::json;
 
@@ -49,6 +49,25 @@ pub(super) fn may_move_to(pod: &Pod, node: &Node) -> bool {
         && !is_cordoned(node)
         && wanted.all(|(label, value)| node.labels().get(label) == Some(value))
         && taints.all(|taint| taint.effect == "PreferNoSchedule" || tolerates(pod, taint))
+}
+
+/// Returns `false` if a replacement of the pod cannot run on this other node, even when the node is
+/// ready and uncordoned. Affinities are not evaluated, and count as yes.
+pub(super) fn may_ever_run_on(pod: &Pod, node: &Node) -> bool {
+    let Some(spec) = &pod.spec else { return true };
+    let mut wanted = spec.node_selector.iter().flatten();
+    let mut taints = node.spec.iter().flat_map(|spec| &spec.taints).flatten();
+    let passes = |taint: &Taint| {
+        taint.effect == "PreferNoSchedule"
+            || taint.key.starts_with("node.kubernetes.io/")
+            || tolerates(pod, taint)
+    };
+    // A replacement that tolerates the cordon returns, and the drain leaves it.
+    tolerates_cordon(pod)
+        || pin(pod).is_some()
+        || (spec.node_name != node.metadata.name
+            && wanted.all(|(label, value)| node.labels().get(label) == Some(value))
+            && taints.all(passes))
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::future::ready;
 use std::hash::{BuildHasher as _, RandomState};
 
-use ::kube::api::{Api, ListParams};
+use ::kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, ListParams};
 use ::kube::runtime::WatchStreamExt as _;
 use ::kube::runtime::watcher::{self, Event, watcher};
 use ::kube::{Client, ResourceExt as _};
@@ -15,7 +15,7 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
 use super::ControllerError;
 use super::placement::pin;
-use crate::drain::is_static;
+use crate::drain::{is_static, is_system};
 use crate::node::{is_cordoned, is_ready, refusal};
 
 /// The memory for all nodes, in bytes. It is enough for some thousands.
@@ -43,22 +43,60 @@ pub(super) async fn nodes(
 
 /// Returns the pods of a node, without their containers and nearly all managed fields.
 pub(super) async fn pods_on(client: &Client, node: &str) -> Result<Vec<Pod>, ControllerError> {
-    let slim = |mut pod: Pod| {
-        pod.metadata.managed_fields = pin(&pod).map(|entry| vec![entry]);
-        if let Some(spec) = &mut pod.spec {
-            (spec.containers, spec.init_containers) = (Vec::new(), None);
-        }
-        // The containers of static pods show whether a status is from before a reboot.
-        if !is_static(&pod)
-            && let Some(status) = &mut pod.status
-        {
-            (status.container_statuses, status.init_container_statuses) = (None, None);
-        }
-        Some(pod)
-    };
     let on_node = ListParams::default().fields(&format!("spec.nodeName={node}"));
-    let pods = list_within(&Api::all(client.clone()), &on_node, OTHERS, slim).await;
+    let pods =
+        list_within(&Api::all(client.clone()), &on_node, OTHERS, |pod| Some(slim(pod))).await;
     pods.map_err(ControllerError::api(format!("list the pods of node {node}")))
+}
+
+/// Returns the wanted pods of a namespace, in the same form.
+pub(super) async fn pods_in(
+    client: &Client,
+    namespace: &str,
+    is_wanted: impl Fn(&Pod) -> bool,
+) -> Result<Vec<Pod>, ControllerError> {
+    let keep = |pod: Pod| is_wanted(&pod).then(|| slim(pod));
+    list_within(&Api::namespaced(client.clone(), namespace), &ListParams::default(), NODES, keep)
+        .await
+        .map_err(ControllerError::api(format!("list the pods in {namespace}")))
+}
+
+fn slim(mut pod: Pod) -> Pod {
+    pod.metadata.managed_fields = pin(&pod).map(|entry| vec![entry]);
+    if let Some(spec) = &mut pod.spec {
+        (spec.containers, spec.init_containers) = (Vec::new(), None);
+    }
+    // The containers of these pods show whether a status is from before a reboot.
+    if !is_static(&pod)
+        && !is_system(&pod)
+        && let Some(status) = &mut pod.status
+    {
+        (status.container_statuses, status.init_container_statuses) = (None, None);
+    }
+    pod
+}
+
+/// Returns the number of pods that a workload wants, or `None` for another kind or without the permission.
+pub(super) async fn replicas(
+    client: &Client,
+    kind: &str,
+    namespace: &str,
+    name: &str,
+) -> Result<Option<usize>, ControllerError> {
+    if !["Deployment", "ReplicaSet", "StatefulSet"].contains(&kind) {
+        return Ok(None);
+    }
+    let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("apps", "v1", kind));
+    let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, &resource);
+    let found = api.get_opt(name).await;
+    match found.map_err(ControllerError::api(format!("read {kind} {namespace}/{name}"))) {
+        Ok(Some(found)) if found.metadata.deletion_timestamp.is_none() => {
+            Ok(found.data["spec"]["replicas"].as_u64().and_then(|count| count.try_into().ok()))
+        }
+        Ok(_) => Ok(Some(0)),
+        Err(error) if error.is_forbidden() => Ok(None),
+        Err(error) => Err(error),
+    }
 }
 
 pub(super) async fn budgets(client: &Client) -> Result<Vec<PodDisruptionBudget>, ControllerError> {

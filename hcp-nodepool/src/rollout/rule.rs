@@ -3,7 +3,7 @@
 use std::borrow::{Borrow, Cow};
 use std::fmt;
 
-use hcp_core::Rule;
+use hcp_core::{Printable, Rule};
 use jiff::Timestamp;
 
 /// The revision of a plain node that is not outdated.
@@ -167,6 +167,50 @@ pub enum RolloutRule {
         /// The names of the pods that exist, but are not ready.
         pods: Vec<String>,
     },
+    /// A budget needs pods that can run on no other node. The node is not cordoned.
+    DrainHopeless {
+        /// The name of the node.
+        node: String,
+        /// The namespace and name of the `PodDisruptionBudget`.
+        budget: String,
+    },
+    /// A node was uncordoned, because its drain or its update could not go on. Other nodes go first.
+    DrainPostponed {
+        /// The name of the node.
+        node: String,
+        /// The pods or the gate for which the node has waited.
+        cause: String,
+        /// The latest start of the next attempt.
+        until: Timestamp,
+    },
+    /// An evicted workload, or a critical `DaemonSet` of an updated node, is not ready again.
+    WorkloadDown {
+        /// Its kind, namespace and name.
+        workload: String,
+        /// The names of the pods that exist, but are not ready.
+        pods: Vec<String>,
+        /// `true` if the rollout waits for the workload.
+        is_awaited: bool,
+    },
+    /// A workload has fewer pods than before, and the rollout cannot tell whether it was scaled down.
+    WorkloadUnchecked {
+        /// Its kind, namespace and name.
+        workload: String,
+    },
+    /// A gate is closed, so no node is cordoned or returned for its update.
+    GateClosed {
+        /// The name of the gate.
+        gate: String,
+        /// Its answer, or the reason why it has none.
+        why: String,
+    },
+    /// Another rollout keeps a node out of service.
+    OtherRollout {
+        /// The name of the node.
+        node: String,
+        /// The namespace and name of the other rollout.
+        rollout: String,
+    },
 }
 
 impl Rule for RolloutRule {
@@ -194,6 +238,12 @@ impl Rule for RolloutRule {
             Self::UpdateRepeated { .. } => "update-repeated",
             Self::OtherReplica => "other-replica",
             Self::WorkloadDegraded { .. } => "workload-degraded",
+            Self::DrainHopeless { .. } => "drain-hopeless",
+            Self::DrainPostponed { .. } => "drain-postponed",
+            Self::WorkloadDown { .. } => "workload-down",
+            Self::WorkloadUnchecked { .. } => "workload-unchecked",
+            Self::GateClosed { .. } => "gate-closed",
+            Self::OtherRollout { .. } => "other-rollout",
         }
     }
 
@@ -237,6 +287,13 @@ impl Rule for RolloutRule {
             Self::UpdateRepeated { .. } => "if the first update is still running, raise `with_repeat_after`",
             Self::OtherReplica => "wait; the lock of a killed replica expires after 30 seconds",
             Self::WorkloadDegraded { .. } => "if this lasts, repair these pods; do not loosen the budget, which protects the others",
+            Self::DrainHopeless { .. } => "add a node for these pods; or accept their downtime, and leave them on the node with `with_spared_pods`",
+            Self::DrainPostponed { .. } => "remove that cause: repair or move these pods, or correct their PodDisruptionBudget; other nodes go first",
+            Self::WorkloadDown { is_awaited: true, .. } => "if this lasts, repair the workload, or exempt it with `with_exempt_pods`; no further node goes until then",
+            Self::WorkloadDown { .. } => "check the workload; the rollout does not wait for it, because it has no PodDisruptionBudget",
+            Self::WorkloadUnchecked { .. } => "check the workload; for Deployments, StatefulSets and ReplicaSets, the permission `get` lets the rollout check this itself",
+            Self::GateClosed { .. } => "remove that cause; the rollout resumes by itself",
+            Self::OtherRollout { .. } => "wait, or call the other rollout off; do not uncordon the node, which may be rebooting",
         }
         .into()
     }
@@ -245,6 +302,27 @@ impl Rule for RolloutRule {
 impl fmt::Display for RolloutRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::DrainHopeless { node, budget } => write!(
+                f,
+                "{node} cannot be drained: PodDisruptionBudget {budget} needs pods that can run on no other node"
+            ),
+            Self::DrainPostponed { node, cause, until } => write!(
+                f,
+                "{node} is back in service without its update, until {until:.0} at the latest, because {}",
+                Printable::new(cause)
+            ),
+            Self::WorkloadDown { workload, pods, .. } => {
+                write!(f, "{workload} has fewer ready pods than before")?;
+                if pods.is_empty() { Ok(()) } else { write!(f, "; not ready: {}", few(pods)) }
+            }
+            Self::WorkloadUnchecked { workload } => write!(
+                f,
+                "{workload} has fewer pods than before, and counts as scaled down without a check"
+            ),
+            Self::GateClosed { gate, why } => write!(f, "the gate {gate} is closed: {why}"),
+            Self::OtherRollout { node, rollout } => {
+                write!(f, "the rollout {} keeps {node} out of service", Printable::new(rollout))
+            }
             Self::ControlPlane { node, other, problem } => {
                 write!(f, "{node} waits for the control-plane node {other}: {problem}")
             }

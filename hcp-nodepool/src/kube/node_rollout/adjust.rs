@@ -7,7 +7,8 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::observe::Seen;
 use super::updates::Again;
-use crate::drain::{Drain, DrainState, Skip, Step};
+use crate::drain::{Drain, Skip, Step};
+use crate::kube::NodeDrain;
 use crate::rollout::{Action, Node, OLD, Observed, Plan, RolloutRule, Why};
 
 /// Keeps the nodes of running updates drained, and asks again for the updates that were lost.
@@ -28,28 +29,22 @@ pub(super) fn continue_updates(plan: &mut Plan, seen: &Seen, soak: SignedDuratio
     }
 }
 
-/// Holds updates back while volumes are attached, for at most `limit` after the last pod has left.
-pub(super) fn wait_for_volumes(
-    plan: &mut Plan,
-    seen: &Seen,
-    limit: SignedDuration,
-    now: Timestamp,
-) {
+/// Holds updates back while volumes are attached, for a limited time after the last pod has left.
+pub(super) fn wait_for_volumes(plan: &mut Plan, seen: &Seen, rules: &NodeDrain, now: Timestamp) {
     for (place, node, drain) in updates(plan, &seen.observed) {
-        let volumes = seen.nodes.volumes_to_detach(&node).to_vec();
-        // After a timeout, the remaining pods keep their volumes.
-        if volumes.is_empty() || drain.state == DrainState::TimedOut {
+        let Some((rule, waits)) = rules.attached_volumes(&node, drain, &seen.nodes, now) else {
             continue;
+        };
+        if waits {
+            plan.actions[place] = keep_drained(node);
         }
-        let until = drain.ended.unwrap_or(now).saturating_add(limit).unwrap_or(Timestamp::MAX);
-        if now < until {
-            // This records the end of the drain.
-            let why = Why::Outdated(OLD.to_owned());
-            plan.actions[place] = Action::Drain { node: node.clone(), why };
-        }
-        let severity = if now < until { Severity::Notice } else { Severity::Warning };
-        plan.find(severity, RolloutRule::VolumesAttached { node, volumes, until });
+        plan.find(if waits { Severity::Notice } else { Severity::Warning }, rule);
     }
+}
+
+/// Returns the action that takes the place of an update which must wait. It records the end of the drain.
+pub(super) fn keep_drained(node: String) -> Action {
+    Action::Drain { node, why: Why::Outdated(OLD.to_owned()) }
 }
 
 /// Leaves the cordons of others alone, and asks for up to `most` updates.
@@ -87,7 +82,7 @@ pub(super) fn explain_updates(plan: &mut Plan, seen: &Seen) {
 }
 
 /// Returns the place, the node and the drain of each update in the plan.
-fn updates<'a>(plan: &Plan, observed: &'a Observed) -> Vec<(usize, String, &'a Drain)> {
+pub(super) fn updates<'a>(plan: &Plan, observed: &'a Observed) -> Vec<(usize, String, &'a Drain)> {
     let update = |(place, action): (usize, &Action)| match action {
         Action::Update { node } => Some((place, node.clone(), drain_of(observed, node)?)),
         _ => None,

@@ -1,24 +1,24 @@
 //! Reads what one step needs to know. Changes nothing in the cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ::kube::ResourceExt as _;
 use futures_util::{StreamExt as _, stream};
 use hcp_core::Printable;
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Node as KubeNode, Pod};
+use k8s_openapi::api::core::v1::Node as KubeNode;
 use tokio::time::timeout;
 
 use super::record::Record;
 use super::static_pods::StaticPods;
 use super::updates::{Again, Updates};
-use super::workloads::{Degraded, Workloads};
-use super::{IsOutdated, NodeRollout, access};
-use crate::drain::{self, Budgets, Step};
-use crate::kube::drain_record::DrainRecord;
-use crate::kube::nodes::{DrainRules, Nodes, PARALLEL};
-use crate::kube::{ControllerError, Machine, Machines, tenant};
+use super::workloads::Degraded;
+use super::{IsOutdated, NodeRollout};
+use crate::kube::node_drain::stand_in;
+use crate::kube::nodes::{Nodes, PARALLEL};
+use crate::kube::postponed::Postponed;
+use crate::kube::{ControllerError, Machines, tenant};
 use crate::node::{is_being_scaled_down, is_control_plane};
 use crate::rollout::{Node, Observed, Strategy};
 
@@ -37,6 +37,10 @@ pub(super) struct Seen {
     pub(super) again: BTreeMap<String, Again>,
     /// The workloads whose evicted pods have not come back.
     pub(super) degraded: Vec<Degraded>,
+    /// The nodes that this step gives back.
+    pub(super) postponed: BTreeMap<String, Postponed>,
+    /// The problem, if there are several ready nodes, and all fail the health check.
+    pub(super) common_problem: Option<String>,
 }
 
 impl NodeRollout {
@@ -48,18 +52,7 @@ impl NodeRollout {
         now: Timestamp,
     ) -> Result<Seen, ControllerError> {
         let Strategy { max_drains, max_drains_per_zone, soak, deadline, .. } = self.strategy;
-        self.own_pod.get_or_try_init(|| access::own_pod(&self.client)).await?;
-        let owner = self.owner();
-        let is_ours = |node: &KubeNode| DrainRecord(node).is_of(Some(&owner));
-        let rules = DrainRules {
-            owner: Some(&owner),
-            is_ours: &is_ours,
-            timeout: self.drain_timeout,
-            has_limit: max_drains.or(max_drains_per_zone).is_some(),
-            evicts_skipped_pods: false,
-            choose: &|pod, pods, nodes| self.choose(pod, pods, nodes),
-        };
-        let nodes = Nodes::read(&self.client, &rules, now).await?;
+        let nodes = self.drain.read(max_drains.or(max_drains_per_zone).is_some(), now).await?;
 
         let has_begun = record.exists();
         let updates = &mut record.content.updates;
@@ -81,42 +74,25 @@ impl NodeRollout {
         if open.any(|node| node.control_plane) {
             static_pods = self.check_static_pods(&mut observed, now).await?;
         }
+        let mut common_problem = None;
         if has_work {
-            self.check_health(&mut observed, &nodes, now).await;
+            common_problem = self.check_health(&mut observed, &nodes, now).await;
         }
         updates.apply(&mut observed, &nodes, &static_pods, soak, now);
         let again = updates.review(&nodes, &self.replica, deadline, now);
-        let workloads = &mut record.content.workloads;
-        let degraded = self.check_workloads(workloads, &mut observed, now).await?;
-        Ok(Seen { nodes, machines, observed, static_pods, again, degraded })
-    }
-
-    /// Finds the degraded workloads, and keeps the nodes of their remaining pods in service.
-    async fn check_workloads(
-        &self,
-        workloads: &mut Workloads,
-        observed: &mut Observed,
-        now: Timestamp,
-    ) -> Result<Vec<Degraded>, ControllerError> {
-        let mut degraded = Vec::new();
-        if workloads.is_empty() {
-            return Ok(degraded);
-        }
-        let is_idle = observed.nodes.iter().all(|node| node.drain.is_none());
-        for budget in tenant::budgets(&self.client).await? {
-            if workloads.review(&budget, is_idle, now) {
-                let pods = tenant::pods_of(&self.client, &budget).await?;
-                degraded.push(workloads.describe(&budget, &pods));
-            }
-        }
-        // A host that sets a timeout wants its drains to override budgets.
-        if self.drain_timeout.is_none_or(|timeout| !timeout.is_positive()) {
-            for node in observed.nodes.iter_mut().filter(|node| node.drain.is_none()) {
-                node.protected |=
-                    degraded.iter().any(|workload| workload.blocked_nodes.contains(&node.name));
-            }
-        }
-        Ok(degraded)
+        let degraded =
+            self.check_workloads(&mut record.content, &mut observed, &nodes, now).await?;
+        let postponed = BTreeMap::new();
+        Ok(Seen {
+            nodes,
+            machines,
+            observed,
+            static_pods,
+            again,
+            degraded,
+            postponed,
+            common_problem,
+        })
     }
 
     /// Describes the nodes to the planner.
@@ -134,7 +110,7 @@ impl NodeRollout {
             Observed::from_nodes(&self.name, members, |node| is_wanted(node) && is_outdated(node));
         let mut machines = Machines::default();
         for state in &mut observed.nodes {
-            let machine = Machine { node: Some(state.name.clone()), ..Machine::new(state.clone()) };
+            let machine = stand_in(state.clone());
             state.drain = nodes.drain_of(&machine).cloned();
             state.control_plane |= updates.was_control_plane(&state.name);
             state.protected = nodes.get(&state.name).is_some_and(is_being_scaled_down);
@@ -166,48 +142,29 @@ impl NodeRollout {
         Ok(found)
     }
 
-    /// Marks the nodes that fail the host's health check.
-    async fn check_health(&self, observed: &mut Observed, nodes: &Nodes, now: Timestamp) {
-        let Some(check) = &self.health_check else { return };
+    /// Marks the nodes that fail the host's health check. Returns the problem if several were checked, and all fail.
+    async fn check_health(
+        &self,
+        observed: &mut Observed,
+        nodes: &Nodes,
+        now: Timestamp,
+    ) -> Option<String> {
+        let check = self.health_check.as_ref()?;
         let mut checks = Vec::new();
         for state in observed.nodes.iter_mut().filter(|state| state.ready) {
             let Some(node) = nodes.get(&state.name) else { continue };
             checks.push(async move {
                 let result = timeout(HEALTH_TIMEOUT, check(node.clone())).await;
                 let late = |_| Err(format!("no result after {HEALTH_TIMEOUT:?}"));
-                if let Err(why) = result.unwrap_or_else(late) {
-                    let problem = format!("the health check fails: {}", Printable::new(&why));
-                    (state.unhealthy, state.problem) = (Some(now), Some(problem));
-                }
+                let why = result.unwrap_or_else(late).err()?;
+                let problem = format!("the health check fails: {}", Printable::new(&why));
+                (state.unhealthy, state.problem) = (Some(now), Some(problem));
+                Some(Printable::new(&why).to_string())
             });
         }
-        stream::iter(checks).buffer_unordered(PARALLEL).count().await;
-    }
-
-    /// Plans the drain of a node before its cordon, and returns its protected pods. Fails if the
-    /// drain would lack a permission.
-    pub(super) async fn rehearse(
-        &self,
-        node: &str,
-        nodes: &Nodes,
-        now: Timestamp,
-    ) -> Result<Vec<String>, ControllerError> {
-        let pods = tenant::pods_on(&self.client, node).await?;
-        let choose = |pod: &Pod| self.choose(pod, &pods, nodes);
-        let drain = drain::plan_with(&pods, &mut Budgets::new(&[]), &choose, true, now, None, now);
-        let protected = drain.names(|step| *step == Step::Protected);
-        if protected.is_empty() {
-            let leaving =
-                drain.pods.iter().filter(|pod| matches!(pod.step, Step::Evict | Step::AfterOthers));
-            let namespaces: BTreeSet<_> = leaving.map(|pod| &*pod.namespace).collect();
-            access::check_evictions(&self.client, namespaces).await?;
-        }
-        Ok(protected)
-    }
-
-    fn choose(&self, pod: &Pod, neighbours: &[Pod], nodes: &Nodes) -> Option<Step> {
-        let uid = self.own_pod.get().filter(|uid| uid.is_some());
-        let own = neighbours.iter().find(|pod| Some(&pod.metadata.uid) == uid);
-        self.pod_choice.step(pod, own, nodes)
+        let problems: Vec<_> = stream::iter(checks).buffer_unordered(PARALLEL).collect().await;
+        let mut all: Vec<_> = problems.into_iter().collect::<Option<_>>()?;
+        all.sort();
+        all.pop().filter(|_| !all.is_empty())
     }
 }

@@ -12,6 +12,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::budgets::Disruptions;
 use super::updates::Updates;
 use super::workloads::Workloads;
 use crate::kube::ControllerError;
@@ -19,6 +20,8 @@ use crate::kube::error::unless_gone;
 
 /// The value of the key `format`. Format 1 has no lock or budgets, and fewer fields for each node.
 const FORMAT: &str = "2";
+/// The key of the workloads, with their format. Older versions ignore it, and follow only the budgets.
+const WORKLOADS: &str = "workloads-1";
 /// The time after which the lock of a killed process expires.
 const LOCK_DURATION: SignedDuration = SignedDuration::from_secs(30);
 
@@ -35,6 +38,7 @@ pub(super) struct Record {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Content {
     pub(super) updates: Updates,
+    pub(super) budgets: Disruptions,
     pub(super) workloads: Workloads,
     pub(super) lock: Option<Lock>,
 }
@@ -153,9 +157,11 @@ impl Content {
         }
         let updates = serde_json::from_str(text("nodes").unwrap_or_default());
         let lock = text("lock").map(serde_json::from_str).transpose();
-        let workloads = serde_json::from_str(text("budgets").unwrap_or("{}"));
+        let budgets = serde_json::from_str(text("budgets").unwrap_or("{}"));
+        let workloads = serde_json::from_str(text(WORKLOADS).unwrap_or("[]"));
         Ok(Self {
-            workloads: workloads.map_err(|error| format!("key `budgets`: {error}"))?,
+            workloads: workloads.map_err(|error| format!("key `{WORKLOADS}`: {error}"))?,
+            budgets: budgets.map_err(|error| format!("key `budgets`: {error}"))?,
             updates: updates.map_err(|error| format!("key `nodes`: {error}"))?,
             lock: lock.map_err(|error| format!("key `lock`: {error}"))?,
         })
@@ -165,10 +171,13 @@ impl Content {
         let lock = self.lock.as_ref().map(|lock| ("lock", json!(lock).to_string()));
         let data = [("format", FORMAT.to_owned()), ("nodes", json!(self.updates).to_string())];
         let budgets =
-            (!self.workloads.is_empty()).then(|| ("budgets", json!(self.workloads).to_string()));
+            (!self.budgets.is_empty()).then(|| ("budgets", json!(self.budgets).to_string()));
+        let workloads =
+            (!self.workloads.is_empty()).then(|| (WORKLOADS, json!(self.workloads).to_string()));
         data.into_iter()
             .chain(lock)
             .chain(budgets)
+            .chain(workloads)
             .map(|(key, value)| (key.to_owned(), value))
             .collect()
     }
@@ -182,6 +191,8 @@ mod tests {
 
     const FORMAT_1: &str = include_str!("../../../tests/data/node-rollout-1.json");
     const FORMAT_2: &str = include_str!("../../../tests/data/node-rollout-2.json");
+    const WITH_WORKLOADS: &str =
+        include_str!("../../../tests/data/node-rollout-2-workloads-1.json");
 
     fn map(text: &str) -> ConfigMap {
         serde_json::from_str(text).unwrap()
@@ -189,13 +200,13 @@ mod tests {
 
     #[test]
     fn each_format_is_read_whole_and_written_as_format_2() {
-        for frozen in [FORMAT_1, FORMAT_2].map(map) {
+        for frozen in [FORMAT_1, FORMAT_2, WITH_WORKLOADS].map(map) {
             let content = Content::parse(&frozen).unwrap();
             let updates = &content.updates;
             assert!(!updates.is_running("a") && updates.has("a") && updates.is_running("b"));
             assert_eq!(content.data()["format"], "2");
             let [written, frozen] = [content.data(), frozen.data.unwrap()].map(|data| {
-                ["nodes", "lock", "budgets"]
+                ["nodes", "lock", "budgets", WORKLOADS]
                     .map(|key| Some(data.get(key)?.parse::<Value>().unwrap()))
             });
             assert_eq!(written, frozen);

@@ -11,11 +11,13 @@ use super::adjust::{self, drain_of};
 use super::observe::Seen;
 use super::record::{Lock, Record};
 use super::updates::Again;
-use super::{IsOutdated, NodeRollout, NodeStep, POLL_INTERVAL, access, workloads};
+use super::workloads::{self, Stops};
+use super::{IsOutdated, NodeRollout, NodeStep, POLL_INTERVAL};
 use crate::kube::controller::wait;
+use crate::kube::drain_record::DrainRecord;
 use crate::kube::gate::{Constraints, gate};
 use crate::kube::nodes::PARALLEL;
-use crate::kube::{ControllerError, tenant};
+use crate::kube::{ControllerError, access, tenant};
 use crate::rollout::{self, Action, Observed, Plan, RolloutRule, Update};
 
 impl NodeRollout {
@@ -39,7 +41,10 @@ impl NodeRollout {
         let stored = &record.content.updates;
         self.replica.returned.retain(|node| stored.is_running(node));
         let mut seen = self.observe(&mut record, is_outdated, now).await?;
-        let plan = self.rehearsed_plan(&mut seen, most, now).await?;
+        let mut plan = self.rehearsed_plan(&mut seen, most, now).await?;
+        self.meet_others(&mut plan, &seen, now);
+        self.ask_gates(&mut plan, &mut seen, now).await;
+        self.give_back(&mut plan, &mut seen, now);
         if record.is_locked_against(&self.replica.id, now) {
             return Ok(give_way(plan, now));
         }
@@ -49,7 +54,7 @@ impl NodeRollout {
         }
     }
 
-    /// Plans until no drain would begin on a node with protected pods.
+    /// Plans until no drain would begin on a node that has an obstacle.
     async fn rehearsed_plan(
         &self,
         seen: &mut Seen,
@@ -57,23 +62,28 @@ impl NodeRollout {
         now: Timestamp,
     ) -> Result<Plan, ControllerError> {
         let mut rehearsed = BTreeSet::new();
-        let mut protected = Vec::new();
+        let mut obstacles = Vec::new();
         loop {
             let mut plan = self.plan(seen, most, now);
             let mut new = new_drains(&plan, &seen.observed);
             new.retain(|node| rehearsed.insert(node.clone()));
             if new.is_empty() {
-                for rule in protected {
-                    plan.find(Severity::Warning, rule);
+                let Observed { nodes, revision, .. } = &seen.observed;
+                let hopeless = obstacles
+                    .iter()
+                    .filter(|rule| matches!(rule, RolloutRule::DrainHopeless { .. }));
+                let is_end = hopeless.count()
+                    == nodes.iter().filter(|node| node.revision != *revision).count();
+                for rule in obstacles {
+                    plan.find(if is_end { Severity::Refusal } else { Severity::Warning }, rule);
                 }
                 return Ok(plan);
             }
             for state in &mut seen.observed.nodes {
                 if new.contains(&state.name) {
-                    let pods = self.rehearse(&state.name, &seen.nodes, now).await?;
-                    state.protected = !pods.is_empty();
-                    let rule = RolloutRule::PodsProtected { node: state.name.clone(), pods };
-                    protected.extend(state.protected.then_some(rule));
+                    let obstacle = self.drain.obstacle(&state.name, &seen.nodes, now).await?;
+                    state.protected = obstacle.is_some();
+                    obstacles.extend(obstacle);
                 }
             }
         }
@@ -82,14 +92,20 @@ impl NodeRollout {
     fn plan(&self, seen: &Seen, most: usize, now: Timestamp) -> Plan {
         let Seen { nodes, machines, observed, .. } = seen;
         let mut plan = rollout::plan(observed, &self.strategy, now);
-        adjust::wait_for_volumes(&mut plan, seen, self.volume_timeout, now);
+        adjust::wait_for_volumes(&mut plan, seen, &self.drain, now);
         adjust::continue_updates(&mut plan, seen, self.strategy.soak, now);
         adjust::limit(&mut plan, observed, most);
         let stale = machines.all.iter().filter(|machine| nodes.has_old_drain(machine));
         let stale_drains = stale.map(|machine| machine.state.name.clone()).collect();
         let mut plan = gate(plan, observed, Constraints { stale_drains, ..Constraints::default() });
         plan.finished &= plan.actions.is_empty();
-        workloads::wait_for(&mut plan, &seen.degraded, self.strategy.deadline, now);
+        workloads::wait_for(
+            &mut plan,
+            &seen.degraded,
+            self.drain.limit().is_some(),
+            self.strategy.deadline,
+            now,
+        );
         let next = now.saturating_add(wait(&plan, observed, now).min(POLL_INTERVAL)).unwrap_or(now);
         plan.look_again = Some(plan.look_again.map_or(next, |time| time.min(next)));
         plan
@@ -102,7 +118,8 @@ impl NodeRollout {
         mut record: Record,
         now: Timestamp,
     ) -> Result<NodeStep, ControllerError> {
-        self.lock(&plan, &seen.observed, &mut record, now).await?;
+        self.lock(&plan, &seen, &mut record, now).await?;
+        self.forget_postponements(&seen).await?;
         let steps: Vec<_> =
             plan.actions.iter().map(|action| self.carry_out(action, &seen, now)).collect();
         let results: Vec<_> = stream::iter(steps).buffered(PARALLEL).collect().await;
@@ -127,7 +144,10 @@ impl NodeRollout {
             }
         }
         let is_updated = observed.nodes.iter().all(|node| node.revision == plan.revision);
-        if is_updated && updates.is_empty() && seen.degraded.is_empty() {
+        if is_updated
+            && updates.is_empty()
+            && seen.degraded.iter().all(|it| it.stops == Stops::Nothing)
+        {
             record.delete().await?;
         } else {
             // The record comes before the update, which may delete the node and its annotations.
@@ -151,7 +171,7 @@ impl NodeRollout {
     async fn lock(
         &self,
         plan: &Plan,
-        observed: &Observed,
+        Seen { observed, nodes, .. }: &Seen,
         record: &mut Record,
         now: Timestamp,
     ) -> Result<(), ControllerError> {
@@ -163,12 +183,11 @@ impl NodeRollout {
         if !needs_lock {
             return Ok(());
         }
-        let nodes = new_drains(plan, observed);
-        if !nodes.is_empty() {
+        let new = new_drains(plan, observed);
+        if !new.is_empty() {
             let budgets = tenant::budgets(&self.client).await?;
-            for node in nodes.iter().filter(|_| !budgets.is_empty()) {
-                let pods = tenant::pods_on(&self.client, node).await?;
-                record.content.workloads.disrupt(&budgets, &pods);
+            for node in new.iter().filter_map(|name| nodes.get(name)) {
+                self.record_workloads(&mut record.content, node, &budgets).await?;
             }
         }
         if !record.exists() {
@@ -179,19 +198,37 @@ impl NodeRollout {
         record.save().await
     }
 
+    /// Removes the note from each node that was given back, and needs no update any more.
+    async fn forget_postponements(
+        &self,
+        Seen { nodes, observed, .. }: &Seen,
+    ) -> Result<(), ControllerError> {
+        let noted =
+            nodes.iter().filter(|node| DrainRecord(node).postponed(&self.drain.owner).is_some());
+        for name in noted.filter(|node| !nodes.owns(node)).map(::kube::ResourceExt::name_any) {
+            if observed.nodes.iter().all(|it| it.name != name || it.revision == observed.revision) {
+                nodes.annotate(&name, &DrainRecord::postpone(None)).await?;
+            }
+        }
+        Ok(())
+    }
+
     async fn carry_out(
         &self,
         action: &Action,
-        Seen { nodes, machines, .. }: &Seen,
+        Seen { nodes, machines, postponed, .. }: &Seen,
         now: Timestamp,
     ) -> Result<(), ControllerError> {
         let machine = machines.all.iter().find(|machine| machine.node.as_deref() == action.node());
         match (action, machine) {
             (Action::Drain { .. }, Some(machine)) => {
-                nodes.drain(machine, &self.evictions, now).await.map(drop)
+                nodes.drain(machine, &self.drain.evictions, now).await.map(drop)
             }
             (Action::Update { .. }, Some(machine)) => nodes.confirm(machine, now).await,
-            (Action::Uncordon { .. }, Some(machine)) => nodes.uncordon(machine).await,
+            (Action::Uncordon { node }, Some(machine)) => match postponed.get(node) {
+                Some(pause) => nodes.give_back(node, pause).await,
+                None => nodes.uncordon(machine).await,
+            },
             (Action::Create { .. } | Action::Delete { .. }, _) | (_, None) => {
                 Err(ControllerError::Refused(format!(
                     "rollout {} cannot {action}; report this as a fault of hcp-nodepool",

@@ -1,5 +1,7 @@
 //! Reads the nodes, and plans the drains that have begun.
 
+use std::collections::BTreeSet;
+
 use ::kube::api::ListParams;
 use ::kube::{Client, ResourceExt as _};
 use futures_util::{StreamExt as _, stream};
@@ -10,7 +12,9 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use super::{Listed, Nodes, PARALLEL, has_drain};
 use crate::drain::{self, Budgets, Drain, DrainState, PodStep, Skip, Step};
 use crate::kube::drain_record::DrainRecord;
+use crate::kube::outlook::Outlook;
 use crate::kube::placement::has_returned;
+use crate::kube::postponed::Postponed;
 use crate::kube::{ControllerError, tenant, volumes};
 use crate::node::{is_cordoned, ready};
 
@@ -25,6 +29,8 @@ pub(in crate::kube) struct DrainRules<'a> {
     pub(in crate::kube) has_limit: bool,
     pub(in crate::kube) evicts_skipped_pods: bool,
     pub(in crate::kube) choose: Choose<'a>,
+    /// The time that a drain without progress gets at first. With `None`, no node is given back, and no pod is held.
+    pub(in crate::kube) patience: Option<SignedDuration>,
 }
 
 /// Returns the step that replaces the eviction of a pod, given all pods of its node.
@@ -101,10 +107,27 @@ impl Nodes {
             let chosen = (rules.choose)(pod, &pods, self).filter(|_| is_ours);
             chosen.or_else(|| returned.then_some(Step::Skip(Skip::Returned)))
         };
-        let plan = |budgets: &mut Budgets<'_>, started| {
-            drain::plan_with(&pods, budgets, &choose, responds, started, timeout, now)
-        };
         let started = counted_start(record, timeout, now);
+        let mut held = BTreeSet::new();
+        if let Some(first) = rules.patience.filter(|_| is_ours) {
+            let earlier = rules.owner.and_then(|owner| record.postponed(owner));
+            let is_early =
+                now.duration_since(started) < Postponed::patience(earlier.as_ref(), first) / 10;
+            held =
+                Outlook::new(&pods, budgets, shared.clone(), &choose, responds, now).held(is_early);
+        }
+        let plan = |budgets: &mut Budgets<'_>, started| {
+            if held.is_empty() {
+                return drain::plan_with(&pods, budgets, &choose, responds, started, timeout, now);
+            }
+            let is_held =
+                |pod: &Pod| pod.metadata.uid.as_ref().is_some_and(|uid| held.contains(uid));
+            let choose = |pod: &Pod| is_held(pod).then_some(Step::Held).or_else(|| choose(pod));
+            // A blocked system pod must not wait for the pods that wait for it.
+            let drain =
+                drain::plan_with(&pods, budgets, &choose, responds, Timestamp::MIN, None, now);
+            Drain { started, ..drain }
+        };
         let mut drain =
             if is_ours { plan(shared, started) } else { plan(&mut Budgets::new(budgets), started) };
         if has_unasked_pods(node, &drain, &pods, now) {

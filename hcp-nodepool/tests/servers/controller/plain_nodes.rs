@@ -2,6 +2,8 @@
 
 mod beside_kubectl;
 mod control_plane;
+mod gates;
+mod operators;
 mod pods;
 mod refusals;
 mod replicas;
@@ -85,12 +87,13 @@ async fn budgets_and_daemon_sets_are_respected() -> Result {
     let mut rollout = cluster.rollout(client, 1);
     let blocked = steps(&mut rollout, 3).await?;
     assert!(blocked.drained.is_empty() && finds(&blocked.plan, "drain-blocked"), "{blocked:?}");
-    assert!(is_evicted("plain-web").await? && !is_evicted("plain-db").await?);
-    pods.delete("plain-web", &gone).await?;
+    assert!(!is_evicted("plain-web").await? && !is_evicted("plain-db").await?);
     allow(1).await?;
     assert!(steps(&mut rollout, 2).await?.drained.is_empty(), "a pod is still ending");
-    assert!(is_evicted("plain-db").await?);
-    pods.delete("plain-db", &gone).await?;
+    for name in ["plain-web", "plain-db"] {
+        assert!(is_evicted(name).await?);
+        pods.delete(name, &gone).await?;
+    }
     assert_eq!(steps(&mut rollout, 3).await?.drained, ["pods-0"]);
     assert!(!is_evicted("plain-agent").await?);
     assert_eq!(cluster.out_of_service().await?, ["pods-0"]);

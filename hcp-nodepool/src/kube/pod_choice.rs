@@ -7,7 +7,7 @@ use crate::drain::{Skip, Step, controller_of};
 use crate::kube::nodes::Nodes;
 use crate::kube::placement::may_move_to;
 
-type Selects = Box<dyn Fn(&Pod) -> bool + Send + Sync>;
+pub(super) type Selects = Box<dyn Fn(&Pod) -> bool + Send + Sync>;
 
 #[derive(Default)]
 pub(super) struct PodChoice {
