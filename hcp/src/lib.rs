@@ -90,6 +90,8 @@ pub mod doctor;
 pub mod dump;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 pub mod events;
+#[cfg(all(feature = "etcd", feature = "nodepool"))]
+pub mod gates;
 #[cfg(feature = "incidents")]
 pub mod incidents;
 #[cfg(feature = "runtime")]

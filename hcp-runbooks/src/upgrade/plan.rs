@@ -133,6 +133,8 @@ pub enum Wait {
     Window(Timestamp),
     /// The wave has reached its limit on concurrency.
     Turn,
+    /// The gate of the upgrader is closed, for this reason.
+    Gate(String),
 }
 
 impl UpgradePlan {
@@ -228,7 +230,8 @@ impl Standing {
     pub(super) const fn ends_by_itself(&self) -> bool {
         matches!(
             self,
-            Self::Rolling { .. } | Self::Waiting { reason: Wait::Soak(_) | Wait::Window(_) }
+            Self::Rolling { .. }
+                | Self::Waiting { reason: Wait::Soak(_) | Wait::Window(_) | Wait::Gate(_) }
         )
     }
 }
@@ -330,6 +333,7 @@ impl fmt::Display for Wait {
             Self::Soak(end) => write!(f, "waits for the end of the soak at {end:.0}"),
             Self::Window(opening) => write!(f, "waits for the window at {opening:.0}"),
             Self::Turn => f.write_str("waits for its turn"),
+            Self::Gate(why) => write!(f, "waits for the gate: {}", Printable::new(why)),
         }
     }
 }

@@ -30,6 +30,7 @@ enum Phase<'a> {
     Soaking(&'a ClusterPlan, Timestamp),
     WaitingForWindow(&'a ClusterPlan, Timestamp),
     WaitingForCommit(&'a ClusterPlan),
+    WaitingForGate(&'a ClusterPlan),
     WaitingForCluster(&'a ClusterPlan),
     Blocked(&'a ClusterPlan),
 }
@@ -48,7 +49,9 @@ impl Turn {
         let again_after = match phase {
             _ if need.is_some() => Some(Duration::ZERO),
             Phase::Finished => None,
-            Phase::RollingOut(_) | Phase::WaitingForCluster(_) => Some(interval),
+            Phase::RollingOut(_) | Phase::WaitingForCluster(_) | Phase::WaitingForGate(_) => {
+                Some(interval)
+            }
             Phase::Soaking(_, end) | Phase::WaitingForWindow(_, end) => {
                 Some(idle.min(end.duration_since(now).try_into().unwrap_or_default()))
             }
@@ -92,6 +95,7 @@ impl<'a> Phase<'a> {
                 Standing::Waiting { reason: Wait::Window(opening) } => {
                     (2, Self::WaitingForWindow(own, opening))
                 }
+                Standing::Waiting { reason: Wait::Gate(_) } => (2, Self::WaitingForGate(own)),
                 Standing::Blocked if own.block_ends_by_itself() => {
                     (3, Self::WaitingForCluster(own))
                 }
@@ -113,6 +117,7 @@ impl<'a> Phase<'a> {
             Self::Soaking(..) => (Progressing, "soaking"),
             Self::WaitingForWindow(..) => (Progressing, "waiting-for-window"),
             Self::WaitingForCommit(_) => (Progressing, "waiting-for-commit"),
+            Self::WaitingForGate(_) => (Progressing, "waiting-for-gate"),
             Self::WaitingForCluster(_) => (Progressing, "waiting-for-cluster"),
             Self::Blocked(_) => (Failed, "blocked"),
         }
@@ -128,6 +133,7 @@ impl<'a> Phase<'a> {
             | Self::Soaking(own, _)
             | Self::WaitingForWindow(own, _)
             | Self::WaitingForCommit(own)
+            | Self::WaitingForGate(own)
             | Self::WaitingForCluster(own)
             | Self::Blocked(own) => format!("{}: {}", own.cluster, super::summary::message(own)),
         }

@@ -34,7 +34,10 @@ pub struct Upgrader {
     transfers: Transfers,
     /// `true` if the host keeps `transfers`, so that a turn can leave one unfinished.
     keeps_transfers: bool,
+    gate: Option<Gate>,
 }
+
+type Gate = Box<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
 
 impl Upgrader {
     /// Creates an upgrader that takes no backups, and only knows the graphs in [`Upgrade::policy`].
@@ -48,6 +51,7 @@ impl Upgrader {
             interval: Duration::from_secs(10),
             transfers: Transfers::default(),
             keeps_transfers: false,
+            gate: None,
         }
     }
 
@@ -62,6 +66,17 @@ impl Upgrader {
     #[must_use]
     pub fn with_backups(mut self, backups: Backups) -> Self {
         self.backups = Some(backups);
+        self
+    }
+
+    /// Begins no step while `ask` fails, or takes over 20 seconds. Rollouts that have begun go on.
+    /// `hcp::gates::Alerts::check` fits here.
+    #[must_use]
+    pub fn with_gate<F>(mut self, ask: impl Fn() -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<(), String>> + Send + 'static,
+    {
+        self.gate = Some(Box::new(move || Box::pin(ask())));
         self
     }
 

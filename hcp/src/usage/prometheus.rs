@@ -108,7 +108,9 @@ impl PrometheusApi {
     /// some are missing.
     pub async fn rules(&self) -> Result<Usage, PrometheusError> {
         let failed = |cause| PrometheusError::Request { url: self.url.to_string(), cause };
-        let bytes = self.download().await.map_err(failed)?;
+        let mut url = self.url.clone();
+        url.set_query(Some("exclude_alerts=true"));
+        let bytes = self.download(url).await.map_err(failed)?;
         let answer: serde_json::Value = serde_json::from_slice(&bytes).unwrap_or_default();
         if answer["status"] != "success" {
             return Err(failed("the answer is not that of Prometheus; check the URL".to_owned()));
@@ -120,7 +122,21 @@ impl PrometheusApi {
         Ok(Usage::read(&Input::from_bytes(self.url.as_str(), bytes)?)?)
     }
 
-    async fn download(&self) -> Result<Vec<u8>, String> {
+    /// Reads the JSON at a path below `/api/`. Any other answer is `null`.
+    pub(crate) async fn json(
+        &self,
+        path: &str,
+        query: &str,
+    ) -> Result<serde_json::Value, PrometheusError> {
+        let mut url = self.url.clone();
+        url.set_path(&format!("{}{path}", self.url.path().trim_end_matches("v1/rules")));
+        url.set_query(Some(query).filter(|query| !query.is_empty()));
+        let failed = |cause| PrometheusError::Request { url: url.to_string(), cause };
+        Ok(serde_json::from_slice(&self.download(url.clone()).await.map_err(failed)?)
+            .unwrap_or_default())
+    }
+
+    async fn download(&self, url: Url) -> Result<Vec<u8>, String> {
         let explain = |error: reqwest::Error| causes(&error.without_url());
         // `reqwest` panics without a provider.
         let Some(provider) = rustls::crypto::CryptoProvider::get_default() else {
@@ -137,8 +153,6 @@ impl PrometheusApi {
         if self.is_on_loopback() {
             client = client.no_proxy();
         }
-        let mut url = self.url.clone();
-        url.set_query(Some("exclude_alerts=true"));
         let mut request = client.build().map_err(explain)?.get(url);
         if let Some(authorization) = &self.authorization {
             request = request.header(AUTHORIZATION, authorization.clone());

@@ -9,6 +9,7 @@ mod bed;
 #[path = "../ctl/mod.rs"]
 mod ctl;
 mod deploy;
+mod rollouts;
 mod status;
 
 use std::process::Command;

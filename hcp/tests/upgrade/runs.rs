@@ -93,6 +93,7 @@ async fn runs_and_turns_continue_and_stop_for_backups_git_and_failures() {
     let site = Site::new(&env).await;
     let journey = async {
         nothing_is_written_without_the_backup_or_the_graph(&site).await;
+        a_closed_gate_lets_no_step_begin(&site).await;
         two_minor_versions(&site).await;
         a_failed_canary_stops_the_next_wave(&site).await;
         the_error_of_a_pool_repeats_no_password(&site).await;
@@ -120,6 +121,16 @@ async fn nothing_is_written_without_the_backup_or_the_graph(site: &Site) {
     std::fs::write(&file, "").unwrap();
     let error = upgrader.run(&plan, |_| {}).await.unwrap_err();
     assert!(matches!(error, UpgradeError::Graph(_)), "{error:?}");
+    assert_eq!(site.read("a").await.cluster, before);
+}
+
+async fn a_closed_gate_lets_no_step_begin(site: &Site) {
+    let before = site.read("a").await.cluster;
+    let mut upgrader = site.upgrader("4.20").with_gate(async || Err("Down fires".to_owned()));
+    let turn = upgrader.turn(Duration::from_secs(60)).await.unwrap();
+    let status = json!(turn.status()).to_string();
+    assert!(status.contains("waits for the gate: Down fires"), "{status}");
+    assert!(turn.again_after().is_some());
     assert_eq!(site.read("a").await.cluster, before);
 }
 

@@ -14,12 +14,13 @@ use super::Upgrader;
 use super::audience::Audience;
 use crate::upgrade::error::UpgradeError;
 use crate::upgrade::marks::{self, HANDED_OVER};
-use crate::upgrade::plan::{ClusterPlan, Standing, UpgradePlan};
+use crate::upgrade::plan::{ClusterPlan, Standing, UpgradePlan, Wait};
 use crate::upgrade::progress::Progress;
 use crate::upgrade::transfers::{Delivered, Need};
 use crate::upgrade::write::{Change, mark_failure, unmark_pools, write, write_pool};
 
 const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
+const GATE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The result of a round.
 pub(super) struct Round {
@@ -58,6 +59,7 @@ impl Upgrader {
         }
 
         let mut plan = self.upgrade.plan(&all, now)?;
+        self.ask_gate(&mut plan).await;
         match audience.as_deref_mut() {
             Some(audience) => audience.reporter.tell_changes(&plan),
             None => self.mark_failures(&plan, &clusters).await?,
@@ -84,6 +86,22 @@ impl Upgrader {
         round.has_taken_a_step = !records.is_empty();
         show_steps(&mut plan, records);
         Ok(Round { plan: Some(plan), ..round })
+    }
+
+    /// Lets all due steps wait while the gate is closed.
+    async fn ask_gate(&self, plan: &mut UpgradePlan) {
+        let Some(ask) = self.gate.as_ref().filter(|_| plan.all_due().next().is_some()) else {
+            return;
+        };
+        let late =
+            |_| Err(format!("it has not answered within {} seconds", GATE_TIMEOUT.as_secs()));
+        let Err(why) = tokio::time::timeout(GATE_TIMEOUT, ask()).await.unwrap_or_else(late) else {
+            return;
+        };
+        let clusters = plan.waves.iter_mut().flat_map(|wave| &mut wave.clusters);
+        for own in clusters.filter(|own| own.standing == Standing::Due) {
+            own.standing = Standing::Waiting { reason: Wait::Gate(why.clone()) };
+        }
     }
 
     /// Puts recent graphs into the policy, or says that they are needed.
