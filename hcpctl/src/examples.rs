@@ -15,6 +15,8 @@ pub(crate) const EXAMPLES: &[(&str, &str, &str)] = &[
         "clusters/prod pod-failing --for 7d --why OPS-17"),
     ("doctor", "Also write, read and delete one object in the store",
         "--try-store --store s3://backups --region eu-central-1"),
+    ("skew", "Before the API servers get Kubernetes 1.32",
+        "--to 1.32"),
     ("etcd status", "The etcd of a hosted cluster",
         "clusters/prod"),
     ("etcd status", "Any other etcd in a StatefulSet",

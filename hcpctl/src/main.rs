@@ -25,11 +25,13 @@ mod output;
 mod pause;
 mod pool;
 mod progress;
+mod prometheus;
 mod retention;
 mod runbook;
 mod selection;
 mod serve;
 mod signal;
+mod skew;
 mod sriov;
 mod status;
 mod store;
@@ -99,6 +101,8 @@ enum Command {
     /// Check, plan and run upgrades
     #[command(subcommand)]
     Upgrade(upgrade::Command),
+    /// Check the version skew of any Kubernetes cluster, also for its next version
+    Skew(skew::Skew),
     /// Explain stuck node pools, preview changes, or scale to zero and back
     #[command(subcommand)]
     Pool(pool::Command),
@@ -170,6 +174,7 @@ async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
         Command::Dump(it) => interruptible(it.run(kube, output), ANEW).await,
         Command::Check(check) => Box::pin(check.run(kube, output)).await,
         Command::Upgrade(it) => interruptible(it.run(kube, output), upgrade::CONTINUE).await,
+        Command::Skew(it) => interruptible(it.run(kube, output), AGAIN).await,
         Command::Pool(pool::Command::Preview(it)) => it.run(output),
         Command::Pool(pool::Command::Sriov(sriov)) => sriov.run(output),
         Command::Pool(pool::Command::OnCluster(it)) => {

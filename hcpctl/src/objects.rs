@@ -47,6 +47,9 @@ pub(crate) struct History {
     cluster: String,
     /// RESOURCE or RESOURCE/NAME, such as deployment/web [default: all objects]
     object: Option<String>,
+    /// List the writes of all keys with this prefix, for an etcd without Kubernetes
+    #[arg(long, value_name = "PREFIX", conflicts_with_all = ["object", "etcd_prefix"])]
+    key_prefix: Option<String>,
     #[command(flatten)]
     tenant: Tenant,
     #[command(flatten)]
@@ -126,13 +129,23 @@ fn print_namespace(namespace: &Namespace, output: Output) -> Result<()> {
 impl History {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let (store, selector) = (self.store.read()?, selector(self.object.as_deref(), kube));
+        if let Some(start) = &self.key_prefix {
+            let name = |key: &[u8]| {
+                key.starts_with(start.as_bytes()).then(|| key.escape_ascii().to_string())
+            };
+            let changes = during("reading", Box::pin(store.changes(&self.cluster, name))).await?;
+            show_changes(&changes, output)?;
+            note(match changes.list.len() {
+                0 => "No write of a key with this prefix was found.",
+                _ => "For the state before a line, use --at with its revision minus 1.",
+            });
+            return Ok(Exit::refused_unless(changes.is_complete()));
+        }
         let prefix = self.tenant.etcd_prefix.as_deref();
         let changes =
             during("reading", Box::pin(history_below(&store, &self.cluster, prefix, &selector)))
                 .await?;
-        output.either(lines(&changes.list), &changes)?;
-        changes.spans.iter().for_each(note);
-        changes.unread.iter().for_each(|damage| note(format!("warning: not read: {damage}")));
+        show_changes(&changes, output)?;
         note(match changes.list.last() {
             Some(last) if selector.name.is_some() && last.key.resource == "namespaces" => {
                 let search = before_deletion(&store, &self.cluster, prefix, &changes.list);
@@ -146,12 +159,22 @@ impl History {
             }
             Some(last) => before_line(last.revision),
             None if changes.is_complete() => format!(
-                "No write of {selector} is recorded. Only the keys of Kubernetes were searched."
+                "No write of {selector} is recorded. Only the keys of Kubernetes were searched; for other keys, use --key-prefix."
             ),
             None => format!("No write of {selector} was found, but some changes are missing."),
         });
         Ok(Exit::refused_unless(changes.is_complete()))
     }
+}
+
+fn show_changes<K: std::fmt::Display + serde::Serialize>(
+    changes: &hcp::etcd::backup::Changes<K>,
+    output: Output,
+) -> Result<()> {
+    output.either(lines(&changes.list), changes)?;
+    changes.spans.iter().for_each(note);
+    changes.unread.iter().for_each(|damage| note(format!("warning: not read: {damage}")));
+    Ok(())
 }
 
 fn before_line(revision: u64) -> String {

@@ -243,7 +243,7 @@ async fn newest(store: &BackupStore, cluster: &str) -> Result<Option<Backup>> {
     let spans = store.recorded(cluster, &listing.backups).await?.spans;
     if let Some(span) = spans.first().filter(|span| span.last_revision > backup.revision) {
         note(format!(
-            "note: this uses the backup {} with revision {}; changes are recorded up to revision {}, see `hcpctl backup fold`",
+            "note: this uses the backup {} with revision {}; changes are recorded up to revision {}; for those, add --at latest, or see `hcpctl backup fold`",
             backup.id(),
             backup.revision,
             span.last_revision

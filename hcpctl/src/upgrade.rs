@@ -15,13 +15,13 @@ use hcp::upgrade::{Backups, Progress, Standing, Upgrade, UpgradePlan, UpgradeSta
 use kube::Client;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
-use self::flags::{Clusters, Goal, Pace, Pools};
+use self::flags::{AlertGate, Clusters, Goal, Pace, Pools};
 use crate::cluster::{Kube, Route};
 use crate::consent::Consent;
 use crate::events::Events;
 use crate::exit::{Exit, Strictness};
 use crate::hints::with_hints;
-use crate::output::{Output, lines};
+use crate::output::{Output, lines, note};
 use crate::progress::{Bar, fitted};
 use crate::store::{Store, compare_settings};
 
@@ -83,6 +83,8 @@ pub(crate) struct Run {
     goal: Goal,
     #[command(flatten)]
     pace: Pace,
+    #[command(flatten)]
+    gate: AlertGate,
     #[command(flatten)]
     store: Store,
 }
@@ -153,6 +155,15 @@ impl Run {
         let mut upgrader = Upgrader::new(&management.client, upgrade);
         if let Some(source) = self.goal.graphs()? {
             upgrader = upgrader.with_graphs(source);
+        }
+        if let Some(alerts) = self.gate.alerts()? {
+            if let Err(why) = alerts.check().await {
+                note(format!("warning: no step would begin now, because {why}"));
+            }
+            upgrader = upgrader.with_gate(move || {
+                let alerts = alerts.clone();
+                async move { alerts.check().await }
+            });
         }
         let plan = upgrader.plan().await?;
         let backs_up = pools.is_none() && (self.whole || self.store.is_given());

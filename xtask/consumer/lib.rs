@@ -393,3 +393,13 @@ pub fn hidden_types_stay_send_and_sync() {
     is_send_and_sync::<hcp::runbooks::RecoverCluster>();
     is_send_and_sync::<hcp::runbooks::RestoreInPlace>();
 }
+
+pub async fn drain_one_node(client: Client) -> Result {
+    use hcp::nodepool::kube::NodeDrain;
+
+    let drain = NodeDrain::new(client, "my-operator");
+    drain.run("worker-1", |status| println!("{status}")).await?;
+    // Update and reboot the node.
+    drain.undo("worker-1").await?;
+    Ok(())
+}

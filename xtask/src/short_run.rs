@@ -49,6 +49,7 @@ const PROGRAMS: &[(&str, &[&str])] = &[
         &[
             "checks::live::",
             "commands::commands_work_on_",
+            "commands::metrics::a_real_prometheus_",
             "commands::metrics::a_set_is_derived_from_a_live_",
             "etcd::months::",
             "etcd::restores::all_hosts_",

@@ -1,14 +1,14 @@
 //! The queries and the payloads for `metrics breaks` and `metrics derive`.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
 use hcp::core::OPERATOR_NAMESPACE;
 use hcp::core::input::Input;
-use hcp::usage::{ActiveSet, PayloadQuery, PrometheusApi, Unfetched};
+use hcp::usage::{ActiveSet, PayloadQuery, Unfetched};
 use hcp_metrics::files::Payload;
 use hcp_metrics::sets::Component;
 use hcp_metrics::usage::{Scrape, Usage};
@@ -18,8 +18,7 @@ use super::Labels;
 use crate::cluster::{Kube, Route};
 use crate::exit::Exit;
 use crate::output::lines;
-
-const TOKEN_VARIABLE: &str = "HCP_PROMETHEUS_TOKEN";
+use crate::prometheus::PrometheusLogin;
 
 #[derive(clap::Args)]
 #[command(group = clap::ArgGroup::new("users").required(true).multiple(true).args(["queries", "prometheus", "query_log"]))]
@@ -32,12 +31,8 @@ pub(crate) struct Needs {
     /// Read the rules of this Prometheus or Thanos Querier
     #[arg(long, value_name = "URL")]
     prometheus: Option<String>,
-    /// The file with its bearer token [default: the token in `HCP_PROMETHEUS_TOKEN`, or none]
-    #[arg(long, value_name = "FILE", requires = "prometheus")]
-    prometheus_token_file: Option<PathBuf>,
-    /// The authority of its certificate, in PEM [default: those of the system]
-    #[arg(long, value_name = "FILE", requires = "prometheus")]
-    prometheus_ca_file: Option<PathBuf>,
+    #[command(flatten)]
+    login: PrometheusLogin,
     /// The query log of Prometheus, or -; can be repeated
     #[arg(long, value_name = "FILE")]
     query_log: Vec<PathBuf>,
@@ -113,7 +108,7 @@ impl Needs {
             usage = Usage::read(&Input::read(&self.queries)?)?;
         }
         if let Some(url) = &self.prometheus {
-            usage = usage.and(self.api(url)?.rules().await?);
+            usage = usage.and(self.login.api(url)?.rules().await?);
         }
         for file in &self.query_log {
             usage = if file == Path::new("-") {
@@ -124,25 +119,6 @@ impl Needs {
             };
         }
         Ok(if self.guess { usage.with_guesses() } else { usage })
-    }
-
-    fn api(&self, url: &str) -> Result<PrometheusApi> {
-        let wrong = |error: hcp::usage::PrometheusError| Exit::Usage.because(error.to_string());
-        let mut api = PrometheusApi::new(url).map_err(wrong)?;
-        let token = match &self.prometheus_token_file {
-            // The name is not repeated, because somebody may have given the token in its place.
-            Some(file) => Some(fs::read_to_string(file).context("cannot read the token's file")?),
-            None => std::env::var_os(TOKEN_VARIABLE)
-                .filter(|token| !token.is_empty())
-                .map(|token| token.to_string_lossy().into_owned()),
-        };
-        if let Some(token) = token {
-            api = api.with_token(&token).map_err(wrong)?;
-        }
-        if let Some(file) = &self.prometheus_ca_file {
-            api = api.with_ca(&fs::read(file).with_context(|| unreadable(file))?)?;
-        }
-        Ok(api)
     }
 
     async fn fetch(&self, kube: &Kube, cluster: &str) -> Result<(Vec<Scrape>, Live)> {

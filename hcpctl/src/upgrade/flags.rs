@@ -7,11 +7,13 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use hcp::core::upgrade::{Cluster, Fleet, Release, Target};
+use hcp::gates::Alerts;
 use hcp::upgrade::{GraphSource, Upgrade, Wave, Waves};
 
 use crate::cluster::{Connection, Kube};
 use crate::etcd::duration;
 use crate::exit::Exit;
+use crate::prometheus::PrometheusLogin;
 use crate::selection::{labelled, labels};
 
 #[derive(clap::Args)]
@@ -84,6 +86,39 @@ pub(crate) struct Pace {
     /// The time for the rollout of a node pool, or inside a hosted cluster [default: 3h]
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     data_plane_deadline: Option<Duration>,
+}
+
+#[derive(clap::Args)]
+#[command(next_help_heading = "Alerts")]
+#[command(group = clap::ArgGroup::new("prometheus").args(["alerts_from", "alertmanager"]))]
+pub(crate) struct AlertGate {
+    /// Begin no step while an alert of this Prometheus fires, or it does not answer
+    #[arg(long = "prometheus", value_name = "URL")]
+    alerts_from: Option<String>,
+    /// The same for an Alertmanager; silenced alerts do not count
+    #[arg(long, value_name = "URL")]
+    alertmanager: Option<String>,
+    /// Count only alerts with this label, such as severity=critical; can be repeated
+    #[arg(long, value_name = "LABEL=VALUE", value_parser = label, requires = "prometheus")]
+    alert_label: Vec<(String, String)>,
+    /// Do not count the alerts with this name; can be repeated
+    #[arg(long, value_name = "NAME", requires = "prometheus")]
+    ignore_alert: Vec<String>,
+    #[command(flatten)]
+    login: PrometheusLogin,
+}
+
+impl AlertGate {
+    pub(super) fn alerts(&self) -> Result<Option<Alerts>> {
+        let all = match (&self.alerts_from, &self.alertmanager) {
+            (Some(url), _) => Alerts::of_prometheus(self.login.api(url)?),
+            (None, Some(url)) => Alerts::of_alertmanager(self.login.api(url)?),
+            (None, None) => return Ok(None),
+        };
+        let matching =
+            self.alert_label.iter().fold(all, |all, (name, value)| all.matching(name, value));
+        Ok(Some(self.ignore_alert.iter().fold(matching, Alerts::ignoring)))
+    }
 }
 
 impl Clusters {
@@ -172,6 +207,14 @@ impl Pace {
 
 fn names(kube: &Kube, texts: &[String]) -> Result<Vec<String>> {
     texts.iter().map(|text| Ok(kube.id(text)?.to_string())).collect()
+}
+
+fn label(text: &str) -> Result<(String, String), &'static str> {
+    let pair = text
+        .split_once('=')
+        .filter(|(name, value)| !name.ends_with('!') && !value.starts_with(['~', '=', '"']));
+    pair.map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .ok_or("write LABEL=VALUE, without quotes or a pattern")
 }
 
 fn release(text: &str) -> Result<Release, String> {

@@ -106,6 +106,38 @@ async fn a_set_is_derived_from_a_live_cluster_and_served() {
     Box::pin(derive_and_serve(&env, &program)).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_real_prometheus_closes_the_gate_for_alerts() {
+    let Ok(program) = PrometheusProgram::find(3).or_else(|_| PrometheusProgram::find(2)) else {
+        assert!(std::env::var_os("CI").is_none(), "there is no Prometheus: cargo xtask assets");
+        return leave_out("there is no Prometheus");
+    };
+    let rule = |name, wait| json!({ "alert": name, "expr": "vector(1)", "for": wait, "labels": { "severity": "critical" } });
+    let rules = [rule("Down", "0s"), rule("Watchdog", "0s"), rule("Pending", "1h")];
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(
+        &file,
+        json!({ "groups": [{ "name": "a", "interval": "1s", "rules": rules }] }).to_string(),
+    )
+    .unwrap();
+    let config = json!({ "rule_files": [file.path()] }).to_string();
+    let prometheus = hcp_testkit::Prometheus::start(&program, &config).await.unwrap();
+    #[expect(clippy::disallowed_methods, reason = "the test is the host")]
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let api = hcp::usage::PrometheusApi::new(&scraped::url(&prometheus).await).unwrap();
+    let alerts = hcp::gates::Alerts::of_prometheus(api);
+    let closed =
+        hcp_testkit::eventually("an alert", std::time::Duration::from_secs(60), async || {
+            alerts.check().await.err()
+        });
+    assert_eq!(Box::pin(closed).await.unwrap(), "these alerts fire: Down");
+    assert_eq!(alerts.clone().matching("severity", "page").check().await, Ok(()));
+    let others = alerts.ignoring("Down");
+    assert_eq!(others.check().await, Ok(()));
+    prometheus.stop().unwrap();
+    assert!(others.check().await.unwrap_err().contains("the alerts are unknown"));
+}
+
 async fn derive_and_serve(env: &KubeEnv, program: &PrometheusProgram) {
     let site = Site::new(env).await;
     let etcd = HostedEtcd::start(env, "prod", 1).await.unwrap();

@@ -21,6 +21,9 @@ pub(super) async fn of_one_pool(site: &Site<'_>) {
     let others = async || (clusters.get("prod").await.unwrap(), pools.get("infra").await.unwrap());
     let before = others().await;
 
+    // The live skew check needs a node; this cluster may have none, or some without a version.
+    assert!(site.run("skew", 3).contains("API servers: v1."));
+
     let too_new = "upgrades/prod --to 4.17.1=example.com/release:4.17.1 --pool workers";
     assert!(site.run(&format!("upgrade run {too_new} --yes"), 1).contains("pool-ahead"));
     assert!(site.run(&format!("upgrade plan {GOAL} --pool typo"), 3).contains("NodePool \"typo\""));

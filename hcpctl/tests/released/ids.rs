@@ -168,6 +168,12 @@ fn rollout_rules() -> Vec<String> {
         RolloutRule::VolumesAttached { node: text(), volumes: Vec::new(), until: since },
         RolloutRule::UpdateRepeated { node: text() },
         RolloutRule::OtherReplica,
+        RolloutRule::DrainHopeless { node: text(), budget: text() },
+        RolloutRule::DrainPostponed { node: text(), cause: text(), until: since },
+        RolloutRule::WorkloadDown { workload: text(), pods: Vec::new(), is_awaited: true },
+        RolloutRule::WorkloadUnchecked { workload: text() },
+        RolloutRule::GateClosed { gate: text(), why: text() },
+        RolloutRule::OtherRollout { node: text(), rollout: text() },
         RolloutRule::WorkloadDegraded { budget: text(), pods: Vec::new() },
     ];
     owned(rules.iter().map(RolloutRule::id))
